@@ -33,6 +33,7 @@ import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
 import type { OpenError } from "../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed, StorageForeign } from "../storage/StorageError.js"
+import type { DiskCheck } from "./internal/identity/DiskCheck.js"
 import { Crash, Deliver, Durable, open, Question, Shared, Tick } from "./internal/Incarnation.js"
 import type { NodeOptions } from "./internal/NodeOptions.js"
 import { NodeHalted, RecoveryFailed, RequestLost, RequestRefused } from "./NodeError.js"
@@ -87,6 +88,8 @@ export interface ProtocolNode<P extends Vocabulary> {
    * outside of the protocol. Undefined while the node restarts.
    */
   readonly unsafeLinks: () => Pick<Endpoint<never>, "hasAddress" | "peer" | "reachable" | "send"> | undefined
+  /** @internal */
+  readonly unsafeDisks?: () => Pick<DiskCheck<P>, "isForeign" | "problem"> | undefined
   readonly stats: Effect.Effect<NodeStats>
   /** Crashes the node's actor with a defect. */
   readonly crash: (defect: unknown) => Effect.Effect<void>
@@ -173,6 +176,7 @@ export const make = <P extends Vocabulary>(
       unsafeState: () => shared.incarnation?.driver.state,
       unsafeIncarnation: () => shared.incarnation?.number ?? 0,
       unsafeLinks: () => shared.incarnation?.endpoint,
+      unsafeDisks: () => shared.incarnation?.disks,
       stats: Effect.sync(() => statsOf(shared)),
       crash: (defect) => Effect.sync(() => void unsafeTell(ref, new Crash(defect))),
       await: system.await(ref)
@@ -210,6 +214,7 @@ const behavior = <P extends Vocabulary>(shared: Shared<P>, seed: number) => {
     },
     Tick: (incarnation, { duty, incarnation: of }) => {
       if (of !== incarnation) return incarnation
+      if (duty === "disks") return incarnation.tickDisks()
       if (duty === "checkpoint") return Effect.as(Effect.forkScoped(incarnation.checkpoint), incarnation)
       if (incarnation.driver.isBlocked) return incarnation.whenCapacity(() => incarnation.tick())
       incarnation.tick()

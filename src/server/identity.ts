@@ -16,6 +16,7 @@ import * as ScopedRef from "effect/ScopedRef"
 import * as NodeId from "../core/NodeId.js"
 import * as Codec from "../network/Codec.js"
 import type { Endpoint, NetworkService } from "../network/Network.js"
+import { DiskMessage } from "../node/internal/identity/formats.js"
 import { RecoveryFailed } from "../node/NodeError.js"
 import { StoredIdentity } from "../services/internal/key-value/identityFile.js"
 import { Probe, ProbeAnswer } from "../services/internal/replica/liveMajority.js"
@@ -60,10 +61,12 @@ interface Message {
   readonly wish?: string
 }
 
-/** Whether the message asks or says if the cluster is new. */
-const isGreeting = ({ _tag, wish }: Message): boolean => _tag === "Known" || (_tag === "Hello" && wish === "begin")
+/** Whether the message asks or says if the cluster is new. The comparison of disks precedes that. */
+const isGreeting = (message: Message): boolean =>
+  message._tag === "Known" || (message._tag === "Hello" && message.wish === "begin") || message instanceof DiskMessage
 
-const isAdmission = ({ _tag }: Message): boolean => _tag === "Hello" || _tag === "Known" || _tag === "Welcome"
+const isAdmission = (message: Message): boolean =>
+  isGreeting(message) || message._tag === "Hello" || message._tag === "Welcome"
 
 /** A member without data answers it with a greeting. All members in its options may have left the cluster. */
 const isHeartbeat = ({ _tag }: Message): boolean => _tag === "Heartbeat" || _tag === "Beat"

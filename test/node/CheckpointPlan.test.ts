@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Log } from "synod/core/Log"
 import * as NodeId from "synod/core/NodeId"
-import { CheckpointPlan } from "synod/node/internal/Incarnation"
+import { CheckpointPlan } from "synod/node/internal/CheckpointPlan"
 import type { Entry } from "synod/protocols/replication/Applying"
 import { multiPaxos } from "synod/services/internal/replica/algorithms/multiPaxosReplica"
 import { raft } from "synod/services/internal/replica/algorithms/raftReplica"

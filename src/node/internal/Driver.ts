@@ -15,7 +15,7 @@
 import { Gate } from "../../core/Gate.js"
 import { nextState } from "../../core/internal/nextState.js"
 import type { NodeId } from "../../core/NodeId.js"
-import type { NodeContext, Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
+import type { NodeContext, Outbox, Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import type { Effect } from "../../core/Recorder.js"
 import { Recorder } from "../../core/Recorder.js"
 import type { Codec } from "../../network/Codec.js"
@@ -113,6 +113,11 @@ export class Driver<P extends Vocabulary> {
     return first !== undefined && (first.bytes.length <= maxBytes || this.behind > maxBehind)
   }
 
+  /** Whether the disk has taken all records. */
+  get isWritten(): boolean {
+    return this.refused.length === 0 && this.forming.length === 0
+  }
+
   /** Whether there are messages to the node itself, or timers of 0, so that `tick` is due immediately. */
   get hasOwnWork(): boolean {
     return this.own.length > 0 || this.ending.size > 0
@@ -142,6 +147,12 @@ export class Driver<P extends Vocabulary> {
   request(id: RequestId, request: P["request"]): void {
     this.begin()
     this.run(() => nextState(this.options.protocol.onRequest?.(this.current, id, request, this.recorder), this.current))
+  }
+
+  /** A step that is no handler of the protocol. */
+  step(handle: (state: P["state"], out: Outbox<P>) => P["state"]): void {
+    this.begin()
+    this.run(() => handle(this.current, this.recorder))
   }
 
   /** Runs the timers that are due, as every input does first, and then what earlier steps have caused. */

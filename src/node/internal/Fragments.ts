@@ -4,7 +4,7 @@
  *
  * Format: a frame of the journal has two or three parts: a kind, bytes, and notes. The pieces of a frame follow each
  * other without a gap, because a journal has one writer. Synod 0.1.0 reads the first two parts, and ignores
- * the third.
+ * the third. A fourth part is the identity of the disk (`identity/formats.ts`).
  *
  * @internal
  */

@@ -7,6 +7,7 @@
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import type { ActorRef } from "../../actor/ActorRef.js"
 import { unsafeTell } from "../../actor/ActorRef.js"
@@ -23,8 +24,12 @@ import { Storage } from "../../storage/Storage.js"
 import type { AppendError, CheckpointError, OpenError } from "../../storage/StorageError.js"
 import * as Durations from "../../time/Durations.js"
 import { NodeHalted, type RecoveryFailed } from "../NodeError.js"
+import { CheckpointPlan } from "./CheckpointPlan.js"
 import { Driver } from "./Driver.js"
 import * as Fragments from "./Fragments.js"
+import { DiskCheck } from "./identity/DiskCheck.js"
+import { withDiskMessages } from "./identity/formats.js"
+import { openIdentity } from "./identity/open.js"
 import type { NodeOptions } from "./NodeOptions.js"
 import { frameBeside, Pieces } from "./Pieces.js"
 import { recover, recovering } from "./Recovery.js"
@@ -55,7 +60,7 @@ export class Durable<P extends Vocabulary> {
 /** A timer is due, the node has own work, or its journal has grown. */
 export class Tick<P extends Vocabulary> {
   readonly _tag = "Tick"
-  constructor(readonly incarnation: Incarnation<P>, readonly duty: "timer" | "checkpoint") {}
+  constructor(readonly incarnation: Incarnation<P>, readonly duty: "timer" | "checkpoint" | "disks") {}
 }
 
 /** Crashes the node with this defect. */
@@ -113,6 +118,7 @@ export const open = <P extends Vocabulary>(
     const durable = yield* recover(options, journal.recovered)
     const refusal = options.inspect?.(durable)
     if (refusal !== undefined) return yield* refusal
+    const identity = options.disks && (yield* openIdentity(options.node, options.disks, journal.recovered))
     if (options.beforeStart !== undefined) yield* options.beforeStart
     const prng = Prng.make(seed, `${options.node}/${journal.recovered.incarnation}`)
     const now = yield* Durations.makeStopwatch
@@ -127,18 +133,32 @@ export const open = <P extends Vocabulary>(
     )
     if (options.hasRandomIds === true) incarnation.sequence = Prng.make(seed, "request ids").below(2 ** 30)
     yield* Effect.addFinalizer(() => Effect.sync(() => incarnation.end()))
-    incarnation.endpoint = yield* (yield* Network).join<P["message"]>({
+    const receive = (from: NodeId, message: P["message"]): void => {
+      if (options.aside?.(from, message) !== true) incarnation.deliver(new Deliver<P>(from, message))
+    }
+    const fork = Runtime.runFork(yield* Effect.runtime<never>())
+    const disks = incarnation.disks = identity && options.disks && new DiskCheck<P>(identity, options.disks, {
+      node: options.node,
+      nodes: options.nodes,
+      driver: incarnation.driver,
+      receive,
+      append: incarnation.appendIdentity,
+      wake: () => unsafeTell(self.ref, new Tick<P>(incarnation, "disks")),
+      log: (level, text) =>
+        fork((level === "error" ? Effect.logError : Effect.logWarning)(`${options.node}, ${options.channel}: ${text}`))
+    })
+    const endpoint = yield* (yield* Network).join<P["message"]>({
       node: options.node,
       channel: options.channel,
-      codec: options.codecs.message,
       onDisplaced: (detail) => void unsafeTell(self.ref, new Crash(new NodeHalted({ detail }))),
-      receive: (from, message) => {
-        if (options.aside?.(from, message) !== true) incarnation.deliver(new Deliver<P>(from, message))
-      }
+      codec: disks === undefined ? options.codecs.message : withDiskMessages(options.codecs.message),
+      receive: disks === undefined ? receive : (from, message) => disks.receive(from, message)
     })
+    incarnation.endpoint = disks?.guard(endpoint) ?? endpoint
     shared.lives++
     shared.incarnation = incarnation
     yield* recovering(options, () => incarnation.driver.start())
+    disks?.start()
     incarnation.settle()
     return incarnation
   })
@@ -147,6 +167,7 @@ export const open = <P extends Vocabulary>(
 export class Incarnation<P extends Vocabulary> {
   readonly driver: Driver<P>
   endpoint: Endpoint<P["message"]> | undefined
+  disks: DiskCheck<P> | undefined
   /** Requests in progress. */
   private readonly pending = new TransientMap<RequestId, Question<P>>()
   /** The lower half of the next request id. */
@@ -156,6 +177,9 @@ export class Incarnation<P extends Vocabulary> {
   /** The last durable position, and its number in the journal. */
   private noted = 0
   private sequenceNoted: number
+  /** The last durable version of the identity, and its number in the journal. */
+  private identityNoted = { version: 0, sequence: 0 }
+  private disksArmed = Infinity
   /** The number of appends without an answer from the disk. */
   private open = 0
   /** How much of the present frame was written. */
@@ -255,12 +279,20 @@ export class Incarnation<P extends Vocabulary> {
     return true
   }
 
-  private append(position: number, frame: Frame, isLast: boolean): boolean {
+  /** The identity follows all records of earlier steps, because it may say that one of them has admitted the node. */
+  readonly appendIdentity = (frame: Frame, version: number): boolean => {
+    if (!this.driver.isWritten || !this.append(0, frame, false, version)) return false
+    for (const part of frame) this.bytes += part.length
+    return true
+  }
+
+  private append(position: number, frame: Frame, isLast: boolean, version?: number): boolean {
     let refusal: AppendError | undefined
     let sequence = 0
     this.open++
     sequence = this.journal.unsafeAppend(frame, (error) => {
       this.open--
+      if (error === undefined && version !== undefined) this.identityNoted = { version, sequence }
       if (error?._tag === "StorageOverloaded") refusal = error
       else this.onDurable(isLast ? position : this.noted, sequence, error)
     })
@@ -290,8 +322,10 @@ export class Incarnation<P extends Vocabulary> {
   notice(): void {
     this.isNoted = false
     if (this.failure !== undefined) throw this.failure
+    this.disks?.advance(this.sequenceNoted)
     this.driver.durable(this.noted)
-    this.sequenceDurable = this.sequenceNoted
+    this.disks?.durable(this.identityNoted.version)
+    this.sequenceDurable = Math.max(this.sequenceNoted, this.identityNoted.sequence)
   }
 
   /** A step that waits until the disk takes what it has refused. */
@@ -315,8 +349,10 @@ export class Incarnation<P extends Vocabulary> {
 
   /** Ends a batch: writes its frame, sets the timer, and checks whether a checkpoint is due. */
   settle(): this {
+    this.disks?.judge()
     const { began } = this.driver
     this.driver.endBatch()
+    if (this.disks !== undefined) this.settleDisks(this.disks, began ?? this.now())
     const next = this.driver.nextTimer
     if (next !== this.armed) {
       this.armed = next
@@ -335,6 +371,21 @@ export class Incarnation<P extends Vocabulary> {
       this.isCheckpointing = true
       unsafeTell(this.ref, new Tick<P>(this, "checkpoint"))
     }
+    return this
+  }
+
+  private settleDisks(disks: DiskCheck<P>, now: number): void {
+    disks.settle(now)
+    if (disks.deadline === this.disksArmed) return
+    this.disksArmed = disks.deadline
+    if (disks.deadline === Infinity) return this.self.timers.cancel("disks")
+    const delay = Duration.millis(Math.max(1, Math.ceil(disks.deadline - now)))
+    this.self.timers.once("disks", delay, new Tick<P>(this, "disks"))
+  }
+
+  /** The end of the batch does the work. */
+  tickDisks(): this {
+    this.disksArmed = Number.NaN
     return this
   }
 
@@ -361,7 +412,7 @@ export class Incarnation<P extends Vocabulary> {
 
   /** Replaces the durable records by their state. The disk writes it while the mailbox continues. */
   readonly checkpoint: Effect.Effect<void> = Effect.flatMap(Deferred.make<void, AppendError>(), (renewed) => {
-    if (this.offset > 0) { // nothing may come between the pieces of a frame; a later batch tries again
+    if (this.offset > 0 || this.disks?.identity.isWritten === false) { // nothing may come between the pieces of a frame; a later batch tries again
       this.isCheckpointing = false
       return Effect.void
     }
@@ -372,7 +423,8 @@ export class Incarnation<P extends Vocabulary> {
     const replacing = this.journal.checkpoint(pieces, this.sequenceDurable)
     const done = (error?: AppendError) =>
       Deferred.unsafeDone(renewed, error === undefined ? Effect.void : Effect.fail(error))
-    const leftOut = frameBeside(codecs, durable)
+    const beside = frameBeside(codecs, durable)
+    const leftOut = this.disks?.identity.frame(beside) ?? beside
     if (leftOut === undefined) done()
     else this.journal.unsafeAppend(leftOut, done)
     return Effect.matchEffect(Effect.zipRight(Deferred.await(renewed), replacing), {
@@ -411,6 +463,9 @@ export class Incarnation<P extends Vocabulary> {
   end(): void {
     const { shared } = this
     this.isOver = true
+    if (this.disks?.identity.hasAdvanced === true && this.disks.identity.isWritten && this.offset === 0) {
+      this.journal.unsafeAppend(this.disks.identity.frame(), () => {}) // the journal flushes it as it closes
+    }
     if (shared.incarnation === this) shared.incarnation = undefined
     guarded(() => shared.options.onLifeEnd?.())
     shared.totals.steps += this.driver.counters.steps
@@ -436,48 +491,5 @@ const guarded = (call: () => void): void => {
     queueMicrotask(() => {
       throw error
     })
-  }
-}
-
-// Decides when a node replaces its journal by a checkpoint. A checkpoint writes the whole durable state, so a large
-// one must save at least as much as it writes.
-
-/** With 16 MiB, a busy leader writes one every second: 44 k puts a second, against 51 k with 64 MiB, 54 k with 256. */
-const defaultBytes = 67_108_864
-
-/** A smaller checkpoint is written whether or not it saves anything. */
-const cheapBytes = 16_777_216
-
-export class CheckpointPlan<Durable> {
-  /** The size of the last checkpoint of this lifetime. */
-  private written = 0
-  /** How much larger the last checkpoint was than its estimate. */
-  private underestimate = 0
-  /** No checkpoint is due before this number of appended bytes. */
-  private notBefore = 0
-
-  /** `sizeOf` estimates the size of a checkpoint. */
-  constructor(private readonly usual = defaultBytes, private readonly sizeOf?: (durable: Durable) => number) {}
-
-  /** `appended` is the size of the journal without its checkpoint. */
-  isDue(appended: number, durable: Durable): boolean {
-    const total = this.written + appended
-    if (total <= this.usual || appended <= this.notBefore) return false
-    const hasGrown = appended > Math.max(this.usual, 2 * this.written)
-    if (this.sizeOf === undefined) return hasGrown
-    const size = this.sizeOf(durable) + this.underestimate
-    return (size <= cheapBytes && hasGrown) || total > Math.max(this.usual, cheapBytes) + 2 * size
-  }
-
-  /** A checkpoint of this state is on disk. */
-  wrote(bytes: number, durable: Durable): void {
-    this.written = bytes
-    this.underestimate = Math.max(0, bytes - (this.sizeOf?.(durable) ?? bytes))
-    this.notBefore = 0
-  }
-
-  /** A checkpoint was too large for the storage. */
-  failed(appended: number): void {
-    this.notBefore = 2 * appended
   }
 }

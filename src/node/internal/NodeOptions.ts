@@ -9,6 +9,7 @@ import type { Codec, Writer } from "../../network/Codec.js"
 import type { Journal } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import type { RecoveryFailed } from "../NodeError.js"
+import type { DiskPolicy } from "./identity/policy.js"
 
 /**
  * The protocol to run, with its options.
@@ -104,6 +105,12 @@ export interface NodeOptions<P extends Vocabulary> {
    * `codecs.sizeOf`. Defaults to 64 MiB.
    */
   readonly checkpointBytes?: number | undefined
+  /**
+   * Compares the disk with what the peers remember. The first two bytes of a message must then not be 239 and 0.
+   *
+   * @internal
+   */
+  readonly disks?: DiskPolicy<P> | undefined
   /** Maximum number of requests in progress. Defaults to 65,536. */
   readonly maxRequests?: number | undefined
   /**

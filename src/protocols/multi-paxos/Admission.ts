@@ -93,6 +93,7 @@ export const admitting = <S, C, R>(
       const draft = copy(state)
       persist(config, draft, { _tag: "Promise", ballot: message.ballot }, out)
       draft.role = follower
+      if (draft.applied < draft.decided) out.setTimer("apply", 0) // it has ignored its timers
       return draft
     }
     if (!isAhead(state)) return paxos.onMessage(state, from, message, out)

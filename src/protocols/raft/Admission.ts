@@ -122,6 +122,7 @@ const note = <S, C, R>(
 const takePart = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out<S, C, R>): State<S, C, R> => {
   draft.role = follower
   armElection(config, out)
+  if (draft.applied < draft.commit) out.setTimer("apply", 0) // it has ignored its timers
   return draft
 }
 

@@ -23,8 +23,19 @@ const abc = ["a", "b", "c"]
 const disk = Layer.build(Storage.layerMemory)
 type Disk = Context.Context<Storage.Storage>
 
+/** A network on which all peers seem to have this version. */
+const speaking = (network: Network.NetworkService, protocol: number | undefined): Network.NetworkService =>
+  protocol === undefined ? network : {
+    ...network,
+    join: (options) =>
+      Effect.map(network.join(options), (endpoint) => ({
+        ...endpoint,
+        peer: (node) => endpoint.peer!(node) && { ...endpoint.peer!(node)!, protocol }
+      }))
+  }
+
 /** One network. `start` gives a node a blank disk, unless it gets one. */
-const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0) =>
+const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0, protocol?: number) =>
   Effect.gen(function*() {
     const network = yield* Layer.build(
       Layer.provide(FaultInjection.layer({ choice: Choice.random(seed) }), Network.layerMemory({ serialise: true }))
@@ -39,7 +50,7 @@ const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0)
         const built = yield* Layer.buildWithScope(
           KeyValue.KeyValue.layer.pipe(
             Layer.provide(algorithm({ node, nodes, joins: !nodes.includes(node), seed: ++seed })),
-            Layer.provide([Layer.succeedContext(data), Layer.succeedContext(network)]),
+            Layer.provide([Layer.succeedContext(data), Layer.succeed(Network.Network, speaking(Context.get(network, Network.Network), protocol))]),
             Layer.provide(logger)
           ),
           scope
@@ -160,7 +171,7 @@ it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as cons
     }))
 )
 
-describe("older data of Raft", () => {
+describe.each([5, undefined])("older data of Raft, beside peers of version %s", (protocol) => {
   const settings = (node: string) => ({ cluster: "synod", node: id(node), nodes: abc.map(id) })
   const { machine } = KeyValue.KeyValue
   const restored = (node: string) =>
@@ -175,7 +186,7 @@ describe("older data of Raft", () => {
         data
       ))
   const begin = Effect.gen(function*() {
-    const made = yield* world(Raft.layer)
+    const made = yield* world(Raft.layer, 0, protocol)
     const stores = yield* Effect.forEach(
       abc,
       (node) => Effect.flatMap(restored(node), (data) => made.start(node, abc, data))
@@ -194,7 +205,7 @@ describe("older data of Raft", () => {
       yield* faults.setFaults({ loss: 0.05, duplication: 0.1, delay: { _tag: "Uniform", min: 0, max: 20 } })
       const older = yield* start(one.name, abc, yield* restored(one.name))
       expect(yield* older.get("x", { timeout: "10 seconds" })).toEqual(Option.some("1"))
-      expect(logs.join()).toContain("older copy")
+      expect(logs.join()).toContain("admitted it again")
       yield* hasVoters(older, 3)
       yield* leader.stop
       yield* older.put("x", "2", { timeout: "20 seconds" })
@@ -202,7 +213,7 @@ describe("older data of Raft", () => {
 
   it.scoped("a member of a new cluster does not take a snapshot of the first entry for a backup", () =>
     going(Effect.gen(function*() {
-      const { all, start } = yield* world(Raft.layer)
+      const { all, start } = yield* world(Raft.layer, 0, 5) // later peers would notice that the disk is made up
       const stores = yield* all(abc)
       const first = abc.indexOf((yield* until(stores[0]!, ({ leader }) => leader !== undefined)).leader!)
       const [leader, one] = [0, 1].map((i) => ({ ...stores[(first + i) % 3]!, name: abc[(first + i) % 3]! }))

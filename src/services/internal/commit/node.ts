@@ -212,6 +212,7 @@ export const start = (
       nodes: settings.nodes,
       cluster: `${settings.cluster}/two-phase-commit`,
       channel: "two-phase-commit",
+      disks: { onLoss: { _tag: "Stop", advice: "resolve its transactions in doubt, and give the node a new name" } },
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec },
       onEvent: (event) => {
         const told = tellable(event)

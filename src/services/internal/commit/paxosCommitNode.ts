@@ -92,6 +92,9 @@ export const start = (
       cluster: `${settings.cluster}/paxos-commit`,
       channel: "paxos-commit",
       onOpen: () => resumeCommits,
+      disks: {
+        onLoss: { _tag: "Stop", advice: "let the others end all transactions, and then start all nodes on blank disks" }
+      },
       onEvent: (event) => {
         const told = tellable(event)
         if (told !== undefined) events.tell(told)

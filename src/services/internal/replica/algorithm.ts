@@ -7,6 +7,7 @@ import type { Log } from "../../../core/Log.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
 import type { Quorum } from "../../../core/Quorum.js"
+import type { OnLoss } from "../../../node/internal/identity/policy.js"
 import type * as Node from "../../../node/ProtocolNode.js"
 import type { Entry } from "../../../protocols/replication/Applying.js"
 import type { Execution } from "../../../protocols/replication/Execution.js"
@@ -67,6 +68,8 @@ export interface Algorithm<P extends Vocabulary> {
   /** Returns the configurations in the data. Absent if members never change. */
   readonly configurations?: (durable: P["durable"]) => Configurations
   readonly protocol: Protocol<P>
+  /** What a node does whose disk has lost data. Absent if it keeps nothing there. */
+  readonly onLoss?: OnLoss<P>
   /** Adds the precautions against data that are older than what the node has acknowledged. */
   readonly withOlderData?: (protocol: Protocol<P>, warn: (text: string) => void) => Protocol<P>
   readonly codecs: Node.NodeOptions<P>["codecs"]

@@ -39,6 +39,8 @@ export class Host<P extends Vocabulary> {
 
   readonly links: ProtocolNode<P>["unsafeLinks"] = () => this.node?.unsafeLinks()
 
+  readonly disks = () => this.node?.unsafeDisks?.()
+
   readonly incarnation = (): number => this.node?.unsafeIncarnation() ?? 0
 
   /** The members according to the state of the node. Empty while it restarts. */

@@ -5,6 +5,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import type { OnLoss } from "../../../node/internal/identity/policy.js"
 import type { NodeOptions } from "../../../node/ProtocolNode.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import type { Applied } from "../../../protocols/replication/Types.js"
@@ -121,6 +122,11 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     onLifeEnd: onIncarnationEnd,
     seed: settings.seed,
     hasRandomIds: true,
+    disks: algorithm.onLoss && {
+      onLoss: algorithm.onLoss as OnLoss<Remembering<P>>, // the origin adds only a kind of record
+      voters: (state) => algorithm.progress(state).members.flatMap(({ node, role }) => role === "learner" ? [] : node),
+      history: () => separation?.own ?? []
+    },
     checkpointBytes: settings.checkpointBytes,
     restarts: settings.restarts
   }

@@ -36,7 +36,7 @@ import { Alarm, clientOf, ticking } from "./client/proposals.js"
 import { oversee } from "./divergence/divergenceCheck.js"
 import { condemn } from "./divergence/verdict.js"
 import type { Separation } from "./history/Separation.js"
-import { make as separate } from "./history/Separation.js"
+import { explained, make as separate } from "./history/Separation.js"
 import { Host } from "./host.js"
 import { replicaOf } from "./interface.js"
 import { liveMajorityOf } from "./liveMajority.js"
@@ -96,7 +96,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       readiness,
       yield* RemovalNotice
     )
-    const status = (): Status => separation?.explain(statusSource.status()) ?? statusSource.status()
+    const status = (): Status => explained(statusSource.status(), host, separation)
     const runtime = yield* Effect.runtime<never>()
     const named = { node: settings.node, machine: machine.name }
     const statusLog: StatusLog = new StatusLog(runtime, named, status, now, settings.attemptMillis)

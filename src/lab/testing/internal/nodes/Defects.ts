@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
 import { defectsOf, isAssertion } from "../Failures.js"
+import { DiskRefused } from "../../../../node/internal/identity/policy.js"
 import type { Simulation } from "../Simulator.js"
 import { chainOf, explanation } from "../story.js"
 import type { Options } from "./types.js"
@@ -55,6 +56,7 @@ export class Defects {
   /** `calls` are the calls of `run` that have not ended. */
   add(cause: Cause.Cause<unknown>, source: string, calls: Iterable<object> = []): void {
     for (const defect of defectsOf(cause)) {
+      if (defect instanceof DiskRefused) continue // the right answer to a blank or older disk
       if (this.isDiskFaulty && chainOf(defect).some(isOfStorage)) continue
       if (this.suspects.some((suspect) => Object.is(suspect.defect, defect))) continue
       const suspect = { defect, source, millis: this.simulation.timers.now, calls: new Set(calls) }

@@ -25,6 +25,7 @@ import { assertSameStore } from "../snapshot/storeKind.js"
 import { membersOf, waitingOf } from "../status/members.js"
 import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./multiPaxosCodec.js"
+import { ofMultiPaxos } from "./readmission.js"
 
 /** The settings of Multi-Paxos, with all defaults filled. */
 export interface MultiPaxosSettings {
@@ -59,6 +60,7 @@ export const multiPaxos = <S, C, R>(
     name: quorums === undefined ? "multi-paxos" : `multi-paxos with quorums of ${quorums.elect} and ${quorums.commit}`,
     configurations: knownTo,
     protocol: admitting(config, adopting(guard.protocol(Protocol.protocol(config)), guard.isLost)),
+    onLoss: ofMultiPaxos(),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)

@@ -11,13 +11,14 @@
  * A node that has only its backup may have been restored a second time. It does not vote for a candidate that has
  * worked since the backup, and waits for a leader. With an even number of voters it may vote, because two majorities
  * then share another member.
- * Non-goal: to notice an older copy before a leader that knows better has reached it.
+ *
+ * The comparison of disks (`node/internal/identity`) notices both slips earlier, but not beside earlier releases.
  *
  * @internal
  */
 import type { Protocol } from "../../../../core/Protocol.js"
+import type { Readmission } from "../../../../node/internal/identity/policy.js"
 import { newest } from "../../../../protocols/raft/Membership.js"
-import { copy } from "../../../../protocols/raft/Node.js"
 import type { Raft, State } from "../../../../protocols/raft/Types.js"
 import { diskOf } from "../../../../protocols/replication/Admission.js"
 
@@ -29,20 +30,17 @@ const hasOnlyBackup = ({ durable, membership, self }: State<unknown, unknown, un
     diskOf(disks, self) === undefined && configuration.voters.length % 2 === 1
 }
 
-/** A blank node ignores its timers, so none of them may have work left. */
-const isIdle = ({ applied, arrived, commit, role }: State<unknown, unknown, unknown>): boolean =>
-  role._tag !== "Leader" && applied === commit && arrived === undefined
-
 /** `raft` admits blank nodes. */
 export const withOlderData = <S, C, R>(
   raft: Protocol<Raft<S, C, R>>,
+  { withdraw }: Readmission<Raft<S, C, R>>,
   warn: (text: string) => void
 ): Protocol<Raft<S, C, R>> => {
   let hasWarned = false
   return {
     ...raft,
     onMessage: (state, from, message, out) => {
-      const { durable: { log, term }, peers, role } = state
+      const { durable: { log, term }, role } = state
       if (message._tag === "RequestVote" && message.lastIndex > 1 && hasOnlyBackup(state)) {
         if (!hasWarned) {
           warn(
@@ -53,23 +51,18 @@ export const withOlderData = <S, C, R>(
         hasWarned = true
         return state
       }
-      if (message._tag === "Welcome" && message.term < term) return state // the term of a node never falls
+      if (message._tag === "Welcome" && message.term < term) {
+        out.send(from, { _tag: "Alive", term, position: 0 }) // the term of a node never falls, so the leader's must rise
+        return state
+      }
       const isBeyond = message._tag === "Heartbeat" && message.term >= term && message.commit > log.last
       if (!isBeyond || role._tag === "Newcomer") return raft.onMessage(state, from, message, out)
-      if (!isIdle(state)) return state
+      if (role._tag === "Leader" || state.arrived !== undefined) return state
       warn(
         `this node has acknowledged the log up to ${message.commit}, and its data end at ${log.last}: they are an ` +
           "older copy. It does not vote until the cluster has admitted it again"
       )
-      const others = peers.includes(from) ? peers : [...peers, from]
-      const draft = copy(state)
-      const disk = 1 + out.choose(2 ** 32, "disk")
-      draft.role = { _tag: "Newcomer", disk, others, known: new Map(others.map((node) => [node, false])) }
-      draft.leader = undefined
-      draft.leased = false
-      draft.match = 0
-      out.setTimer("election", 0) // sends the greeting
-      return draft
+      return withdraw(state, 1 + out.choose(2 ** 32, "disk"), [from], out)
     }
   }
 }

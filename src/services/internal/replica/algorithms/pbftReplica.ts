@@ -110,6 +110,9 @@ export const pbft = <S, C, R>(
       seal: (to, body) => identity.seal(to, body),
       isSealed: (from, isForAll, body, seal) => identity.isSealed(from, isForAll, body, seal)
     }),
+    onLoss: faults > 0
+      ? { _tag: "Tolerate", faults }
+      : { _tag: "Stop", advice: "begin a new cluster, because with f = 0 no replica may forget what it has signed" },
     codecs: {
       message: written.signed(sealedCodec(message)),
       record: recordCodec(command),

@@ -25,6 +25,7 @@ import { membersOf, waitingOf } from "../status/members.js"
 import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
 import { withOlderData } from "./olderData.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./raftCodec.js"
+import { ofRaft } from "./readmission.js"
 
 /** The settings of Raft, with all defaults filled. */
 export interface RaftSettings {
@@ -57,13 +58,15 @@ export const raft = <S, C, R>(
     snapshotsBy: "application",
     ...lengthOfLog(snapshotEvery, limits)
   })
+  const onLoss = ofRaft(config)
   return {
     name: "raft",
     configurations: knownTo,
     protocol: admitting(config, adopting(guard.protocol(Protocol.protocol(config)), guard.isLost), {
       joins: isJoining
     }),
-    withOlderData,
+    onLoss,
+    withOlderData: (protocol, warn) => withOlderData(protocol, onLoss, warn),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)

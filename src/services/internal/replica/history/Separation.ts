@@ -14,6 +14,8 @@ import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
 import { Network } from "../../../../network/Network.js"
+import { foreignData } from "../../../../node/internal/identity/policy.js"
+import { areApart, type History } from "../../../../node/internal/identity/rules.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Change } from "../../../../protocols/replication/Types.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
@@ -22,18 +24,15 @@ import type { Host } from "../host.js"
 import type { Configurations } from "../origin.js"
 import type { StatusLog } from "../status/logMessages.js"
 import * as Declarations from "./declarations.js"
-import { areApart, type History, isUnchanged, withHistory } from "./history.js"
+import { isUnchanged, withHistory } from "./history.js"
 
-type Log = Pick<StatusLog, "alarm" | "tell" | "warn">
+type Log = Pick<StatusLog, "alarm" | "warn">
 
 /** Whether the sender of a message treats the receiver as a member. Side messages have no tag. */
 const isWork = (message: unknown): boolean => {
   const { _tag } = message as { readonly _tag?: string } // no message is null
   return _tag !== undefined && _tag !== "Hello" && _tag !== "Known" && _tag !== "Welcome"
 }
-
-const sentenceOf = (nodes: ReadonlyArray<NodeId>): string =>
-  `the data of ${nodes.join(", ")} belong to another cluster of the same name`
 
 const advice = "Keep the data folder, because it may have writes that the other cluster lacks. To make a node a " +
   "member of the other cluster, move its folder away, and start it with --join (the option `joins`) and the members"
@@ -42,7 +41,7 @@ const lookMillis = 1_000
 
 export class Separation<P extends Vocabulary> {
   /** `undefined` while the node is blank. */
-  private own: History | undefined
+  own: History | undefined
   private isAlone = false
   private isHalting = false
   private readonly reported = new Set<NodeId>()
@@ -52,7 +51,7 @@ export class Separation<P extends Vocabulary> {
   constructor(
     private readonly settings: Pick<Settings, "node" | "nodes">,
     private readonly configurations: (durable: P["durable"]) => Configurations,
-    private readonly host: Pick<Host<P>, "crashNode" | "links" | "members" | "protocolState">,
+    private readonly host: Pick<Host<P>, "crashNode" | "disks" | "links" | "members" | "protocolState">,
     private readonly declarations: Declarations.Declarations,
     private readonly log: Log
   ) {}
@@ -83,7 +82,7 @@ export class Separation<P extends Vocabulary> {
     if (!isWork(message)) return true
     const voters = this.host.members().filter(({ role }) => role !== "learner").map(({ node }) => node)
     const foreign = voters.filter((node) => this.isForeign(node))
-    if (2 * foreign.length > voters.length) return this.halt(sentenceOf(foreign))
+    if (2 * foreign.length > voters.length) return this.halt(foreignData(foreign))
     this.report(from)
     return true
   }
@@ -96,22 +95,12 @@ export class Separation<P extends Vocabulary> {
     const { own } = this
     const members = this.host.members()
     return changes.filter(({ _tag, id }) => {
+      if (_tag !== "Remove" && this.host.disks()?.isForeign(id) === true) return true
       const other = _tag === "Remove" ? undefined : this.declarations.of(id)
       if (own === undefined || other === undefined || this.host.links()?.reachable(id) !== true) return false
       const isStranger = members.length > 0 && !members.some(({ node }) => node === id)
       return areApart(own, other) || (isStranger && (own.length === 0) !== (other.length === 0))
     }).map(({ id }) => id)
-  }
-
-  /** Marks the members of another history, and adds them to the reason why the node cannot serve. */
-  explain(status: Status): Status {
-    const foreign = status.members.map(({ node }) => node).filter((node) => this.isForeign(node))
-    if (foreign.length === 0 || status.role === "stopped") return status
-    return {
-      ...status,
-      members: status.members.map((member) => foreign.includes(member.node) ? { ...member, isForeign: true } : member),
-      problem: status.problem === undefined ? undefined : `${status.problem}; ${sentenceOf(foreign)}`
-    }
   }
 
   /** Call it after each batch of steps. */
@@ -126,13 +115,13 @@ export class Separation<P extends Vocabulary> {
     const { node, nodes } = this.settings
     if (this.hasHinted || members.length < 2 || nodes.length !== 1 || nodes[0] !== node) return
     this.hasHinted = true
-    this.log.tell(
+    this.log.warn(
       "the cluster has grown, and the options of this node name only itself: after the loss of its disk it would " +
         "begin another cluster. Start it with --join (the option `joins`) and the other members from now on"
     )
   }
 
-  private isForeign(node: NodeId): boolean {
+  isForeign(node: NodeId): boolean {
     const other = this.own === undefined || node === this.settings.node ? undefined : this.declarations.of(node)
     return other !== undefined && areApart(this.own ?? [], other)
   }
@@ -140,7 +129,7 @@ export class Separation<P extends Vocabulary> {
   private report(node: NodeId): void {
     if (this.reported.has(node)) return
     this.reported.add(node)
-    this.log.alarm(`${sentenceOf([node])}, so this node ignores its messages. ${advice}`)
+    this.log.alarm(`${foreignData([node])}, so this node ignores its messages. ${advice}`)
   }
 
   private halt(cause: string): true {
@@ -150,6 +139,25 @@ export class Separation<P extends Vocabulary> {
     halted.stack = "" // no code is at fault
     this.host.crashNode(halted)
     return true
+  }
+}
+
+/** Marks the members of another history, and adds them and the node's own disk to the reason why it cannot serve. */
+export const explained = <P extends Vocabulary>(
+  status: Status,
+  host: Host<P>,
+  separation: Separation<P> | undefined
+): Status => {
+  const disks = host.disks()
+  if (status.role === "stopped") return status
+  if (disks?.problem !== undefined) return { ...status, problem: `this node waits: ${disks.problem}` }
+  const foreign = status.members.map(({ node }) => node)
+    .filter((node) => separation?.isForeign(node) === true || disks?.isForeign(node) === true)
+  if (foreign.length === 0) return status
+  return {
+    ...status,
+    members: status.members.map((member) => foreign.includes(member.node) ? { ...member, isForeign: true } : member),
+    problem: status.problem === undefined ? undefined : `${status.problem}; ${foreignData(foreign)}`
   }
 }
 

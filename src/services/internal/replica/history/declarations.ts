@@ -13,7 +13,7 @@ import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Codec from "../../../../network/Codec.js"
 import type { Endpoint, NetworkService } from "../../../../network/Network.js"
-import type { History } from "./history.js"
+import type { History } from "../../../../node/internal/identity/rules.js"
 
 const decode = Schema.decodeUnknownOption(
   Schema.parseJson(Schema.Array(Schema.Tuple(Schema.String, Schema.Array(Schema.Number))))

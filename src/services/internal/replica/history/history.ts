@@ -17,14 +17,9 @@
  */
 import * as NodeId from "../../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
+import type { History } from "../../../../node/internal/identity/rules.js"
 import { type Disks, type Newcomer, reserved } from "../../../../protocols/replication/Admission.js"
 import type { Configurations } from "../origin.js"
-
-/** Empty if it is unknown. */
-export type History = ReadonlyArray<number>
-
-export const areApart = (one: History, other: History): boolean =>
-  one.length > 0 && other.length > 0 && !one.some((number) => other.includes(number))
 
 /** The parts of the states of Raft and Multi-Paxos that concern the history. */
 interface State {

@@ -1,0 +1,127 @@
+/**
+ * The identity of a node's disk during one lifetime, with the marks of its peers, and when they are written.
+ *
+ * @internal
+ */
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Frame, Recovered } from "../../../storage/Storage.js"
+import { frameOf, storedIn, type Suspicion } from "./formats.js"
+import { type Disk, type History, type Mark, opened } from "./rules.js"
+
+export class Identity {
+  disk: Disk
+  suspicion: Suspicion | undefined
+  /** The suspicion that an operator has overruled at this start. */
+  readonly accepted: Suspicion | undefined
+  /** The position of the last durable frame that the protocol wrote, or of the first frame of this lifetime. */
+  position: number
+  /** Counts the changes that must be durable before the node speaks of them. */
+  version = 1
+  /** The last version that changed `disk` or `suspicion`. */
+  private ownVersion = 1
+  private writtenVersion = 0
+  durableVersion = 0
+  /** Whether a mark has advanced since the last write. Nothing waits for that. */
+  hasAdvanced = false
+  private nextGeneration: number
+  private readonly marks: Map<NodeId, Mark>
+  private readonly opens: number
+
+  constructor(recovered: Recovered, readonly lifetime: number, tokens: ReadonlyArray<string>) {
+    const stored = storedIn(recovered.frames)
+    const start = recovered.checkpointUpTo + recovered.frames.length
+    this.disk = opened(stored?.disk, { id: lifetime, start })
+    this.position = start + 1
+    this.opens = recovered.incarnation
+    this.suspicion = stored?.suspicion
+    this.nextGeneration = stored?.nextGeneration ?? 0
+    this.marks = new Map(stored?.marks)
+    // another program has opened the journal, so the whole cluster may have run an earlier release
+    if (stored?.opens !== this.opens - 1) { for (const node of this.marks.keys()) this.ranEarlierRelease(node) }
+    if (this.suspicion === undefined || !tokens.includes(this.suspicion.token)) return
+    this.accepted = this.suspicion
+    this.clear()
+  }
+
+  get isDurable(): boolean {
+    return this.durableVersion >= this.ownVersion
+  }
+
+  get isWritten(): boolean {
+    return this.writtenVersion === this.version
+  }
+
+  markOf(node: NodeId): Mark | undefined {
+    return this.marks.get(node)
+  }
+
+  remember(node: NodeId, mark: Mark): void {
+    const known = this.marks.get(node)
+    if (known?.lifetime === mark.lifetime && known.generation >= mark.generation) {
+      return this.advance(node, mark.lifetime, mark.position)
+    }
+    this.marks.delete(node)
+    this.marks.set(node, mark)
+    this.version++
+  }
+
+  /** Keeps the marks of the voters, and those of the other nodes that were met last. */
+  trim(voters: ReadonlyArray<NodeId>, spare: number): void {
+    for (const node of this.marks.keys()) {
+      if (this.marks.size > voters.length + spare && !voters.includes(node)) this.marks.delete(node)
+    }
+  }
+
+  advance(node: NodeId, lifetime: number, position: number): void {
+    const mark = this.marks.get(node)
+    if (mark?.lifetime !== lifetime || position <= mark.position) return
+    this.marks.set(node, { ...mark, position })
+    this.hasAdvanced = true
+  }
+
+  ranEarlierRelease(node: NodeId): void {
+    const mark = this.marks.get(node)
+    if (mark === undefined || mark.mayBeDropped) return
+    this.marks.set(node, { ...mark, mayBeDropped: true })
+    this.version++
+  }
+
+  /** Notes a mark that this disk does not contain. */
+  lacks({ generation }: Mark): void {
+    if (generation < this.nextGeneration) return
+    this.nextGeneration = generation + 1
+    this.version++
+  }
+
+  suspect(cause: string): Suspicion {
+    this.nextGeneration = Math.max(this.nextGeneration, this.disk.generation + 1)
+    this.ownVersion = ++this.version
+    return this.suspicion = { cause, token: (this.lifetime + this.version).toString(36) }
+  }
+
+  /** The disk was admitted or accepted, and replaces the marks that it lacks. */
+  clear(): void {
+    this.suspicion = undefined
+    this.disk = { ...this.disk, generation: this.nextGeneration }
+    this.ownVersion = ++this.version
+  }
+
+  join(history: History): void {
+    this.disk = { ...this.disk, history }
+    this.ownVersion = ++this.version
+  }
+
+  /** `frame` is a whole frame with notes, and defaults to an empty one. */
+  frame(frame?: Frame): Frame {
+    const { disk, marks, nextGeneration, opens, suspicion } = this
+    return frameOf({ disk, opens, nextGeneration, suspicion, marks }, frame)
+  }
+
+  /** Writes what has changed. `append` returns false if the disk is busy. */
+  write(append: (frame: Frame, version: number) => boolean, withAdvances: boolean): void {
+    const isDue = !this.isWritten || (withAdvances && this.hasAdvanced)
+    if (!isDue || !append(this.frame(), this.version)) return
+    this.writtenVersion = this.version
+    this.hasAdvanced = false
+  }
+}

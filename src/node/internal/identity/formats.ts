@@ -1,0 +1,122 @@
+/**
+ * The stored identity of a disk, and the messages about it.
+ *
+ * The identity is the fourth part of a frame, which earlier releases skip. The last one counts. The
+ * messages share the channel of the protocol. They begin with a varint in a longer form than any writer uses.
+ *
+ * @internal
+ */
+import * as C from "../../../codec/combinators.js"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Codec } from "../../../network/Codec.js"
+import { decodeSync, encodeSync } from "../../../network/Codec.js"
+import { around } from "../../../network/internal/channels/declarations.js"
+import type { Frame } from "../../../storage/Storage.js"
+import { cut } from "../Fragments.js"
+import type { Description, Disk, Lifetime, Mark } from "./rules.js"
+
+/** The first version of the network protocol in which nodes compare their disks. */
+export const firstComparing = 6
+
+/** Why a disk must not take part. */
+export interface Suspicion {
+  readonly cause: string
+  /** With this word an operator accepts the disk. */
+  readonly token: string
+}
+
+export interface Stored {
+  readonly disk: Disk
+  /** The number of opens of the journal. */
+  readonly opens: number
+  /** The generation with which the disk replaces all marks that it lacks. */
+  readonly nextGeneration: number
+  readonly suspicion: Suspicion | undefined
+  readonly marks: ReadonlyMap<NodeId, Mark>
+}
+
+export interface Question {
+  readonly _tag: "Question"
+  readonly round: number
+  readonly sender: Description
+}
+
+/** `lifetime` and `round` are those of the question, and `mark` is what the sender remembered before it. */
+export interface Answer {
+  readonly _tag: "Answer"
+  readonly lifetime: number
+  readonly round: number
+  readonly sender: Description
+  readonly mark: Mark | undefined
+}
+
+interface Progress {
+  readonly _tag: "Progress"
+  readonly lifetime: number
+  readonly position: number
+}
+
+export class DiskMessage {
+  constructor(readonly content: Question | Answer | Progress) {}
+}
+
+const { boolean, string, varint } = C
+const history = C.list(varint)
+const lifetimes = C.refine(
+  C.list(C.struct<Lifetime>({ id: varint, start: varint })),
+  (all): all is ReadonlyArray<Lifetime> => all.length > 0,
+  "a disk without a lifetime"
+)
+const disk = { id: varint, generation: varint, isAdopted: boolean, lifetimes, history }
+const sender = C.struct<Description>({ ...disk, position: varint, isWaiting: boolean, declared: history })
+const mark = C.struct<Mark>({
+  disk: varint,
+  generation: varint,
+  lifetime: varint,
+  position: varint,
+  mayBeDropped: boolean
+})
+
+const stored = C.struct<Stored>({
+  disk: C.struct<Disk>(disk),
+  opens: varint,
+  nextGeneration: varint,
+  suspicion: C.optional(C.struct<Suspicion>({ cause: string, token: string })),
+  marks: C.map(C.nodeId, mark)
+})
+
+const content = C.union<DiskMessage["content"]>("message about a disk", {
+  Question: [0, { round: varint, sender }],
+  Answer: [1, { lifetime: varint, round: varint, sender, mark: C.optional(mark) }],
+  Progress: [2, { lifetime: varint, position: varint }]
+})
+
+const nothing = new Uint8Array()
+
+export const frameOf = (
+  identity: Stored,
+  frame = cut(nothing, 0, 0, nothing)
+): Frame => [...frame, encodeSync(stored, identity)]
+
+export const storedIn = (frames: ReadonlyArray<Frame>): Stored | undefined => {
+  const bytes = frames.findLast((frame) => frame.length > 3)?.[3]
+  return bytes && decodeSync(stored, bytes)
+}
+
+const head = 239
+
+export const withDiskMessages = <M>(codec: Codec<M>): Codec<M | DiskMessage> =>
+  around<M, M | DiskMessage>(codec, (inner) => ({
+    encode: (message, writer) => {
+      if (!(message instanceof DiskMessage)) return inner.encode(message, writer)
+      writer.u8(head)
+      writer.u8(0)
+      content.encode(message.content, writer)
+    },
+    decode: (reader) => {
+      const { bytes, offset } = reader
+      if (bytes[offset] !== head || bytes[offset + 1] !== 0) return inner.decode(reader)
+      reader.u16()
+      return new DiskMessage(content.decode(reader))
+    }
+  }))

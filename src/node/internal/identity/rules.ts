@@ -1,0 +1,110 @@
+/**
+ * The identities of disks and clusters, and the rules that compare them. A *position* is a sequence number of a journal.
+ *
+ * A disk lists its lifetimes. A peer keeps a *mark*: the lifetime and the position at which it last saw the disk. Only
+ * durable positions are shown, so a disk that does not contain a mark has lost something that it had stored.
+ *
+ * @internal
+ */
+
+/** The time from one open of a journal to the next. */
+export interface Lifetime {
+  /** Random, so that two starts from one copy differ. */
+  readonly id: number
+  /** The position at the open. */
+  readonly start: number
+}
+
+/** The random numbers of the disks with which a cluster began. Empty if they are unknown. */
+export type History = ReadonlyArray<number>
+
+export interface Disk {
+  readonly id: number
+  /** Grows when a disk replaces what peers remember. Marks of earlier generations no longer count. */
+  readonly generation: number
+  /** Whether it had data before it had an id: those of an earlier release. */
+  readonly isAdopted: boolean
+  /** The latest lifetimes, the oldest first. Never empty. */
+  readonly lifetimes: ReadonlyArray<Lifetime>
+  readonly history: History
+}
+
+/** What a node says of itself. */
+export interface Description extends Disk {
+  readonly position: number
+  /** Whether it waits for its admission. It promises nothing meanwhile, so peers keep the mark of its predecessor. */
+  readonly isWaiting: boolean
+  /** The history that its protocol keeps. A node with such a history has no other. */
+  readonly declared: History
+}
+
+export interface Mark {
+  readonly disk: number
+  readonly generation: number
+  readonly lifetime: number
+  readonly position: number
+  /** Whether an earlier release may have run since. Its checkpoints drop the identity of a disk. */
+  readonly mayBeDropped: boolean
+}
+
+const maxLifetimes = 16
+const maxHistory = 256
+
+export const opened = (disk: Disk | undefined, lifetime: Lifetime): Disk =>
+  disk === undefined
+    ? { id: lifetime.id, generation: 0, isAdopted: lifetime.start > 0, lifetimes: [lifetime], history: [] }
+    : { ...disk, lifetimes: [...disk.lifetimes.slice(1 - maxLifetimes), lifetime] }
+
+export const lifetimeOf = ({ lifetimes }: Disk): number => lifetimes.at(-1)!.id
+
+export const markOf = (node: Description): Mark => ({
+  disk: node.id,
+  generation: node.generation,
+  lifetime: lifetimeOf(node),
+  position: node.position,
+  mayBeDropped: false
+})
+
+/** Whether a disk has everything that a peer has seen under its name. */
+export const contains = (disk: Disk, mark: Mark): boolean => {
+  const { lifetimes } = disk
+  const isBefore = mark.position <= lifetimes[0]!.start
+  if (mark.generation < disk.generation) return true
+  if (mark.disk !== disk.id) return mark.mayBeDropped && disk.isAdopted && isBefore
+  const index = lifetimes.findIndex(({ id }) => id === mark.lifetime)
+  return index < 0 ? isBefore : mark.position <= (lifetimes[index + 1]?.start ?? Infinity)
+}
+
+export const isOtherDisk = (disk: Disk, mark: Mark | undefined): boolean =>
+  mark !== undefined && mark.disk !== disk.id && !contains(disk, mark)
+
+/** Whether a disk has data of no known cluster, in the place of the disk that a peer remembers. */
+export const isOfUnknownOrigin = (node: Description, mark: Mark | undefined): boolean =>
+  node.isAdopted && !node.isWaiting && node.history.length + node.declared.length === 0 && isOtherDisk(node, mark)
+
+const overlap = (one: History, other: History): boolean => one.some((number) => other.includes(number))
+
+export const areApart = (one: History, other: History): boolean =>
+  one.length > 0 && other.length > 0 && !overlap(one, other)
+
+/** Whether the histories show that two nodes belong to one cluster. */
+export const areTogether = (one: Description, other: Description): boolean =>
+  overlap(one.history, other.history) || overlap(one.declared, other.declared)
+
+/** Whether a peer has no history from before this disk. */
+export const isCofounder = (own: Disk, { history }: Disk): boolean => history.length === 0 || history.includes(own.id)
+
+/**
+ * Returns the history for a node that has none, from the members that have answered. It takes one on which more than
+ * `liars` agree. Otherwise it begins one with more than half of the `others`, so all histories of a cluster overlap.
+ */
+export const historyFrom = (own: Disk, answered: ReadonlyArray<Disk>, others: number, liars: number): History => {
+  // the shortest first, so that a long lie displaces nothing
+  const histories = answered.map(({ history }) => history).sort((a, b) => a.length - b.length)
+  for (const number of new Set(histories.flatMap((history) => history.slice(0, maxHistory)))) {
+    const agreeing = histories.filter((history) => history.includes(number))
+    if (agreeing.length > liars) return [...new Set(agreeing.flat())].slice(0, maxHistory)
+  }
+  const founders = answered.filter((peer) => isCofounder(own, peer))
+  return 2 * founders.length > others ? [own, ...founders].map(({ id }) => id) : []
+}

@@ -1,0 +1,242 @@
+/** Stories of blank, older and foreign disks, for each protocol that keeps promises on them. */
+import { afterEach, describe, expect, it, vi } from "@effect/vitest"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Option from "effect/Option"
+import * as Deterministic from "synod/lab/testing/Deterministic"
+import { machineOf } from "synod/lab/testing/internal/nodes/cluster"
+import * as Nodes from "synod/lab/testing/Nodes"
+import { raftAtRest } from "synod/services/internal/replica/algorithms/storedData"
+import { found } from "synod/services/internal/replica/bootstrap"
+import * as KeyValue from "synod/services/KeyValue"
+import * as MultiPaxos from "synod/services/MultiPaxos"
+import { MutualExclusion } from "synod/services/MutualExclusion"
+import * as Pbft from "synod/services/Pbft"
+import * as Raft from "synod/services/Raft"
+import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
+import * as MemoryDisk from "synod/storage/MemoryDisk"
+import * as Storage from "synod/storage/Storage"
+import { scaled } from "../scale.js"
+
+const abc = ["a", "b", "c"]
+
+const story = (name: string, body, seeds = 2) =>
+  it(name, async () => {
+    for (let seed = 1; seed <= scaled(seeds); seed++) {
+      const { exit } = await Effect.runPromise(Deterministic.run(Effect.gen(body), { seed }))
+      if (exit._tag === "Failure") throw new Error(`seed ${seed}: ${Cause.pretty(exit.cause)}`)
+    }
+  })
+
+function* start(nodes: ReadonlyArray<string>, layerOf) {
+  const cluster = yield* Nodes.make()
+  const logs: Array<string> = []
+  const logger = Logger.add(Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`)))
+  const layer = (node: string) => Layer.provide(layerOf({ node, nodes }), logger)
+  const all = yield* Effect.forEach(nodes, (node) => cluster.start(node, layer(node)))
+  return { all, cluster, layer, log: () => logs.join("\n") }
+}
+
+const storeOn = (layer, more = {}) => (options) => Layer.provide(KeyValue.layer, layer({ ...options, ...more }))
+const within = { within: "1 minute" } as const
+const put = (node, value: string) => Nodes.eventually(Effect.asVoid(node.run(KeyValue.put("order", value))), within)
+const get = (node) => Nodes.eventually(Effect.map(node.run(KeyValue.get("order")), Option.getOrNull), within)
+const status = (node) => node.run(Effect.flatMap(KeyValue.KeyValue, ({ replica }) => replica.status))
+const copyOf = (node) => machineOf(node).disk.copy().journals
+const each = (nodes, action) => Effect.forEach(nodes, action)
+const rest = Effect.sleep("5 seconds")
+const tokenIn = (text: string) => /SYNOD_ACCEPT_DISK=(\w+)/.exec(text)![1]
+
+afterEach(() => void vi.unstubAllEnvs())
+
+describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks: %s", (_, algorithm) => {
+  /** Only a and b have "paid", and b has gone back to a copy from its running process. All are down. */
+  function* slip(options = {}) {
+    const world = yield* start(abc, storeOn(algorithm, options))
+    const [a, b, c] = world.all
+    yield* each(world.all, (node) => put(node, "open"))
+    yield* rest
+    yield* c.stop
+    yield* put(a, "open")
+    const putBack = copyOf(b)
+    yield* put(a, "paid")
+    yield* b.kill
+    yield* a.stop
+    putBack()
+    return world
+  }
+
+  for (const options of [{}, { checkpointBytes: 1, snapshotEvery: 2 }]) {
+    story(`an older copy waits for a distant witness, and votes again: ${JSON.stringify(options)}`, function*() {
+      const { all, all: [a, b, c], cluster, log } = yield* slip(options)
+      yield* cluster.setLinks(a, [b, c], { delay: { _tag: "Constant", millis: 700 } })
+      yield* each(all, (node) => node.restart())
+      yield* rest
+      yield* cluster.heal
+      expect(yield* each(all, get)).toEqual(["paid", "paid", "paid"])
+      expect(log()).toContain("older copy")
+      yield* rest
+      yield* a.kill
+      yield* b.restart()
+      yield* put(b, "sent")
+    })
+  }
+
+  story("an older copy that was noticed does not vote after a restart without its witness", function*() {
+    const { all: [a, b, c] } = yield* slip()
+    yield* each([a, b], (node) => node.restart())
+    yield* rest
+    yield* a.kill
+    yield* each([b, c], (node) => node.restart())
+    yield* rest
+    expect((yield* status(c)).leader).toBeUndefined()
+    expect((yield* status(b)).problem).toContain("older copy")
+    yield* a.restart()
+    expect(yield* get(b)).toBe("paid")
+  })
+
+  story("without a majority of the others, an operator can accept the copy", function*() {
+    const { all: [a, b] } = yield* slip()
+    yield* each([a, b], (node) => node.restart())
+    yield* rest
+    vi.stubEnv("SYNOD_ACCEPT_DISK", `other, ${tokenIn((yield* status(b)).problem)}`)
+    yield* b.restart()
+    expect(yield* get(b)).toBe("paid")
+  })
+
+  story("a majority that started on wrong folders serves again on the right ones", function*() {
+    const { all, all: [a, b, c], layer } = yield* start(abc, storeOn(algorithm))
+    yield* each(all, (node) => put(node, "paid"))
+    yield* rest
+    yield* each([b, c], (node) => node.stop)
+    yield* each([b, c], (node) => node.restart({ layer: Layer.provide(layer(node.name), Storage.layerMemory) }))
+    yield* rest
+    yield* each([b, c], (node) => node.restart({ layer: layer(node.name) }))
+    expect(yield* get(a)).toBe("paid")
+  })
+
+  story("a disk that was replaced does not vote when it comes back, even with the same seed", function*() {
+    const { all, all: [a, b, c], layer } = yield* start(abc, storeOn(algorithm, { seed: 7 }))
+    yield* each(all, (node) => put(node, "open"))
+    yield* rest
+    yield* b.restart({ layer: Layer.provide(layer("b"), Storage.layerMemory) })
+    yield* rest
+    yield* c.stop
+    yield* put(a, "paid")
+    yield* each([a, b], (node) => node.kill)
+    yield* each([b, c], (node) => node.restart({ layer: layer(node.name) }))
+    yield* rest
+    expect((yield* status(c)).leader).toBeUndefined()
+    yield* a.restart()
+    expect(yield* get(b)).toBe("paid")
+  })
+
+  story("kills on lossy links accuse nobody", function*() {
+    const { all, cluster, log } = yield* start(abc, storeOn(algorithm, { checkpointBytes: 300 }))
+    yield* cluster.setLinks(all, all, { loss: 0.2, delay: { _tag: "Constant", millis: 10 } })
+    for (let i = 0; i < 60; i++) {
+      if (i % 10 === 0) yield* put(all[0], `${i}`)
+      yield* all[i % 3].restart()
+      yield* Effect.sleep(i * i % 97)
+    }
+    expect(yield* each(all, get)).toEqual(["50", "50", "50"])
+    expect(log()).not.toMatch(/older copy|is blank|another cluster/)
+  })
+})
+
+const keys = Pbft.generateKeys()
+const pbft = storeOn((options) =>
+  Pbft.layer({
+    ...options,
+    snapshotEvery: 4,
+    authentication: {
+      _tag: "Hmac",
+      privateKey: keys.privateKey,
+      publicKeys: Object.fromEntries(options.nodes.map((node) => [node, keys.publicKey])),
+      secrets: Object.fromEntries(options.nodes.map((node) => [node, "secret"]))
+    }
+  })
+)
+
+describe("disks: the folder of an earlier cluster", () => {
+  const restored = ({ node, nodes }) => {
+    const { machine } = KeyValue.KeyValue
+    const state = Effect.succeed({ state: machine.initial, revision: 0 })
+    return found({ cluster: "synod", node, nodes }, machine, raftAtRest(machine, { pagedImageBytes: 4_194_304, snapshotEvery: 4_096 }), state)
+  }
+
+  function* twoClusters(nodes, layerOf, prepare = (_) => Effect.void) {
+    const folders = []
+    const { all, log } = yield* start(nodes, (options) =>
+      Layer.suspend(() => folders.length === 0 ? Layer.empty : Layer.provide(layerOf(options), folders.at(-1)[options.node])))
+    const begin = Effect.gen(function*() {
+      yield* each(all, (node) => node.stop)
+      folders.push(Object.fromEntries(nodes.map((node) => [node, Storage.layerMemoryDisk(MemoryDisk.make())])))
+      for (const node of nodes) yield* Effect.provide(prepare({ node, nodes }), folders.at(-1)[node])
+    })
+    yield* begin
+    yield* each(all, (node) => node.restart())
+    for (let i = 0; i < 10; i++) yield* put(all[0], "trial")
+    yield* begin
+    return { all, log, slip: () => folders[1].a = folders[0].a }
+  }
+
+  for (const [name, ...parts] of [["PBFT", [...abc, "d"], pbft], ["a restored cluster", abc, storeOn(Raft.layer), restored]]) {
+    story(`stops its node, and changes nothing: ${name}`, function*() {
+      const { all, all: [a, ...others], slip } = yield* twoClusters(...parts)
+      yield* each(all, (node) => node.restart())
+      yield* put(a, "production")
+      yield* rest
+      yield* a.stop
+      slip()
+      yield* a.restart()
+      yield* rest
+      expect(yield* status(a)).toMatchObject({ role: "stopped", problem: expect.stringContaining("another cluster") })
+      for (const node of others) expect(yield* get(node)).toBe("production")
+    })
+  }
+
+  story("does not give its state to a new cluster of PBFT", function*() {
+    const { all, all: [a, b], slip } = yield* twoClusters([...abc, "d"], pbft)
+    slip()
+    for (const node of all) yield* Effect.zipRight(node.restart(), rest)
+    expect(yield* Nodes.eventually(Effect.map(b.run(KeyValue.get("order")), (one) => [one]), within)).toEqual([Option.none()])
+    expect((yield* status(a)).role).toBe("stopped")
+  })
+})
+
+describe.each([
+  ["PBFT with f = 0", pbft],
+  ["mutual exclusion", MutualExclusion.layerRicartAgrawala],
+  ["two-phase commit", (options) => TwoPhaseCommit.layer({ ...options, participants: [] })],
+  ["Paxos Commit", (options) => TwoPhaseCommit.layerPaxosCommit({ ...options, participants: [] })]
+])("disks: %s", (_, layerOf) => {
+  for (const slip of ["blank", "older copy"]) {
+    story(`a node stops, stays out without a witness, and returns on its right folder: ${slip}`, function*() {
+      const { all: [a, ...others], log } = yield* start(abc, layerOf)
+      const blank = copyOf(a)
+      yield* rest
+      const older = copyOf(a)
+      yield* a.restart()
+      yield* rest
+      yield* a.stop
+      const right = copyOf(a)
+      ;(slip === "blank" ? blank : older)()
+      yield* a.restart()
+      yield* rest
+      expect(log()).toMatch(new RegExp(`a stops: .*${slip}.*latest folder`))
+      yield* each(others, (node) => node.kill)
+      yield* a.restart()
+      yield* rest
+      expect(yield* a.status).toBe("failed")
+      right()
+      const before = log()
+      yield* each([a, ...others], (node) => node.restart())
+      yield* rest
+      expect(log().slice(before.length)).not.toContain("stops")
+      expect(yield* each([a, ...others], (node) => node.status)).toEqual(["running", "running", "running"])
+    }, 1)
+  }
+})
