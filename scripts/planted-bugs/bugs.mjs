@@ -147,10 +147,10 @@ export const bugs = [
   },
   {
     name: "older-copy-is-not-admitted",
-    file: `${replica}/algorithms/olderData.ts`,
-    at: "if («!isBeyond» ||",
-    bug: "true",
-    needs: ["raft", "older copy"]
+    file: "src/node/internal/identity/DiskCheck.ts",
+    at: "&& «!this.onLoss(link.node, mark)»",
+    bug: "false",
+    needs: ["multi-paxos", "older copy"]
   },
   {
     name: "histories-mix",

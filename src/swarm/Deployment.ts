@@ -17,6 +17,7 @@ import { names } from "./configuration.js"
 import { PageUse } from "./judges/PageUse.js"
 import { Traffic } from "./judges/Traffic.js"
 import { type Moment, probedNetwork, probedStorage } from "./probes.js"
+import { StoredIdentities } from "./StoredIdentities.js"
 import type { At, Ground, Plan, Run, Start } from "./Workload.js"
 
 export interface Replicated {
@@ -40,6 +41,7 @@ export class Host {
   stalledUntil = 0
   /** The pages of the present process, by journal. */
   pageUses = new Map<string | undefined, { readonly leak: () => string | undefined }>()
+  readonly identities = new StoredIdentities()
   /** The revision of the backup with which its cluster began. */
   restoredAt: number | undefined
 
@@ -174,7 +176,7 @@ export class Deployment {
       return use.pages
     }
     return Layer.effectContext(Effect.map(Effect.all([Network, Storage]), ([network, storage]) => {
-      const services = Context.make(Storage, probedStorage(storage, notice, follow)).pipe(
+      const services = Context.make(Storage, probedStorage(host.identities.follow(storage), notice, follow)).pipe(
         Context.add(Network, probedNetwork(network, this.parts.maxMessageBytes, notice, onOversized, admits))
       )
       return restoredAt === undefined

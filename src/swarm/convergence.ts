@@ -40,18 +40,6 @@ export const health = (deployment: Deployment, node: string): Obstacle =>
 export const healthOfAll = (deployment: Deployment): Obstacle =>
   Effect.suspend(() => firstOf(deployment.members, (node) => health(deployment, node)))
 
-/** Each voter has acknowledged an entry. A member of a new cluster serves before its disk has stored its admission. */
-export const acknowledgements = (deployment: Deployment): Obstacle =>
-  firstOf(
-    deployment.members,
-    (node) =>
-      ofReplicas(deployment, node, ({ replica }) =>
-        Effect.map(replica.status, ({ peers }) => {
-          const late = peers.find((peer) => peer.match === 0 && peer.lag > 0 && deployment.members.includes(peer.node))
-          return late && `${late.node} has acknowledged nothing`
-        }))
-  )
-
 /** Each machine has a leader. A shared log serves without one, but then no lease ends. */
 export const leadership = (deployment: Deployment): Obstacle =>
   Effect.gen(function*() {

@@ -423,10 +423,11 @@ export class Incarnation<P extends Vocabulary> {
     const replacing = this.journal.checkpoint(pieces, this.sequenceDurable)
     const done = (error?: AppendError) =>
       Deferred.unsafeDone(renewed, error === undefined ? Effect.void : Effect.fail(error))
-    const beside = frameBeside(codecs, durable)
-    const leftOut = this.disks?.identity.frame(beside) ?? beside
-    if (leftOut === undefined) done()
-    else this.journal.unsafeAppend(leftOut, done)
+    const leftOut = [frameBeside(codecs, durable), this.disks?.identity.frame()].filter((frame) => frame !== undefined)
+    if (leftOut.length === 0) done()
+    for (const frame of leftOut) {
+      this.journal.unsafeAppend(frame, (error) => (error !== undefined || frame === leftOut.at(-1)) && done(error))
+    }
     return Effect.matchEffect(Effect.zipRight(Deferred.await(renewed), replacing), {
       onSuccess: () =>
         Effect.sync(() => {

@@ -71,7 +71,7 @@ export const pbft: Foundation = {
   name: "pbft",
   rareEvents: [],
   states: ["whole", "pages", "packed"],
-  excludes: ["members", "leadership transfer", "restore", "upgrade", "older copy", "wrong store"],
+  excludes: ["members", "leadership transfer", "restore", "upgrade", "wrong store"],
   draw: (run) =>
     Effect.sync(() => {
       const { nodes, tempo } = run.configuration

@@ -1,11 +1,11 @@
 /** The tasks in which a member starts without its data, or with data that do not fit. */
 import * as Effect from "effect/Effect"
 import { machineOf } from "../../lab/testing/internal/nodes/cluster.js"
-import { firstOf, health } from "../convergence.js"
+import { health } from "../convergence.js"
 import type { Host } from "../Deployment.js"
 import { type TaskContext, wake } from "./TaskContext.js"
 
-const slips = ["older copy of a folder", "older journal", "lost state on disk"] as const
+const slips = ["older copy of a folder", "replaced disk", "older journal", "lost state on disk"] as const
 
 export class DiskTasks {
   constructor(private readonly context: TaskContext) {}
@@ -27,8 +27,9 @@ export class DiskTasks {
   }
 
   /**
-   * Starts a member from an older copy of its folder, or of a part of it. The others first store all that it has
-   * acknowledged, because it may vote before it notices the slip.
+   * Starts a member from an older copy of its folder or of a part of it, or from a disk that has been replaced. It may
+   * have acknowledged writes that only one other member has. Faults may cut it off from any peer, so each must be able to
+   * tell.
    */
   goBack(): Effect.Effect<void> {
     const { deployment, run } = this.context
@@ -38,39 +39,32 @@ export class DiskTasks {
       yield* this.context.allHealthy
       const host = deployment.hostOf(this.context.anyMember())
       const machine = machineOf(host.node)
-      const copy = machine.disk.copy()
-      const slip = draws.pick(state === "disk" ? slips : [slips[0]])
-      run.used("older copy")
-      yield* Effect.sleep(draws.size(tempo, 6 * tempo))
-      host.isIdle = true
-      yield* host.node.kill
+      const [copy, disks] = [machine.disk.copy(), host.identities.copy()]
+      const slip = draws.pick(state === "disk" ? slips : slips.slice(0, 2))
       const others = members.filter((node) => node !== host.start.node)
-      yield* this.untilStored(others)
+      const unaware = () => others.find((node) => !deployment.hostOf(node).identities.canTell(host.node.name, disks))
+      run.used("older copy")
+      this.leaveLoneStart(host)
+      if (slip === "replaced disk") yield* host.node.restart({ disk: "blank" })
+      yield* Effect.sleep(draws.size(tempo, 6 * tempo))
+      if (slip !== "replaced disk" && unaware() !== undefined) yield* host.node.restart() // an idle journal does not grow
+      yield* this.context.until("a member that cannot tell the copy", Effect.sync(unaware))
+      if (draws.chance(0.5)) {
+        run.strike(draws.pick(others), "isolation", 2 * tempo)
+        yield* Effect.sleep(draws.size(1, 2 * tempo))
+      }
+      host.isIdle = true
       yield* host.node.kill
       run.tell(`${host.start.node} gets a slip: ${slip}`)
       if (slip !== "lost state on disk") copy.journals()
-      if (slip === "older copy of a folder") copy.states()
+      if (slip === "older copy of a folder" || slip === "replaced disk") copy.states()
       else machine.damage = slip === "older journal" ? "journal" : "row" // it may refuse to start, or repair itself
       if (slip === "lost state on disk") machine.disk.states.erase()
-      this.leaveLoneStart(host)
       yield* wake(host)
       yield* this.context.until(`a member after its slip (${slip})`, health(deployment, host.start.node))
       if (machine.damage !== undefined) this.context.damaged = host.start.node
       run.count(slip)
     })
-  }
-
-  /** Waits until these members have all commands on their disks. A member can serve while its own sync is late. */
-  private untilStored(nodes: ReadonlyArray<string>): Effect.Effect<void> {
-    const { deployment, run } = this.context
-    const healthy = this.context.until("the other members", firstOf(nodes, (node) => health(deployment, node)))
-    const synced = Effect.suspend(() =>
-      Effect.sleep(
-        Math.max(0, ...nodes.map((node) => machineOf(deployment.hostOf(node).node).disk.busyUntil - run.now())) + 1
-      )
-    )
-    // a frame may wait for the sync after the present one
-    return Effect.all([healthy, synced, synced, healthy], { discard: true })
   }
 
   /** Starts a member with the other kind of store, on its disk or a blank one, and corrects that later. */

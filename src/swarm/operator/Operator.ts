@@ -31,6 +31,7 @@ export const rareEvents = [
   "blank member admitted",
   "late node",
   "older copy of a folder",
+  "replaced disk",
   "older journal",
   "lost state on disk",
   "foreign node refused",

@@ -1,6 +1,6 @@
 /** What the tasks of the operator share. */
 import * as Effect from "effect/Effect"
-import { acknowledgements, firstOf, healthOfAll } from "../convergence.js"
+import { healthOfAll } from "../convergence.js"
 import type { Deployment, Host } from "../Deployment.js"
 import type { Ground, Run } from "../Workload.js"
 
@@ -25,7 +25,7 @@ export class TaskContext {
 
   /** Waits until all members vote. */
   readonly allHealthy: Effect.Effect<void> = Effect.suspend(() =>
-    this.until("all members", firstOf([healthOfAll, acknowledgements], (check) => check(this.deployment)))
+    this.until("all members", healthOfAll(this.deployment))
   )
 
   anyMember(): string {

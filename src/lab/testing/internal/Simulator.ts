@@ -113,8 +113,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly failures = new Failures()
   readonly warnings: Warnings | undefined
   turns = 0
-  /** A program that never spins can raise it, so that a crowded instant does not skip to a distant timer. */
+  /** A program that never spins can raise it, so that a crowded instant takes no time. */
   patience = patience
+  private strideMillis = 0
   private readonly ready = new Ring<Task>()
   private readonly fibers = new Roster()
   private readonly coordinators = new Coordinators()
@@ -483,7 +484,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
         if (this.ready.length > 0 && this.instant < this.patience) this.turn()
         else {
           this.instant = 0
-          if (!this.timers.advance() && this.ready.length === 0) return this.standStill()
+          // a crowded instant must not skip to a distant timeout, and a fiber that spins must still reach it
+          this.strideMillis = this.ready.length === 0 ? 0 : 1 + 2 * this.strideMillis
+          if (!this.timers.advance(this.strideMillis || Infinity) && this.ready.length === 0) return this.standStill()
         }
       }
     } catch (defect) { // a callback that the program passed to a timer has thrown

@@ -46,12 +46,12 @@ export class Timers {
 
   /**
    * Advances to the next timer, and fires all timers of this instant in the order in which they were set. Returns false
-   * if there is no timer.
+   * if there is no timer. Time advances by at most `mostMillis`.
    */
-  advance(): boolean {
+  advance(mostMillis = Infinity): boolean {
     const next = this.next()
     if (next === undefined) return false
-    this.now = next.at
+    this.now = Math.min(next.at, this.now + mostMillis)
     const before = this.set // timers that these callbacks set for the same instant come after the fibers that they wake
     for (let timer: Timer | undefined = next; timer !== undefined; timer = this.next()) {
       if (timer.at > this.now || timer.order >= before) break

@@ -111,10 +111,9 @@ export class Identity {
     this.ownVersion = ++this.version
   }
 
-  /** `frame` is a whole frame with notes, and defaults to an empty one. */
-  frame(frame?: Frame): Frame {
+  frame(): Frame {
     const { disk, marks, nextGeneration, opens, suspicion } = this
-    return frameOf({ disk, opens, nextGeneration, suspicion, marks }, frame)
+    return frameOf({ disk, opens, nextGeneration, suspicion, marks })
   }
 
   /** Writes what has changed. `append` returns false if the disk is busy. */

@@ -1,7 +1,7 @@
 /**
  * The stored identity of a disk, and the messages about it.
  *
- * The identity is the fourth part of a frame, which earlier releases skip. The last one counts. The
+ * The identity is the fourth part of an otherwise empty frame, which earlier releases skip. The last one counts. The
  * messages share the channel of the protocol. They begin with a varint in a longer form than any writer uses.
  *
  * @internal
@@ -95,8 +95,7 @@ const nothing = new Uint8Array()
 
 export const frameOf = (
   identity: Stored,
-  frame = cut(nothing, 0, 0, nothing)
-): Frame => [...frame, encodeSync(stored, identity)]
+): Frame => [...cut(nothing, 0, 0, nothing), encodeSync(stored, identity)]
 
 export const storedIn = (frames: ReadonlyArray<Frame>): Stored | undefined => {
   const bytes = frames.findLast((frame) => frame.length > 3)?.[3]

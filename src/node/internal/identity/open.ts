@@ -16,9 +16,9 @@ import { acceptance, type DiskPolicy, explain } from "./policy.js"
 /** Not from the seed of the node, which would give a blank disk the id of the lost one. */
 const newId = Effect.map(Random.next, (fraction) => Math.floor(fraction * 2 ** 48))
 
-/** Adds a new identity to the last frame of data that are written without a node. */
-export const withIdentity = (frame: Frame, recovered: Recovered): Effect.Effect<Frame> =>
-  Effect.map(newId, (id) => new Identity(recovered, id, []).frame(frame))
+/** Returns the identity of data that are written without a node. */
+export const firstIdentity = (recovered: Recovered): Effect.Effect<Frame> =>
+  Effect.map(newId, (id) => new Identity(recovered, id, []).frame())
 
 export const openIdentity = <P extends Vocabulary>(
   node: NodeId,

@@ -6,7 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Vocabulary } from "../../../core/Protocol.js"
-import { withIdentity } from "../../../node/internal/identity/open.js"
+import { firstIdentity } from "../../../node/internal/identity/open.js"
 import { frameBeside, Pieces } from "../../../node/internal/Pieces.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import { Storage } from "../../../storage/Storage.js"
@@ -54,7 +54,8 @@ export const found = <S, C, R, P extends Vocabulary, E>(
     const origin = frameBeside<Remembering<P>>(codecs, durable)! // there is an origin
     yield* journal.append(origin)
     yield* journal.checkpoint(new Pieces(codecs.durable, durable), 1)
-    yield* journal.append(yield* withIdentity(origin, journal.recovered))
+    yield* journal.append(origin)
+    yield* journal.append(yield* firstIdentity(journal.recovered))
     made.release()
   }))
 

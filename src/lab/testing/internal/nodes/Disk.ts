@@ -118,7 +118,18 @@ export class Disk {
 
   /** Copies the disk at one moment. Each function puts a part of the copy back, while the node is down. */
   copy(): { readonly journals: () => void; readonly states: () => void } {
-    return { journals: this.memory.copy(), states: this.states.copy() }
+    const { memory, states } = this
+    const [putJournals, putStates] = [memory.copy(), states.copy()]
+    return {
+      journals: () => {
+        this.memory = memory // also after a wipe
+        putJournals()
+      },
+      states: () => {
+        this.states = Object.assign(states, { failure: this.states.failure })
+        putStates()
+      }
+    }
   }
 
   /** Returns what was damaged, or undefined if the disk is empty. */
