@@ -32,9 +32,11 @@ export class StoredIdentities {
 
   /** The disks of a start from a copy that is taken now. */
   copy(): Disks {
-    return new Map([...this.journals].flatMap(([name, { stats, stored }]) =>
-      stored === undefined ? [] : [[name, opened(stored.disk, { id: -1, start: stats().lastSequence })] as const]
-    ))
+    return new Map(
+      [...this.journals].flatMap(([name, { stats, stored }]) =>
+        stored === undefined ? [] : [[name, opened(stored.disk, { id: -1, start: stats().lastSequence })] as const]
+      )
+    )
   }
 
   /** Whether this node has stored, for each journal, that a peer has gone beyond a copy. */

@@ -164,13 +164,23 @@ describe("disks: the folder of an earlier cluster", () => {
   const restored = ({ node, nodes }) => {
     const { machine } = KeyValue.KeyValue
     const state = Effect.succeed({ state: machine.initial, revision: 0 })
-    return found({ cluster: "synod", node, nodes }, machine, raftAtRest(machine, { pagedImageBytes: 4_194_304, snapshotEvery: 4_096 }), state)
+    return found(
+      { cluster: "synod", node, nodes },
+      machine,
+      raftAtRest(machine, { pagedImageBytes: 4_194_304, snapshotEvery: 4_096 }),
+      state
+    )
   }
 
-  function* twoClusters(nodes, layerOf, prepare = (_) => Effect.void) {
+  function* twoClusters(nodes, layerOf, prepare = () => Effect.void) {
     const folders = []
-    const { all, log } = yield* start(nodes, (options) =>
-      Layer.suspend(() => folders.length === 0 ? Layer.empty : Layer.provide(layerOf(options), folders.at(-1)[options.node])))
+    const { all, log } = yield* start(
+      nodes,
+      (options) =>
+        Layer.suspend(() =>
+          folders.length === 0 ? Layer.empty : Layer.provide(layerOf(options), folders.at(-1)[options.node])
+        )
+    )
     const begin = Effect.gen(function*() {
       yield* each(all, (node) => node.stop)
       folders.push(Object.fromEntries(nodes.map((node) => [node, Storage.layerMemoryDisk(MemoryDisk.make())])))
@@ -183,7 +193,14 @@ describe("disks: the folder of an earlier cluster", () => {
     return { all, log, slip: () => folders[1].a = folders[0].a }
   }
 
-  for (const [name, ...parts] of [["PBFT", [...abc, "d"], pbft], ["a restored cluster", abc, storeOn(Raft.layer), restored]]) {
+  for (
+    const [name, ...parts] of [["PBFT", [...abc, "d"], pbft], [
+      "a restored cluster",
+      abc,
+      storeOn(Raft.layer),
+      restored
+    ]]
+  ) {
     story(`stops its node, and changes nothing: ${name}`, function*() {
       const { all, all: [a, ...others], slip } = yield* twoClusters(...parts)
       yield* each(all, (node) => node.restart())
@@ -202,7 +219,9 @@ describe("disks: the folder of an earlier cluster", () => {
     const { all, all: [a, b], slip } = yield* twoClusters([...abc, "d"], pbft)
     slip()
     for (const node of all) yield* Effect.zipRight(node.restart(), rest)
-    expect(yield* Nodes.eventually(Effect.map(b.run(KeyValue.get("order")), (one) => [one]), within)).toEqual([Option.none()])
+    expect(yield* Nodes.eventually(Effect.map(b.run(KeyValue.get("order")), (one) => [one]), within)).toEqual([
+      Option.none()
+    ])
     expect((yield* status(a)).role).toBe("stopped")
   })
 })

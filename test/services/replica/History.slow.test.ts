@@ -50,7 +50,10 @@ const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0,
         const built = yield* Layer.buildWithScope(
           KeyValue.KeyValue.layer.pipe(
             Layer.provide(algorithm({ node, nodes, joins: !nodes.includes(node), seed: ++seed })),
-            Layer.provide([Layer.succeedContext(data), Layer.succeed(Network.Network, speaking(Context.get(network, Network.Network), protocol))]),
+            Layer.provide([
+              Layer.succeedContext(data),
+              Layer.succeed(Network.Network, speaking(Context.get(network, Network.Network), protocol))
+            ]),
             Layer.provide(logger)
           ),
           scope

@@ -298,18 +298,18 @@ export class DiskCheck<P extends Vocabulary> {
   /** Sends what is due, and returns the time at which more is. Traffic wakes the link of an unreachable peer. */
   private converse(link: Link<P["message"]>, now: number): number {
     const { identity } = this
+    const isReachable = this.endpoint!.reachable(link.node)
+    if (isReachable && link.reply !== undefined && link.reply.version <= identity.durableVersion) {
+      const { lifetime, mark, round } = link.reply
+      link.reply = undefined
+      this.tell(link, { _tag: "Answer", lifetime, round, mark, sender: this.describe() })
+    }
     if (this.runsEarlierRelease(link)) {
       identity.ranEarlierRelease(link.node)
       if (identity.isDurable) link.status = "confirmed"
       return Infinity
     }
-    if (!this.endpoint!.reachable(link.node)) return Infinity
-    if (link.reply !== undefined && link.reply.version <= identity.durableVersion) {
-      const { lifetime, mark, round } = link.reply
-      link.reply = undefined
-      this.tell(link, { _tag: "Answer", lifetime, round, mark, sender: this.describe() })
-    }
-    if (!identity.isDurable) return Infinity
+    if (!isReachable || !identity.isDurable) return Infinity
     if (now >= link.askAt) {
       link.asked(now)
       this.tell(link, { _tag: "Question", round: link.round, sender: this.describe() })

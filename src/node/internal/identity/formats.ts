@@ -94,7 +94,7 @@ const content = C.union<DiskMessage["content"]>("message about a disk", {
 const nothing = new Uint8Array()
 
 export const frameOf = (
-  identity: Stored,
+  identity: Stored
 ): Frame => [...cut(nothing, 0, 0, nothing), encodeSync(stored, identity)]
 
 export const storedIn = (frames: ReadonlyArray<Frame>): Stored | undefined => {
