@@ -346,7 +346,10 @@ const layer = <S extends Seat, M>(options: Options, protocol: Protocol<Words<S, 
     cluster: JSON.stringify([options.cluster ?? "synod", protocol.name, ...nodes]),
     channel: `mutual-exclusion/${options.name ?? "lock"}`,
     codecs: Codecs.codecsOf(schemas),
-    disks: { onLoss: { _tag: "Stop", advice: "stop all nodes, and start them all on blank disks" } },
+    disks: {
+      holds: "replies",
+      onLoss: { _tag: "Stop", advice: "stop all nodes, and start them all on blank disks" }
+    },
     checkpointBytes: 1_048_576 // each record is a whole state, and only the last one counts
   })
   return Layer.scoped(MutualExclusion, Effect.flatMap(host, (hosted) => serve(node, hosted))).pipe(

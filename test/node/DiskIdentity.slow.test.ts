@@ -259,3 +259,17 @@ describe.each([
     }, 1)
   }
 })
+
+story("disks: the first holder of a token does not enter again on a blank disk", function*() {
+  const { all: [a, b] } = yield* start(abc, MutualExclusion.layerSuzukiKasami)
+  const inside = []
+  const enter = (node) =>
+    Effect.fork(Effect.ignore(node.run(Effect.flatMap(
+      MutualExclusion,
+      (lock) => lock.withLock(Effect.zipRight(Effect.sync(() => inside.push(node.name)), Effect.never))
+    ))))
+  yield* Effect.zipRight(enter(b), rest)
+  yield* a.restart({ disk: "blank" })
+  yield* Effect.zipRight(enter(a), rest)
+  expect(inside).toEqual(["b"])
+})

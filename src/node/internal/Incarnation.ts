@@ -219,8 +219,17 @@ export class Incarnation<P extends Vocabulary> {
       measuresSilence: options.measuresSilence,
       sinks: {
         send: (to, message) => this.endpoint!.send(to, message), // the network is joined before the start
-        reply: (id, reply) => this.reply(id, reply),
-        emit: (event) => guarded(() => options.onEvent?.(event)),
+        reply: (id, reply) => {
+          const held = this.disks?.queueOf("replies")
+          if (held === undefined) this.reply(id, reply)
+          else held.push(() => this.reply(id, reply))
+        },
+        emit: (event) => {
+          const emit = () => options.onEvent?.(event)
+          const held = this.disks?.queueOf("events")
+          if (held === undefined) guarded(emit)
+          else held.push(() => guarded(emit))
+        },
         write: (position, bytes, notes) => this.write(position, bytes, notes),
         now,
         draw
@@ -367,7 +376,7 @@ export class Incarnation<P extends Vocabulary> {
     // the first frame of a lifetime has the layout of its values, so a checkpoint must not precede it
     const { durable, position } = this.driver.durableState
     const isPossible = this.noted > 0 && !this.isCheckpointing && this.offset === 0 && position === this.noted
-    if (isPossible && this.plan.isDue(this.bytes, durable)) {
+    if (isPossible && (this.plan.isDue(this.bytes, durable) || this.journal.isRepairedBy?.(this.sequenceDurable))) {
       this.isCheckpointing = true
       unsafeTell(this.ref, new Tick<P>(this, "checkpoint"))
     }

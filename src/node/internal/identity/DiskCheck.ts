@@ -59,6 +59,7 @@ export class DiskCheck<P extends Vocabulary> {
   /** Whether messages from before the withdrawal may still leave the driver. */
   private isMuted = false
   private isStarting = true
+  private readonly held: Array<() => void> = []
   private firstAsked: number | undefined
   private progressAt = Infinity
 
@@ -87,6 +88,11 @@ export class DiskCheck<P extends Vocabulary> {
   get problem(): string | undefined {
     const { suspicion } = this.identity
     return suspicion && explain(suspicion, this.policy.onLoss)
+  }
+
+  /** Returns the queue in which effects of this kind must wait, if they must. */
+  queueOf(kind: "events" | "replies"): Array<() => void> | undefined {
+    return this.isStarting && this.policy.holds === kind ? this.held : undefined
   }
 
   private send(to: NodeId, message: P["message"]): void {
@@ -158,14 +164,13 @@ export class DiskCheck<P extends Vocabulary> {
       return
     }
     const voters = this.others().map((node) => this.linkOf(node))
-    if (identity.isDurable) this.firstAsked ??= now
     let deadline = Infinity
     for (const link of this.links.values()) deadline = Math.min(deadline, this.converse(link, now))
-    if (this.isStarting && !voters.some((link) => this.isAwaited(link, now - (this.firstAsked ?? now)))) {
-      this.isStarting = !identity.isDurable
-      if (!this.isStarting) this.wake() // for the history
+    if (this.isStarting && identity.isDurable) {
+      const waited = now - (this.firstAsked ??= now)
+      if (voters.some((link) => this.isAwaited(link, waited))) deadline = Math.min(deadline, now + firstPauseMillis)
+      else this.begin()
     }
-    if (this.isStarting && identity.isDurable) deadline = Math.min(deadline, now + firstPauseMillis)
     if (!this.isStarting) { for (const link of this.links.values()) this.open(link) }
     // followers exchange no messages, and each should be able to tell
     const idle = onLoss._tag === "Readmit" ? voters.filter((link) => link.isOpen && link.told < identity.position) : []
@@ -323,6 +328,12 @@ export class DiskCheck<P extends Vocabulary> {
     return endpoint.reachable(node)
       ? waited < patienceMillis
       : waited < connectMillis && endpoint.isAbsent?.(node) === false
+  }
+
+  private begin(): void {
+    this.isStarting = false
+    for (const effect of this.held.splice(0)) effect()
+    this.wake() // for the history
   }
 
   private open(link: Link<P["message"]>): void {

@@ -25,6 +25,8 @@ export type OnLoss<P extends Vocabulary> =
 
 export interface DiskPolicy<P extends Vocabulary> {
   readonly onLoss: OnLoss<P>
+  /** The effects that could do harm without any message. They wait with the messages of a start. */
+  readonly holds?: "events" | "replies"
   /** The present voters. Defaults to `nodes`. */
   readonly voters?: (state: P["state"]) => ReadonlyArray<NodeId>
   /**

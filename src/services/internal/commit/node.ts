@@ -212,7 +212,10 @@ export const start = (
       nodes: settings.nodes,
       cluster: `${settings.cluster}/two-phase-commit`,
       channel: "two-phase-commit",
-      disks: { onLoss: { _tag: "Stop", advice: "resolve its transactions in doubt, and give the node a new name" } },
+      disks: {
+        holds: "events",
+        onLoss: { _tag: "Stop", advice: "accept a blank disk, and resolve the transactions in doubt by hand" }
+      },
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec },
       onEvent: (event) => {
         const told = tellable(event)

@@ -93,7 +93,8 @@ export const start = (
       channel: "paxos-commit",
       onOpen: () => resumeCommits,
       disks: {
-        onLoss: { _tag: "Stop", advice: "let the others end all transactions, and then start all nodes on blank disks" }
+        holds: "events",
+        onLoss: { _tag: "Stop", advice: "let the others end all transactions, and then accept a blank disk" }
       },
       onEvent: (event) => {
         const told = tellable(event)

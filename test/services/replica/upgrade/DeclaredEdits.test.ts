@@ -189,6 +189,7 @@ describe("in a cluster", () => {
         const [before, after] = [release("credit"), release("balance", { renamed: { credit: "balance" } })]
         const { start, stop } = yield* foundation("Raft", nodes, { snapshotEvery: 2 })
         const replicas = yield* Effect.forEach(nodes, (node) => start(node, before))
+        for (const one of replicas) yield* one.read(Object.values) // a new cluster needs all three
         const machines = nodes.map(() => before)
         let total = 0
         for (const machine of [after, before]) {
