@@ -266,7 +266,7 @@ story("disks: the first holder of a token does not enter again on a blank disk",
   const enter = (node) =>
     Effect.fork(Effect.ignore(node.run(Effect.flatMap(
       MutualExclusion,
-      (lock) => lock.withLock(Effect.zipRight(Effect.sync(() => inside.push(node.name)), Effect.never))
+      (lock) => lock.withLock(() => Effect.zipRight(Effect.sync(() => inside.push(node.name)), Effect.never))
     ))))
   yield* Effect.zipRight(enter(b), rest)
   yield* a.restart({ disk: "blank" })

@@ -82,15 +82,29 @@ describe("a failed assertion", () => {
   })
 })
 
-it("eventually takes no absent, failed or uncomputed value for a success", async () => {
+it("eventually takes no failed or uncomputed value for a success", async () => {
   const outcomeOf = (value: unknown) => failureOf(Nodes.eventually(Effect.succeed(value), { within: 10 }))
-  for (const value of [Option.none(), Either.left(1), Effect.fail(1), Effect.succeed(false)]) {
+  for (const value of [Either.left(1), Effect.fail(1), Effect.succeed(false)]) {
     expect(await outcomeOf(value)).toContain("no success")
   }
   for (const value of [check, pair(), Effect.sleep(1)]) expect(await outcomeOf(value)).toContain("use flatMap")
   for (const value of [undefined, Option.some(1), Effect.runSync(Ref.make(1)), Effect.runFork(Effect.void)]) {
     expect(await outcomeOf(value)).toBe("passed")
   }
+})
+
+it("eventually waits for an absent value, and says so if none comes", { concurrent: false }, async () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {})
+  const valueAfter = (attempts: number) =>
+    Nodes.eventually(Effect.sync(() => attempts-- > 0 ? Option.none() : Option.some(1)), { within: 1_000 })
+  await simulate(Effect.map(valueAfter(3), (value) => expect(value).toEqual(Option.some(1))))
+  await simulate(Effect.map(valueAfter(Infinity), (value) => expect(value).toEqual(Option.none())))
+  expect(warn.mock.calls.join()).toContain("ended with None")
+  warn.mockRestore()
+})
+
+it("a crowded instant does not skip to a distant timeout", async () => {
+  expect(await failureOf(Effect.timeout(Effect.repeatN(Effect.yieldNow(), 3_000), "1 second"))).toBe("passed")
 })
 
 describe("a run escapes", { concurrent: false }, () => {
