@@ -7,11 +7,11 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import * as Actor from "../../../actor/Actor.js"
 import * as ActorRef from "../../../actor/ActorRef.js"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as ActorThread from "../../../actor/ActorThread.js"
-import { systemOf } from "../../../actor/internal/SystemImpl.js"
 import * as Supervision from "../../../actor/Supervision.js"
 import { Threads } from "../../../lab/testing/internal/nodes/threads.js"
 import type { Draws } from "../../Draws.js"
@@ -67,10 +67,18 @@ class Shift {
 
   /** Ends the thread and the actor. Returns the number of dead letters. */
   private kill(ref: ActorRef.ActorRef<never>, threads: Threads) {
-    let letters = 0
-    const stopListening = systemOf(ref).deadLetters.listen(({ to }) => to.path === ref.address.path && letters++)
-    threads.running.forEach((kill) => kill(new Error(injected)))
-    return Effect.map(Effect.zipRight(ActorSystem.stop(ref), Effect.sleep(50)), () => (stopListening(), letters))
+    return Effect.scoped(Effect.gen(function*() {
+      let letters = 0
+      const { deadLetters } = yield* ActorSystem.ActorSystem
+      const count = Stream.runForEach(
+        deadLetters,
+        ({ to }) => Effect.sync(() => to.path === ref.address.path && letters++)
+      )
+      yield* Effect.zipRight(Effect.forkScoped(count), Effect.sleep(1))
+      threads.running.forEach((kill) => kill(new Error(injected)))
+      yield* Effect.zipRight(ActorSystem.stop(ref), Effect.sleep(50))
+      return letters
+    }))
   }
 
   perform(home: string) {
