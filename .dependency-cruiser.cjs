@@ -100,9 +100,11 @@ const features = {
 const shared = {
   "core/internal/": [""],
   "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/", "durable/"],
-  "network/internal/(channels/|config|tls|version)": ["actor/", "services/", "durable/", "lab/testing/"],
+  "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
-  "node/internal/": ["services/internal/(replica|key-value)/"],
+  "protocols/two-phase-commit/internal/(epochs|recovery)": ["services/internal/commit/", "catalogue/checked/"],
+  "node/internal/identity/": ["services/internal/replica/", "server/identity", "swarm/", "lab/testing/internal/nodes/"],
+  "node/internal/(?!identity/)": ["services/internal/(replica|key-value)/"],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
     "durable/internal/stores/",

@@ -93,14 +93,11 @@ it("eventually takes no failed or uncomputed value for a success", async () => {
   }
 })
 
-it("eventually waits for an absent value, and says so if none comes", { concurrent: false }, async () => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {})
+it("eventually waits for an absent value, and returns one that lasts", async () => {
   const valueAfter = (attempts: number) =>
     Nodes.eventually(Effect.sync(() => attempts-- > 0 ? Option.none() : Option.some(1)), { within: 1_000 })
   await simulate(Effect.map(valueAfter(3), (value) => expect(value).toEqual(Option.some(1))))
   await simulate(Effect.map(valueAfter(Infinity), (value) => expect(value).toEqual(Option.none())))
-  expect(warn.mock.calls.join()).toContain("ended with None")
-  warn.mockRestore()
 })
 
 it("a crowded instant does not skip to a distant timeout", async () => {
@@ -180,6 +177,7 @@ describe("a search that passes", { concurrent: false }, () => {
   it.each(Object.entries<Program>({
     "seed 1: a defect was logged as \"actor failed\": SyntaxError": inActor(() => JSON.parse("{")),
     "nobody has joined it: no port": Effect.flatMap(start(), (a) => a.run(Effect.forkScoped(Effect.fail("no port")))),
+    "ended with None": Nodes.eventually(Effect.succeedNone, { within: 10 }),
     "retried a defect": Effect.ignore(Nodes.eventually(Effect.die("bug"), { within: 10 })),
     "a layer was not built": start({}, Layer.effectDiscard(Effect.never)),
     "outside of `run`": Effect.flatMap(pair(), ({ send }) => send(1)),
