@@ -92,7 +92,7 @@ export const bugs = [
   {
     name: "read-on-disk-names-an-earlier-revision",
     file: "src/services/DiskState.ts",
-    at: "«Math.max(revision, held.ledger.revision)»",
+    at: "«Math.max(revision, ledger.revision)»",
     bug: "revision",
     needs: ["machine", "state: disk", "reads at a start"]
   },
@@ -148,7 +148,7 @@ export const bugs = [
   {
     name: "older-copy-is-not-admitted",
     file: "src/node/internal/identity/DiskCheck.ts",
-    at: "&& «!this.onLoss(link.node, mark)»",
+    at: "&& «!this.onMissing(link.node, mark)»",
     bug: "false",
     needs: ["multi-paxos", "older copy"]
   },

@@ -89,7 +89,7 @@ export interface ProtocolNode<P extends Vocabulary> {
    */
   readonly unsafeLinks: () => Pick<Endpoint<never>, "hasAddress" | "peer" | "reachable" | "send"> | undefined
   /** @internal */
-  readonly unsafeDisks?: () => Pick<DiskCheck<P>, "isForeign" | "problem"> | undefined
+  readonly unsafeDisks?: () => Pick<DiskCheck<P>, "hasCompared" | "isForeign" | "problem" | "whenCompared"> | undefined
   readonly stats: Effect.Effect<NodeStats>
   /** Crashes the node's actor with a defect. */
   readonly crash: (defect: unknown) => Effect.Effect<void>

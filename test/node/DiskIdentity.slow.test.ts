@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
+import * as Random from "effect/Random"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import { machineOf } from "synod/lab/testing/internal/nodes/cluster"
 import * as Nodes from "synod/lab/testing/Nodes"
@@ -31,7 +32,7 @@ const story = (name: string, body, seeds = 2) =>
   })
 
 function* start(nodes: ReadonlyArray<string>, layerOf) {
-  const cluster = yield* Nodes.make()
+  const cluster = yield* Nodes.make({ allowsDefect: (defect) => defect._tag === "NodeHalted" })
   const logs: Array<string> = []
   const logger = Logger.add(Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`)))
   const layer = (node: string) => Layer.provide(layerOf({ node, nodes }), logger)
@@ -95,6 +96,32 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks:
     expect((yield* status(b)).problem).toContain("older copy")
     yield* a.restart()
     expect(yield* get(b)).toBe("paid")
+  })
+
+  story("a loop of restarts does not hide an older copy", function*() {
+    const { all: [a, b] } = yield* slip()
+    for (let i = 0; i < 25; i++) yield* Effect.zipRight(b.restart(), Effect.sleep(20))
+    yield* Effect.zipRight(a.restart(), rest)
+    expect((yield* status(b)).problem).toContain("older copy")
+  })
+
+  story("a copy from before the cluster has grown acknowledges nothing", function*() {
+    const { all: [a], cluster } = yield* start(["a"], storeOn(algorithm))
+    yield* put(a, "open")
+    const putBack = copyOf(a)
+    const joining = storeOn(algorithm, { joins: true })
+    const b = yield* cluster.start("b", joining({ node: "b", nodes: ["a"] }))
+    yield* a.run(
+      Effect.flatMap(KeyValue.KeyValue, ({ replica }) => replica.changeMembership([{ _tag: "AddVoter", id: "b" }]))
+    )
+    yield* put(b, "paid")
+    yield* a.stop
+    putBack()
+    yield* cluster.setLinks(a, b, { delay: { _tag: "Constant", millis: 700 } })
+    yield* a.restart({ layer: joining({ node: "a", nodes: ["b"] }) })
+    const calls = [KeyValue.put("order", "lost"), KeyValue.get("order")].map((call) => Effect.isSuccess(a.run(call)))
+    expect(yield* Effect.all(calls, { concurrency: 2 })).toEqual([false, false])
+    expect((yield* status(a)).problem).toContain("--join")
   })
 
   story("without a majority of the others, an operator can accept the copy", function*() {
@@ -272,4 +299,27 @@ story("disks: the first holder of a token does not enter again on a blank disk",
   yield* a.restart({ disk: "blank" })
   yield* Effect.zipRight(enter(a), rest)
   expect(inside).toEqual(["b"])
+})
+
+story("disks: a seeded Random accuses nobody", function*() {
+  const { all: [a], log } = yield* start(
+    abc,
+    (options) =>
+      Layer.provide(MutualExclusion.layerLamport(options), Layer.suspend(() => Layer.setRandom(Random.make(1))))
+  )
+  for (let i = 0; i < 3; i++) yield* Effect.zipRight(rest, a.restart())
+  expect(log()).not.toContain("stops")
+})
+
+story("disks: a folder that another cluster has accepted stops only its own node", function*() {
+  const { all, all: [a], log } = yield* start(abc, MutualExclusion.layerLamport)
+  yield* Effect.all([rest, a.restart({ disk: "blank" }), rest])
+  vi.stubEnv("SYNOD_ACCEPT_DISK", tokenIn(log()))
+  yield* Effect.all([a.restart(), rest, each(all, (node) => node.stop)])
+  const putBack = copyOf(a)
+  yield* Effect.all([each(all, (node) => node.restart({ disk: "blank" })), rest, a.stop])
+  putBack()
+  yield* Effect.all([a.restart(), rest])
+  expect(log()).toContain("a stops: the data of b, c belong to another cluster")
+  expect(log()).not.toMatch(/[bc] stops/)
 })

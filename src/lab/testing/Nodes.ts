@@ -82,8 +82,6 @@ export const make = (options: Options = {}): Effect.Effect<Cluster, never, Scope
       : Effect.dieMessage("nodes need the deterministic runtime: run the program with it.sim or Deterministic.run")
   })
 
-const absent = Cause.fail("the result was None")
-
 /** Returns why a result is no success. Throws if it is still to be computed. */
 const failureIn = (result: unknown): Cause.Cause<unknown> | undefined => {
   if (result instanceof Promise) {
@@ -91,17 +89,16 @@ const failureIn = (result: unknown): Cause.Cause<unknown> | undefined => {
   }
   if (Exit.isExit(result)) return Exit.isFailure(result) ? result.cause : failureIn(result.value)
   if (isPendingEffect(result)) throw new RangeError("eventually: the result is an Effect: use flatMap instead of map")
-  if (Option.isOption(result) && Option.isNone(result)) return absent
   if (Either.isEither(result) && Either.isLeft(result)) return Cause.fail(Sides.left(result))
   return result === false ? Cause.fail("the result was false") : undefined
 }
 
 /**
  * Repeats an effect until it succeeds, and returns its value. Failures and defects, such as those of `expect`, lead to
- * another attempt. So do the values `false`, `None`, a `Left` and a failed `Exit`. Fails with `NoProgress` at the limit,
+ * another attempt. So do the values `false`, a `Left` and a failed `Exit`. Fails with `NoProgress` at the limit,
  * and interrupts an attempt that is still running. Dies if the value is a promise, or an Effect that has not run.
  *
- * `None` is also the right answer of a read. If it is still the value at the limit, it is returned with a warning.
+ * `None` may be the right answer of a read, so it is returned. `it.sim` then prints a warning.
  *
  * @since 0.3.0
  * @category assertions
@@ -115,14 +112,18 @@ export const eventually = <A, E, R>(
     if (!Effect.isEffect(effect)) throw new RangeError("eventually: expected an Effect, such as Effect.sync(() => ...)")
     let attempts = 0
     let last: Cause.Cause<unknown> | undefined
-    let latest: Exit.Exit<A, E> | undefined
     const attempt: Effect.Effect<A, never, R> = Effect.flatMap(Effect.exit(effect), (exit) => {
       const failure = failureIn(exit)
+      const simulation = Globals.current()
+      const isAbsent = Exit.isSuccess(exit) && Option.isOption(exit.value) && Option.isNone(exit.value)
+      if (isAbsent && simulation instanceof Simulator) {
+        simulation.warn(
+          "eventually has ended with None: map it with Option.isSome or Option.isNone, whichever you expect"
+        )
+      }
       if (failure === undefined) return exit as Exit.Exit<A> // it is a success
       attempts++
       last = failure
-      latest = exit
-      const simulation = Globals.current()
       if (simulation instanceof Simulator) {
         simulation.failures.receive(failure, true)
         if (!defectsOf(failure).every(isAssertion)) {
@@ -135,12 +136,5 @@ export const eventually = <A, E, R>(
     return Effect.timeoutFail(Effect.interruptible(detached), {
       duration: within,
       onTimeout: () => new NoProgress({ withinMillis: Duration.toMillis(within), attempts, last })
-    }).pipe(Effect.catchAll((error): Effect.Effect<A, NoProgress> => {
-      const simulation = Globals.current()
-      if (last !== absent || !(simulation instanceof Simulator)) return Effect.fail(error)
-      simulation.warn(
-        "eventually has ended with None: map it with Option.isSome or Option.isNone, whichever you expect"
-      )
-      return latest as Exit.Exit<A> // it is a success
-    }))
+    })
   })

@@ -118,7 +118,7 @@ export const open = <P extends Vocabulary>(
     const durable = yield* recover(options, journal.recovered)
     const refusal = options.inspect?.(durable)
     if (refusal !== undefined) return yield* refusal
-    const identity = options.disks && (yield* openIdentity(options.node, options.disks, journal.recovered))
+    const identity = options.disks && (yield* openIdentity(options.node, options.disks, journal))
     if (options.beforeStart !== undefined) yield* options.beforeStart
     const prng = Prng.make(seed, `${options.node}/${journal.recovered.incarnation}`)
     const now = yield* Durations.makeStopwatch

@@ -230,6 +230,10 @@ export class FileJournal {
     }
   }
 
+  get id(): number {
+    return this.known.salt
+  }
+
   isRepairedBy(upTo: number): boolean {
     return this.damagedAt !== undefined && upTo > this.damagedAt
   }

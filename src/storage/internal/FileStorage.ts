@@ -197,6 +197,7 @@ export const makeFile = (options: FileOptions, files: FileSystem): StorageServic
               Effect.tryPromise({ try: () => journal.checkpoint(bytes, upTo), catch: (error) => error }),
               (error) => isCheckpointError(error) ? Effect.fail(error) : Effect.die(error)
             ),
+          id: journal.id,
           scrub: () => journal.scrub(),
           isRepairedBy: (upTo) => journal.isRepairedBy(upTo),
           size: () => journal.size(),

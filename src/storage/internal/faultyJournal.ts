@@ -49,6 +49,7 @@ export const faultyJournal = (
         }))
       }),
       recovered: below.recovered,
+      id: below.id,
       unsafeAppend: journal.append,
       append: (frame) =>
         Effect.async((resume) => {

@@ -63,6 +63,12 @@ export interface Stats {
 export interface Journal {
   readonly recovered: Recovered
   /**
+   * A random number from the creation of the journal, which every release keeps.
+   *
+   * @internal
+   */
+  readonly id?: number | undefined
+  /**
    * Appends a frame synchronously: copies it and returns its sequence number. `onDurable` is called once, in order of
    * the sequence numbers, when this frame and all before it are durable, or with an error.
    *

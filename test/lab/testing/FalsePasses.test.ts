@@ -93,13 +93,6 @@ it("eventually takes no failed or uncomputed value for a success", async () => {
   }
 })
 
-it("eventually waits for an absent value, and returns one that lasts", async () => {
-  const valueAfter = (attempts: number) =>
-    Nodes.eventually(Effect.sync(() => attempts-- > 0 ? Option.none() : Option.some(1)), { within: 1_000 })
-  await simulate(Effect.map(valueAfter(3), (value) => expect(value).toEqual(Option.some(1))))
-  await simulate(Effect.map(valueAfter(Infinity), (value) => expect(value).toEqual(Option.none())))
-})
-
 it("a crowded instant does not skip to a distant timeout", async () => {
   expect(await failureOf(Effect.timeout(Effect.repeatN(Effect.yieldNow(), 3_000), "1 second"))).toBe("passed")
 })

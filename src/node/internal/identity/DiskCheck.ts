@@ -20,7 +20,16 @@ import type { Driver } from "../Driver.js"
 import { type Answer, DiskMessage, firstComparing, type Question } from "./formats.js"
 import type { Identity } from "./Identity.js"
 import { firstPauseMillis, Link } from "./Link.js"
-import { causeOf, type DiskPolicy, DiskRefused, explain, foreignAdvice, foreignData } from "./policy.js"
+import {
+  causeOf,
+  type DiskPolicy,
+  DiskRefused,
+  explain,
+  foreignAdvice,
+  foreignData,
+  ofSoleVoter,
+  type OnLoss
+} from "./policy.js"
 import * as Rules from "./rules.js"
 
 export interface Port<P extends Vocabulary> {
@@ -59,6 +68,8 @@ export class DiskCheck<P extends Vocabulary> {
   /** Whether messages from before the withdrawal may still leave the driver. */
   private isMuted = false
   private isStarting = true
+  /** Whether it began as the only voter. It then decides without a message, so its log may differ from all others. */
+  private isSole = false
   private readonly held: Array<() => void> = []
   private firstAsked: number | undefined
   private progressAt = Infinity
@@ -73,11 +84,13 @@ export class DiskCheck<P extends Vocabulary> {
 
   /** Called after the first step of the protocol. */
   start(): void {
-    const { identity: { accepted, suspicion }, policy: { onLoss }, port } = this
+    const { identity: { accepted, suspicion }, port } = this
+    const voters = this.voters()
+    this.isSole = this.policy.onLoss._tag === "Readmit" && voters.length === 1 && voters[0] === port.node
     if (accepted !== undefined) port.log("warning", `an operator has accepted this node, although ${accepted.cause}`)
     this.isWaiting = this.protocolWaits()
     if (suspicion === undefined) return
-    port.log("warning", explain(suspicion, onLoss))
+    if (!this.isSole) port.log("warning", explain(suspicion, this.onLoss))
     this.withdraw()
   }
 
@@ -87,12 +100,28 @@ export class DiskCheck<P extends Vocabulary> {
 
   get problem(): string | undefined {
     const { suspicion } = this.identity
-    return suspicion && explain(suspicion, this.policy.onLoss)
+    return suspicion && explain(suspicion, this.onLoss)
+  }
+
+  get hasCompared(): boolean {
+    return !this.isStarting && this.identity.suspicion === undefined
+  }
+
+  /** Never calls `proceed` if the disk is refused. */
+  whenCompared(proceed: () => void): void {
+    if (this.isStarting) this.held.push(proceed)
+    else if (this.hasCompared) proceed()
+  }
+
+  private get onLoss(): OnLoss<P> {
+    return this.isSole ? ofSoleVoter : this.policy.onLoss
   }
 
   /** Returns the queue in which effects of this kind must wait, if they must. */
   queueOf(kind: "events" | "replies"): Array<() => void> | undefined {
-    return this.isStarting && this.policy.holds === kind ? this.held : undefined
+    if (!this.isStarting) return undefined
+    const mayHaveGrown = this.isSole && this.port.nodes.some((node) => node !== this.port.node)
+    return kind === (mayHaveGrown ? "replies" : this.policy.holds) ? this.held : undefined
   }
 
   private send(to: NodeId, message: P["message"]): void {
@@ -153,10 +182,13 @@ export class DiskCheck<P extends Vocabulary> {
 
   /** Called after the frame of a batch. Throws `DiskRefused` if the node must stop. */
   settle(now: number): void {
-    const { identity, policy: { onLoss }, port } = this
     const isProgressDue = now >= this.progressAt
-    identity.write(port.append, isProgressDue)
-    if (!this.hasWork && now < this.deadline) return
+    if (this.hasWork || now >= this.deadline) this.work(now, isProgressDue)
+    this.identity.write(this.port.append, isProgressDue)
+  }
+
+  private work(now: number, isProgressDue: boolean): void {
+    const { identity, onLoss, port } = this
     this.hasWork = false
     if (onLoss._tag === "Stop" && identity.suspicion !== undefined) {
       this.deadline = Infinity
@@ -164,16 +196,21 @@ export class DiskCheck<P extends Vocabulary> {
       return
     }
     const voters = this.others().map((node) => this.linkOf(node))
+    // an older copy may not know the present voters
+    const listed = this.isStarting ? port.nodes.flatMap((node) => node === port.node ? [] : this.linkOf(node)) : []
     let deadline = Infinity
     for (const link of this.links.values()) deadline = Math.min(deadline, this.converse(link, now))
     if (this.isStarting && identity.isDurable) {
       const waited = now - (this.firstAsked ??= now)
-      if (voters.some((link) => this.isAwaited(link, waited))) deadline = Math.min(deadline, now + firstPauseMillis)
-      else this.begin()
+      if ([...voters, ...listed].some((link) => this.isAwaited(link, waited))) {
+        deadline = Math.min(deadline, now + firstPauseMillis)
+      } else this.begin()
     }
     if (!this.isStarting) { for (const link of this.links.values()) this.open(link) }
     // followers exchange no messages, and each should be able to tell
-    const idle = onLoss._tag === "Readmit" ? voters.filter((link) => link.isOpen && link.told < identity.position) : []
+    const idle = this.policy.onLoss._tag === "Readmit"
+      ? voters.filter((link) => link.isOpen && link.told < identity.position)
+      : []
     if (isProgressDue) {
       for (const link of idle.splice(0)) this.tellProgress(link)
       this.progressAt = Infinity
@@ -212,7 +249,7 @@ export class DiskCheck<P extends Vocabulary> {
       (!own.isWaiting && !sender.isWaiting && !Rules.areTogether(own, sender) && Rules.isOtherDisk(own, mark) &&
         Rules.isOtherDisk(sender, this.identity.markOf(link.node)))
     if (isForeign && !isDeclaredApart) return this.onForeign(link)
-    if (!isDeclaredApart && mark !== undefined && !Rules.contains(own, mark) && !this.onLoss(link.node, mark)) return
+    if (!isDeclaredApart && mark !== undefined && !Rules.contains(own, mark) && !this.onMissing(link.node, mark)) return
     // a single peer that may lie, or run on an old folder, must not give its state to a blank node
     if (this.policy.onLoss._tag === "Tolerate" && own.history.length === 0 && !Rules.isCofounder(own, sender)) {
       if (link.status !== "undecided") link.askAgain()
@@ -223,8 +260,8 @@ export class DiskCheck<P extends Vocabulary> {
   }
 
   /** Returns whether the node goes on as it is. */
-  private onLoss(witness: NodeId, mark: Rules.Mark): boolean {
-    const { identity, policy: { onLoss }, port } = this
+  private onMissing(witness: NodeId, mark: Rules.Mark): boolean {
+    const { identity, onLoss, port } = this
     const cause = causeOf(identity.disk, witness, mark)
     if (onLoss._tag === "Tolerate") {
       if (!this.hasWithdrawn) port.log("warning", `${cause}. It counts as a faulty replica until it has caught up`)
@@ -310,10 +347,10 @@ export class DiskCheck<P extends Vocabulary> {
       this.tell(link, { _tag: "Answer", lifetime, round, mark, sender: this.describe() })
     }
     if (this.runsEarlierRelease(link)) {
-      identity.ranEarlierRelease(link.node)
       if (identity.isDurable) link.status = "confirmed"
       return Infinity
     }
+    if (isReachable) identity.show()
     if (!isReachable || !identity.isDurable) return Infinity
     if (now >= link.askAt) {
       link.asked(now)
@@ -347,8 +384,7 @@ export class DiskCheck<P extends Vocabulary> {
     const { lifetime, position } = this.identity
     if (link.told === position || this.policy.onLoss._tag === "Tolerate") return
     link.told = position
-    if (this.runsEarlierRelease(link)) this.identity.ranEarlierRelease(link.node)
-    else if (!this.isWaiting) this.tell(link, { _tag: "Progress", lifetime, position })
+    if (!this.isWaiting && !this.runsEarlierRelease(link)) this.tell(link, { _tag: "Progress", lifetime, position })
   }
 
   private tell({ node }: Link<P["message"]>, content: DiskMessage["content"]): void {

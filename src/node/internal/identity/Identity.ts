@@ -4,9 +4,11 @@
  * @internal
  */
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Frame, Recovered } from "../../../storage/Storage.js"
+import type { Frame, Journal } from "../../../storage/Storage.js"
 import { frameOf, storedIn, type Suspicion } from "./formats.js"
-import { type Disk, type History, type Mark, opened } from "./rules.js"
+import { type Disk, type History, type Mark, newDisk, opened } from "./rules.js"
+
+const maxReplaced = 8
 
 export class Identity {
   disk: Disk
@@ -25,19 +27,22 @@ export class Identity {
   hasAdvanced = false
   private nextGeneration: number
   private readonly marks: Map<NodeId, Mark>
-  private readonly opens: number
+  private isShown = false
 
-  constructor(recovered: Recovered, readonly lifetime: number, tokens: ReadonlyArray<string>) {
+  constructor(
+    { id, recovered }: Pick<Journal, "id" | "recovered">,
+    readonly lifetime: number,
+    tokens: ReadonlyArray<string>
+  ) {
     const stored = storedIn(recovered.frames)
     const start = recovered.checkpointUpTo + recovered.frames.length
-    this.disk = opened(stored?.disk, { id: lifetime, start })
+    this.disk = stored === undefined
+      ? newDisk(id ?? lifetime, { id: lifetime, start })
+      : opened(stored.disk, { id: lifetime, start }, stored.isShown)
     this.position = start + 1
-    this.opens = recovered.incarnation
     this.suspicion = stored?.suspicion
     this.nextGeneration = stored?.nextGeneration ?? 0
     this.marks = new Map(stored?.marks)
-    // another program has opened the journal, so the whole cluster may have run an earlier release
-    if (stored?.opens !== this.opens - 1) { for (const node of this.marks.keys()) this.ranEarlierRelease(node) }
     if (this.suspicion === undefined || !tokens.includes(this.suspicion.token)) return
     this.accepted = this.suspicion
     this.clear()
@@ -79,17 +84,19 @@ export class Identity {
     this.hasAdvanced = true
   }
 
-  ranEarlierRelease(node: NodeId): void {
-    const mark = this.marks.get(node)
-    if (mark === undefined || mark.mayBeDropped) return
-    this.marks.set(node, { ...mark, mayBeDropped: true })
-    this.version++
+  /** Called before the first question. */
+  show(): void {
+    if (!this.isShown) this.ownVersion = ++this.version
+    this.isShown = true
   }
 
   /** Notes a mark that this disk does not contain. */
-  lacks({ generation }: Mark): void {
-    if (generation < this.nextGeneration) return
-    this.nextGeneration = generation + 1
+  lacks({ disk, generation }: Mark): void {
+    const { id, replaced } = this.disk
+    const isKnown = disk === id || replaced.includes(disk)
+    if (isKnown && generation < this.nextGeneration) return
+    if (!isKnown) this.disk = { ...this.disk, replaced: [...replaced.slice(1 - maxReplaced), disk] }
+    this.nextGeneration = Math.max(this.nextGeneration, generation + 1)
     this.version++
   }
 
@@ -112,8 +119,8 @@ export class Identity {
   }
 
   frame(): Frame {
-    const { disk, marks, nextGeneration, opens, suspicion } = this
-    return frameOf({ disk, opens, nextGeneration, suspicion, marks })
+    const { disk, isShown, marks, nextGeneration, suspicion } = this
+    return frameOf({ disk, isShown, nextGeneration, suspicion, marks })
   }
 
   /** Writes what has changed. `append` returns false if the disk is busy. */

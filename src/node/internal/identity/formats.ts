@@ -27,8 +27,8 @@ export interface Suspicion {
 
 export interface Stored {
   readonly disk: Disk
-  /** The number of opens of the journal. */
-  readonly opens: number
+  /** Whether a peer may have a mark of the last lifetime. */
+  readonly isShown: boolean
   /** The generation with which the disk replaces all marks that it lacks. */
   readonly nextGeneration: number
   readonly suspicion: Suspicion | undefined
@@ -67,19 +67,18 @@ const lifetimes = C.refine(
   (all): all is ReadonlyArray<Lifetime> => all.length > 0,
   "a disk without a lifetime"
 )
-const disk = { id: varint, generation: varint, isAdopted: boolean, lifetimes, history }
+const disk = { id: varint, generation: varint, replaced: history, isAdopted: boolean, lifetimes, history }
 const sender = C.struct<Description>({ ...disk, position: varint, isWaiting: boolean, declared: history })
 const mark = C.struct<Mark>({
   disk: varint,
   generation: varint,
   lifetime: varint,
-  position: varint,
-  mayBeDropped: boolean
+  position: varint
 })
 
 const stored = C.struct<Stored>({
   disk: C.struct<Disk>(disk),
-  opens: varint,
+  isShown: boolean,
   nextGeneration: varint,
   suspicion: C.optional(C.struct<Suspicion>({ cause: string, token: string })),
   marks: C.map(C.nodeId, mark)

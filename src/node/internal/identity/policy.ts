@@ -27,6 +27,8 @@ export interface DiskPolicy<P extends Vocabulary> {
   readonly onLoss: OnLoss<P>
   /** The effects that could do harm without any message. They wait with the messages of a start. */
   readonly holds?: "events" | "replies"
+  /** Called before the start in which an operator accepts the disk. Its first frame precedes the acceptance. */
+  readonly onAccept?: () => void
   /** The present voters. Defaults to `nodes`. */
   readonly voters?: (state: P["state"]) => ReadonlyArray<NodeId>
   /**
@@ -35,6 +37,11 @@ export interface DiskPolicy<P extends Vocabulary> {
    */
   readonly history?: () => History
 }
+
+export const ofSoleVoter = {
+  _tag: "Stop",
+  advice: "start it on a blank disk, with --join (the option `joins`) and the other members"
+} as const
 
 /** The variable of the environment with the tokens of the disks that an operator has accepted. */
 export const acceptance = "SYNOD_ACCEPT_DISK"

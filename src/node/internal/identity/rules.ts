@@ -22,7 +22,9 @@ export interface Disk {
   readonly id: number
   /** Grows when a disk replaces what peers remember. Marks of earlier generations no longer count. */
   readonly generation: number
-  /** Whether it had data before it had an id: those of an earlier release. */
+  /** The other disks whose marks it replaces. */
+  readonly replaced: ReadonlyArray<number>
+  /** Whether it had data without an identity. Earlier releases write none, and their checkpoints drop it. */
   readonly isAdopted: boolean
   /** The latest lifetimes, the oldest first. Never empty. */
   readonly lifetimes: ReadonlyArray<Lifetime>
@@ -43,17 +45,27 @@ export interface Mark {
   readonly generation: number
   readonly lifetime: number
   readonly position: number
-  /** Whether an earlier release may have run since. Its checkpoints drop the identity of a disk. */
-  readonly mayBeDropped: boolean
 }
 
 const maxLifetimes = 16
 const maxHistory = 256
 
-export const opened = (disk: Disk | undefined, lifetime: Lifetime): Disk =>
-  disk === undefined
-    ? { id: lifetime.id, generation: 0, isAdopted: lifetime.start > 0, lifetimes: [lifetime], history: [] }
-    : { ...disk, lifetimes: [...disk.lifetimes.slice(1 - maxLifetimes), lifetime] }
+export const newDisk = (id: number, lifetime: Lifetime): Disk => ({
+  id,
+  generation: 0,
+  replaced: [],
+  isAdopted: lifetime.start > 0,
+  lifetimes: [lifetime],
+  history: []
+})
+
+/** A lifetime that no peer has seen joins the next one, so that a loop of restarts displaces no other. */
+export const opened = (disk: Disk, lifetime: Lifetime, wasShown = true): Disk => ({
+  ...disk,
+  lifetimes: wasShown
+    ? [...disk.lifetimes.slice(1 - maxLifetimes), lifetime]
+    : [...disk.lifetimes.slice(0, -1), { id: lifetime.id, start: disk.lifetimes.at(-1)!.start }]
+})
 
 export const lifetimeOf = ({ lifetimes }: Disk): number => lifetimes.at(-1)!.id
 
@@ -61,16 +73,15 @@ export const markOf = (node: Description): Mark => ({
   disk: node.id,
   generation: node.generation,
   lifetime: lifetimeOf(node),
-  position: node.position,
-  mayBeDropped: false
+  position: node.position
 })
 
 /** Whether a disk has everything that a peer has seen under its name. */
 export const contains = (disk: Disk, mark: Mark): boolean => {
   const { lifetimes } = disk
   const isBefore = mark.position <= lifetimes[0]!.start
+  if (mark.disk !== disk.id) return mark.generation < disk.generation && disk.replaced.includes(mark.disk)
   if (mark.generation < disk.generation) return true
-  if (mark.disk !== disk.id) return mark.mayBeDropped && disk.isAdopted && isBefore
   const index = lifetimes.findIndex(({ id }) => id === mark.lifetime)
   return index < 0 ? isBefore : mark.position <= (lifetimes[index + 1]?.start ?? Infinity)
 }

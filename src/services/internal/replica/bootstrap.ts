@@ -55,7 +55,7 @@ export const found = <S, C, R, P extends Vocabulary, E>(
     yield* journal.append(origin)
     yield* journal.checkpoint(new Pieces(codecs.durable, durable), 1)
     yield* journal.append(origin)
-    yield* journal.append(yield* firstIdentity(journal.recovered))
+    yield* journal.append(yield* firstIdentity(journal))
     made.release()
   }))
 

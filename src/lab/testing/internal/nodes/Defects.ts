@@ -37,6 +37,8 @@ const isOfStorage = (error: unknown): boolean =>
 export class Defects {
   /** Whether the disk has been made to fail, or is damaged, during the present process. */
   isDiskFaulty = false
+  /** Whether the test has given the node a blank disk. */
+  hasLostDisk = false
   private suspects: Array<Suspect> = []
   /** A defect passes through many fibers, and is judged once. */
   private readonly judged = new WeakSet<object>()
@@ -56,7 +58,7 @@ export class Defects {
   /** `calls` are the calls of `run` that have not ended. */
   add(cause: Cause.Cause<unknown>, source: string, calls: Iterable<object> = []): void {
     for (const defect of defectsOf(cause)) {
-      if (defect instanceof DiskRefused) continue // the right answer to a blank or older disk
+      if (this.hasLostDisk && defect instanceof DiskRefused) continue
       if (this.isDiskFaulty && chainOf(defect).some(isOfStorage)) continue
       if (this.suspects.some((suspect) => Object.is(suspect.defect, defect))) continue
       const suspect = { defect, source, millis: this.simulation.timers.now, calls: new Set(calls) }

@@ -118,6 +118,7 @@ export class Machine {
     this.program = program
     if (disk === "blank") {
       this.disk.wipe()
+      this.defects.hasLostDisk = true
       this.damage = undefined
       this.report("wipe", "gets a blank disk")
     } else if (disk === "damaged") {
