@@ -8,6 +8,7 @@ const day = 86_400_000
 
 const Shop = puppet("Shop", {
   once: (self, after) => self.remind("once", { after: Number(after) }, message("note once")),
+  at: (self, at) => self.remind("once", { at: new Date(Number(at)) }, message("note once")),
   every: (self, every) => self.remind("every", { every: Number(every) }, message("note every"))
 })
 
@@ -130,4 +131,29 @@ story("a host that starts a day late and is corrected fires no repeated reminder
   yield* forAll(a, (id) => call(Shop, id, `every ${day / 2}`))
   yield* Effect.all([a.stop, a.skew({ offsetMillis: -day }), a.restart(), Effect.sleep(10_000), a.skew({})])
   yield* Effect.delay(expectNotes(a, []), 80_000)
+})
+
+describe("a single reminder", () => {
+  const restart = (node, offsetMillis) => Effect.all([node.stop, node.skew({ offsetMillis }), node.restart()])
+
+  story("keeps its delay if a host that started a day ahead has set it", function*({ host }) {
+    const [a, b] = yield* Effect.forEach("ab", (name) => host(name, [Shop]))
+    yield* restart(a, day)
+    yield* Effect.delay(forAll(b, (id) => call(Shop, id, "once 20000")), 5_000)
+    yield* Effect.all([a.stop, Effect.sleep(15_000), expectNotes(b, [])])
+    yield* Effect.delay(expectNotes(b, ["once"]), 15_000)
+  })
+
+  story("keeps its date if such a host has set it", function*({ host }) {
+    const a = yield* host("a", [Shop])
+    yield* Effect.all([restart(a, day), forAll(a, (id) => call(Shop, id, `at ${day + 10_000}`)), restart(a, 0)])
+    yield* Effect.delay(expectNotes(a, []), 20_000)
+  })
+
+  story("keeps its time through a host that started a day late", function*({ host }) {
+    const a = yield* host("a", [Shop])
+    yield* forAll(a, (id) => call(Shop, id, "once 30000"))
+    yield* Effect.all([restart(a, -day), Effect.sleep(10_000), restart(a, 0), Effect.sleep(15_000), expectNotes(a, [])])
+    yield* Effect.delay(expectNotes(a, ["once"]), 8_000)
+  })
 })

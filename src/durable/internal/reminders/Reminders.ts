@@ -81,7 +81,7 @@ export class Reminders {
     return cursor
   }
 
-  /** If the time has moved back, it gives a new time to each repeated reminder that got one in the false future. */
+  /** If the time has moved back, it gives a new time to each reminder that got one in the false future. */
   pullBack(): void {
     const { env: { time }, latestTime } = this.epoch
     if (!time.isSettled || latestTime <= time.now() + skewMillis) return

@@ -175,7 +175,7 @@ const reminder = { ...actor, name: Text, repeat: UndefinedOr(Repeat), message: U
 const ReminderRow = Struct({
   ...reminder,
   trace: optional(Trace),
-  /** The time of day at which a repeated reminder got its next time. */
+  /** The time of day at which it got its next time. A reminder for a fixed date has none. */
   scheduledAt: optional(Num),
   /** Its times before it was pulled back. They hold again if it was the earlier clock that was right. */
   pulledFrom: optional(Struct({ due: Num, scheduledAt: Num })),

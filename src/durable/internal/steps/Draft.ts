@@ -67,7 +67,7 @@ export class Draft {
   renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
   isDeleted = false
   isDeadLetter = false
-  /** The latest time of day at which it has scheduled a repeated reminder. */
+  /** The latest time of day at which it has scheduled a reminder without a fixed date. */
   scheduledAt = -Infinity
   /** Set when the handler has returned an Effect. */
   origin: Origin | undefined = undefined
@@ -111,13 +111,16 @@ export class Draft {
   remind(name: string, when: When, message: Tagged): void {
     const { epoch, id, type } = this.subject
     assertName("the name of a reminder", name)
-    const [due, repeat] = scheduleOf(when, epoch.env.time.now())
+    const now = epoch.env.time.now()
+    const [due, repeat] = scheduleOf(when, now)
+    const hasDelay = "after" in when && when.after !== undefined
     const row = {
       type: type.name,
       id,
       name: `:${name}`,
       repeat,
       message: this.messageOf(type, message),
+      scheduledAt: hasDelay && epoch.isUpgraded ? now : undefined,
       ...this.storedTrace
     }
     const earlier = this.item._tag === "Wake"
@@ -129,7 +132,7 @@ export class Draft {
     const time = timeOfReminder(earlier)
     if (repeat !== undefined && earlier.endsWith(ofRepeat + ofMessage) && this.keyOf(row.name) === earlier) return
     const isSame = repeat !== undefined && (earlier.startsWith("~") ? earlier.includes(ofRepeat) : time <= due)
-    if (!isSame && time > epoch.env.time.now()) return void this.schedule(due, row)
+    if (!isSame && time > now) return void this.schedule(due, row)
     const key = this.schedule(time, row, identityOfReminder(earlier))
     if (key !== earlier) (this.renewed ??= new Map()).set(earlier, { key, row })
   }
@@ -212,10 +215,15 @@ export class Draft {
     const now = this.subject.epoch.env.time.now()
     const due = timeOfReminder(key)
     const { scheduledAt = now, pulledFrom = { due, scheduledAt } } = row
-    if (repeat === undefined) this.cancel(name)
-    else if (isDue) this.schedule(nextTime(repeat, due <= now + skewMillis ? due : now, now + pauseMillis), reminder)
-    else if (pulledFrom.scheduledAt <= now + skewMillis) this.schedule(pulledFrom.due, reminder)
-    else this.schedule(nextTime(repeat, now, now), { ...reminder, pulledFrom })
+    if (isDue) {
+      if (repeat === undefined) this.cancel(name)
+      else this.schedule(nextTime(repeat, due <= now + skewMillis ? due : now, now + pauseMillis), reminder)
+    } else if (pulledFrom.scheduledAt <= now + skewMillis) {
+      this.schedule(pulledFrom.due, { ...reminder, scheduledAt: pulledFrom.scheduledAt })
+    } else {
+      const next = repeat === undefined ? now + pulledFrom.due - pulledFrom.scheduledAt : nextTime(repeat, now, now)
+      this.schedule(next, { ...reminder, scheduledAt: now, pulledFrom })
+    }
     if (!name.startsWith(purge) || (name === purge && this.row.state !== undefined)) return
     const last = name === purge ? this.row.lastEvent : Number(name.slice(purge.length + 1))
     this.purge(last)

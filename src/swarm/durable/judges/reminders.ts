@@ -88,15 +88,13 @@ export function* judgeReminders(chains: Chains, calendar: Calendar): Iterable<Fi
 }
 
 export function* missingReminders(chains: Chains, calendar: Calendar): Iterable<Finding> {
-  const { healedAt, wasMisled } = calendar
+  const { healedAt } = calendar
   for (const cell of chains.byCell.keys()) {
     const steps = replay(chains, cell, calendar)
     let step = steps.next()
     while (step.done !== true) step = steps.next()
     for (const { firedAt, operation } of step.value) {
-      // a single reminder keeps the time that a wrong clock has given it
-      const isExcused = operation.way === "reminder" && wasMisled
-      if (firedAt < healedAt && !isExcused) yield ["reminders fire", describe(operation)]
+      if (firedAt < healedAt) yield ["reminders fire", describe(operation)]
     }
     if (cell.type === "Sentinel" && (pulsesOf(chains, cell).at(-1) ?? -1) < healedAt) {
       yield ["a reminder of onWake fires", nameOf(cell)]
