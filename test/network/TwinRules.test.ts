@@ -8,6 +8,7 @@ interface Life {
   readonly id: string
   readonly from: number
   readonly to?: number
+  readonly pause?: readonly [from: number, to: number]
 }
 
 /** Processes dial their peers for a minute. `reached` has for each peer the process at its configured address. */
@@ -20,7 +21,7 @@ const run = (prng: Prng.Prng, lives: ReadonlyArray<Life>, reached: ReadonlyArray
   const within = (millis: number, run: () => void) => events.push({ at: now + 1 + prng.below(millis), run })
   const runs = ({ id, to = Infinity }: Life) => now < to && !stopped.has(id)
   for (const [peer, atAddress] of reached.entries()) {
-    const witness = new Witness()
+    const witness = new Witness(() => now)
     let held: { readonly visit: Visit; readonly life: Life } | undefined
     const arrive = (life: Life, visit: Visit) => {
       const former = held
@@ -30,12 +31,17 @@ const run = (prng: Prng.Prng, lives: ReadonlyArray<Life>, reached: ReadonlyArray
       if (!areTwins(visit, former.visit)) return
       reports++
       const twin = former.life.id
-      const reach = atAddress === life.id ? "you" : atAddress === twin ? "twin" : "neither"
+      const which = (id?: string) => id === life.id ? "you" : id === twin ? "twin" : "neither"
+      const [reach, incumbent] = [which(atAddress), which(visit.incumbent)] as const
       within(latency, () => {
-        if (runs(life) && verdicts.get(life.id)!.hear(`${peer}`, twin, reach, reached.length, now)) stopped.add(life.id)
+        if (runs(life) && verdicts.get(life.id)!.hear(`${peer}`, twin, reach, reached.length, now, incumbent)) {
+          stopped.add(life.id)
+        }
       })
     }
-    const dial = (life: Life) => {
+    const dial = (life: Life): void => {
+      const [from, to] = life.pause ?? [0, 0]
+      if (now >= from && now < to) return void events.push({ at: to, run: () => dial(life) })
       const end = witness.begin()
       within(latency, () => runs(life) && within(latency, () => arrive(life, end("a", life.id))))
     }
@@ -61,21 +67,39 @@ const peersOf = (prng: Prng.Prng, ...choices: ReadonlyArray<string>) =>
   Array.from({ length: 1 + prng.below(6) }, () => choices[prng.below(choices.length)]!)
 
 it(
-  "of two processes the one that more peers reach continues, or else the later one",
+  "of two processes the one that more peers reach continues, or else the earlier one",
   seeded((prng, seed) => {
     const reached = peersOf(prng, "1", "2", "")
     const count = (id: string) => reached.filter((one) => one === id).length
     const { running } = run(prng, [{ id: "1", from: 0 }, { id: "2", from: prng.below(5_000) }], reached)
-    expect(running, seed).toEqual([count("1") > count("2") ? "1" : "2"])
+    expect(running, seed).toEqual([count("1") >= count("2") ? "1" : "2"])
+  })
+)
+
+it(
+  "a newcomer does not displace a running process, whatever its clock shows",
+  seeded((prng, seed) => {
+    const lives = [{ id: "2", from: 0 }, { id: prng.below(2) === 0 ? "1" : "3", from: 6_000 + prng.below(9_000) }]
+    expect(run(prng, lives, peersOf(prng, "")).running, seed).toEqual(["2"])
+  })
+)
+
+it(
+  "a process that returns from a long pause does not displace its successor, and after any pause one continues",
+  seeded((prng, seed) => {
+    const after = (millis: number) =>
+      run(prng, [{ id: "1", from: 0, pause: [9_000, 9_000 + millis] }, { id: "2", from: 9_000 }], peersOf(prng, ""))
+    expect(after(6_000 + prng.below(20_000)).running, seed).toEqual(["2"])
+    expect(after(4_900 + prng.below(200)).running, seed).toHaveLength(1)
   })
 )
 
 it(
   "of three processes exactly one continues",
   seeded((prng, seed) => {
-    const lives = ["1", "2", "3"].map((id) => ({ id, from: prng.below(5_000) }))
+    const lives = ["1", "2", "3"].map((id) => ({ id, from: prng.below(4_500) }))
     const atAddress = ["1", "2", ""][prng.below(3)]!
-    expect(run(prng, lives, peersOf(prng, atAddress)).running, seed).toEqual([atAddress || "3"])
+    expect(run(prng, lives, peersOf(prng, atAddress)).running, seed).toEqual([atAddress || "1"])
   })
 )
 
@@ -107,7 +131,7 @@ it("f liars among 3f + 1 nodes stop nobody, even if they show a twin to a peer t
 })
 
 it("a peer that has told only one twin does not make both stop", () => {
-  const later = new Verdict("2")
-  later.hear("gone", "1", "twin", 2, 0)
-  for (let now = 0; now < 5 * settleMillis; now += 100) expect(later.hear("b", "1", "neither", 2, now)).toBe(false)
+  const earlier = new Verdict("0")
+  earlier.hear("gone", "1", "twin", 2, 0)
+  for (let now = 0; now < 5 * settleMillis; now += 100) expect(earlier.hear("b", "1", "neither", 2, now)).toBe(false)
 })

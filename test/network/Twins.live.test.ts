@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import { spawnSync } from "node:child_process"
 import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
 import type { NodeId } from "../../src/core/NodeId.js"
@@ -48,11 +49,11 @@ const expectOutcome = (peer: Process, winner: Process, loser: Process) =>
     expect((yield* loser.network.stats).connections).toBe(0)
   })
 
-const laterContinues = <E>(layerOf: (node: NodeId) => Layer.Layer<Network.Network, E>) =>
+const earlierContinues = <E>(layerOf: (node: NodeId) => Layer.Layer<Network.Network, E>) =>
   Effect.gen(function*() {
     const peer = yield* launch(b, layerOf(b))
     const earlier = yield* launch(a, layerOf(a))
-    yield* expectOutcome(peer, yield* launch(a, layerOf(a)), earlier)
+    yield* expectOutcome(peer, earlier, yield* launch(a, layerOf(a)))
   })
 
 const brokered = { cluster: "test", secret: "secret", peers: [a, b] }
@@ -77,29 +78,35 @@ describe.concurrent("of two processes with one name", () => {
       expect(told).toHaveLength(2)
     }))
 
-  it.scopedLive("the later one continues if no address is configured", () =>
+  it.scopedLive("the earlier one continues if no address is configured", () =>
     Effect.flatMap(
       freePort,
       (port) =>
-        laterContinues((node) => tcp(node, { b: port }, { listen: at(node === b ? port : 0), meetsStrangers: true }))
+        earlierContinues((node) => tcp(node, { b: port }, { listen: at(node === b ? port : 0), meetsStrangers: true }))
     ))
 
   it.scopedLive.skipIf(spawnSync("nats-server", ["-v"]).status !== 0)(
-    "the later one continues on NATS",
+    "the earlier one continues on NATS",
     () =>
       Effect.flatMap(
         natsServer(),
-        ({ url }) => laterContinues((node) => NatsNetwork.layer({ ...brokered, node, servers: url }))
+        ({ url }) => earlierContinues((node) => NatsNetwork.layer({ ...brokered, node, servers: url }))
       )
   )
 
-  it.scopedLive.skipIf(binaries() === undefined)("the later one continues on PostgreSQL", () =>
-    Effect.gen(function*() {
-      const server = yield* Effect.acquireRelease(Effect.promise(() => start()), (one) => Effect.sync(() => one.stop()))
-      yield* laterContinues((node) =>
-        Layer.provide(PostgresNetwork.layer({ ...brokered, node }), postgresClient(server))
-      )
-    }))
+  it.scopedLive.skipIf(binaries() === undefined)(
+    "the earlier one continues on PostgreSQL",
+    () =>
+      Effect.gen(function*() {
+        const server = yield* Effect.acquireRelease(
+          Effect.promise(() => start()),
+          (one) => Effect.sync(() => one.stop())
+        )
+        yield* earlierContinues((node) =>
+          Layer.provide(PostgresNetwork.layer({ ...brokered, node }), postgresClient(server))
+        )
+      })
+  )
 
   it.scopedLive("the replica that stops says why, and the other serves", () =>
     Effect.gen(function*() {
@@ -116,17 +123,19 @@ describe.concurrent("of two processes with one name", () => {
   it.scopedLive("the one that stops ends its sessions", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
+      const hasMoved = yield* Effect.makeLatch()
+      const newPeers = Stream.fromEffect(Effect.as(hasMoved.await, [a, at(ports.a)] as const))
       const systemOf = (node: NodeId, port: number) =>
         ActorSystem.layer({ node, nodes: [a, b], lostAfter: "1 hour" }).pipe(
-          Layer.provide(tcp(node, { b: ports.b }, { listen: at(port), meetsStrangers: true })),
+          Layer.provide(tcp(node, { b: ports.b }, { listen: at(port), meetsStrangers: true, newPeers })),
           Layer.build,
           Effect.map(Context.get(ActorSystem.ActorSystem))
         )
       const { address } = yield* (yield* systemOf(b, ports.b)).spawn(Idle)
-      const earlier = yield* systemOf(a, ports.a)
+      const earlier = yield* systemOf(a, 0)
       const ref = earlier.refAt<Add>(address)
       yield* Effect.eventually(Effect.delay(ActorRef.ask(ref, new Add()), "50 millis"))
-      yield* launch(a, tcp(a, { ...ports, a: 0 }))
+      yield* Effect.zipRight(launch(a, tcp(a, ports)), hasMoved.open)
       expect((yield* earlier.await(ref)).reason._tag).toBe("NodeLost")
     }))
 

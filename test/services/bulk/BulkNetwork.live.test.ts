@@ -20,6 +20,19 @@ const pair = Effect.gen(function*() {
 })
 
 describe("bulkNetwork", () => {
+  it.scoped("an endpoint learns that another process has displaced its node", () =>
+    Effect.gen(function*() {
+      const network = yield* Network.Network
+      const told: Array<string> = []
+      const join: typeof network.join = (options) => {
+        options.onDisplaced?.("a twin")
+        return network.join(options)
+      }
+      const onDisplaced = (detail: string) => void told.push(detail)
+      yield* BulkNetwork.make({ ...network, join }).join({ node: a, codec, receive: () => {}, onDisplaced })
+      assert.deepStrictEqual(told, ["a twin"])
+    }).pipe(Effect.provide(Network.layerMemory())))
+
   it.scopedLive("messages of any size arrive in the order in which they were sent", () =>
     Effect.gen(function*() {
       const { got, send } = yield* pair

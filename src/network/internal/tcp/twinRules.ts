@@ -7,13 +7,15 @@
  * Non-goal: twins that share no peer.
  */
 
-/** Which twin answers at the address that a peer has in its configuration. */
+/** One of two twins. In `reach`, it answers at the address that a peer has in its configuration. */
 export type Reach = "you" | "twin" | "neither"
 
 /** A process must lose for this time. Meanwhile all peers report, and a process that is closing ends. */
 export const settleMillis = 3_000
 /** A peer that no longer reports has no say after this time. It may have told only one of the twins. */
 const freshMillis = 2_000
+/** A running twin dials again much sooner. So a process that keeps its connection for this time has none. */
+const tenureMillis = 5_000
 const maxEntries = 1_024
 
 const remember = <V>(map: Map<string, V>, key: string, value: V): V => {
@@ -30,18 +32,31 @@ export interface Visit {
   readonly ranAfter: number
   /** The end of its first handshake. */
   readonly ranBefore: number
+  /** The last process that had the name alone for `tenureMillis`. */
+  readonly incumbent: string | undefined
+}
+
+interface Tenure extends Pick<Visit, "process" | "incumbent"> {
+  readonly since: number
 }
 
 export class Witness {
   private time = 0
   private readonly firstSeen = new Map<string, number>()
+  private readonly tenures = new Map<string, Tenure>()
+
+  constructor(private readonly now: () => number) {}
 
   /** Call it before a handshake begins, and its result when the handshake has ended. */
   begin(): (node: string, process: string) => Visit {
     const ranAfter = ++this.time
     return (node, process) => {
       const key = `${process} ${node}`
-      return { process, ranAfter, ranBefore: remember(this.firstSeen, key, this.firstSeen.get(key) ?? ++this.time) }
+      const ranBefore = remember(this.firstSeen, key, this.firstSeen.get(key) ?? ++this.time)
+      const [last, now] = [this.tenures.get(node), this.now()]
+      const incumbent = last !== undefined && now - last.since >= tenureMillis ? last.process : last?.incumbent
+      if (last?.process !== process) remember(this.tenures, node, { process, incumbent, since: now })
+      return { process, ranAfter, ranBefore, incumbent }
     }
   }
 }
@@ -52,7 +67,7 @@ export const areTwins = (one: Visit, other: Visit): boolean =>
 
 interface Contest {
   /** The last report of each peer. */
-  readonly reports: Map<string, { readonly reach: Reach; readonly at: number }>
+  readonly reports: Map<string, { readonly reach: Reach; readonly incumbent: Reach; readonly at: number }>
   losingSince: number
 }
 
@@ -64,17 +79,20 @@ export class Verdict {
 
   /**
    * Takes a report from one of `peers` nodes, and returns whether this process must stop. The twin that more peers
-   * reach continues, or else the later one.
+   * reach continues, or else the incumbent at more peers, or else the earlier one. A newcomer may lack the data of the
+   * node, and a process that returns from a pause may have been replaced.
    */
-  hear(from: string, twin: string, reach: Reach, peers: number, now: number): boolean {
+  hear(from: string, twin: string, reach: Reach, peers: number, now: number, incumbent: Reach = "neither"): boolean {
     const { contests } = this
     const contest: Contest = contests.get(twin) ?? { reports: new Map(), losingSince: Infinity }
     remember(contests, twin, contest)
-    remember(contest.reports, from, { reach, at: now })
-    const count = (of: Reach, since: number): number =>
-      [...contest.reports.values()].filter((report) => report.reach === of && report.at >= since).length
-    const lead = count("you", now - freshMillis) - count("twin", now - freshMillis)
-    const isLosing = lead === 0 ? this.process < twin : lead < 0
+    remember(contest.reports, from, { reach, incumbent, at: now })
+    const count = (of: Reach, since: number, by: "reach" | "incumbent" = "reach"): number =>
+      [...contest.reports.values()].filter((report) => report[by] === of && report.at >= since).length
+    const fresh = now - freshMillis
+    const lead = count("you", fresh) - count("twin", fresh) ||
+      count("you", fresh, "incumbent") - count("twin", fresh, "incumbent")
+    const isLosing = lead === 0 ? this.process > twin : lead < 0
     contest.losingSince = isLosing ? Math.min(contest.losingSince, now) : Infinity
     const settled = contest.losingSince + settleMillis
     return count("twin", settled) + count("neither", settled) > peers / 3

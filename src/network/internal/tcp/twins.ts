@@ -13,9 +13,12 @@ import { areTwins, Verdict, type Visit, Witness } from "./twinRules.js"
 
 const Description = Schema.String.pipe(Schema.pattern(/^[ -~]{1,200}$/))
 
+const Which = Schema.Literal("you", "twin", "neither")
+
 const Report = Schema.parseJson(Schema.Struct({
   process: Schema.String.pipe(Schema.pattern(/^[0-9a-f]{16}$/)),
-  reach: Schema.Literal("you", "twin", "neither"),
+  reach: Which,
+  incumbent: Which,
   you: Description,
   twin: Description
 }))
@@ -23,7 +26,7 @@ const Report = Schema.parseJson(Schema.Struct({
 const decode = Schema.decodeUnknownOption(Report)
 
 export class Twins {
-  private readonly witness = new Witness()
+  private readonly witness = new Witness(() => this.now())
   private readonly verdict: Verdict
   private readonly visits = new WeakMap<Link, Visit & { readonly description: string }>()
 
@@ -50,9 +53,11 @@ export class Twins {
       if (twin === undefined || !areTwins(visit, twin)) return
       ledger.warnOnce(peer, `two running processes have the name ${peer}. Give each process its own name`)
       const reached = this.hasAddresses && book.isConfigured(peer) ? outbound.get(peer)?.process : undefined
+      const which = (id: string | undefined) => id === process ? "you" : id === twin.process ? "twin" : "neither"
       const report: typeof Report.Type = {
         process: twin.process,
-        reach: reached === process ? "you" : reached === twin.process ? "twin" : "neither",
+        reach: which(reached),
+        incumbent: which(visit.incumbent),
         you: visit.description,
         twin: twin.description
       }
@@ -65,9 +70,9 @@ export class Twins {
     const report = decode(Buffer.from(bytes).toString())
     if (report._tag === "None") return false
     const { book, inbound, options, outbound } = this.host
-    const { process, reach, twin, you } = report.value
+    const { incumbent, process, reach, twin, you } = report.value
     const peers = new Set([...book.configuredPeers(), ...inbound.keys(), ...outbound.keys()])
-    if (this.verdict.hear(from, process, reach, peers.size, this.now())) {
+    if (this.verdict.hear(from, process, reach, peers.size, this.now(), incumbent)) {
       this.onLost(
         `two running processes have the name ${options.node}. This one (${you}) stops, and the other (${twin}) ` +
           "continues. Give each process its own name, or end the other one before you start this one again"

@@ -40,7 +40,7 @@ export const make = (network: NetworkService): NetworkService => ({
   stats: network.stats,
   join: <M>(options: JoinOptions<M>) =>
     Effect.gen(function*() {
-      const { channel = "main", codec, node, receive } = options
+      const { channel = "main", codec, node, onDisplaced, receive } = options
       const arriving = new Map<NodeId, Array<Uint8Array>>()
       const isOpen = yield* Effect.makeLatch(true)
       let isPaused = false
@@ -81,7 +81,7 @@ export const make = (network: NetworkService): NetworkService => ({
               return take(from, pieces.length === 1 ? data : joined(pieces))
             })
           )
-      }).pipe(Effect.provideService(Network, network))
+      }).pipe(Effect.provideService(Network, { ...network, join: (inner) => network.join({ ...inner, onDisplaced }) }))
 
       const outgoing = yield* inPieces(bulk)
       let writer = new Writer()
