@@ -170,7 +170,8 @@ const messageResult: Schema.Schema<Messages.Result> = Union(
   TaggedStruct("Incomplete", {}),
   TaggedStruct("Evicted", {}),
   TaggedStruct("TooManyKeys", {}),
-  TaggedStruct("TooManySignals", {})
+  TaggedStruct("TooManySignals", {}),
+  TaggedStruct("SignalsDropped", { count: Number, key: String })
 )
 
 const ids: Part<true> = persistentMap(present)
@@ -209,7 +210,7 @@ const secondState: StateCodec<Tables.SecondState> = stateCodec(2, fromSchema(Str
 const generations = Array(Struct({ number: Number, bytes: Number, minute: Number }))
 const thirdState: StateCodec<Tables.State> = stateCodec(
   3,
-  fromSchema(Struct({ ...secondHead, minute: Number, generations })),
+  fromSchema(Struct({ ...secondHead, minute: Number, generations, earlyDays: Array(Number) })),
   { ...secondMaps, buckets: persistentMap(text) }
 )
 

@@ -5,7 +5,8 @@
  * request stays in the reserve until a sweep, because its sender may not have read the reply yet. A full reserve drops
  * its oldest requests, and their senders get a defect. The primary key remains as a digest (`digests.ts`).
  *
- * A signal whose workflow has not started is never dropped. If there are too many of them, new ones are refused.
+ * A signal whose workflow has not started stays for a week, and longer while there is room. If there are too many
+ * younger ones, new ones are refused.
  *
  * The caller of a suspended workflow polls by repeating its request, so it needs the result later. Such a result
  * is never dropped before its sweep. If there are too many of them, new workflows are refused.
@@ -69,6 +70,32 @@ export const hasTooManySignals = (tables: Tables, request: Request, maxBytes: nu
   return isRun(request)
     ? tables.early.bytes > 2 * room && tables.addresses.get(request.address) === undefined
     : tables.early.bytes > room && isEarly(tables, request)
+}
+
+export const signalDays = 7
+
+const dayOf = (minute: number): number => Math.floor(minute / 1_440)
+
+/** Ages the digests and the early signals. */
+export const tick = (tables: Tables, minute: number): void => {
+  const length = Math.min(signalDays + 1, dayOf(minute) - dayOf(tables.digests.minute))
+  tables.earlyDays = [...Array.from({ length }, () => tables.early.newest), ...tables.earlyDays].slice(
+    0,
+    signalDays + 1
+  )
+  tables.digests.tick(minute)
+}
+
+/** Removes early signals that are older than `signalDays`. Returns their number and the first key, if there are any. */
+export const dropOldSignals = (tables: Tables): { readonly count: number; readonly key: string } | undefined => {
+  const { early, earlyDays, requests } = tables
+  const [place, before] = [earlyDays[signalDays] ?? 0, early.ids.size]
+  const first = early.next(place)
+  if (first === undefined) return undefined
+  const key = requests.get(first)!.key ?? first
+  drop(tables, first)
+  sweep(tables, early, place)
+  return { count: before - early.ids.size, key }
 }
 
 const wasResumed = ({ at, since }: Request): boolean => since !== at

@@ -78,7 +78,8 @@ export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly
 
 /**
  * `Replied`: the request already has a final reply, or a chunk with this number. `Incomplete`: a sweep has removed parts
- * of the message. `Evicted`: a request with this primary key has finished, and its reply is gone.
+ * of the message. `Evicted`: a request with this primary key has finished, and its reply is gone. `SignalsDropped`: old
+ * signals have made room, and the command must be repeated.
  */
 export type Result =
   | { readonly _tag: "Done" }
@@ -89,6 +90,7 @@ export type Result =
   | { readonly _tag: "Evicted" }
   | { readonly _tag: "TooManyKeys" }
   | { readonly _tag: "TooManySignals" }
+  | { readonly _tag: "SignalsDropped"; readonly count: number; readonly key: string }
 
 export const apply = (state: State, command: Command): readonly [State, Result] => {
   const tables = new Tables(state)
@@ -142,7 +144,7 @@ const execute = (tables: Tables, command: Command): Result => {
     case "Join":
       return join(tables, command)
     case "Tick":
-      if (tables.isUpgraded) tables.digests.tick(command.minute)
+      if (tables.isUpgraded) Eviction.tick(tables, command.minute)
       return done
   }
 }
@@ -203,8 +205,9 @@ const refusalOf = (tables: Tables, request: Request, origin: Origin, maxBytes: n
     if (tables.digests.has(request.address, request.key!)) return { _tag: "Evicted" }
     if (tables.digests.isFull && allowanceOf(tables, request, origin) === 0) return { _tag: "TooManyKeys" }
   }
-  const isRefused = Eviction.hasTooManySignals(tables, request, maxBytes) && !tables.isOpen(origin.parent)
-  return isRefused ? { _tag: "TooManySignals" } : undefined
+  if (!Eviction.hasTooManySignals(tables, request, maxBytes) || tables.isOpen(origin.parent)) return undefined
+  const dropped = Eviction.dropOldSignals(tables)
+  return dropped === undefined ? { _tag: "TooManySignals" } : { _tag: "SignalsDropped", ...dropped }
 }
 
 /**

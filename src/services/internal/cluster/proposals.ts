@@ -10,6 +10,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { OutcomeUnknown, Replica } from "../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../ReplicatedStateMachine.js"
 import { isYoung } from "./digests.js"
+import { signalDays } from "./eviction.js"
 import type { Command, Result, State, Store } from "./messages.js"
 import { messageOf, textOf, withText } from "./messages.js"
 import { isFull, isGivenUp, isTransient, isUnknown } from "./retry.js"
@@ -72,10 +73,17 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
       })
     // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
     // command is harmless.
-    const store = (command: Store): Proposal =>
+    const insist = (command: Store): Proposal =>
       Effect.catchIf(attempt(command), isUnknown, (unknown) => {
         const again = Effect.retry(attempt(command), { times: 2, while: isTransient, until: isGivenUp })
         return Effect.flatMap(isGivenUp(unknown), (isOver) => isOver ? unknown : Effect.mapError(again, () => unknown))
+      })
+    const store = (command: Store): Proposal =>
+      Effect.flatMap(insist(command), (result) => {
+        if (result._tag !== "SignalsDropped") return Effect.succeed(result)
+        const warning = `ClusterStorage needs room, and has dropped ${result.count} signals whose workflows have not ` +
+          `started in ${signalDays} days, such as ${result.key}. Send them again if those workflows still start`
+        return Effect.zipRight(Effect.logWarning(warning), store(command))
       })
 
     yield* Effect.ignore(sweep(replica)).pipe(
@@ -127,7 +135,7 @@ const earlierFormOf = (command: Store): Command => {
   return { ...content, _tag: "Save", maxBytes: isOfWorkflow ? Number.MAX_SAFE_INTEGER : content.maxBytes }
 }
 
-/** Waits for one interval, and removes the evicted requests and the parts from before it. It also ages the digests. */
+/** Waits for one interval, and removes the evicted requests and the parts from before it. It also counts the minutes. */
 const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnknown> =>
   Effect.gen(function*() {
     const local = { level: "stale" } as const
@@ -136,7 +144,9 @@ const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnkn
       local
     )
     yield* Durations.sleep(sweepMillis)
-    if (yield* replica.read((state) => state.minute === minute && isYoung(state.generations[0], minute), local)) {
+    const ages = ({ early, earlyDays, earlySpan, generations }: State) =>
+      isYoung(generations[0], minute) || (minute > 0 && early.size > 0 && earlyDays[signalDays] !== earlySpan.newest)
+    if (yield* replica.read((state) => state.minute === minute && ages(state), local)) {
       yield* replica.propose({ _tag: "Tick", minute: minute + 1 })
     }
     const isDue = ({ parts, recent, recentSpan, resultSpan, results }: State) =>

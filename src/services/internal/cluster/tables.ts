@@ -109,7 +109,10 @@ export interface SecondState extends FirstState {
   readonly partBytes: number
 }
 
-export interface State extends SecondState, DigestState {}
+export interface State extends SecondState, DigestState {
+  /** The newest place of `early` at the end of each recent day, the latest first. */
+  readonly earlyDays: ReadonlyArray<number>
+}
 
 const noSpan: Span = { oldest: 0, newest: 0, bytes: 0 }
 
@@ -132,6 +135,7 @@ export const initial: State = {
   holders: PersistentMap.empty(),
   parts: PersistentMap.empty(),
   partBytes: 0,
+  earlyDays: [],
   minute: 0,
   generations: [],
   buckets: PersistentMap.empty()
@@ -193,6 +197,7 @@ export type Location = Queue | "unfinished" | "held"
 export class Tables {
   revision: number
   reserve: number
+  earlyDays: ReadonlyArray<number>
   readonly requests: Draft<Request>
   readonly keys: Draft<string>
   readonly addresses: Draft<Ids>
@@ -211,6 +216,7 @@ export class Tables {
   constructor(state: State) {
     this.revision = state.revision
     this.reserve = state.reserve
+    this.earlyDays = state.earlyDays
     this.requests = PersistentMap.draft(state.requests)
     this.keys = PersistentMap.draft(state.keys)
     this.unfinished = PersistentMap.draft(state.unfinished)
@@ -248,6 +254,7 @@ export class Tables {
       holders: this.holders.finish(),
       parts: this.parts.finish(),
       partBytes: this.partBytes,
+      earlyDays: this.earlyDays,
       minute: this.digests.minute,
       generations: this.digests.generations,
       buckets: this.digests.buckets.finish()
