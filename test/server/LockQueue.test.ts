@@ -59,20 +59,22 @@ describe("the queue of a lock", () => {
 })
 
 describe("a member that lags", () => {
-  const lagging = Effect.gen(function*() {
-    const { claim, queue, store } = open()
-    yield* store.transact({})
-    const { replica } = store
-    const seen = yield* replica.read((data, revision) => [data, revision] as const)
-    const unsafeRead: typeof replica.unsafeRead = (f, onDone, level) =>
-      replica.unsafeRead(level === "stale" ? () => f(...seen) : f, onDone)
-    return { claim, queue, store: guardClaims(KeyValue.make({ ...replica, unsafeRead })) }
-  })
+  const lagging = (keys: ReadonlyArray<string> = []) =>
+    Effect.gen(function*() {
+      const { claim, queue, store } = open()
+      yield* store.transact({ success: keys.map((key) => ({ _tag: "Put", key, value: "" })) })
+      const { replica } = store
+      const seen = yield* replica.read((data, revision) => [data, revision] as const)
+      yield* store.transact({ success: keys.map((key) => ({ _tag: "Delete", key })) })
+      const unsafeRead: typeof replica.unsafeRead = (f, onDone, level) =>
+        replica.unsafeRead(level === "stale" ? () => f(...seen) : f, onDone)
+      return { claim, queue, store: guardClaims(KeyValue.make({ ...replica, unsafeRead })) }
+    })
   const never = [{ key: "other", target: "version", value: 9 }] as const
 
   it.effect("law: does not replace a claim that it has not seen", () =>
     Effect.gen(function*() {
-      const { claim, queue, store } = yield* lagging
+      const { claim, queue, store } = yield* lagging()
       const holder = yield* claim("a")
       const put = { _tag: "Put", key: `a/${holder.lease}`, value: "mine" } as const
       const writes: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
@@ -85,6 +87,13 @@ describe("a member that lags", () => {
       ]
       for (const write of writes) assert.include(String(yield* Effect.flip(write)), "is a claim")
       assert.deepEqual(yield* queue.look("a"), [holder])
+    }))
+
+  it.effect("law: does not take a claim for a deleted key of that name", () =>
+    Effect.gen(function*() {
+      const { claim, store } = yield* lagging(["a/2", "a/3", "a/4"])
+      const { lease } = yield* claim("a")
+      assert.include(String(yield* Effect.flip(store.put(`a/${lease}`, "mine"))), "is a claim")
     }))
 
   it.effect("law: gives ordinary keys with such names the results of a plain store", () =>
@@ -109,7 +118,7 @@ describe("a member that lags", () => {
         ])
       }
       const { store } = open()
-      yield* store.transact({})
-      assert.deepEqual(yield* resultsAt((yield* lagging).store), yield* resultsAt(store))
+      yield* Effect.all([store.transact({}), store.transact({})])
+      assert.deepEqual(yield* resultsAt((yield* lagging()).store), yield* resultsAt(store))
     }))
 })

@@ -91,7 +91,7 @@ const leaseOf = (key: string): number => Number(key.slice(key.lastIndexOf("/") +
 const mayBeClaim = (data: Store, revision: number, key: string): boolean => {
   if (!(data instanceof EntryStore)) return false
   const [entry, lease] = [data.entry(key), leaseOf(key)]
-  if (entry !== undefined) return entry.contentType === claimType
+  if (entry?.contentType === claimType) return true
   return lease > revision ? lease - revision <= maxLag && data.counts : data.lease(lease) !== undefined
 }
 
