@@ -75,7 +75,8 @@ export type Record =
   }
   | { readonly _tag: "Owed"; readonly transaction: string; readonly coordinator: NodeId }
   | { readonly _tag: "Began"; readonly base: number }
-  | { readonly _tag: "Done" | "Repaired" | "Floor"; readonly transaction: string }
+  | { readonly _tag: "Done" | "Repaired"; readonly transaction: string }
+  | { readonly _tag: "Floor"; readonly transaction: string }
   | { readonly _tag: "Heuristic"; readonly transaction: string; readonly decision: Decision }
 
 /**
@@ -176,8 +177,11 @@ export const fold = (durable: Durable, record: Record): Durable => {
   if (record._tag === "Began") return { ...durable, base: record.base }
   const { transaction } = record
   switch (record._tag) {
-    case "Floor":
-      return forget(durable, [transaction])
+    case "Floor": {
+      // an older copy writes an abort for each promise that it lacks, before its peers refuse it
+      const keep = (all: Durable["recent"]) => all.get(transaction) === "abort" ? all.delete(transaction) : all
+      return { ...forget(durable, [transaction]), recent: keep(durable.recent), older: keep(durable.older) }
+    }
     case "Prepared":
       return { ...durable, prepared: durable.prepared.set(transaction, record.roster) }
     case "Accepted":

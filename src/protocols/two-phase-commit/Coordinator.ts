@@ -83,7 +83,7 @@ class Coordinator<W> {
     out.setTimer(["resend", transaction], this.rules.config.resendInterval)
     const peers = participants.map((node) => ({ node, life: state.lives.get(node) ?? 0 }))
     const [first = transaction] = state.rounds.keys() // rounds are in the order in which they began
-    const lowest = partsOf(first).sequence
+    const lowest = partsOf(first).epoch === epoch ? partsOf(first).sequence : 0
     const questions = new Map(
       work.map(({ node, work }) => [node, { _tag: "Prepare", transaction, peers, lowest, work } as const])
     )

@@ -128,7 +128,10 @@ class Participant<W> {
     const peers = durable.prepared.get(transaction) ?? asked.get(transaction)?.peers
     const coordinator = coordinatorOf(transaction)
     if (peers === undefined) {
-      const isDone = durable.outcomes.get(transaction) === "commit" || isBelowFloor(durable, transaction)
+      // the floor may be in a later range, if the coordinator runs on an accepted copy
+      const floor = durable.floors.get(coordinator)
+      const isDone = durable.outcomes.get(transaction) === "commit" ||
+        (floor !== undefined && isBefore(partsOf(transaction), floor))
       return decision === "commit" && from === coordinator && isDone ? this.acknowledge(state, transaction, out) : state
     }
     if (committing.has(transaction) || (from !== coordinator && !includes(peers, from))) return state

@@ -4,7 +4,8 @@
  *
  * Promises, locks and waiting requests are in the log, so they survive the node that made them. `hosts` has this node
  * for each transaction. From version 2 on, an abort counts only in the name of this node, and a node's former processes
- * can neither prepare nor abort. A node that knows the outcome aborts in the name of the host.
+ * can neither prepare nor abort. A node that knows the outcome aborts in the name of the host. A command with
+ * `process` has these rules in version 1 too, which PBFT never leaves.
  *
  * @since 0.1.0
  */
@@ -89,7 +90,7 @@ export const apply = (before: State, { by, process = 0, request }: Command, vers
   const revision = before.revision + 1
   const id = idOf(revision)
   const latest = before.processes?.get(by) ?? 0
-  const state = version >= 2 && process > latest
+  const state = process > latest
     ? { ...before, processes: new Map(before.processes).set(by, process) }
     : before
   const answer = (
@@ -103,7 +104,7 @@ export const apply = (before: State, { by, process = 0, request }: Command, vers
   if (request._tag === "Prepare" && host !== by) {
     return answer({ _tag: "Refused", reason: `the store already takes part in this transaction at ${host}` })
   }
-  if (version >= 2 && isAbort && host !== by) return answer({ _tag: "Done" })
+  if ((version >= 2 || process > 0) && isAbort && host !== by) return answer({ _tag: "Done" })
   const out = new Recorder<Words>(() => 0)
   const store = protocol.onRequest!(state.store, id, request, out)
   const hosts = "transaction" in request ? [...state.hosts, [request.transaction, host] as const] : [...state.hosts]

@@ -3,7 +3,6 @@ import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { spawn } from "node:child_process"
@@ -13,7 +12,6 @@ import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../benchmarks/harness/Ports.js"
-import { drawBase } from "../../../src/services/internal/commit/node.js"
 import { transpile } from "../../transpile.js"
 import type { Cluster, Name } from "./members.js"
 import { member, names, work } from "./members.js"
@@ -73,12 +71,9 @@ const settled = (members: ReadonlyArray<Member>) =>
 const values = (members: ReadonlyArray<Member>) =>
   Effect.forEach(members, ({ store }) => Effect.map(store.get("x"), Option.getOrNull))
 
-const outcomes = (members: ReadonlyArray<Member>) => Effect.forEach(members, ({ commit }) => commit.outcome(first))
-
-/** The first transaction after the first start of a. */
-const first = `a:${Effect.runSync(Effect.withRandom(drawBase, Random.make("a"))) + 1}:1` as Parameters<
-  Member["commit"]["outcome"]
->[0]
+/** Asks each member about the first transaction in which the last one took part. */
+const outcomes = (members: ReadonlyArray<Member>) =>
+  Effect.forEach(members, ({ commit }) => commit.outcome(members.at(-1)!.asked[0]!))
 
 describe("a process that is killed by SIGKILL, over TCP", () => {
   const coordinator = (layer: Cluster["layer"], moment: string) =>

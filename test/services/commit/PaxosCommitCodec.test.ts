@@ -42,6 +42,18 @@ const records: ReadonlyArray<Durable.Record> = [
 ]
 
 describe("the codec of Paxos Commit", () => {
+  it("law: base and floors are written where Synod 0.3.0 ignores them", () => {
+    const ignored: ReadonlyArray<Durable.Record> = [
+      { _tag: "Done", transaction: "base:999999990000000:900000000000000" },
+      { _tag: "Repaired", transaction: "a:1:900000000000002" }
+    ]
+    const bytesOf = (record: Durable.Record) => encodeSync(recordCodec, record)
+    expect(records.slice(-2).map(bytesOf)).toEqual(ignored.map(bytesOf))
+    const checkpointOf = (all: typeof records) => encodeSync(durableCodec, all.reduce(Durable.fold, Durable.empty))
+    const released = checkpointOf(records.slice(0, -2))
+    expect(checkpointOf(records).slice(0, released.length)).toEqual(released)
+  })
+
   it("decodes every message, record and durable state that it encodes", () => {
     for (const message of messages) {
       expect(decodeSync(messageCodec, encodeSync(messageCodec, message))).toEqual(message)

@@ -5,6 +5,7 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
@@ -117,5 +118,32 @@ it.sim(
     yield* b.run(Effect.flatMap(Store, (store) => store.abort(tx)))
     expect([...yield* a.run(Effect.flatMap(Store, (store) => Stream.runCollect(store.recover)))]).toEqual([tx])
     expect(yield* b.run(read)).toEqual(Option.none())
+  })
+)
+
+it.sim(
+  "law: over PBFT only its host ends a promise, also after a restart while a member is down",
+  once,
+  Effect.gen(function*() {
+    const nodes = ["a", "b", "c", "d"]
+    const { privateKey, publicKey } = Pbft.generateKeys()
+    const authentication = { privateKey, publicKeys: Object.fromEntries(nodes.map((node) => [node, publicKey])) }
+    const cluster = yield* Nodes.make()
+    const [a, b, , d] = yield* Effect.forEach(nodes, (node) =>
+      cluster.start(
+        node,
+        Layer.scoped(Store, TransactionalStore.makeReplicated({ node, name: "store" })).pipe(
+          Layer.provide(Pbft.layer({ node, nodes, authentication }))
+        )
+      ))
+    yield* Effect.sleep("5 seconds")
+    const tx = "c:1:1" as TwoPhaseCommit.TxId
+    const abort = Effect.flatMap(Store, (store) => store.abort(tx))
+    const held = b!.run(Effect.flatMap(Store, (store) => Stream.runCollect(store.recover)))
+    yield* b!.run(Effect.flatMap(Store, (store) => store.prepare(tx, put)))
+    yield* Effect.all([a!.run(abort), d!.stop, b!.restart()])
+    expect([...yield* held]).toEqual([tx])
+    yield* b!.run(abort)
+    expect([...yield* held]).toEqual([])
   })
 )

@@ -25,11 +25,12 @@ it.each<[string, ReadonlyArray<Command>, number]>([
   ["the abort of a former process", [{ by: a, process: 4, request: abort }], 1],
   ["the abort of a former release", [{ by: a, request: abort }], 1],
   ["the work of a former process", [{ by: a, process: 5, request: commit }, { by: a, process: 4, request: prepare }], 0]
-])("law: %s has no effect from version 2 on, and an old log replays as before", (_, late, held) => {
+])("law: %s has no effect in any version, and an old log replays as before", (_, late, held) => {
   const commands = [{ by: a, process: 5, request: prepare }, ...late]
   expect(after(2, commands).hosts.size).toBe(held)
-  expect(after(1, commands).hosts.size).toBe(1 - held)
-  expect(after(1, commands).processes).toBeUndefined()
+  expect(after(1, commands).hosts.size).toBe(held)
+  const old = after(1, commands.map(({ by, request }) => ({ by, request })))
+  expect([old.hosts.size, old.processes]).toEqual([1 - held, undefined])
 })
 
 it("law: a later process can abort the promise of its node", () => {

@@ -53,6 +53,7 @@ const storage = (inner: StorageService): StorageService => ({
       options.journal?.startsWith("store") === true ? journal : {
         ...journal,
         unsafeAppend: (frame, onDurable) => {
+          if (frame.length > 3) return journal.unsafeAppend(frame, onDurable) // the identity of the disk
           die("writing")
           const isNext = isReady // but not a record of the start
           return journal.unsafeAppend(frame, (error) => {

@@ -2,7 +2,6 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Random from "effect/Random"
 import { join } from "node:path"
 import * as NodeId from "synod/core/NodeId"
 import * as Network from "synod/network/Network"
@@ -39,15 +38,20 @@ export const member = ({ directory, layer, ports }: Cluster, node: Name, wrap = 
     )
     const under = wrap(yield* Layer.build(ground))
     const store = yield* Effect.provide(TransactionalStore.make({ node, name: "store" }), under)
+    const asked: Array<TwoPhaseCommit.TxId> = []
+    const prepare: typeof store.prepare = (tx, work) => {
+      asked.push(tx)
+      return store.prepare(tx, work)
+    }
     const layerOf = layer === "layer" ? TwoPhaseCommit.layer : TwoPhaseCommit.layerPaxosCommit
     const built = yield* layerOf({
       node,
       nodes: names,
-      participants: [shared(store, TransactionalStore.payload)],
+      participants: [shared({ ...store, prepare }, TransactionalStore.payload)],
       prepareTimeout: 400,
       retryInterval: 40
-    }).pipe(Layer.provide(Layer.succeedContext(under)), Layer.build, Effect.withRandom(Random.make(node)))
-    return { commit: Context.get(built, TwoPhaseCommit.TwoPhaseCommit), store }
+    }).pipe(Layer.provide(Layer.succeedContext(under)), Layer.build)
+    return { commit: Context.get(built, TwoPhaseCommit.TwoPhaseCommit), store, asked }
   })
 
 /** Work that adds one to the stores of b and c. */

@@ -133,7 +133,9 @@ class Rules {
       has: () => branch !== undefined
     }
     const out = new Recorder<Words<null>>(() => 0)
-    this.change(world, id, { state: handle(recovering(bare, holdings, this.baseOf(disk)), state, out) })
+    this.change(world, id, {
+      state: handle(recovering(bare, holdings, { baseAbove: () => this.baseOf(disk) }), state, out)
+    })
     for (const effect of out.effects) {
       if (effect._tag === "Send") {
         const { message, to } = effect

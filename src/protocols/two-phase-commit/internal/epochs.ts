@@ -11,9 +11,15 @@ import type { Parts } from "../TxId.js"
 export const epochsPerDisk = 1e7
 
 /** An epoch has at most 15 digits. */
-export const ranges = 1e8
+const ranges = 1e8
 
 export const rangeOf = (epoch: number): number => Math.floor(epoch / epochsPerDisk)
+
+/** Returns the start of a later range, which the integer `random` selects. Most ranges remain for later disks. */
+export const baseAbove = (epoch: number, random: number): number => {
+  const next = rangeOf(epoch) + 1
+  return (next + random % Math.ceil((ranges - next) / 8)) * epochsPerDisk
+}
 
 export const isSameDisk = (a: number, b: number): boolean => rangeOf(a) === rangeOf(b)
 

@@ -8,7 +8,6 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { isNodeId } from "../../../core/NodeId.js"
 import * as Decisions from "../../../protocols/two-phase-commit/Decisions.js"
-import { rangeOf } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import { isTxId, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
@@ -56,7 +55,7 @@ export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> =
         (result): Settled => ({ _tag: "Settled", transaction, ...result })
       ),
     open: (coordinator, epoch) =>
-      Effect.flatMap(untilRead(replica), ({ commits, floors }) => {
+      Effect.map(untilRead(replica), ({ commits, floors }) => {
         const all: Array<Settled> = []
         for (const [transaction, participants] of commits) {
           const parts = partsOf(transaction)
@@ -64,16 +63,11 @@ export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> =
             all.push({ _tag: "Settled", transaction, decision: "commit", participants })
           }
         }
-        const floor = floors.get(coordinator)?.epoch ?? 0
-        return Effect.as(rangeOf(floor) > rangeOf(epoch) ? Effect.logError(replaced(coordinator)) : Effect.void, all)
+        return { commits: all, floor: floors.get(coordinator)?.epoch ?? 0 }
       }),
     forget: (transaction) => Effect.asVoid(insist(replica, { _tag: "Forget", transaction }))
   }
 })
-
-const replaced = (node: string): string =>
-  `The log of decisions knows another disk of ${node}, and aborts the transactions of this one. ` +
-  "Start the node on its former disk, or under a new name."
 
 type Log = Replica<Decisions.Decisions, Decisions.Command, Decisions.Result>
 

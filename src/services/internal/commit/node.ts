@@ -6,7 +6,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
-import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
@@ -15,7 +14,6 @@ import type { Network } from "../../../network/Network.js"
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import * as Node from "../../../node/ProtocolNode.js"
 import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
-import { epochsPerDisk, ranges } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import { recovering } from "../../../protocols/two-phase-commit/internal/recovery.js"
 import { isOrphan } from "../../../protocols/two-phase-commit/Participant.js"
 import { protocol } from "../../../protocols/two-phase-commit/TwoPhaseCommit.js"
@@ -37,6 +35,7 @@ import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Listeners } from "../replica/listeners.js"
 import type { Work } from "./codec.js"
 import { durableCodec, messageCodec, recordCodec } from "./codec.js"
+import { type Comparison, comparisonOf, makeSuccession } from "./disk.js"
 import type { Host } from "./participants.js"
 import { Participants } from "./participants.js"
 
@@ -59,8 +58,11 @@ export interface Decider {
    * Proposes a decision. Only the first proposal counts. The coordinator has no undecided transaction before `lowest`.
    */
   readonly propose: (proposal: Omit<Settled, "_tag">, lowest?: Position) => Effect.Effect<Settled>
-  /** Returns the commits of earlier lifetimes of a coordinator that some participants have not carried out. */
-  readonly open: (coordinator: NodeId, epoch: number) => Effect.Effect<ReadonlyArray<Settled>>
+  /** Returns the commits of earlier lifetimes of a coordinator that some participants have not carried out, and the epoch of its floor. */
+  readonly open: (
+    coordinator: NodeId,
+    epoch: number
+  ) => Effect.Effect<{ readonly commits: ReadonlyArray<Settled>; readonly floor: number }>
   readonly forget: (tx: TxId) => Effect.Effect<void>
 }
 
@@ -98,7 +100,7 @@ export interface View {
 }
 
 /** A running node. */
-export interface CommitNode extends Endpoint<Question, Reply> {
+export interface CommitNode extends Endpoint<Question, Reply>, Comparison {
   readonly settings: Settings
   readonly decider: Decider | undefined
   readonly participants: Participants
@@ -163,12 +165,6 @@ type Told =
 /** The interval between two checks of a node that restarts. */
 export const pause: Effect.Effect<void> = Effect.sleep(10)
 
-/** Draws the epoch from which a new disk counts. The option `seed` would repeat that of a lost disk. */
-export const drawBase: Effect.Effect<number> = Effect.map(
-  Random.next,
-  (share) => (1 + Math.floor(share * (ranges - 1))) * epochsPerDisk
-)
-
 /** Starts the node. Before it sends anything, its participants have reported what they hold. */
 export const start = (
   settings: Settings,
@@ -186,6 +182,7 @@ export const start = (
     )
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover
+    const disk = yield* makeSuccession
 
     const propose = ({ decision, participants, transaction }: Event<Work> & { readonly _tag: "Proposed" }): void => {
       if (decider === undefined) return
@@ -201,19 +198,27 @@ export const start = (
       own.epoch = epoch
       return Effect.flatMap(
         decider.open(settings.node, epoch),
-        (all) => Effect.forEach(all, (settled) => insist(endpoint, settled), { discard: true })
+        ({ commits, floor }) => {
+          disk.floor = Math.max(disk.floor, floor)
+          // any request moves the node above the floor, and its new epoch is opened again
+          const requests: ReadonlyArray<Request<Work>> = floor > epoch
+            ? [{ _tag: "Recovered", transactions: [] }]
+            : commits
+          return Effect.forEach(requests, (request) => insist(endpoint, request), { discard: true })
+        }
       )
     }
 
     const plain = protocol<Work>({ ...settings.config, decision: decider === undefined ? "own" : "log" })
     const node = yield* Node.make<Words<Work>>({
-      protocol: recovering(plain, participants, yield* drawBase),
+      protocol: recovering(plain, participants, disk),
       node: settings.node,
       nodes: settings.nodes,
       cluster: `${settings.cluster}/two-phase-commit`,
       channel: "two-phase-commit",
       disks: {
         holds: "events",
+        onAccept: disk.onAccept,
         onLoss: { _tag: "Stop", advice: "accept a blank disk, and resolve the transactions in doubt by hand" }
       },
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec },
@@ -245,6 +250,7 @@ export const start = (
         return state !== undefined && isOrphan(state, tx)
       },
       ...endpoint,
+      ...comparisonOf(node, events, pause),
       crash: node.crash
     }
   })

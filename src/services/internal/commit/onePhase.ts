@@ -7,6 +7,7 @@
  * ```
  * `Do` is sent once, so nothing is done twice. The participant's node remembers the last answers until it restarts.
  * After that the participant may know the outcome (`outcome`), or it stays unknown.
+ * A node serves and sends only while it runs on a disk that it has compared. Requests wait during a start.
  *
  * @internal
  */
@@ -122,7 +123,7 @@ const maxAnswers = 4_096
 
 /** Executes the requests of other nodes, and makes requests to them. */
 export const join = (
-  { participants, settings }: CommitNode
+  { compared, hasCompared, participants, settings }: CommitNode
 ): Effect.Effect<Elsewhere, NetworkJoinError, Network | Scope.Scope> =>
   Effect.gen(function*() {
     const network = yield* Network
@@ -131,14 +132,24 @@ export const join = (
     /** `undefined` means that it is in progress. */
     const answers = new Map<TxId, Result | undefined>()
 
-    const answer = (to: NodeId, tx: TxId, completion: Completion): void => {
+    /** The number of requests in progress. */
+    let open = 0
+
+    const send = (to: NodeId, message: Message): void => {
+      if (hasCompared()) endpoint.send(to, message)
+    }
+
+    const answer = (to: NodeId, tx: TxId, complete: () => Completion): void => {
+      if (open >= maxAnswers && !hasCompared()) return
+      open++
       if (answers.size >= maxAnswers) answers.delete(answers.keys().next().value!)
       answers.set(tx, undefined)
-      const told = Effect.match(completion, { onFailure: () => undefined, onSuccess: resultOf })
+      const told = Effect.match(Effect.flatMap(compared, complete), { onFailure: () => undefined, onSuccess: resultOf })
       fork(Effect.map(told, (result) => {
+        open--
         if (result === undefined) answers.delete(tx)
         else answers.set(tx, result)
-        endpoint.send(to, { _tag: "Did", tx, result })
+        send(to, { _tag: "Did", tx, result })
       }))
     }
 
@@ -148,12 +159,12 @@ export const join = (
         case "Did":
           return waiting.get(tx)?.(message.result)
         case "Do":
-          return answer(from, tx, given(participants, settings.node, tx, message.part))
+          return answer(from, tx, () => given(participants, settings.node, tx, message.part))
         case "Ask": {
           const known = answers.get(tx)
-          if (known !== undefined) return endpoint.send(from, { _tag: "Did", tx, result: known })
+          if (known !== undefined) return send(from, { _tag: "Did", tx, result: known })
           const participant = participants.find(message.participant)
-          if (!answers.has(tx) && participant !== undefined) answer(from, tx, lost(participant, tx))
+          if (!answers.has(tx) && participant !== undefined) answer(from, tx, () => lost(participant, tx))
         }
       }
     }
@@ -173,8 +184,8 @@ export const join = (
         Effect.gen(function*() {
           const said = yield* Deferred.make<Result | undefined>()
           waiting.set(tx, (result) => Deferred.unsafeDone(said, Effect.succeed(result)))
-          endpoint.send(node, { _tag: "Do", tx, part })
-          const ask = Effect.sync(() => endpoint.send(node, { _tag: "Ask", tx, participant: part.participant }))
+          send(node, { _tag: "Do", tx, part })
+          const ask = Effect.sync(() => send(node, { _tag: "Ask", tx, participant: part.participant }))
           const patience = Duration.toMillis(prepareTimeout) / resendInterval
           const asking = fork(
             Effect.delay(ask, resendInterval).pipe(

@@ -21,8 +21,9 @@ import { PersistentMap } from "../../../core/PersistentMap.js"
 import type { Ballot } from "../../../protocols/paxos-commit/Ballot.js"
 import type { Durable, Instances, Proposal, Record, Roster } from "../../../protocols/paxos-commit/Durable.js"
 import type { Message } from "../../../protocols/paxos-commit/Words.js"
+import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Work } from "./codec.js"
-import { decision, extended, heuristic, noTransactions, part, position, refusal, status, transaction } from "./codec.js"
+import { decision, heuristic, part, position, refusal, status, transaction } from "./codec.js"
 
 const nodes = list(nodeId)
 const roster = struct<Roster>({ coordinator: nodeId, participants: nodes, voteTimeout: optional(varint) })
@@ -47,33 +48,59 @@ export const messageCodec = union<Message<Work>>("message", {
   Status: [11, { transaction, status }]
 })
 
-/** The records of the journal. */
-export const recordCodec = union<Record>("record", {
+type Released = Exclude<Record, { readonly _tag: "Began" | "Floor" }>
+
+const releasedRecord = union<Released>("record", {
   Prepared: [0, { transaction, roster }],
   Accepted: [1, { transaction, instances }],
   Outcome: [2, { transaction, decision, isOver: boolean }],
   Owed: [3, { transaction, coordinator: nodeId }],
   Done: [4, { transaction }],
   Repaired: [5, { transaction }],
-  Heuristic: [6, { transaction, decision }],
-  Began: [7, { base: varint }],
-  Floor: [8, { transaction }]
+  Heuristic: [6, { transaction, decision }]
+})
+
+/** No transaction has a sequence from here on. */
+const unused = 9 * TxIds.firstAlone
+
+const shifted = (name: string, by: number): string => name.replace(/\d+$/, (sequence) => `${Number(sequence) + by}`)
+
+/**
+ * The records of the journal. `Began` and `Floor` are written as `Done` and `Repaired` of an unused sequence. These have
+ * no effect in Synod 0.3.0, so a node can return to it.
+ */
+export const recordCodec = convert(releasedRecord, (record): Record => {
+  const parts = TxIds.parse(record.transaction)
+  if (parts === undefined || parts.sequence < unused) return record
+  if (record._tag === "Done") return { _tag: "Began", base: parts.epoch }
+  return record._tag === "Repaired" ? { _tag: "Floor", transaction: shifted(record.transaction, -unused) } : record
+}, (record): Released => {
+  if (record._tag === "Began") return { _tag: "Done", transaction: `base:${record.base}:${unused}` }
+  return record._tag === "Floor" ? { _tag: "Repaired", transaction: shifted(record.transaction, unused) } : record
 })
 
 const byTransaction = <A>(value: Layout<A>): Layout<PersistentMap<A>> =>
   convert(list(pair<string, A>(transaction, value)), (pairs) => PersistentMap.from(pairs), (all) => [...all])
 
-/** The content of a checkpoint. */
-export const durableCodec: Layout<Durable> = extended(
-  struct<Durable>({
-    prepared: byTransaction(roster),
-    instances: byTransaction(instances),
-    recent: byTransaction(decision),
-    older: byTransaction(decision),
-    owed: byTransaction(nodeId),
-    heuristics: byTransaction(heuristic)
-  }),
-  noTransactions,
-  struct<Pick<Durable, "base" | "floors">>({ base: optional(varint), floors: optional(map(string, position)) }),
-  ({ base, floors }) => base !== undefined || floors !== undefined
-)
+const releasedDurable = struct<Durable>({
+  prepared: byTransaction(roster),
+  instances: byTransaction(instances),
+  recent: byTransaction(decision),
+  older: byTransaction(decision),
+  owed: byTransaction(nodeId),
+  heuristics: byTransaction(heuristic)
+})
+
+const added = struct<Pick<Durable, "base" | "floors">>({
+  base: optional(varint),
+  floors: optional(map(string, position))
+})
+
+/** The content of a checkpoint. Synod 0.3.0 stops reading before the added fields. */
+export const durableCodec: Layout<Durable> = {
+  encode: (durable, writer) => {
+    releasedDurable.encode(durable, writer)
+    if (durable.base !== undefined || durable.floors !== undefined) added.encode(durable, writer)
+  },
+  decode: (reader) => ({ ...releasedDurable.decode(reader), ...(reader.remaining > 0 && added.decode(reader)) })
+}

@@ -21,6 +21,7 @@ import type { Config, Event, Reply, Request, Words } from "../../../protocols/pa
 import { persist } from "../../../protocols/paxos-commit/Words.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import { own as ownRequest } from "../../../protocols/two-phase-commit/Application.js"
+import { inherited, type Succession } from "../../../protocols/two-phase-commit/internal/recovery.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Reply as Answer } from "../../../protocols/two-phase-commit/Types.js"
@@ -30,8 +31,9 @@ import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Listeners } from "../replica/listeners.js"
 import { withOrigin } from "../replica/origin.js"
 import type { Work } from "./codec.js"
+import { comparisonOf, makeSuccession } from "./disk.js"
 import type { CommitNode, Endpoint, Question, Settings, View } from "./node.js"
-import { ask, drawBase, endpointOf, hostOf } from "./node.js"
+import { ask, endpointOf, hostOf, pause } from "./node.js"
 import { Participants } from "./participants.js"
 import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
 
@@ -71,11 +73,12 @@ export const start = (
     )
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover
+    const disk = yield* makeSuccession
 
     const { config } = settings
     const hosted = {
       name: `paxos commit with f = ${f}`, // together with the nodes, f determines the acceptors
-      protocol: protocolOf(participants, yield* drawBase, {
+      protocol: protocolOf(participants, disk, {
         f,
         carriesOut: true,
         ...(config.maxTransactions === undefined ? {} : { maxTransactions: config.maxTransactions }),
@@ -94,6 +97,7 @@ export const start = (
       onOpen: () => resumeCommits,
       disks: {
         holds: "events",
+        onAccept: disk.onAccept,
         onLoss: { _tag: "Stop", advice: "let the others end all transactions, and then accept a blank disk" }
       },
       onEvent: (event) => {
@@ -125,6 +129,7 @@ export const start = (
           ask(forCallers, { _tag: "Settle", transaction, participants }),
           (reply) => reply._tag === "Decided" ? reply.decision : "abort"
         ),
+      ...comparisonOf(node, events, pause),
       crash: node.crash
     }
   })
@@ -135,18 +140,29 @@ export const start = (
  * `Settle` also opens a commit again that this node knows only as a participant. The node then repeats the decision, as
  * a restarted acceptor does, and `Ended` follows when all have carried it out.
  */
-const protocolOf = (stores: Participants, base: number, config: Partial<Config>): Protocol<Words<Work>> => {
+const protocolOf = (stores: Participants, disk: Succession, config: Partial<Config>): Protocol<Words<Work>> => {
   const plain = protocol<Work>(config)
   return {
     ...plain,
     start: (self, durable, out) => {
       const transactions = stores.undecided()
       let state = plain.start(self, durable, out)
-      if (durable.base === undefined && durable.prepared.size + durable.instances.size + durable.recent.size === 0) {
-        state = persist(state, { _tag: "Began", base }, out)
-        for (const transaction of transactions) state = persist(state, { _tag: "Floor", transaction }, out)
+      const isNew = durable.base === undefined &&
+        durable.prepared.size + durable.instances.size + durable.recent.size === 0
+      if (disk.takeAcceptance?.() === true || isNew) {
+        state = persist(state, { _tag: "Began", base: disk.baseAbove(durable.base ?? 0) }, out)
+        for (const transaction of inherited(transactions)) state = persist(state, { _tag: "Floor", transaction }, out)
       }
       return plain.onRequest!(state, ownRequest, { _tag: "Recovered", transactions }, out)
+    },
+    onMessage: (before, from, message, out) => {
+      const state = plain.onMessage(before, from, message, out)
+      if (state.durable.recent === before.durable.recent || !stores.has(txOf(message))) return state
+      // a node that learns the outcome of an orphan as an acceptor does not know that it takes part
+      const { transaction } = message
+      const decision = isOrphan(before, transaction) ? outcome(state.durable, transaction) : undefined
+      if (decision !== undefined) out.emit({ _tag: "Decided", transaction, decision })
+      return state
     },
     onRequest: (before, id, request, out) => {
       const state = plain.onRequest!(before, id, request, out)

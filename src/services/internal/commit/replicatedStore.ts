@@ -23,6 +23,7 @@ import {
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Codec } from "../../../network/Codec.js"
 import { combine } from "../../../network/Codec.js"
+import { firstComparing } from "../../../node/internal/identity/formats.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNode.js"
@@ -120,14 +121,25 @@ export const replicate = (name: string): Effect.Effect<Log, StartError, Consensu
       )
   )
 
+/** Whether all members can read a command with `process`. After the first such command, they have to. */
+const readsProcesses = (log: Log, self: NodeId): Effect.Effect<boolean, Transient> =>
+  Effect.flatMap(
+    log.status,
+    ({ members, version = 1 }) =>
+      version >= 2 ||
+        (members.length > 0 && members.every(({ node, protocol = 0 }) => node === self || protocol >= firstComparing))
+        ? Effect.succeed(true)
+        : Effect.mapError(log.read(({ processes }) => processes !== undefined, { level: "stale" }), transient)
+  )
+
 /** Returns the function by which this process makes requests to the store. */
 export const asking = (log: Log, by: NodeId): (request: Request) => Effect.Effect<Reply, Transient> => {
   /** The revision of one of its commands, so a later process has a higher one. */
   let own: number | undefined
   const numbered = Effect.flatMap(
-    log.status,
-    ({ version = 1 }) =>
-      version < 2 ?
+    readsProcesses(log, by),
+    (isRead) =>
+      !isRead ?
         Effect.succeed(undefined) :
         Effect.mapBoth(log.propose({ by, request: { _tag: "Read", keys: [] } }), {
           onFailure: transient,

@@ -68,12 +68,15 @@ export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitServ
   }
 }
 
-const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<Reply> =>
-  Effect.map(insist(node, { _tag: "Resolve", transaction: tx, decision }), (reply): Reply => {
-    if (reply._tag === "Resolved" || !orphansOf(node).includes(tx)) return reply
-    node.participants.decide(tx, decision)
-    return { _tag: "Resolved", resolved: decision, decision: undefined }
-  })
+const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<Reply, CoordinatorUnavailable> =>
+  Effect.map(
+    Effect.zipRight(node.compared, insist(node, { _tag: "Resolve", transaction: tx, decision })),
+    (reply): Reply => {
+      if (reply._tag === "Resolved" || !orphansOf(node).includes(tx)) return reply
+      node.participants.decide(tx, decision)
+      return { _tag: "Resolved", resolved: decision, decision: undefined }
+    }
+  )
 
 const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> =>
   Effect.flatMap(statusOf(node, tx), (status) => {
@@ -92,7 +95,7 @@ const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService
 
 /** Asks the coordinator of a transaction, and repeats a question that was lost. */
 const statusOf = (node: CommitNode, tx: TxId): Effect.Effect<Status, CoordinatorUnavailable> =>
-  insist(node, { _tag: "Ask", transaction: tx }).pipe(
+  Effect.zipRight(node.compared, insist(node, { _tag: "Ask", transaction: tx })).pipe(
     Effect.timeout(askInterval),
     Effect.retry({ times: Math.ceil(askTimeout / askInterval) }),
     Effect.mapError(unavailable("Unreachable")),

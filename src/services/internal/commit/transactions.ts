@@ -176,9 +176,10 @@ const epochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable
       : Effect.zipRight(pause, epochOf(node))
   })
 
-/** The epoch for a new id. After a crash, the node repeats an epoch that was not durable. */
+/** The epoch for a new id. After a crash, the node repeats an epoch that was not durable. So does an older copy. */
 const durableEpochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable> =>
   Effect.suspend(() => {
+    if (!node.hasCompared()) return Effect.zipRight(node.compared, durableEpochOf(node))
     const state = node.state()
     if (state?.isOpen === true) return Effect.succeed(state.epoch)
     return Effect.flatMap(epochOf(node), (epoch) => {
