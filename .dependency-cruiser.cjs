@@ -103,7 +103,12 @@ const shared = {
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
   "protocols/two-phase-commit/internal/(epochs|recovery)": ["services/internal/commit/", "catalogue/checked/"],
-  "node/internal/identity/": ["services/internal/replica/", "server/identity", "swarm/", "lab/testing/internal/nodes/"],
+  "node/internal/identity/": [
+    "services/internal/(replica|commit)/",
+    "server/identity",
+    "swarm/",
+    "lab/testing/internal/nodes/"
+  ],
   "node/internal/(?!identity/)": ["services/internal/(replica|key-value)/"],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
