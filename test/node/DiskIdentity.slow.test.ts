@@ -31,8 +31,8 @@ const story = (name: string, body, seeds = 2) =>
     }
   })
 
-function* start(nodes: ReadonlyArray<string>, layerOf) {
-  const cluster = yield* Nodes.make({ allowsDefect: (defect) => defect._tag === "NodeHalted" })
+function* start(nodes: ReadonlyArray<string>, layerOf, allowsDefect = (defect) => defect._tag === "NodeHalted") {
+  const cluster = yield* Nodes.make({ allowsDefect })
   const logs: Array<string> = []
   const logger = Logger.add(Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`)))
   const layer = (node: string) => Layer.provide(layerOf({ node, nodes }), logger)
@@ -54,8 +54,8 @@ afterEach(() => void vi.unstubAllEnvs())
 
 describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks: %s", (_, algorithm) => {
   /** Only a and b have "paid", and b has gone back to a copy from its running process. All are down. */
-  function* slip(options = {}) {
-    const world = yield* start(abc, storeOn(algorithm, options))
+  function* slip(options = {}, allowsDefect?) {
+    const world = yield* start(abc, storeOn(algorithm, options), allowsDefect)
     const [a, b, c] = world.all
     yield* each(world.all, (node) => put(node, "open"))
     yield* rest
@@ -65,8 +65,9 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks:
     yield* put(a, "paid")
     yield* b.kill
     yield* a.stop
+    const latest = copyOf(b)
     putBack()
-    return world
+    return { ...world, latest }
   }
 
   for (const options of [{}, { checkpointBytes: 1, snapshotEvery: 2 }]) {
@@ -142,6 +143,31 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks:
     yield* rest
     yield* each([b, c], (node) => node.restart({ layer: layer(node.name) }))
     expect(yield* get(a)).toBe("paid")
+  })
+
+  story("a peer that cannot tell keeps no mark of an older copy, so the latest folder still votes", function*() {
+    const { all, all: [a, b, c], latest } = yield* slip()
+    yield* Effect.all([each(all, (node) => node.restart()), Effect.sleep(100), a.kill, b.kill])
+    latest()
+    yield* b.restart()
+    expect(yield* get(c)).toBe("paid")
+  })
+
+  story("a start on a blank disk costs no vote while another member is down", function*() {
+    const { all, layer } = yield* start(abc, storeOn(algorithm))
+    yield* each(all, (node) => put(node, "open"))
+    const { leader } = yield* status(all[0])
+    const [slipping, down] = all.filter(({ name }) => name !== leader)
+    yield* Effect.all([rest, down.stop, rest, slipping.stop])
+    yield* slipping.restart({ layer: Layer.provide(layer(slipping.name), Storage.layerMemory) })
+    yield* Effect.zipRight(rest, slipping.restart({ layer: layer(slipping.name) }))
+    yield* put(slipping, "paid")
+  })
+
+  story("an older copy that meets its witness too late says that writes may be lost", function*() {
+    const { all: [a, b, c], log } = yield* slip({}, (defect) => /committed entry .* overwritten/.test(`${defect}`))
+    yield* Effect.all([b.restart(), c.restart(), put(c, "cancelled"), a.restart(), rest])
+    expect(log()).toMatch(/before it reached a.*acknowledged writes may be lost/)
   })
 
   story("a disk that was replaced does not vote when it comes back, even with the same seed", function*() {

@@ -3,6 +3,7 @@
  *
  * ```
  * node -> peer:  Question(own disk) ... <- Answer(the mark of the node)    once the peer has stored the new mark
+ *                                                                          a restart asks twice: to compare, and to store
  * node -> peer:  Progress(position)                                        before the first message after each write
  * ```
  * Guarantee: a lifetime exchanges no message with a peer before it has compared its disk with that peer's mark. It
@@ -28,7 +29,8 @@ import {
   foreignAdvice,
   foreignData,
   ofSoleVoter,
-  type OnLoss
+  type OnLoss,
+  tooLate
 } from "./policy.js"
 import * as Rules from "./rules.js"
 
@@ -219,19 +221,21 @@ export class DiskCheck<P extends Vocabulary> {
     this.deadline = Math.min(deadline, this.progressAt)
   }
 
-  private onQuestion(link: Link<P["message"]>, { round, sender }: Question): void {
+  private onQuestion(link: Link<P["message"]>, { isStarting, round, sender }: Question): void {
     const { identity, policy } = this
     const own = this.describe()
     const [mark, lifetime] = [identity.markOf(link.node), Rules.lifetimeOf(sender)]
     const isApart = Rules.areApart(own.history, sender.history) || Rules.areApart(own.declared, sender.declared)
     const isAccepted = !isApart && !sender.isWaiting && (mark === undefined || Rules.contains(sender, mark) ||
       (policy.onLoss._tag === "Tolerate" && !Rules.isOfUnknownOrigin(sender, mark)))
-    if (isAccepted) {
+    // the mark of a copy that only another peer can tell would accuse the right folder
+    const isProvisional = isAccepted && isStarting && mark !== undefined && mark.lifetime !== lifetime
+    if (isAccepted && !isProvisional) {
       identity.remember(link.node, Rules.markOf(sender))
       identity.trim(this.others(), spare)
     }
     if (link.reply?.lifetime !== lifetime || link.reply.round < round) {
-      link.reply = { lifetime, round, mark, version: isAccepted ? identity.version : 0 }
+      link.reply = { lifetime, round, mark, isProvisional, version: isAccepted ? identity.version : 0 }
     }
     // a peer that has restarted may have lost the mark of this node
     const heard = `${lifetime} ${sender.history.length} ${sender.isWaiting}`
@@ -239,7 +243,7 @@ export class DiskCheck<P extends Vocabulary> {
     link.heard = heard
   }
 
-  private onAnswer(link: Link<P["message"]>, { mark, sender }: Answer): void {
+  private onAnswer(link: Link<P["message"]>, { isProvisional, mark, sender }: Answer): void {
     const own = this.describe()
     link.peer = sender
     // the protocol keeps such clusters apart, and needs their messages to explain that
@@ -255,8 +259,8 @@ export class DiskCheck<P extends Vocabulary> {
       if (link.status !== "undecided") link.askAgain()
       return link.close("undecided")
     }
-    link.status = "confirmed"
-    link.askAt = Infinity
+    if (link.status !== "confirmed") link.status = isProvisional ? "provisional" : "confirmed"
+    if (!isProvisional || this.isStarting) link.askAt = Infinity
   }
 
   /** Returns whether the node goes on as it is. */
@@ -273,6 +277,7 @@ export class DiskCheck<P extends Vocabulary> {
     if (!this.isWaiting || mark.disk === identity.disk.id) {
       const suspicion = identity.suspect(cause)
       if (onLoss._tag === "Readmit") port.log("warning", explain(suspicion, onLoss))
+      if (!this.isWaiting && [...this.links.values()].some(({ isOpen }) => isOpen)) port.log("error", tooLate(witness))
     }
     this.withdraw()
     return false
@@ -342,9 +347,9 @@ export class DiskCheck<P extends Vocabulary> {
     const { identity } = this
     const isReachable = this.endpoint!.reachable(link.node)
     if (isReachable && link.reply !== undefined && link.reply.version <= identity.durableVersion) {
-      const { lifetime, mark, round } = link.reply
+      const { isProvisional, lifetime, mark, round } = link.reply
       link.reply = undefined
-      this.tell(link, { _tag: "Answer", lifetime, round, mark, sender: this.describe() })
+      this.tell(link, { _tag: "Answer", lifetime, round, mark, isProvisional, sender: this.describe() })
     }
     if (this.runsEarlierRelease(link)) {
       if (identity.isDurable) link.status = "confirmed"
@@ -354,7 +359,7 @@ export class DiskCheck<P extends Vocabulary> {
     if (!isReachable || !identity.isDurable) return Infinity
     if (now >= link.askAt) {
       link.asked(now)
-      this.tell(link, { _tag: "Question", round: link.round, sender: this.describe() })
+      this.tell(link, { _tag: "Question", round: link.round, sender: this.describe(), isStarting: this.isStarting })
     }
     return link.askAt
   }
@@ -370,7 +375,8 @@ export class DiskCheck<P extends Vocabulary> {
   private begin(): void {
     this.isStarting = false
     for (const effect of this.held.splice(0)) effect()
-    this.wake() // for the history
+    for (const link of this.links.values()) if (link.status === "provisional") link.newRound()
+    this.wake()
   }
 
   private open(link: Link<P["message"]>): void {

@@ -14,8 +14,11 @@ export const firstPauseMillis = 25
 const longestPauseMillis = 1_000
 
 export class Link<M> {
-  /** `undecided`: the peer has a history, and this node cannot tell yet whether it is that of its cluster. */
-  status: "unknown" | "undecided" | "confirmed" | "foreign" = "unknown"
+  /**
+   * `undecided`: the peer has a history, and this node cannot tell yet whether it is that of its cluster.
+   * `provisional`: the peer has no objection, and no mark of this lifetime yet.
+   */
+  status: "unknown" | "undecided" | "provisional" | "confirmed" | "foreign" = "unknown"
   /** Whether the messages of the protocol pass. */
   isOpen = false
   /** From the last answer. */
@@ -31,7 +34,7 @@ export class Link<M> {
   question: Question | undefined
   answer: Answer | undefined
   /** An answer that waits until a version of the identity is durable. */
-  reply: Pick<Answer, "lifetime" | "mark" | "round"> & { readonly version: number } | undefined
+  reply: Pick<Answer, "isProvisional" | "lifetime" | "mark" | "round"> & { readonly version: number } | undefined
   /** The last position that was sent. */
   told = 0
   readonly incoming: Array<M> = []

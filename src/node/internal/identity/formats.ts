@@ -39,6 +39,8 @@ export interface Question {
   readonly _tag: "Question"
   readonly round: number
   readonly sender: Description
+  /** Whether the sender still waits for other answers, which may show that its disk is a wrong one. */
+  readonly isStarting: boolean
 }
 
 /** `lifetime` and `round` are those of the question, and `mark` is what the sender remembered before it. */
@@ -48,6 +50,8 @@ export interface Answer {
   readonly round: number
   readonly sender: Description
   readonly mark: Mark | undefined
+  /** Whether the sender keeps that mark until it is asked again after the start. */
+  readonly isProvisional: boolean
 }
 
 interface Progress {
@@ -85,8 +89,8 @@ const stored = C.struct<Stored>({
 })
 
 const content = C.union<DiskMessage["content"]>("message about a disk", {
-  Question: [0, { round: varint, sender }],
-  Answer: [1, { lifetime: varint, round: varint, sender, mark: C.optional(mark) }],
+  Question: [0, { round: varint, sender, isStarting: boolean }],
+  Answer: [1, { lifetime: varint, round: varint, sender, mark: C.optional(mark), isProvisional: boolean }],
   Progress: [2, { lifetime: varint, position: varint }]
 })
 

@@ -64,6 +64,10 @@ export const explain = <P extends Vocabulary>({ cause, token }: Suspicion, onLos
       `majority, start it on its latest folder. ${lastResort}`
 }
 
+export const tooLate = (witness: NodeId): string =>
+  `this node has taken part before it reached ${witness}, so acknowledged writes may be lost. Copy the folder of ` +
+  `${witness} now, and check the writes from the time before this start`
+
 export const foreignData = (nodes: ReadonlyArray<NodeId>): string =>
   `the data of ${nodes.join(", ")} belong to another cluster of the same name`
 
