@@ -14,14 +14,24 @@ export const errorsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<unknown> =>
   ...defectsOf(cause)
 ]
 
-/** Recognises the errors of `node:assert`, chai, vitest and jest, of `Nodes.eventually` and of probes, also as a cause. */
-export const isAssertion = (error: unknown): boolean =>
-  chainOf(error).some((link) =>
-    link instanceof Error && (
-      link.name.endsWith("AssertionError") || "matcherResult" in link || link.constructor.name === "JestExtendError" ||
-      (["NoProgress", "Unexpected"].includes(link.name) && "withinMillis" in link)
-    )
+/** Returns the errors among the causes of an error and in their fields. */
+const partsOf = (error: unknown): ReadonlyArray<Error> =>
+  chainOf(error).flatMap((link) => {
+    if (link instanceof AggregateError) return [link, ...link.errors]
+    return link instanceof Error ? [link, ...Object.values(link)] : []
+  }).filter((part) => part instanceof Error)
+
+/** Finds an error of `node:assert`, chai, vitest or jest, also inside another one. */
+export const assertionIn = (error: unknown): Error | undefined =>
+  partsOf(error).find((part) =>
+    String(part.name).endsWith("AssertionError") || "matcherResult" in part ||
+    part.constructor.name === "JestExtendError"
   )
+
+/** Also recognises the errors of `Nodes.eventually` and of probes. */
+export const isAssertion = (error: unknown): boolean =>
+  assertionIn(error) !== undefined ||
+  partsOf(error).some((part) => ["NoProgress", "Unexpected"].includes(part.name) && "withinMillis" in part)
 
 export interface Failure {
   readonly error: unknown

@@ -11,7 +11,9 @@ import * as MutableRef from "effect/MutableRef"
 import { createHook } from "node:async_hooks"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
+import { Tasks } from "../../../durable/internal/runtime/Tasks.js"
 import { sockets } from "../../../network/internal/tcp/sockets.js"
+import { caught } from "../../../services/internal/replica/caught.js"
 import { mutations } from "../../../services/internal/replica/values/mutations.js"
 import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
 import { fiberIds, generator, globalScope, hashes } from "./effectGlobals.js"
@@ -41,6 +43,8 @@ export interface World {
   readonly onCause: (fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>, message: unknown) => void
   /** Called when a cause arises or arrives in a fiber, which may still handle it. */
   readonly onRaise: (cause: Cause.Cause<unknown>) => void
+  /** Called with an error or a cause that the runtime handles itself. */
+  readonly onCaught: (thrown: unknown, source: string) => void
   readonly onSettled: (promise: Promise<unknown>) => void
   /** Called for each resource of `node:async_hooks`. */
   readonly onResource: (type: string, resource: object) => void
@@ -237,6 +241,15 @@ export const replace = <F extends object>(target: object, key: string, make: (re
   }
 }
 
+/** Durable actors run all steps and jobs as tasks, and turn their failures into retries, answers and dead letters. */
+const watchedTasks = (real: Tasks["run"]): Tasks["run"] =>
+  function(this: Tasks, effect, onExit) {
+    return real.bind(this)(effect, (exit) => {
+      if (exit._tag === "Failure") world?.onCaught(exit.cause, "a step or a job of a durable actor has failed")
+      onExit?.(exit)
+    })
+  }
+
 /** Replaces the result of a getter during runs, and returns a function that restores it. */
 const replaceGetter = <A>(target: object, key: string, make: (real: A) => A): () => void => {
   const before = Object.getOwnPropertyDescriptor(target, key)
@@ -287,6 +300,12 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     () => resources.disable(),
     replace(sockets, "listen", refused("TCPServerWrap")),
     ...["mkdir", "open"].map((name) => replace(nodeFileSystem, name, refused("FSReqPromise"))),
+    replace<typeof caught.report>(
+      caught,
+      "report",
+      () => (error, place) => world?.onCaught(error, `${place} has thrown`)
+    ),
+    replace(Tasks.prototype, "run", watchedTasks),
     replace(Date, "now", millis(Date, "now")),
     replace(globalThis, "Date", dates),
     replace(Date.prototype, "constructor", () => Date),

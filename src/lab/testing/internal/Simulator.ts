@@ -23,7 +23,7 @@ import * as Clocks from "../../../edition/Clocks.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Coordinators, isIndirect } from "./Coordinators.js"
-import { defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
+import { assertionIn, defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
 import * as Globals from "./Globals.js"
 import { Jobs } from "./Jobs.js"
 import type { Order, Search, Stage, Task } from "./Order.js"
@@ -199,6 +199,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.quota += logged
     const fiber = Fibers.current()
     if (fiber !== undefined && this.awaited.has(fiber) && message === unhandled && !Cause.isDie(cause)) return
+    for (const part of [message].flat()) if (part instanceof Error) this.onCaught(part, "an error was logged")
     this.tell(fiber, "log", () => {
       return textOf([message, Cause.prettyErrors(cause).map((error) => error.message)].flat())
     })
@@ -442,6 +443,12 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.reacting = this.process ?? this.reacting
   }
   readonly onRaise = (cause: Cause.Cause<unknown>): void => this.failures.receive(cause)
+  readonly onCaught = (thrown: unknown, source: string): void => {
+    for (const one of Cause.isCause(thrown) ? errorsOf(thrown) : [thrown]) {
+      const error = assertionIn(one)
+      if (error !== undefined) this.failures.add({ error, source, millis: this.timers.now, isFinal: true }, false)
+    }
+  }
   readonly onCause: Globals.World["onCause"] = (fiber, cause, message) => {
     const process = Fibers.refOf(fiber, currentProcess) ?? this.process
     const isDie = Cause.isDie(cause)
@@ -458,7 +465,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
       for (const error of errorsOf(cause)) {
         this.failures.add({ error, source, millis: this.timers.now, isFinal }, isPrinted)
       }
-    }
+    } else if (message !== undefined && message !== unhandled) this.onCaught(cause, "a failure was logged")
     if (process === undefined || !isDie) return
     if (message === undefined) process.onDefect(cause, "a fiber has died", fiber)
     else process.onDefect(cause, `it has logged "${textOf(message)}"`)

@@ -11,6 +11,7 @@ import type { Image, StateMachine } from "../../../protocols/replication/Types.j
 import { StorageCorrupt, StorageFailed } from "../../../storage/StorageError.js"
 import type { Machine } from "../../ReplicatedStateMachine.js"
 import { type Batch, executable, Results, resultsCodec, Thrown, type Versioned } from "./batch.js"
+import { caught } from "./caught.js"
 import { type Control, controlOf } from "./controlEntries.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
@@ -56,6 +57,7 @@ const together = <S, C, R>(
     return results.length === commands.length ? { state, executed: results.length, results } : undefined
   } catch (error) {
     if (error instanceof PageLost) throw incomplete(name, error)
+    caught.report(error, "`applyAll` of a machine")
     return undefined // applying them individually shows which command throws
   }
 }
@@ -84,6 +86,7 @@ const oneByOne = <S, C, R>(
       if (error instanceof PageLost) throw incomplete(name, error)
       if (error instanceof StorageFailed || error instanceof StorageCorrupt) throw error // a state on disk
       if (error instanceof Undecided) throw error
+      caught.report(error, "`apply` of a machine")
       return new Thrown(textOf(error))
     }
   })

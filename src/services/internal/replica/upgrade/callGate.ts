@@ -23,6 +23,7 @@ import {
 import type { Settings } from "../algorithm.js"
 import { type Fork, makeFork } from "../background.js"
 import type { Versioned } from "../batch.js"
+import { caught } from "../caught.js"
 import type { Machine } from "../machine.js"
 import type { RevisionSkip } from "../revisionSkip.js"
 import { copier } from "../values/copies.js"
@@ -147,6 +148,7 @@ const converting = <S, C, R>(
       return Exit.succeed(converted(machine, { state, revision, version }, machine.version ?? 1))
     } catch (error) {
       if (error instanceof PageLost) throw error // the read waits for the repair
+      caught.report(error, "a migration")
       return refusal(`the migration has not run, and fails for the present state: ${String(error)}`)
     }
   }

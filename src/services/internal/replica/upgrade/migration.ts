@@ -11,6 +11,7 @@ import { encodeSync } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
 import { Results, resultsCodec, type Versioned } from "../batch.js"
+import { caught } from "../caught.js"
 import type { Control } from "../controlEntries.js"
 import type { Machine } from "../machine.js"
 import type { Stage } from "./stages.js"
@@ -63,6 +64,7 @@ export const rehearse = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S
     else stages[0]?.step.rehearse?.(before.state, () => stages.forEach(({ step }) => step.state(before.state)))
     return undefined
   } catch (error) {
+    caught.report(error, "a migration")
     return `the migration to version ${stages.at(-1)?.until} fails, so version ${before.version} stays in force: ${
       String(error)
     }`
@@ -92,6 +94,7 @@ export const migrated = <S, C, R>(
     return { ...before, version, state: run(machine, before, stages, version, index) }
   } catch (error) {
     if (error instanceof PageLost || error instanceof StorageCorrupt || error instanceof StorageFailed) throw error
+    caught.report(error, "a migration")
     throw halted(`${named(own)} has failed: ${String(error)}; correct the migration, and start every node again`)
   } finally {
     latest.delete(machine)

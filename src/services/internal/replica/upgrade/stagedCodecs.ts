@@ -8,6 +8,7 @@ import { CodecError, Reader } from "../../../../network/Codec.js"
 import { pagedBy } from "../../../../network/Paging.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import { Batch, commandsOf, type Decode, Results, Thrown, type Versioned, withoutEncoding } from "../batch.js"
+import { caught } from "../caught.js"
 import type { Machine } from "../machine.js"
 import { describe, isSameMeaning, readerOf, unsafety } from "./otherSchema.js"
 import type { Stage } from "./stages.js"
@@ -84,6 +85,7 @@ export const commandReaderOf = <S, C, R>(
       try {
         return stored("command", latest.command, stage.command!(earlier)) // see the filter
       } catch (error) {
+        caught.report(error, "a migration")
         throw new CodecError({ reason: `the migration cannot convert a command: ${String(error)}`, offset: -1 })
       }
     }
@@ -116,6 +118,7 @@ const applyOfStage = <S, C, R>(
     try {
       return one instanceof Thrown ? one : stored("result", latest.result, stage.result(one))
     } catch (error) {
+      caught.report(error, "a migration")
       return withoutEncoding(String(error), one)
     }
   }
