@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
 import type { Limits } from "../lab/checker/Checker.js"
+import { acrossRows } from "../lab/checker/internal/vacuity.js"
 import type { Result, RowReport, Table, Verification } from "../lab/checker/Verifier.js"
 import { begin, isAsDocumented } from "../lab/checker/Verifier.js"
 import type { Subject } from "../lab/model/Pack.js"
@@ -91,7 +92,7 @@ const verifying = (subject: Subject, mutant: string | undefined, limits: Limits,
     const stop: Stop = { now, end: now() + budgetMillis, isAsked: () => isStopped, show: line.show }
     const reports = yield* Effect.forEach(rows, (row) => runRow(subject.name, row, limits, stop))
     line.done()
-    return { protocol: subject.name, pack: subject.pack.name, rows: reports } satisfies Table
+    return { protocol: subject.name, pack: subject.pack.name, rows: acrossRows(reports) } satisfies Table
   }).pipe(Effect.scoped)
 
 /**
@@ -159,12 +160,13 @@ const summary = (table: Table, mutant: string | undefined, times: object): objec
   pack: table.pack,
   ...(mutant === undefined ? {} : { mutant }),
   results: table.rows.flatMap(({ results }) =>
-    results.map(({ assumptions, faults, isExpected, limit, loop, property, trace, traceLength, verdict }) => ({
+    results.map(({ assumptions, faults, isExpected, limit, loop, property, reason, trace, traceLength, verdict }) => ({
       property,
       faults,
       verdict,
       ...(traceLength === undefined ? {} : { traceLength }),
       ...(assumptions === undefined ? {} : { assumptions }),
+      ...(reason === undefined ? {} : { reason }),
       expected: isExpected,
       ...(limit === undefined ? {} : { limit }),
       ...(trace === undefined ? {} : { trace }),
@@ -209,6 +211,9 @@ const people = (table: Table, cpuMillis: number): void => {
   for (const line of lines) printLine(line.map((text, column) => text.padEnd(widths[column]!)).join("  ").trimEnd())
   for (const [at, { neverHappened, results }] of rows.entries()) {
     if (neverHappened !== undefined) printLine(`[${at + 1}] ${neverLine(neverHappened)}`)
+    for (const { property, reason } of results) {
+      if (reason !== undefined) printLine(`[${at + 1}] ${property}: ${reason}`)
+    }
     const clauses = new Set(results.map(({ assumptions }) => assuming(assumptions)).filter((text) => text !== ""))
     for (const clause of clauses) printLine(`[${at + 1}] * holds${clause}`)
   }

@@ -108,7 +108,7 @@ export const claims = <S>(of: Observation<S>): Claims<S> => {
     {
       name: "no deadlock",
       kind: "leadsTo",
-      from: (state) => inside(state).length === 0 && clients.some((client) => waits(state, client)),
+      from: (state) => clients.some((client) => waits(state, client)),
       to: (state) => inside(state).length > 0 || !clients.some((client) => waits(state, client))
     },
     ...clients.map((client) =>

@@ -16,6 +16,7 @@ import { describe, noPremises } from "../model/Pack.js"
 import type { SystemModel } from "../model/SystemModel.js"
 import type { End, Exploration, Limits, Report } from "./Checker.js"
 import { start, startSystem } from "./Checker.js"
+import { acrossRows, isVacuous } from "./internal/vacuity.js"
 
 /**
  * One cell of the table: the verdict on a property under the faults of a row.
@@ -36,7 +37,13 @@ export interface Result {
   readonly loop: number | undefined
   /** Why the property is documented to be violated here. Undefined if it must hold. */
   readonly limit: string | undefined
-  /** Whether the verdict is the documented one. */
+  /**
+   * Why no run of this row has tested the property. Otherwise absent.
+   *
+   * @since 0.4.0
+   */
+  readonly reason?: string | undefined
+  /** Whether the verdict is the documented one. `verify` also accepts a vacuous claim that another row tests. */
   readonly isExpected: boolean
   /**
    * What `holds` depends on, and the search has not shown. Absent if there is nothing.
@@ -114,7 +121,7 @@ export interface Verification {
 export const verify = (subject: Subject, mutant?: string, limits: Limits = {}): Table => ({
   protocol: subject.name,
   pack: subject.pack.name,
-  rows: begin(subject, mutant).map(({ start }) => start().run(limits))
+  rows: acrossRows(begin(subject, mutant).map(({ start }) => start().run(limits)))
 })
 
 /**
@@ -256,19 +263,22 @@ const reportOf = ({ statements }: Pack, row: Prepared, report: Report<unknown>):
 
 /**
  * Combines all properties of one name. The shortest violation counts. Without a violation, the result is unknown if one
- * of them is.
+ * of them is. A vacuous one counts only if all are.
  */
 const resultOf = (row: Prepared, name: string, kind: Result["kind"], report: Report<unknown>): Result => {
   const verdicts = report.properties.filter((property) => property.name === name)
   const [worst] = verdicts.filter(({ verdict }) => verdict === "violated")
     .toSorted((a, b) => (a.trace?.length ?? 0) - (b.trace?.length ?? 0))
-  const isOpen = verdicts.some(({ verdict }) => verdict === "unknown")
+  const open = verdicts.every(isVacuous)
+    ? verdicts[0]
+    : verdicts.find((one) => one.verdict === "unknown" && !isVacuous(one))
   const holds = row.bound === undefined || kind === "witness" ? "holds" : "holds up to bound"
-  const verdict = worst === undefined ? isOpen ? "unknown" : holds : "violated"
+  const verdict = worst === undefined ? open === undefined ? holds : "unknown" : "violated"
   const limit = row.limits[name]
   const assumptions = verdict === holds ? [...new Set(verdicts.flatMap((one) => one.assumptions ?? []))] : []
   return {
     ...(assumptions.length === 0 ? {} : { assumptions }),
+    ...(verdict === "unknown" && open?.reason !== undefined ? { reason: open.reason } : {}),
     property: name,
     kind,
     faults: row.faults,

@@ -101,8 +101,8 @@ describe("the lock pack", () => {
       }))
     expect(told).toEqual({
       exclusion: "holds",
-      "no deadlock": "holds",
-      "no starvation": "holds",
+      "no deadlock": "unknown",
+      "no starvation": "unknown",
       "entry possible": "violated"
     })
   })

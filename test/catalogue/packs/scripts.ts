@@ -29,11 +29,11 @@ export const judged = <S>(
   const told: { [statement: string]: string } = {}
   for (const { name, trace, verdict } of properties) {
     const text = verdict === "violated" && trace !== undefined ? `violated in ${trace.length - 1}` : verdict
-    if (told[name] === undefined || told[name] === "holds") told[name] = text
+    if ((told[name] ?? "unknown") === "unknown" || (told[name] === "holds" && verdict === "violated")) told[name] = text
   }
   return told
 }
 
-/** The statements that do not hold. */
+/** The statements that are violated. A script need not test all others. */
 export const broken = (told: { readonly [statement: string]: string }): { readonly [statement: string]: string } =>
-  Object.fromEntries(Object.entries(told).filter(([, verdict]) => verdict !== "holds"))
+  Object.fromEntries(Object.entries(told).filter(([, verdict]) => verdict.startsWith("violated")))

@@ -95,7 +95,9 @@ const verdictsOf = ({ beyond, edges, fairness, initial, p, q }: Example): Record
     isViolated ? "violated" : isCut && !isTested ? "unknown" : "holds"
   return {
     eventually: verdict(stays(closure(begin & ~p, ways, reached & ~p)), (reached & p) !== 0),
-    leadsTo: verdict(stays(closure(reached & p & ~q, ways, reached & ~q)), (closure(p, ways, reached) & q) !== 0),
+    leadsTo: (reached & p) === 0
+      ? "unknown"
+      : verdict(stays(closure(reached & p & ~q, ways, reached & ~q)), (closure(p, ways, reached) & q) !== 0),
     infinitelyOften: verdict(stays(reached & ~p)),
     eventuallyAlways: verdict(fair.some((set) => (set & ~p) !== 0))
   }

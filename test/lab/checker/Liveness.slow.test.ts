@@ -125,7 +125,7 @@ describe("known pitfalls of liveness checking", () => {
       "holds"
     )
     // the run that reaches the cycle 2 4 visited 1 before, and never 3
-    expect(judge(graph("0 a 1, 1 a 2, 2 a 4, 4 a 2"), leadsTo(is(3), is(0)))).toBe("holds")
+    expect(judge(graph("0 a 1, 1 a 2, 2 a 4, 4 a 2"), leadsTo(is(3), is(0)))).toBe("unknown")
   })
 
   it("12: symmetry is not supported", () => {

@@ -2,6 +2,7 @@
 import { openOf } from "synod/cli/internal/check/report"
 import type { Outbox, Protocol, Vocabulary } from "synod/core/Protocol"
 import { check, checkSystem } from "synod/lab/checker/Checker"
+import * as Verifier from "synod/lab/checker/Verifier"
 import * as ActionModel from "synod/lab/model/ActionModel"
 import * as F from "synod/lab/model/Formula"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
@@ -32,6 +33,63 @@ it("a claim is unknown if every run leaves the boundary before it is fulfilled",
     { name: "holds 2", kind: "leadsTo", from: at(1), to: at(3) }
   )
   for (const { name, verdict } of properties) expect(name).toContain(verdict)
+})
+
+const is = (n: number) => F.state(at(n))
+const answers = (premise: F.Formula<Counter>) => F.always(F.implies(premise, F.eventually(is(1))))
+const untested = { verdict: "unknown", reason: expect.stringContaining("no run tests it: ") }
+
+it("leadsTo is unknown if its premise is never true", () => {
+  expect(counter((x) => 1 - x, { name: "idle", kind: "leadsTo", from: at(3), to: at(1) }).properties)
+    .toMatchObject([untested])
+})
+
+it.each<[string, F.Formula<Counter>, object]>([
+  ["a premise that is never true", answers(is(3)), untested],
+  ["a premise whose parts are never true together", answers(F.and(is(0), is(1))), untested],
+  ["a temporal premise that is never true", answers(F.always(is(0))), untested],
+  ["a premise that is false at the start", F.implies(is(1), is(3)), untested],
+  ["an inner premise that is never true", F.always(F.implies(is(0), answers(is(3)))), untested],
+  ["two untested parts", F.and(answers(is(3)), answers(is(4))), untested],
+  ["an untested alternative", F.or(is(3), answers(is(4))), untested],
+  ["one tested part", F.and(answers(is(3)), answers(is(0))), { verdict: "holds" }],
+  ["a premise that is true", answers(F.or(is(3), is(0))), { verdict: "holds" }],
+  ["a bad state that never occurs", F.always(F.not(is(3))), { verdict: "holds" }],
+  ["a violated part", F.and(answers(is(3)), is(1)), { verdict: "violated" }]
+])("the verdict on a formula with %s", (name, formula, expected) => {
+  expect(counter((x) => 1 - x, { name, kind: "ltl", formula }).properties).toMatchObject([expected])
+})
+
+it("a claim about steps is unknown without a step", () => {
+  const { properties } = counter(
+    (x) => x,
+    { name: "step", kind: "alwaysStep", holds: () => false },
+    { name: "formula", kind: "ltl", formula: F.always(F.not(F.step(() => true))) }
+  )
+  expect(properties).toMatchObject([untested, untested])
+})
+
+it("a table is as documented only if one of its rows tests each claim", () => {
+  const table = (...starts: ReadonlyArray<number>) =>
+    Verifier.verify({
+      name: "counter",
+      summary: "",
+      mutants: {},
+      pack: { name: "own", statements: { recovers: { kind: "liveness", says: "" } }, theorems: [] },
+      rows: () =>
+        starts.map((x) => ({
+          setting: `from ${x}`,
+          build: (reader) =>
+            reader.actions(ActionModel.make<Counter>({
+              name: "counter",
+              initial: [{ x }],
+              actions: [{ name: "reset", reads: ["x"], step: () => [{ x: 0 }] }],
+              properties: [3, 4].map((n) => ({ name: "recovers", kind: "leadsTo", from: at(n), to: at(0) }))
+            }))
+        }))
+    })
+  expect(table(1, 3).rows.flatMap(({ results }) => results)).toMatchObject([untested, { verdict: "holds" }])
+  expect([table(1, 3), table(1, 2)].map(Verifier.isAsDocumented)).toEqual([true, false])
 })
 
 it("a strict check fails for an assumption, and for what never happened", () => {

@@ -131,6 +131,12 @@ describe("law: several workers give the counts and verdicts of one", () => {
     })
   })
 
+  it("a claim about steps holds if the workers have tested it", async () => {
+    const make = () =>
+      start(grid(49, [{ name: "grows", kind: "alwaysStep", holds: ({ after, before }) => after.x >= before.x }]))
+    expect((await shared(make, 2)).properties[0]!.verdict).toBe("holds")
+  })
+
   it("a violation has a shortest trace that is a run of the model, whichever worker found it", async () => {
     const far = ({ x, y, z }: Grid) => x + 2 * y + 3 * z < 220
     const make = () =>

@@ -3,6 +3,7 @@
  * fairness and of each property.
  */
 import type { Report, Step, Verdict } from "synod/lab/checker/Checker"
+import { isVacuous } from "synod/lab/checker/internal/vacuity"
 import type { ActionModel, Property } from "synod/lab/model/ActionModel"
 import * as Model from "synod/lab/model/ActionModel"
 import type { FairActions } from "synod/lab/model/Fairness"
@@ -197,7 +198,8 @@ export const disagreement = (
       if (fault !== undefined) return fault
       continue
     }
-    if (verdict === "unknown") return `${property.name} is unknown`
+    // no run may violate a vacuous claim either
+    if (verdict === "unknown" && !isVacuous(found)) return `${property.name} is unknown`
     for (const lasso of lassos(graph, most)) {
       if (isFair(graph, lasso) && !satisfies(property, lasso)) return `${property.name}: ${JSON.stringify(lasso)}`
     }

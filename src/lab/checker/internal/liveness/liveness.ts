@@ -6,11 +6,12 @@ import type { Liveness } from "../../../model/Property.js"
 import type { Search } from "../search/Search.js"
 import type { AtomMarks } from "../space/Claims.js"
 import type { FairClasses } from "../space/Space.js"
+import { byFalsePremises, vacuous } from "../vacuity.js"
 import { Fairness } from "./fairness.js"
 import { lassoInto } from "./lasso.js"
 import type { Lasso, Way } from "./lasso.js"
 import { productOf } from "./product.js"
-import { automatonAgainst } from "./tableau.js"
+import { atomsOf, automatonAgainst } from "./tableau.js"
 import type { View } from "./View.js"
 import { ofStates } from "./View.js"
 
@@ -90,6 +91,18 @@ export class Runs {
     const begins = kind === "leadsTo" ? (state: number) => first!.has(state) : undefined
     const goal = second ?? first!
     return reachable(this.view, { ...way, begins }, new Int32Array(this.view.size)).some((state) => goal.has(state))
+  }
+
+  /** Returns why a property that no run violates says nothing of the model. */
+  vacuityOf<S, R>(property: Liveness<S, R>, { isStep, marks }: AtomMarks): string | undefined {
+    if (property.kind === "leadsTo") return marks[0]!.isAny ? undefined : vacuous.from
+    if (property.kind !== "ltl") return undefined
+    const formula = byFalsePremises(property.formula)
+    if (formula === undefined) return undefined
+    const all = atomsOf(property.formula)
+    const kept = atomsOf(formula).map((atom) => all.indexOf(atom))
+    const atoms = { marks: kept.map((at) => marks[at]!), isStep: kept.map((at) => isStep[at]!) }
+    return this.against({ ...property, formula }, atoms) === undefined ? vacuous.premise : undefined
   }
 
   private within(way: Way, accepting: ReadonlyArray<(node: number) => boolean>): Run | undefined {

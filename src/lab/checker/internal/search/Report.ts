@@ -31,7 +31,7 @@ export interface Step<S> {
 
 /**
  * The verdict on a property. `unknown` means that the check ended before the property was decided, or that no run
- * inside the boundary has tested it.
+ * has tested it.
  *
  * @since 0.1.0
  * @category models

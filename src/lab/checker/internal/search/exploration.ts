@@ -9,6 +9,7 @@ import { Thrown } from "../space/ModelError.js"
 import { Purity } from "../space/Purity.js"
 import { awaitedReply, type Occurrences, type Readable, type Space } from "../space/Space.js"
 import type { Exploration, Limits, Progress, Settings } from "../types.js"
+import { vacuous } from "../vacuity.js"
 import { stepsByKind } from "./coverage.js"
 import type { Visit } from "./Replay.js"
 import { along, pathTo } from "./Replay.js"
@@ -33,8 +34,11 @@ export interface Counts {
 const assuming = "assuming "
 const keptIgnored = "keeping an ignored message"
 const stuttered = "skipping a step that changes nothing"
+const stepped = "judging a step"
 const repeated = "repeating a message"
 const seesNetwork = (property: string): string => `reading the network in ${property}`
+
+const cutOff = "no run tests it inside the boundary; widen the boundary, or let runs end inside it"
 
 export class Explored<S, R> implements Exploration<S> {
   readonly claims: Claims<S, R>
@@ -136,7 +140,11 @@ export class Explored<S, R> implements Exploration<S> {
       ...(isCut === undefined ? {} : { reachedBoundary: isCut }),
       end,
       properties: properties.map((verdict, at) => {
-        const assumptions = verdict.verdict === "holds" ? this.assumptionsOf(this.properties[at]!, isCut) : []
+        if (verdict.verdict !== "holds") return verdict
+        if (this.claims.needsStep(at) && !this.elsewhere.has(stepped)) {
+          return { ...verdict, verdict: "unknown", reason: isCut === true ? cutOff : vacuous.step }
+        }
+        const assumptions = this.assumptionsOf(this.properties[at]!, isCut)
         return assumptions.length === 0 ? verdict : { ...verdict, assumptions }
       }),
       failure,
@@ -155,6 +163,7 @@ export class Explored<S, R> implements Exploration<S> {
     const { audit, keepsIgnored, repeatsMessages } = this.states
     for (const text of audit.assumed) this.elsewhere.set(assuming + text, true)
     if (this.claims.hasStuttered) this.elsewhere.set(stuttered, true)
+    if (this.claims.hasStepped) this.elsewhere.set(stepped, true)
     if (repeatsMessages === true) this.elsewhere.set(repeated, true)
     if (keepsIgnored === true) this.elsewhere.set(keptIgnored, true)
     if (!this.elsewhere.has(keptIgnored)) return this.elsewhere
@@ -240,13 +249,10 @@ export class Explored<S, R> implements Exploration<S> {
     const run = runs.against(property, claims.atoms[at]!)
     if (run === undefined) {
       const verdict = this.undecided(property, end)
-      return end === "exhausted" && search.isCut && !runs.isTested(property, claims.atoms[at]!)
-        ? {
-          ...verdict,
-          verdict: "unknown",
-          reason: "no run tests it inside the boundary; widen the boundary, or let runs end inside it"
-        }
-        : verdict
+      if (end !== "exhausted") return verdict
+      const atoms = claims.atoms[at]!
+      const reason = search.isCut && !runs.isTested(property, atoms) ? cutOff : runs.vacuityOf(property, atoms)
+      return reason === undefined ? verdict : { ...verdict, verdict: "unknown", reason }
     }
     const trace = this.traceOf(along(space, search, this.isExact, run.start, run.edges))
     return { ...this.undecided(property, end), verdict: "violated", trace, loop: run.loop }

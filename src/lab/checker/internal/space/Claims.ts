@@ -89,6 +89,8 @@ export class Claims<S, R> implements Judge {
   readonly questions: Questions
   /** Whether the claims about steps have skipped a step that changes nothing. */
   hasStuttered = false
+  /** Whether they have seen a step. */
+  hasStepped = false
   private open: number
   private readonly groups: ReadonlyArray<{
     readonly reader: Reader<S> | undefined
@@ -182,6 +184,7 @@ export class Claims<S, R> implements Judge {
       isOpen: (group) => this.groups[group]!.questions.some(({ property }) => this.findings[property] === undefined)
     }
     this.step = steps.length === 0 ? undefined : (from, event, label, vector, length, edge) => {
+      this.hasStepped = true
       for (const question of steps) this.judgeStep(question, from, event, label, vector, length, edge)
     }
     this.ended = properties.some(({ kind }) => kind === "noDeadlock") ? (state) => this.judgeEnd(state) : undefined
@@ -279,6 +282,12 @@ export class Claims<S, R> implements Judge {
 
   get asksLiveness(): boolean {
     return this.properties.some(isLiveness)
+  }
+
+  /** Whether a property speaks only of steps. */
+  needsStep(at: number): boolean {
+    const isStep = this.atoms[at]?.isStep ?? []
+    return this.properties[at]!.kind === "alwaysStep" || (isStep.length > 0 && isStep.every(Boolean))
   }
 
   /** Returns what was found so far, as plain data. */
