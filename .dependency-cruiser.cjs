@@ -43,7 +43,7 @@ const rooms = {
   "lab/model": modelled,
   "lab/simulation": modelled,
   "lab/checker": modelled,
-  "lab/testing": [...served, ...searched, "catalogue", "lab/explorer"],
+  "lab/testing": [...served, "durable", ...searched, "catalogue", "lab/explorer"],
   "lab/explorer": [...served, ...searched, "catalogue"],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
@@ -123,11 +123,12 @@ const shared = {
     "cli/internal/admin/",
     "lab/testing/internal/(states/|Globals)"
   ],
-  "durable/internal/": ["swarm/"],
+  "durable/internal/": ["swarm/", "lab/testing/internal/Globals"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/checker/internal/space/premises": ["cli/internal/check/"],
+  "lab/checker/internal/vacuity": ["cli/Verify"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
   "lab/model/internal/(?!Hooks)": ["lab/checker/"]
 }

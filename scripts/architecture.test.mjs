@@ -17,7 +17,7 @@ const arrows = {
   client: ["contract", "time"],
   contract: ["core", "edition"],
   "lab/explorer": ["services", "catalogue"],
-  "lab/testing": ["lab/explorer"],
+  "lab/testing": ["lab/explorer", "durable"],
   catalogue: ["lab/simulation", "lab/checker"],
   "lab/simulation": ["lab/model"],
   "lab/checker": ["lab/model"],
