@@ -90,6 +90,12 @@ export interface ProtocolNode<P extends Vocabulary> {
   readonly unsafeLinks: () => Pick<Endpoint<never>, "hasAddress" | "peer" | "reachable" | "send"> | undefined
   /** @internal */
   readonly unsafeDisks?: () => Pick<DiskCheck<P>, "hasCompared" | "isForeign" | "problem" | "whenCompared"> | undefined
+  /**
+   * Returns the journal's number of the last durable frame of the protocol. Undefined while the node restarts.
+   *
+   * @internal
+   */
+  readonly unsafePosition?: () => number | undefined
   readonly stats: Effect.Effect<NodeStats>
   /** Crashes the node's actor with a defect. */
   readonly crash: (defect: unknown) => Effect.Effect<void>
@@ -177,6 +183,7 @@ export const make = <P extends Vocabulary>(
       unsafeIncarnation: () => shared.incarnation?.number ?? 0,
       unsafeLinks: () => shared.incarnation?.endpoint,
       unsafeDisks: () => shared.incarnation?.disks,
+      unsafePosition: () => shared.incarnation?.sequenceNoted,
       stats: Effect.sync(() => statsOf(shared)),
       crash: (defect) => Effect.sync(() => void unsafeTell(ref, new Crash(defect))),
       await: system.await(ref)

@@ -40,8 +40,10 @@ import type { Storage } from "../storage/Storage.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
 import { direct } from "./internal/commit/direct.js"
+import { type OwnStore, ownStoreKey } from "./internal/commit/ownStore.js"
 import { asking, conclude, replicate } from "./internal/commit/replicatedStore.js"
 import { operationsCodec, recordCodec, storeCodec } from "./internal/commit/storeCodec.js"
+import { haltOf } from "./internal/replica/status/obstacle.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
 export type {
@@ -115,6 +117,9 @@ export const make = (
   const self = NodeId.make(options.node)
   return Effect.gen(function*() {
     const system = yield* Layer.build(ActorSystem.layerLocal({ node: self }))
+    let journal: number | undefined
+    let position = 0
+    let halt: string | undefined
     const node = yield* Effect.provide(
       Node.make<Words>({
         protocol,
@@ -122,22 +127,35 @@ export const make = (
         nodes: [self],
         cluster: `${cluster}/store/${name}`,
         channel: `store ${name}`,
+        onOpen: ({ id = 0 }) => Effect.sync(() => void (journal ??= id)),
         codecs: { message: never, record: recordCodec, durable: storeCodec }
       }),
       system
     )
+    yield* Effect.forkScoped(Effect.map(node.await, ({ reason }) => halt = haltOf(reason)))
     const ask: Ask = (make, read) =>
       direct((onExit) => {
         const request = make()
         if (request._tag === "Refused") return onExit(read(request))
-        const fail = (cause: Error) => onExit(read(new Transient({ reason: cause.message, cause })))
+        const fail = (cause: Error) => onExit(read(new Transient({ reason: halt ?? cause.message, cause })))
         const verdict = node.unsafeRequest(
           request,
-          (reply) => reply === undefined ? fail(new RequestLost({ node: self })) : onExit(read(reply))
+          (reply) => {
+            if (reply === undefined) return fail(new RequestLost({ node: self }))
+            position = node.unsafePosition?.() ?? position
+            onExit(read(reply))
+          }
         )
         if (verdict !== "accepted") fail(new RequestRefused({ reason: verdict }))
       })
-    return participant(name, ask, node.crash)
+    return participant(name, ask, node.crash, {
+      halt: Effect.sync(() => halt),
+      local: {
+        mark: () => ({ journal: journal ?? 0, position: node.unsafePosition?.() ?? position }),
+        crash: node.crash,
+        admission: Effect.void
+      }
+    })
   })
 }
 
@@ -182,7 +200,9 @@ export const makeReplicated = (
           ? read(request)
           : Effect.matchEffect(propose(request), { onSuccess: read, onFailure: read })
       })
-    const store = participant(name, ask, log.crash)
+    const store = participant(name, ask, log.crash, {
+      halt: Effect.map(log.status, ({ problem, role }) => role === "stopped" ? problem : undefined)
+    })
     const held = Effect.orElseSucceed(
       log.read(({ store }) => [...store.store.held.keys()], { level: "stale" }),
       () => []
@@ -231,15 +251,22 @@ const asWritten = (answer: Reply | Transient): Exit.Exit<void, VoteNo | Transien
 const asReply = (answer: Reply | Transient): Exit.Exit<Reply, Transient> =>
   answer._tag === "Transient" ? Exit.fail(answer) : Exit.succeed(answer)
 
-const participant = (name: string, ask: Ask, crash: TransactionalStore["crash"]): TransactionalStore => {
+const participant = (
+  name: string,
+  ask: Ask,
+  crash: TransactionalStore["crash"],
+  own: OwnStore
+): TransactionalStore & { readonly [ownStoreKey]: OwnStore } => {
+  const admitted = Effect.suspend(() => own.local?.admission ?? Effect.void)
   const getAll: TransactionalStore["getAll"] = (keys) =>
     Effect.map(
-      ask(() => ({ _tag: "Read", keys }), asReply),
+      Effect.zipRight(admitted, ask(() => ({ _tag: "Read", keys }), asReply)),
       (reply) => reply._tag === "Values" ? reply.values.map(Option.fromNullable) : []
     )
   const decide = (decision: "commit" | "abort") => (transaction: TxId) =>
     ask(() => ({ _tag: "Decide", transaction, decision }), asDone)
   return {
+    [ownStoreKey]: own,
     id: name,
     prepare: (transaction, operations) => ask(() => requestOf("Prepare", transaction, operations), asVote),
     commit: decide("commit"),

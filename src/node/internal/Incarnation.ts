@@ -176,7 +176,7 @@ export class Incarnation<P extends Vocabulary> {
   private sequenceDurable: number
   /** The last durable position, and its number in the journal. */
   private noted = 0
-  private sequenceNoted: number
+  sequenceNoted: number
   /** The last durable version of the identity, and its number in the journal. */
   private identityNoted = { version: 0, sequence: 0 }
   private disksArmed = Infinity

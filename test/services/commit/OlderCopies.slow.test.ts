@@ -9,6 +9,7 @@ import { machineOf } from "synod/lab/testing/internal/nodes/cluster"
 import * as Codec from "synod/network/Codec"
 import { DiskRefused } from "synod/node/internal/identity/policy"
 import * as Raft from "synod/services/Raft"
+import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { it, Nodes } from "synod/testing"
 import { afterEach, describe, expect, vi } from "vitest"
@@ -44,7 +45,16 @@ const start = (layer: typeof TwoPhaseCommit.layer) =>
     const putBack = machineOf(a).disk.copy().journals
     const goBack = Effect.all([rest, a.kill, Effect.sync(putBack), a.restart()])
     const setTokens = Effect.sync(() => vi.stubEnv("SYNOD_ACCEPT_DISK", log.match(/(?<=ACCEPT_DISK=)\w+/g)!.join()))
-    return { a, b, stores, goBack, accept: Effect.all([rest, setTokens, a.restart(), rest]) }
+    const isolate = cluster.cut([a], all.slice(1))
+    return {
+      a,
+      b,
+      stores,
+      isolate,
+      heal: cluster.heal,
+      goBack,
+      accept: Effect.all([rest, setTokens, a.restart(), rest])
+    }
   })
 
 afterEach(() => void vi.unstubAllEnvs())
@@ -67,6 +77,40 @@ describe.each([["two-phase commit", TwoPhaseCommit.layer], ["Paxos Commit", TwoP
         yield* goBack
         yield* Effect.all([attempts, rest, attempts])
         expect(stores.map(({ committed }) => committed.size)).toEqual([2, 1, 0])
+      })
+    )
+
+    for (const role of ["participant", "coordinator"]) {
+      it.sim(
+        `law: after a partition, an older copy is no ${role} of a commit in one phase`,
+        once,
+        Effect.gen(function*() {
+          const { a, b, goBack, heal, isolate, stores } = yield* started
+          yield* Effect.all([a.run(run("a", "b")), rest, isolate, goBack, rest, rest, heal])
+          for (let i = 0; i < 5; i++) {
+            yield* Effect.ignore(role === "participant" ? b.run(run("a")) : a.run(run("b")))
+          }
+          expect(stores.map(({ committed }) => committed.size)).toEqual([1, 1, 0])
+        })
+      )
+    }
+
+    it.sim(
+      "law: the store of a refused disk serves no read",
+      once,
+      Effect.gen(function*() {
+        const reads: Array<boolean> = []
+        const { a, accept, goBack } = yield* start((options) =>
+          options.node !== "a" ? layer(options) : Layer.unwrapScoped(Effect.map(
+            TransactionalStore.make({ node: "a", name: "local" }),
+            (store) => {
+              const read = Effect.map(Effect.isSuccess(store.get("k")), (isServed) => reads.push(isServed))
+              return layer({ ...options, participants: [store] }).pipe(Layer.tap(() => read))
+            }
+          ))
+        )
+        yield* Effect.all([a.run(run("b", "c")), goBack, accept])
+        expect(reads).toEqual([true, false, true])
       })
     )
 

@@ -4,7 +4,7 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { it, Nodes } from "synod/testing"
-import { expect } from "vitest"
+import { expect, vi } from "vitest"
 import { Recording } from "./support.js"
 
 const once = { seeds: 1, reduceFor: 0 }
@@ -58,10 +58,14 @@ for (const [later, end] of [[40, "commits again"], [520, "stays in doubt"]] as c
       const { tx } = yield* run(p, q)
       yield* Effect.repeatN(run(p), later)
       q.prepared.add(tx)
-      q.calls.length = 0
+      const spies = { commit: vi.spyOn(q, "commit"), abort: vi.spyOn(q, "abort") }
       yield* a.restart()
       yield* Effect.sleep("1 minute")
-      expect([q.calls, (yield* a.run(inDoubt)).length]).toEqual(end === "commits again" ? [["commit"], 0] : [[], 1])
+      // the restart may also repeat the last decision to every store
+      const calls = Object.entries(spies).flatMap(([name, { mock }]) =>
+        mock.calls.flatMap(([of]) => of === tx ? name : [])
+      )
+      expect([calls, (yield* a.run(inDoubt)).length]).toEqual(end === "commits again" ? [["commit"], 0] : [[], 1])
     })
   )
 }

@@ -11,8 +11,7 @@ import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import type { Network } from "../../../network/Network.js"
-import type { ProtocolNode } from "../../../node/ProtocolNode.js"
-import * as Node from "../../../node/ProtocolNode.js"
+import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
 import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
 import { recovering } from "../../../protocols/two-phase-commit/internal/recovery.js"
 import { isOrphan } from "../../../protocols/two-phase-commit/Participant.js"
@@ -35,9 +34,10 @@ import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Listeners } from "../replica/listeners.js"
 import type { Work } from "./codec.js"
 import { durableCodec, messageCodec, recordCodec } from "./codec.js"
-import { type Comparison, comparisonOf, makeSuccession } from "./disk.js"
+import { type Comparison, launch, makeSuccession } from "./disk.js"
 import type { Host } from "./participants.js"
 import { Participants } from "./participants.js"
+import { type WithPromises, withPromises } from "./promises.js"
 
 /** The options with their defaults. */
 export interface Settings {
@@ -173,7 +173,10 @@ export const start = (
   Effect.gen(function*() {
     const fork = yield* FiberSet.makeRuntime<never, void, never>()
     const events = new Listeners<TxEvent>()
-    const own: { node: ProtocolNode<Words<Work>> | undefined; epoch: number } = { node: undefined, epoch: 0 }
+    const own: { node: ProtocolNode<WithPromises<Words<Work>>> | undefined; epoch: number } = {
+      node: undefined,
+      epoch: 0
+    }
     const endpoint = endpointOf(own)
     const host = hostOf<Request<Work>, Reply>(
       endpoint,
@@ -181,7 +184,7 @@ export const start = (
       (transaction, vote, refusal) => ({ _tag: "Vote", transaction, vote, refusal })
     )
     const participants = new Participants(settings.participants, host, fork)
-    yield* participants.recover
+    yield* participants.recover(settings.node)
     const disk = yield* makeSuccession
 
     const propose = ({ decision, participants, transaction }: Event<Work> & { readonly _tag: "Proposed" }): void => {
@@ -210,18 +213,21 @@ export const start = (
     }
 
     const plain = protocol<Work>({ ...settings.config, decision: decider === undefined ? "own" : "log" })
-    const node = yield* Node.make<Words<Work>>({
-      protocol: recovering(plain, participants, disk),
+    const hosted = {
       node: settings.node,
+      protocol: recovering(plain, participants, disk),
+      codecs: { message: messageCodec, record: recordCodec, durable: durableCodec }
+    }
+    const options: NodeOptions<WithPromises<Words<Work>>> = {
+      ...withPromises<Words<Work>>(hosted, ({ prepared }, tx) => prepared.has(tx), participants),
       nodes: settings.nodes,
       cluster: `${settings.cluster}/two-phase-commit`,
       channel: "two-phase-commit",
       disks: {
         holds: "events",
         onAccept: disk.onAccept,
-        onLoss: { _tag: "Stop", advice: "accept a blank disk, and resolve the transactions in doubt by hand" }
+        onLoss: { _tag: "Stop", advice: "accept these data, and then resolve the transactions that stay in doubt" }
       },
-      codecs: { message: messageCodec, record: recordCodec, durable: durableCodec },
       onEvent: (event) => {
         const told = tellable(event)
         if (told !== undefined) events.tell(told)
@@ -234,11 +240,10 @@ export const start = (
         if (decider !== undefined && epoch !== own.epoch && own.node !== undefined) fork(open(epoch))
       },
       seed: settings.seed
-    })
+    }
+    const [node, comparison] = yield* launch(options, participants, events, pause)
     own.node = node
     fork(open(node.unsafeState()?.epoch ?? 0))
-    yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
-    yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
     return {
       settings,
       decider,
@@ -250,7 +255,7 @@ export const start = (
         return state !== undefined && isOrphan(state, tx)
       },
       ...endpoint,
-      ...comparisonOf(node, events, pause),
+      ...comparison,
       crash: node.crash
     }
   })

@@ -7,7 +7,7 @@
  * ```
  * `Do` is sent once, so nothing is done twice. The participant's node remembers the last answers until it restarts.
  * After that the participant may know the outcome (`outcome`), or it stays unknown.
- * A node serves and sends only while it runs on a disk that it has compared. Requests wait during a start.
+ * A node serves and sends only while it runs on a disk that it has compared with that peer. Requests wait for this.
  *
  * @internal
  */
@@ -29,6 +29,7 @@ import type { Limit } from "../replica/limits.js"
 import { contentLimitOf } from "../replica/limits.js"
 import type { Part } from "./codec.js"
 import { part, refusal, transaction } from "./codec.js"
+import { reported } from "./defects.js"
 import type { CommitNode } from "./node.js"
 import type { Completion } from "./outcome.js"
 import { briefly, committed } from "./outcome.js"
@@ -47,7 +48,7 @@ const lost = (participant: Participant<unknown>, tx: TxId): Completion =>
 
 /** A transaction at this node. */
 export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: TxId, payload: unknown): Completion =>
-  Effect.suspend(() => participant.commitOnePhase!(tx, payload)).pipe(
+  reported(participant.id, Effect.suspend(() => participant.commitOnePhase!(tx, payload))).pipe(
     Effect.catchAllDefect((cause) => Effect.fail(new Transient({ reason: "it threw", cause }))),
     Effect.matchEffect({
       onSuccess: () => committed(tx),
@@ -123,11 +124,12 @@ const maxAnswers = 4_096
 
 /** Executes the requests of other nodes, and makes requests to them. */
 export const join = (
-  { compared, hasCompared, participants, settings }: CommitNode
+  { greet, hasMet, meet, participants, settings }: CommitNode
 ): Effect.Effect<Elsewhere, NetworkJoinError, Network | Scope.Scope> =>
   Effect.gen(function*() {
     const network = yield* Network
     const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const { resendInterval = 500, voteTimeout = 5_000 } = settings.config
     const waiting = new Map<TxId, (result: Result | undefined) => void>()
     /** `undefined` means that it is in progress. */
     const answers = new Map<TxId, Result | undefined>()
@@ -136,15 +138,22 @@ export const join = (
     let open = 0
 
     const send = (to: NodeId, message: Message): void => {
-      if (hasCompared()) endpoint.send(to, message)
+      if (hasMet(to)) endpoint.send(to, message)
+      else greet(to) // the next `Ask` or its answer gets through
     }
 
     const answer = (to: NodeId, tx: TxId, complete: () => Completion): void => {
-      if (open >= maxAnswers && !hasCompared()) return
+      if (open >= maxAnswers && !hasMet(to)) return
       open++
       if (answers.size >= maxAnswers) answers.delete(answers.keys().next().value!)
       answers.set(tx, undefined)
-      const told = Effect.match(Effect.flatMap(compared, complete), { onFailure: () => undefined, onSuccess: resultOf })
+      const completed = Effect.flatMap(meet(to, voteTimeout), (isMet) =>
+        isMet ? complete() : Effect.fail(new InDoubt({ tx })))
+      const told = Effect.match(completed, {
+        onFailure: () =>
+          undefined,
+        onSuccess: resultOf
+      })
       fork(Effect.map(told, (result) => {
         open--
         if (result === undefined) answers.delete(tx)
@@ -175,7 +184,6 @@ export const join = (
       codec: { ...codec, declaration: declare(participants.codecs), under: () => codec.decode },
       receive
     })
-    const { resendInterval = 500, voteTimeout = 5_000 } = settings.config
     return {
       isReachable: endpoint.reachable,
       declared: (node) => endpoint.peer?.(node)?.declaration,
@@ -201,7 +209,13 @@ export const join = (
           if (result.isCommitted) return yield* committed(tx)
           const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"
           return new Aborted({ tx, reason, culprit: { node, ...result.culprit } })
-        }).pipe(Effect.uninterruptible)
+        }).pipe(Effect.uninterruptible, (sent) =>
+          Effect.flatMap(meet(node, Duration.toMillis(prepareTimeout)), (isMet): Completion =>
+            isMet
+              ? sent
+              : Effect.succeed(
+                new Aborted({ tx, reason: "PrepareTimeout", culprit: { node, detail: "it does not answer" } })
+              )))
     }
   })
 

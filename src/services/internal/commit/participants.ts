@@ -15,15 +15,19 @@ import type * as FiberSet from "effect/FiberSet"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
+import type { NodeId } from "../../../core/NodeId.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { decodeSync } from "../../../network/Codec.js"
+import { RecoveryFailed } from "../../../node/NodeError.js"
 import type { Decision } from "../../../protocols/two-phase-commit/Durable.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js"
-import type { Participant, SharedParticipant, TwoPhaseCommitService } from "../../AtomicCommit.js"
+import type { Participant, SharedParticipant, Transient, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
 import type { Part, Work } from "./codec.js"
+import { reported } from "./defects.js"
 import { callOf } from "./direct.js"
+import { ownStoreOf } from "./ownStore.js"
 import { layoutOf } from "./payloads.js"
 
 /**
@@ -94,6 +98,10 @@ export class Participants {
     if (this.known.size < all.length) throw new RangeError("two participants of a node have one id")
   }
 
+  get all(): ReadonlyArray<Participant<unknown>> {
+    return [...this.known.values()]
+  }
+
   find(id: string): Participant<unknown> | undefined {
     return this.known.get(id)
   }
@@ -139,20 +147,42 @@ export class Participants {
     }))
   }
 
-  /** Finds the branches that the stores have prepared before this process started. It runs before the node starts. */
-  readonly recover: Effect.Effect<void> = Effect.suspend(() =>
-    Effect.forEach(
-      this.known.values(),
-      (participant) =>
-        Stream.runForEach(participant.recover, (tx) =>
-          Effect.sync(() => {
-            const branch = this.branches.get(tx)
-            if (branch === undefined) this.branches.set(tx, new Branch([participant.id]))
-            else branch.participants = [...branch.participants, participant.id]
-          })).pipe(Effect.retry(patience), Effect.orDie),
-      { discard: true }
-    )
-  )
+  /**
+   * Finds the branches that the stores have prepared before this process started. It runs before the node starts, and
+   * waits for each store that may still answer.
+   */
+  recover(node: NodeId): Effect.Effect<void, RecoveryFailed> {
+    return Effect.forEach(this.all, (participant) => {
+      const { id } = participant
+      let failures = 0
+      const onFailure = (error: Transient) =>
+        Effect.flatMap(
+          ownStoreOf(participant)?.halt ?? Effect.succeed(undefined),
+          (halt): Effect.Effect<void, RecoveryFailed> => {
+            if (halt !== undefined) {
+              return Effect.fail(
+                new RecoveryFailed({ node, detail: `its store ${id} has stopped: ${halt}`, isHalted: true })
+              )
+            }
+            return ++failures % failuresPerWarning !== quietFailures
+              ? Effect.void
+              : Effect.logWarning(
+                `The node ${node} starts when ${id} has listed its prepared transactions: ${error.message}`
+              )
+          }
+        )
+      return Stream.runForEach(participant.recover, (tx) =>
+        Effect.sync(() => {
+          const branch = this.branches.get(tx)
+          if (branch === undefined) this.branches.set(tx, new Branch([id]))
+          else if (!branch.participants.includes(id)) branch.participants = [...branch.participants, id]
+        })).pipe(
+          Effect.tapError(onFailure),
+          Effect.retry({ schedule: patience, while: (error) => !(error instanceof RecoveryFailed) }),
+          Effect.catchTag("Transient", Effect.die)
+        )
+    }, { discard: true })
+  }
 
   /** Runs when the node stops. */
   readonly warnOfLocks: Effect.Effect<void> = Effect.suspend(() => {
@@ -227,7 +257,11 @@ export class Participants {
   }
 
   /** Makes a call of a participant, which may throw. Returns its fiber, if it needs one. */
-  private run<A, E>(make: () => Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): Running | undefined {
+  private run<A, E>(
+    id: string,
+    make: () => Effect.Effect<A, E>,
+    onExit: (exit: Exit.Exit<A, E>) => void
+  ): Running | undefined {
     let effect: Effect.Effect<A, E>
     let call: ReturnType<typeof callOf<A, E>>
     try {
@@ -235,11 +269,12 @@ export class Participants {
     } catch (defect) {
       effect = Effect.die(defect)
     }
-    return call === undefined ? this.fork(Effect.map(Effect.exit(effect), onExit)) : void call(onExit)
+    if (call !== undefined) return void call(onExit)
+    return this.fork(Effect.map(Effect.exit(reported(id, effect)), onExit))
   }
 
   private prepareOne(tx: TxId, branch: Branch, part: Part): Running | undefined {
-    return this.run(() => {
+    return this.run(part.participant, () => {
       const given = this.given(part)
       return given instanceof VoteNo ? Effect.fail(given) : given.participant.prepare(tx, given.payload)
     }, (exit) => this.answered(tx, branch, part.participant, Exit.isSuccess(exit) ? exit.value : refusalOf(exit.cause)))
@@ -250,11 +285,11 @@ export class Participants {
     const participant = this.known.get(id)
     if (participant === undefined) return onTold()
     const once = () => decision === "commit" ? participant.commit(tx) : participant.abort(tx)
-    this.run(once, (exit) => {
+    this.run(id, once, (exit) => {
       if (Exit.isSuccess(exit)) return onTold()
       let failures = 1
       const again = Effect.tapError(
-        Effect.sandbox(Effect.suspend(once)),
+        Effect.sandbox(reported(id, Effect.suspend(once))),
         (cause) =>
           ++failures % failuresPerWarning !== quietFailures ? Effect.void : Effect.logWarning(
             `The ${decision} of ${tx} at ${id} has failed ${failures} times: ${String(Cause.squash(cause))}. ` +
@@ -279,7 +314,8 @@ export class Participants {
   }
 
   private forget(tx: TxId, ids: ReadonlyArray<string>): Effect.Effect<void> {
-    return Effect.forEach(ids, (id) => this.known.get(id)?.forget?.(tx) ?? Effect.void, { discard: true }).pipe(
+    const once = (id: string) => reported(id, Effect.suspend(() => this.known.get(id)?.forget?.(tx) ?? Effect.void))
+    return Effect.forEach(ids, once, { discard: true }).pipe(
       Effect.catchAllDefect((defect) => Effect.logWarning(`a participant could not forget ${tx}`, defect))
     )
   }

@@ -12,8 +12,7 @@ import { TransientMap } from "../../../core/internal/TransientMap.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Protocol } from "../../../core/Protocol.js"
 import type { Network } from "../../../network/Network.js"
-import type { ProtocolNode } from "../../../node/ProtocolNode.js"
-import * as Node from "../../../node/ProtocolNode.js"
+import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
 import { isOrphan } from "../../../protocols/paxos-commit/Application.js"
 import { outcome } from "../../../protocols/paxos-commit/Durable.js"
 import { protocol } from "../../../protocols/paxos-commit/PaxosCommit.js"
@@ -31,11 +30,14 @@ import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Listeners } from "../replica/listeners.js"
 import { withOrigin } from "../replica/origin.js"
 import type { Work } from "./codec.js"
-import { comparisonOf, makeSuccession } from "./disk.js"
+import { launch, makeSuccession } from "./disk.js"
 import type { CommitNode, Endpoint, Question, Settings, View } from "./node.js"
 import { ask, endpointOf, hostOf, pause } from "./node.js"
 import { Participants } from "./participants.js"
 import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
+import { type WithPromises, withPromises } from "./promises.js"
+
+type Stored = WithPromises<Remembering<Words<Work>>>
 
 /** Starts the node. Before it sends anything, its participants have reported what they hold. */
 export const start = (
@@ -45,7 +47,7 @@ export const start = (
   Effect.gen(function*() {
     const fork = yield* FiberSet.makeRuntime<never, void, never>()
     const events = new Listeners<TxEvent>()
-    const own: { node: ProtocolNode<Remembering<Words<Work>>> | undefined } = { node: undefined }
+    const own: { node: ProtocolNode<Stored> | undefined } = { node: undefined }
     /** The commits that callers were told, until they end. This node's disk may have no record of them. */
     const unended = new TransientMap<string, ReadonlyArray<NodeId>>()
     const endpoint = endpointOf(own)
@@ -72,7 +74,7 @@ export const start = (
       (transaction, vote, refusal) => ({ _tag: "Answer", transaction, yes: vote !== "no", refusal })
     )
     const participants = new Participants(settings.participants, host, fork)
-    yield* participants.recover
+    yield* participants.recover(settings.node)
     const disk = yield* makeSuccession
 
     const { config } = settings
@@ -88,9 +90,12 @@ export const start = (
       }),
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec }
     }
-    const node = yield* Node.make<Remembering<Words<Work>>>({
-      ...withOrigin<Words<Work>>(hosted, settings),
-      node: settings.node,
+    const options: NodeOptions<Stored> = {
+      ...withPromises<Remembering<Words<Work>>>(
+        { node: settings.node, ...withOrigin<Words<Work>>(hosted, settings) },
+        ({ inner }, tx) => inner.prepared.has(tx) || inner.owed.has(tx),
+        participants
+      ),
       nodes: settings.nodes,
       cluster: `${settings.cluster}/paxos-commit`,
       channel: "paxos-commit",
@@ -98,7 +103,7 @@ export const start = (
       disks: {
         holds: "events",
         onAccept: disk.onAccept,
-        onLoss: { _tag: "Stop", advice: "let the others end all transactions, and then accept a blank disk" }
+        onLoss: { _tag: "Stop", advice: "let the other nodes end all transactions, and then accept these data" }
       },
       onEvent: (event) => {
         const told = tellable(event)
@@ -108,10 +113,9 @@ export const start = (
         else if (event._tag === "Ended") unended.delete(event.transaction)
       },
       seed: settings.seed
-    })
+    }
+    const [node, comparison] = yield* launch(options, participants, events, pause)
     own.node = node
-    yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
-    yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
     return {
       settings,
       decider: undefined,
@@ -129,7 +133,7 @@ export const start = (
           ask(forCallers, { _tag: "Settle", transaction, participants }),
           (reply) => reply._tag === "Decided" ? reply.decision : "abort"
         ),
-      ...comparisonOf(node, events, pause),
+      ...comparison,
       crash: node.crash
     }
   })
@@ -180,7 +184,7 @@ const protocolOf = (stores: Participants, disk: Succession, config: Partial<Conf
 /** Only valid ids are started here, and the codec reads no others. */
 const txOf = ({ transaction }: { readonly transaction: string }): TxId => transaction as TxId
 
-const viewOf = (node: ProtocolNode<Remembering<Words<Work>>>): View | undefined => {
+const viewOf = (node: ProtocolNode<Stored>): View | undefined => {
   const state = node.unsafeState()
   if (state === undefined) return undefined
   return {
