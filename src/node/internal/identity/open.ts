@@ -10,7 +10,7 @@ import type { Frame, Journal } from "../../../storage/Storage.js"
 import { RecoveryFailed } from "../../NodeError.js"
 import { recovering } from "../Recovery.js"
 import { Identity } from "./Identity.js"
-import { acceptance, type DiskPolicy, explain } from "./policy.js"
+import { acceptedTokens, type DiskPolicy, explain } from "./policy.js"
 
 /** Neither the seed of a node nor a seeded `Random` may repeat an id. A simulation replaces `Math.random`. */
 // oxlint-disable-next-line no-restricted-properties
@@ -27,8 +27,7 @@ export const openIdentity = <P extends Vocabulary>(
 ): Effect.Effect<Identity, RecoveryFailed> =>
   Effect.gen(function*() {
     const lifetime = yield* newId
-    const tokens = globalThis.process?.env[acceptance]?.split(/[\s,]+/) ?? []
-    const identity = yield* recovering({ node }, () => new Identity(journal, lifetime, tokens))
+    const identity = yield* recovering({ node }, () => new Identity(journal, lifetime, acceptedTokens()))
     if (identity.accepted !== undefined) onAccept?.()
     if (identity.suspicion === undefined || onLoss._tag !== "Stop") return identity
     return yield* new RecoveryFailed({ node, detail: explain(identity.suspicion, onLoss), isHalted: true })

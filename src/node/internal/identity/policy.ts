@@ -46,6 +46,8 @@ export const ofSoleVoter = {
 /** The variable of the environment with the tokens of the disks that an operator has accepted. */
 export const acceptance = "SYNOD_ACCEPT_DISK"
 
+export const acceptedTokens = (): ReadonlyArray<string> => globalThis.process?.env[acceptance]?.split(/[\s,]+/) ?? []
+
 /** The node stops because of its data. No code is at fault. */
 export class DiskRefused extends NodeHalted {
   override stack = ""

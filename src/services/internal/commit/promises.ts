@@ -12,7 +12,7 @@ import { isNodeId, make as nodeId } from "../../../core/NodeId.js"
 import { hashLabel } from "../../../core/Prng.js"
 import type { Outbox, Vocabulary } from "../../../core/Protocol.js"
 import type { Codec } from "../../../network/Codec.js"
-import { acceptance } from "../../../node/internal/identity/policy.js"
+import { acceptance, acceptedTokens } from "../../../node/internal/identity/policy.js"
 import { RecoveryFailed } from "../../../node/NodeError.js"
 import type { NodeOptions } from "../../../node/ProtocolNode.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
@@ -165,7 +165,7 @@ const lossesOf = ({ last, open }: Promises, present: ReadonlyMap<string, Mark | 
 const refusalOf = (losses: ReadonlyArray<string>): string | undefined => {
   const text = losses.join(". Also, ")
   const token = (hashLabel(text) >>> 0).toString(36)
-  if (losses.length === 0 || globalThis.process?.env[acceptance]?.split(/[\s,]+/).includes(token)) return undefined
+  if (losses.length === 0 || acceptedTokens().includes(token)) return undefined
   return `${text}. If its data are lost, start the node once with ${acceptance}=${token}, and repair the ` +
     "transactions that only other participants have applied"
 }
