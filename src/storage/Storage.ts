@@ -119,7 +119,10 @@ export const layerFileConfig = (options: Config.Config.Wrap<FileOptions>): Layer
  * @since 0.1.0
  * @category layers
  */
-export const layerMemory: Layer.Layer<Storage> = Layer.sync(Storage, () => makeDisk().storage)
+export const layerMemory: Layer.Layer<Storage> = Layer.sync(Storage, () => {
+  const { storage } = makeDisk()
+  return { ...storage, open: (of) => Effect.map(storage.open(of), (one) => Object.assign(one, { isVolatile: true })) }
+})
 
 /**
  * Keeps journals on the given memory disk, which a test can crash.

@@ -186,6 +186,16 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks:
     expect(yield* get(b)).toBe("paid")
   })
 
+  story("an older copy does not accuse a member whose disk was replaced twice since", function*() {
+    const { all, all: [a, b, c] } = yield* start(abc, storeOn(algorithm))
+    yield* Effect.zipRight(each(all, (node) => put(node, "open")), rest)
+    const putBack = copyOf(b)
+    for (let i = 0; i < 2; i++) yield* Effect.zipRight(a.restart({ disk: "blank" }), rest)
+    yield* b.stop
+    putBack()
+    yield* Effect.all([b.restart(), rest, put(c, "paid")])
+  })
+
   story("kills on lossy links accuse nobody", function*() {
     const { all, cluster, log } = yield* start(abc, storeOn(algorithm, { checkpointBytes: 300 }))
     yield* cluster.setLinks(all, all, { loss: 0.2, delay: { _tag: "Constant", millis: 10 } })
@@ -348,4 +358,39 @@ story("disks: a folder that another cluster has accepted stops only its own node
   yield* Effect.all([a.restart(), rest])
   expect(log()).toContain("a stops: the data of b, c belong to another cluster")
   expect(log()).not.toMatch(/[bc] stops/)
+})
+
+describe("disks: a node without a lasting disk", () => {
+  const inMemory = (layer) => (options) => Layer.provide(layer({ ...options, participants: [] }), Storage.layerMemory)
+
+  story("returns to two-phase commit if it never had one", function*() {
+    const { all: [a], log } = yield* start(abc, inMemory(TwoPhaseCommit.layer))
+    yield* Effect.all([rest, a.restart(), rest])
+    expect(log()).not.toContain("stops")
+  })
+
+  story("can be accepted, once for each token", function*() {
+    const { all: [a], log } = yield* start(abc, inMemory(MutualExclusion.layerLamport))
+    yield* Effect.all([rest, a.restart(), rest])
+    vi.stubEnv("SYNOD_ACCEPT_DISK", tokenIn(log()))
+    const before = log().length
+    yield* Effect.all([a.restart(), rest])
+    yield* a.run(Effect.flatMap(MutualExclusion, (lock) => lock.withLock(() => Effect.void)))
+    expect(log().slice(before)).not.toContain("stops")
+    yield* Effect.all([a.restart(), rest])
+    expect(log().slice(before)).toContain("a stops")
+  })
+
+  story("leaves no mark at a new peer if it is refused", function*() {
+    const { all: [a], cluster, layer, log } = yield* start(
+      ["a", "b"],
+      ({ node }) => TwoPhaseCommit.layer({ node, nodes: abc, participants: [] })
+    )
+    yield* Effect.all([rest, a.stop, cluster.start("c", layer("c"))])
+    yield* Effect.all([a.restart({ layer: Layer.provide(layer("a"), Storage.layerMemory) }), rest])
+    expect(log()).toContain("a stops")
+    const before = log().length
+    yield* Effect.all([a.restart({ layer: layer("a") }), rest])
+    expect(log().slice(before)).not.toContain("stops")
+  })
 })

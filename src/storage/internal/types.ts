@@ -69,6 +69,12 @@ export interface Journal {
    */
   readonly id?: number | undefined
   /**
+   * Whether the application has chosen a journal that ends with its process.
+   *
+   * @internal
+   */
+  readonly isVolatile?: boolean
+  /**
    * Appends a frame synchronously: copies it and returns its sequence number. `onDurable` is called once, in order of
    * the sequence numbers, when this frame and all before it are durable, or with an error.
    *

@@ -22,6 +22,7 @@ import { type Answer, DiskMessage, firstComparing, type Question } from "./forma
 import type { Identity } from "./Identity.js"
 import { firstPauseMillis, Link } from "./Link.js"
 import {
+  acceptedDespite,
   causeOf,
   type DiskPolicy,
   DiskRefused,
@@ -89,7 +90,7 @@ export class DiskCheck<P extends Vocabulary> {
     const { identity: { accepted, suspicion }, port } = this
     const voters = this.voters()
     this.isSole = this.policy.onLoss._tag === "Readmit" && voters.length === 1 && voters[0] === port.node
-    if (accepted !== undefined) port.log("warning", `an operator has accepted this node, although ${accepted.cause}`)
+    if (accepted !== undefined) port.log("warning", acceptedDespite(accepted.cause))
     this.isWaiting = this.protocolWaits()
     if (suspicion === undefined) return
     if (!this.isSole) port.log("warning", explain(suspicion, this.onLoss))
@@ -229,7 +230,8 @@ export class DiskCheck<P extends Vocabulary> {
     const isAccepted = !isApart && !sender.isWaiting && (mark === undefined || Rules.contains(sender, mark) ||
       (policy.onLoss._tag === "Tolerate" && !Rules.isOfUnknownOrigin(sender, mark)))
     // the mark of a copy that only another peer can tell would accuse the right folder
-    const isProvisional = isAccepted && isStarting && mark !== undefined && mark.lifetime !== lifetime
+    const isProvisional = isAccepted && isStarting &&
+      (mark === undefined ? policy.onLoss._tag === "Stop" : mark.lifetime !== lifetime)
     if (isAccepted && !isProvisional) {
       identity.remember(link.node, Rules.markOf(sender))
       identity.trim(this.others(), spare)
@@ -273,9 +275,15 @@ export class DiskCheck<P extends Vocabulary> {
     }
     identity.lacks(mark)
     if (this.hasWithdrawn) return onLoss._tag === "Readmit"
+    if (onLoss._tag === "Stop" && identity.mayReplace(mark)) {
+      port.log("warning", acceptedDespite(cause))
+      identity.clear()
+      this.closeAll()
+      return false
+    }
     // a blank disk waits after each start, and may still begin a new cluster when all others are blank too
     if (!this.isWaiting || mark.disk === identity.disk.id) {
-      const suspicion = identity.suspect(cause)
+      const suspicion = identity.suspect(cause, mark)
       if (onLoss._tag === "Readmit") port.log("warning", explain(suspicion, onLoss))
       if (!this.isWaiting && [...this.links.values()].some(({ isOpen }) => isOpen)) port.log("error", tooLate(witness))
     }

@@ -8,7 +8,7 @@ import type { Frame, Journal } from "../../../storage/Storage.js"
 import { frameOf, storedIn, type Suspicion } from "./formats.js"
 import { type Disk, type History, type Mark, newDisk, opened } from "./rules.js"
 
-const maxReplaced = 8
+const maxReplaced = 16
 
 export class Identity {
   disk: Disk
@@ -28,11 +28,12 @@ export class Identity {
   private nextGeneration: number
   private readonly marks: Map<NodeId, Mark>
   private isShown = false
+  private readonly wasBlank: boolean
 
   constructor(
     { id, recovered }: Pick<Journal, "id" | "recovered">,
     readonly lifetime: number,
-    tokens: ReadonlyArray<string>
+    private readonly tokens: ReadonlyArray<string>
   ) {
     const stored = storedIn(recovered.frames)
     const start = recovered.checkpointUpTo + recovered.frames.length
@@ -40,6 +41,7 @@ export class Identity {
       ? newDisk(id ?? lifetime, { id: lifetime, start })
       : opened(stored.disk, { id: lifetime, start }, stored.isShown)
     this.position = start + 1
+    this.wasBlank = start === 0
     this.suspicion = stored?.suspicion
     this.nextGeneration = stored?.nextGeneration ?? 0
     this.marks = new Map(stored?.marks)
@@ -91,19 +93,29 @@ export class Identity {
   }
 
   /** Notes a mark that this disk does not contain. */
-  lacks({ disk, generation }: Mark): void {
+  lacks({ disk, generation, replaced: earlier }: Mark): void {
     const { id, replaced } = this.disk
-    const isKnown = disk === id || replaced.includes(disk)
-    if (isKnown && generation < this.nextGeneration) return
-    if (!isKnown) this.disk = { ...this.disk, replaced: [...replaced.slice(1 - maxReplaced), disk] }
+    const unknown = [...earlier, disk].filter((one) => one !== id && !replaced.includes(one))
+    if (!unknown.includes(disk) && generation < this.nextGeneration) return
+    this.disk = { ...this.disk, replaced: [...replaced, ...unknown].slice(-maxReplaced) }
     this.nextGeneration = Math.max(this.nextGeneration, generation + 1)
     this.version++
   }
 
-  suspect(cause: string): Suspicion {
+  /** The token of a blank disk names what it replaces, because the next start may be on a blank disk again. */
+  private tokenFor(mark?: Mark): string {
+    return (this.wasBlank && mark !== undefined ? mark.lifetime : this.lifetime + this.version).toString(36)
+  }
+
+  /** Whether an operator has accepted a blank disk in the place of this one. */
+  mayReplace(mark: Mark): boolean {
+    return this.wasBlank && this.tokens.includes(this.tokenFor(mark))
+  }
+
+  suspect(cause: string, mark?: Mark): Suspicion {
     this.nextGeneration = Math.max(this.nextGeneration, this.disk.generation + 1)
     this.ownVersion = ++this.version
-    return this.suspicion = { cause, token: (this.lifetime + this.version).toString(36) }
+    return this.suspicion = { cause, token: this.tokenFor(mark) }
   }
 
   /** The disk was admitted or accepted, and replaces the marks that it lacks. */

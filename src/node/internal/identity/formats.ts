@@ -76,6 +76,7 @@ const sender = C.struct<Description>({ ...disk, position: varint, isWaiting: boo
 const mark = C.struct<Mark>({
   disk: varint,
   generation: varint,
+  replaced: history,
   lifetime: varint,
   position: varint
 })

@@ -11,6 +11,7 @@ import { RecoveryFailed } from "../../NodeError.js"
 import { recovering } from "../Recovery.js"
 import { Identity } from "./Identity.js"
 import { acceptedTokens, type DiskPolicy, explain } from "./policy.js"
+import { volatile } from "./rules.js"
 
 /** Neither the seed of a node nor a seeded `Random` may repeat an id. A simulation replaces `Math.random`. */
 // oxlint-disable-next-line no-restricted-properties
@@ -22,12 +23,14 @@ export const firstIdentity = (journal: Journal): Effect.Effect<Frame> =>
 
 export const openIdentity = <P extends Vocabulary>(
   node: NodeId,
-  { onAccept, onLoss }: DiskPolicy<P>,
+  { allowsVolatile, onAccept, onLoss }: DiskPolicy<P>,
   journal: Journal
 ): Effect.Effect<Identity, RecoveryFailed> =>
   Effect.gen(function*() {
     const lifetime = yield* newId
-    const identity = yield* recovering({ node }, () => new Identity(journal, lifetime, acceptedTokens()))
+    const { recovered } = journal
+    const id = allowsVolatile === true && journal.isVolatile === true ? volatile : journal.id
+    const identity = yield* recovering({ node }, () => new Identity({ id, recovered }, lifetime, acceptedTokens()))
     if (identity.accepted !== undefined) onAccept?.()
     if (identity.suspicion === undefined || onLoss._tag !== "Stop") return identity
     return yield* new RecoveryFailed({ node, detail: explain(identity.suspicion, onLoss), isHalted: true })

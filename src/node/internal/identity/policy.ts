@@ -29,6 +29,8 @@ export interface DiskPolicy<P extends Vocabulary> {
   readonly holds?: "events" | "replies"
   /** Called before the start in which an operator accepts the disk. Its first frame precedes the acceptance. */
   readonly onAccept?: () => void
+  /** Whether a node that has always kept its journal in memory may return without it. */
+  readonly allowsVolatile?: boolean
   /** The present voters. Defaults to `nodes`. */
   readonly voters?: (state: P["state"]) => ReadonlyArray<NodeId>
   /**
@@ -66,9 +68,12 @@ export const explain = <P extends Vocabulary>({ cause, token }: Suspicion, onLos
       `majority, start it on its latest folder. ${lastResort}`
 }
 
+export const acceptedDespite = (cause: string): string => `an operator has accepted this node, although ${cause}`
+
 export const tooLate = (witness: NodeId): string =>
   `this node has taken part before it reached ${witness}, so acknowledged writes may be lost. Copy the folder of ` +
-  `${witness} now, and check the writes from the time before this start`
+  `${witness} now, and check the writes from the time before this start. If ${witness} runs on the folder of ` +
+  "another cluster, nothing is lost: stop it, and accept the data of this node"
 
 export const foreignData = (nodes: ReadonlyArray<NodeId>): string =>
   `the data of ${nodes.join(", ")} belong to another cluster of the same name`

@@ -43,9 +43,14 @@ export interface Description extends Disk {
 export interface Mark {
   readonly disk: number
   readonly generation: number
+  /** The predecessors of the disk. Its successor inherits them, because an older peer may remember one. */
+  readonly replaced: ReadonlyArray<number>
   readonly lifetime: number
   readonly position: number
 }
+
+/** The id of all disks of which peers expect no memory. */
+export const volatile = 0
 
 const maxLifetimes = 16
 const maxHistory = 256
@@ -72,6 +77,7 @@ export const lifetimeOf = ({ lifetimes }: Disk): number => lifetimes.at(-1)!.id
 export const markOf = (node: Description): Mark => ({
   disk: node.id,
   generation: node.generation,
+  replaced: node.replaced,
   lifetime: lifetimeOf(node),
   position: node.position
 })
@@ -81,7 +87,7 @@ export const contains = (disk: Disk, mark: Mark): boolean => {
   const { lifetimes } = disk
   const isBefore = mark.position <= lifetimes[0]!.start
   if (mark.disk !== disk.id) return mark.generation < disk.generation && disk.replaced.includes(mark.disk)
-  if (mark.generation < disk.generation) return true
+  if (mark.generation < disk.generation || disk.id === volatile) return true
   const index = lifetimes.findIndex(({ id }) => id === mark.lifetime)
   return index < 0 ? isBefore : mark.position <= (lifetimes[index + 1]?.start ?? Infinity)
 }

@@ -225,6 +225,7 @@ export const start = (
       channel: "two-phase-commit",
       disks: {
         holds: "events",
+        allowsVolatile: true, // a blank disk has epochs of its own, and presumes nothing of earlier ones
         onAccept: disk.onAccept,
         onLoss: { _tag: "Stop", advice: "accept these data, and then resolve the transactions that stay in doubt" }
       },
