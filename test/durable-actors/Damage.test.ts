@@ -7,6 +7,9 @@ import { all, Do, Read, worker } from "./worker.js"
 
 const marked = (value) => Buffer.from(value).includes("marked")
 
+/** What the later release adds to the number of a layout. */
+const later = 8
+
 /**
  * A host that writes like a later release until its restart: in one table, the rows with the word "marked" get another
  * layout. With `release.isKnown` it can read them again, as after an upgrade.
@@ -16,11 +19,13 @@ const begin = (table) =>
     const release = { isLater: true, isKnown: false, isWorking: false }
     const write = (row) =>
       release.isLater && row.table === table && row.value && marked(row.value)
-        ? { ...row, value: Uint8Array.from(row.value).fill(9, 0, 1) }
+        ? { ...row, value: Uint8Array.from(row.value).fill(row.value[0] + later, 0, 1) }
         : row
     const read = (value) => {
       const at = release.isKnown && value ? Buffer.from(value).indexOf("Worker") - 2 : -1
-      return value?.[at] !== 9 ? value : Uint8Array.from(value).fill(1, at, at + 1)
+      return [later + 1, later + 2].includes(value?.[at])
+        ? Uint8Array.from(value).fill(value[at] - later, at, at + 1)
+        : value
     }
     const store = Layer.effect(
       ActorStore.ActorStore,
