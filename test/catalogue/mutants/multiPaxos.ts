@@ -64,7 +64,7 @@ const found: { readonly [name: string]: Found } = {
   "P21-takes-replaced-image": { ...all(1, "SnapshotIsOfItsIndex"), imaging: 400 },
   "P21-members-of-today": { ...members("SnapshotCoversLog"), imaging: 400 },
   "P22-writes-at-arrival": { ...all(1, "StateOrdering"), imaging: 400 },
-  "P22-accepts-at-arrival": { ...all(1, "PromisesAreDurable"), imaging: 400 },
+  "P22-accepts-at-arrival": { ...all(2, "PromisesAreDurable"), imaging: 400 },
   "P22-image-of-another-arrival": { ...all(1, "SnapshotIsOfItsIndex"), imaging: 400 }
 }
 
