@@ -61,7 +61,9 @@ describe.each(Object.entries(subjects))("the store on %s", (_, [layerWith, makeA
 describe("a full store on Raft", () => {
   const limited = (node: string) =>
     Layer.provide(ActorStore.layerConsensus, Raft.layer({ ...small, node, maxStateBytes: 40_000 }))
-  fullness(Effect.flatMap(start(limited), ([, b]) => at(b!)), simulated)
+  describe.each([0, 1, 2])("at node %i, whether it leads or follows", (i) => {
+    fullness(Effect.flatMap(start(limited), (started) => at(started[i]!)), simulated)
+  })
 
   it("judges many batches although it takes few commands at a time", () =>
     simulated(Effect.gen(function*() {

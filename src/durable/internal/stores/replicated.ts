@@ -13,7 +13,7 @@ import { partitionsOf, type ReadonlyRows } from "./machine.js"
 import { serve } from "./server.js"
 import { failure, local, serviceOf } from "./service.js"
 import { ActorStoreError, type ActorStoreService, type Usage } from "./types.js"
-import { withUsage } from "./usage.js"
+import { type Gauge, withUsage } from "./usage.js"
 
 type StoreReplica<S extends ReadonlyRows = ReadonlyRows> = Pick<
   Replica<S, Command, Result>,
@@ -46,10 +46,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
     const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
     const calls = serviceOf(replica, { node, network, partitions, maxCommitBytes })
     const unchecked = tablesOf === undefined ? calls : withUsage(calls, {
-      size: Effect.map(
-        replica.status,
-        ({ sizes }) => sizes && { bytes: sizes.state.bytes, maxBytes: sizes.state.limit }
-      ),
+      size: sizeOf(replica),
       tables: Effect.mapError(replica.read((rows) => tablesOf(rows, partitions), local), failure),
       now: yield* Durations.makeStopwatch
     })
@@ -58,6 +55,13 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
       : after(Effect.flatMap(record, (found) => checkRecorded(partitions, found) ?? Effect.void), unchecked)
     yield* serve(store)
     return store
+  })
+
+/** A follower may get the answer to a commit before it applies that commit. The read waits until it has. */
+const sizeOf = (replica: StoreReplica): Gauge["size"] =>
+  Effect.match(Effect.zipRight(replica.read(() => undefined, local), replica.status), {
+    onFailure: () => undefined,
+    onSuccess: ({ sizes }) => sizes && { bytes: sizes.state.bytes, maxBytes: sizes.state.limit }
   })
 
 /** A status has no sizes while the replica restarts. */
