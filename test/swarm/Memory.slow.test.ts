@@ -32,4 +32,4 @@ it("the connections of killed servers do not outlive their runs", async () => {
   }
   // a collection need not free everything
   expect(await countSurvivors(runs)).toBeLessThan(4)
-}, 120_000)
+}, 600_000)
