@@ -127,12 +127,14 @@ export class Identity {
     return declared
   }
 
+  /** A new cluster needs an answer of each member, also of one that will end because of its store. */
+  private greets(other: Declared): boolean {
+    return differenceOf(this.own, { ...other, store: undefined }) === undefined
+  }
+
   private passes(other: Declared, message: Message, isForNewcomer: boolean): boolean {
     const { own } = this
-    if (differenceOf(own, other) !== undefined) {
-      // a new cluster needs an answer of each member, also of one that will end
-      return isGreeting(message) && differenceOf(own, { ...other, store: undefined }) === undefined
-    }
+    if (differenceOf(own, other) !== undefined) return isGreeting(message) && this.greets(other)
     if (isForNewcomer && isHeartbeat(message)) return true
     const isUnsettled = (own.isBlank === true || other.isBlank === true) && (own.backup ?? other.backup) !== undefined
     return !isUnsettled || isAdmission(message) || message instanceof Probe || message instanceof ProbeAnswer
@@ -178,7 +180,8 @@ export class Identity {
             send: (to, message) => {
               if (this.sends(to, message as Message)) endpoint.send(to, message) // none is null
             },
-            reachable: (to) => endpoint.reachable(to) && this.differenceAt(to) === undefined
+            reachable: (to) => endpoint.reachable(to) && this.differenceAt(to) === undefined,
+            canGreet: (to) => endpoint.reachable(to) && this.greets(this.of(to))
           })
         )
     }

@@ -146,6 +146,12 @@ export interface Endpoint<in M> {
    * @since 0.3.0
    */
   readonly isAbsent?: (node: NodeId) => boolean
+  /**
+   * Whether the greetings of a new cluster pass, even to a node that is otherwise unreachable. Defaults to `reachable`.
+   *
+   * @internal
+   */
+  readonly canGreet?: (node: NodeId) => boolean
   /** Whether the network knows the address of a node. Absent if nodes need no address. */
   readonly hasAddress?: (to: NodeId) => boolean
   /**

@@ -134,7 +134,7 @@ export class DiskCheck<P extends Vocabulary> {
     if (link.isOpen) {
       this.tellProgress(link)
       endpoint.send(to, message)
-    } else if (!this.isMuted && endpoint.reachable(to)) {
+    } else if (!this.isMuted && this.reaches(to)) {
       link.hold(link.outgoing, message)
       this.wake()
     }
@@ -353,7 +353,7 @@ export class DiskCheck<P extends Vocabulary> {
   /** Sends what is due, and returns the time at which more is. Traffic wakes the link of an unreachable peer. */
   private converse(link: Link<P["message"]>, now: number): number {
     const { identity } = this
-    const isReachable = this.endpoint!.reachable(link.node)
+    const isReachable = this.reaches(link.node)
     if (isReachable && link.reply !== undefined && link.reply.version <= identity.durableVersion) {
       const { isProvisional, lifetime, mark, round } = link.reply
       link.reply = undefined
@@ -370,6 +370,10 @@ export class DiskCheck<P extends Vocabulary> {
       this.tell(link, { _tag: "Question", round: link.round, sender: this.describe(), isStarting: this.isStarting })
     }
     return link.askAt
+  }
+
+  private reaches(node: NodeId): boolean {
+    return this.endpoint!.canGreet?.(node) ?? this.endpoint!.reachable(node)
   }
 
   private isAwaited({ node, status }: Link<P["message"]>, waited: number): boolean {
