@@ -60,13 +60,13 @@ story("a repeated reminder that ends its process does so only at its first time"
   expect(yield* a.run(deadLetters)).toMatchObject([{ count: 1, cause: quarantined }])
 })
 
-story("a call that ends its host is refused after the third, and a job beside it passes", function*(stage) {
+story("a call that ends its host is refused like any poison, and a job beside it passes", function*(stage) {
   const { Shop, a, counts } = yield* begin(stage)
   const b = yield* stage.caller("b", [Shop])
   yield* b.run(call(Shop, "good", "job long done"))
-  const refusal = { reason: "Unsupported", detail: expect.stringMatching(/Ask for Shop "bad" is quarantined/) }
+  const refusal = { reason: "Unsupported", detail: expect.stringMatching(/Ask for Shop "bad" cannot run: it is quarantined/) }
   expect(yield* Effect.flip(b.run(call(Shop, "bad", "poison")))).toMatchObject(refusal)
-  expect(counts.deaths).toBe(3)
+  expect(counts.deaths).toBe(5)
   expect(yield* Effect.delay(a.run(notes(Shop, "good")), 5_000)).toEqual(["done"])
 })
 

@@ -373,7 +373,7 @@ export class Activation implements Actor, Runnable {
     if (item.suspect === undefined) return true
     let proceed: (() => void) | undefined
     const subject = `${item.message!.tag} for ${this.name}`
-    const verdict = quarantine.admit(item.suspect, item._tag === "Call" ? "call" : "stored", subject, () => proceed?.())
+    const verdict = quarantine.admit(item.suspect, "step", subject, () => proceed?.())
     if (verdict === "run") return true
     if (verdict === "wait") this.waitFor(item, (resume) => void (proceed = resume), () => this.mailbox.retry(item))
     else if (item._tag === "Wake") {
@@ -382,8 +382,7 @@ export class Activation implements Actor, Runnable {
         this.problem = `onWake of ${this.name} cannot run: ${quarantined}. It is tried again within ten minutes`
       )
     } else if (item._tag === "Call") {
-      const detail =
-        `${subject} is quarantined, because its host was lost again while it ran. Its handler may end or block the process`
+      const detail = `${subject} cannot run: ${quarantined}`
       epoch.env.tasks.log(detail)
       this.decline(item, "Unsupported", detail)
     } else this.giveUp(item, quarantined)

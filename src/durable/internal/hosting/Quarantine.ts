@@ -12,14 +12,13 @@ import type { Environment } from "../runtime/Environment.js"
 import { type Epoch, removal } from "../runtime/Epoch.js"
 
 const prefix = "~suspect/"
-/** The losses after which a message is quarantined. A call is only refused, so one is enough. */
-const maxLosses = { stored: 3, job: 3, call: 1 }
+/** The losses after which a message is quarantined. Fewer also happen beside an innocent one. */
+const maxLosses = 3
 const maxAloneMillis = 60_000
 /** After this time a mark is deleted: its message has run for long without harm. */
 const markLifetimeMillis = 600_000
 
-export const quarantined =
-  `it is quarantined, because its host was lost ${maxLosses.stored} times while it ran alone. ` +
+export const quarantined = `it is quarantined, because its host was lost ${maxLosses} times while it ran alone. ` +
   "Its handler may end the process, or block it for longer than lostAfter"
 
 export interface Suspect {
@@ -68,7 +67,7 @@ export class Quarantine {
     const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
       for (const suspect of inherited) {
         const { key, losses, status, timeouts } = suspect
-        if (status === "inherited" && losses >= maxLosses.stored) {
+        if (status === "inherited" && losses >= maxLosses) {
           // a quarantined `onWake` gets one more attempt
           suspects.set(key, { ...suspect, losses: losses - 1 })
           this.mark(epoch, key, { losses: losses - 1, timeouts })
@@ -77,7 +76,7 @@ export class Quarantine {
     })
     const early = epoch.run(Durations.sleep(8 * this.env.settings.lostAfter), () => {
       for (const suspect of inherited) {
-        if (suspect.hasCome !== true && suspect.losses < maxLosses.stored) this.clear(suspect)
+        if (suspect.hasCome !== true && suspect.losses < maxLosses) this.clear(suspect)
       }
     })
     epoch.onClose.add(() => {
@@ -122,7 +121,7 @@ export class Quarantine {
   /** Says whether a message may begin. After `wait` it calls `proceed`, and the message asks again. */
   admit(
     suspect: Suspect,
-    kind: keyof typeof maxLosses,
+    kind: "step" | "job",
     subject: string,
     proceed: () => void
   ): "run" | "wait" | "quarantine" {
@@ -131,7 +130,7 @@ export class Quarantine {
       return "run"
     }
     if (status === "new") epoch.step({ onCommitted: proceed })
-    else if (suspect.losses >= maxLosses[kind]) return "quarantine"
+    else if (suspect.losses >= maxLosses) return "quarantine"
     else {
       const text = `${subject} was running when its host was lost, and now runs alone`
       if (suspect.losses > 0) this.env.tasks.log(`${text}. It may end or block its process`)
