@@ -37,6 +37,9 @@ const loose = (entry: Entry): Entry => ({ ...entry, isLoose: true })
 const drops = ({ removed }: Release, field: Field): boolean =>
   removed.includes(pathOf(field)) || removed.includes(pathOf({ ...field, name: `f${field.id}` }))
 
+/** Releases that differ only in their list of types are one release for each of those types. */
+const declarationOf = (release: Release): string => JSON.stringify({ ...release, name: "", ancestors: [], types: [] })
+
 export class Account {
   /** The latest step that a caller has seen. */
   floor: Step = { previous: undefined, release: undefined, rows: [], aside: [], entries: [], converted: 0 }
@@ -93,7 +96,8 @@ export class Account {
     rebuilt: string | undefined,
     started: ReadonlyArray<Release>
   ): Step {
-    const later = started.slice(started.indexOf(release)).filter((one) => !release.ancestors.includes(one))
+    const first = started.findIndex((one) => declarationOf(one) === declarationOf(release))
+    const later = started.slice(first).filter((one) => !release.ancestors.includes(one))
     const [previous, old, rows] = [this.stepOf(before), rowsOf(before), rowsOf(after)]
     const found = this.migrated(previous, release)
     const aside = [...found.aside]
