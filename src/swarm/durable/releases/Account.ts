@@ -38,7 +38,8 @@ const drops = ({ removed }: Release, field: Field): boolean =>
   removed.includes(pathOf(field)) || removed.includes(pathOf({ ...field, name: `f${field.id}` }))
 
 /** Releases that differ only in their list of types are one release for each of those types. */
-const declarationOf = (release: Release): string => JSON.stringify({ ...release, name: "", ancestors: [], types: [] })
+const declarationOf = (release: Release): string =>
+  JSON.stringify({ ...release, name: "", ancestors: [], previous: undefined, types: [] })
 
 export class Account {
   /** The latest step that a caller has seen. */
