@@ -259,7 +259,9 @@ export class FileJournal {
       this.dead ??= new StorageClosed({ node: this.known.node })
       await this.checkpointing
       while (this.busy) await new Promise<void>((done) => this.idlers.push(done))
-      if (this.dead._tag === "StorageClosed" && this.known.durable < this.durable) await this.remember().catch(() => {})
+      // if a copy has replaced the segment, the header tells the next start whether that copy is complete
+      const isWritable = this.dead._tag === "StorageClosed" || this.dead.code === "ESTALE"
+      if (isWritable && this.known.durable < this.durable) await this.remember().catch(() => {})
       const { active } = this
       this.active = undefined
       await this.segmentFiles.close()

@@ -40,6 +40,8 @@ export interface FileSystem {
   readonly realpath: (path: string) => Promise<string>
   /** Whether a file with this name exists now. */
   readonly exists: (path: string) => boolean
+  /** Returns the inode that has this name now, or `undefined` if the file is missing or out of reach. */
+  readonly inodeOf?: (path: string) => bigint | undefined
   readonly readFile: (path: string) => Promise<Uint8Array>
   /** Reads synchronously. Returns the number of bytes, which is 0 at the end of the file. */
   readonly read: (fd: number, into: Uint8Array, position: number) => number
@@ -132,6 +134,13 @@ const plain: Omit<FileSystem, "open" | "commit"> = {
   readdir: (path) => fsp.readdir(path),
   realpath: (path) => fsp.realpath(path),
   exists: fs.existsSync,
+  inodeOf: (path) => {
+    try {
+      return fs.statSync(path, { bigint: true }).ino
+    } catch {
+      return undefined
+    }
+  },
   readFile: readWhole,
   read: (fd, into, position) => fs.readSync(fd, into, 0, into.length, position),
   preload,

@@ -173,7 +173,10 @@ const sweep = async (files: FileSystem, folder: string, own: string): Promise<vo
   }
 }
 
-/** Checks before each change that the lock file exists. A check takes 1 to 2 us, and a commit at least 100 us. */
+/**
+ * Checks before each change that the lock file exists, and after each commit that its file still has its name. A check
+ * takes a few microseconds, and a commit at least 100.
+ */
 const guarded = (files: FileSystem, path: string): FileSystem => {
   const lost = () =>
     files.exists(path)
@@ -183,8 +186,26 @@ const guarded = (files: FileSystem, path: string): FileSystem => {
     const error = lost()
     return error === null ? change() : Promise.reject(error)
   }
+  const opened = new Map<number, { readonly name: string; readonly inode: bigint | undefined }>()
+  const unlinked = (fd: number) => {
+    const file = opened.get(fd)
+    if (file === undefined || files.inodeOf?.(file.name) === file.inode) return null
+    const message = "another program has deleted or replaced the open file; keep such programs away from the folder"
+    return Object.assign(new Error(message), { code: "ESTALE" })
+  }
   return {
     ...files,
+    open: async (name, flags) => {
+      if (flags !== "r+d") return files.open(name, flags)
+      const inode = files.inodeOf?.(name)
+      const fd = await files.open(name, flags)
+      opened.set(fd, { name, inode })
+      return fd
+    },
+    close: (fd) => {
+      opened.delete(fd)
+      return files.close(fd)
+    },
     rename: (from, to) => whileHeld(() => files.rename(from, to)),
     unlink: (name) => whileHeld(() => files.unlink(name)),
     write: (fd, bytes, offset, length, position, done) => {
@@ -195,7 +216,14 @@ const guarded = (files: FileSystem, path: string): FileSystem => {
     commit: (fd, bytes, offset, length, position, done) => {
       const error = lost()
       if (error !== null) return done(error, 0)
-      files.commit(fd, bytes, offset, length, position, (error, written) => done(error ?? lost(), written))
+      files.commit(
+        fd,
+        bytes,
+        offset,
+        length,
+        position,
+        (error, written) => done(error ?? lost() ?? unlinked(fd), written)
+      )
     }
   }
 }

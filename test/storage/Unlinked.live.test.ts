@@ -1,0 +1,26 @@
+/** Another program takes the name of the open segment, as rsync does. */
+import { expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as fs from "node:fs"
+import { segmentName } from "../../src/storage/internal/Recovery.js"
+import { fileStorage, life, recovered, show, temporary, text } from "./support.js"
+
+it.scopedLive.each(["a copy", "an older copy", "nothing"])(
+  "no acknowledged write vanishes in silence if %s replaces the open segment",
+  (kind) =>
+    Effect.gen(function*() {
+      const folder = yield* temporary
+      const [storage, segment, copy] = [fileStorage(folder), `${folder}/${segmentName(1)}`, `${folder}/copy`]
+      yield* life(storage, (journal) =>
+        Effect.gen(function*() {
+          yield* journal.append([text("a")])
+          fs.copyFileSync(segment, copy)
+          if (kind === "an older copy") yield* journal.append([text("b")])
+          if (kind === "nothing") fs.rmSync(segment)
+          else fs.renameSync(copy, segment)
+          expect((yield* Effect.flip(journal.append([text("c")]))).message).toContain("deleted or replaced")
+        }))
+      if (kind === "a copy") expect(show((yield* recovered(storage)).frames)).toEqual(["a"])
+      else expect((yield* Effect.flip(recovered(storage)))._tag).toBe("StorageCorrupt")
+    })
+)
