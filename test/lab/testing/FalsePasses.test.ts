@@ -25,6 +25,11 @@ type Program = Effect.Effect<unknown, unknown, Scope.Scope>
 class Tick extends Actor.Message("Tick") {}
 const overdraw = () => expect(-5, "overdrawn").toBe(0)
 const check = Effect.sync(overdraw)
+const after = (millis: number) => new Promise((resolve) => setTimeout(resolve, millis))
+const checkLater = async () => {
+  await after(10)
+  overdraw()
+}
 const thenWait = (program: Program) => Effect.zipRight(program, Effect.sleep(100))
 const inActor = (handler: () => void) =>
   Effect.gen(function*() {
@@ -65,6 +70,9 @@ describe("a failed assertion", () => {
     "a log": Effect.catchAllCause(check, (cause) => Effect.logError("failed", cause)),
     "another runtime": Effect.sync(() => Effect.runFork(check)),
     "a promise": Effect.sync(() => void Promise.resolve().then(overdraw)),
+    "a promise that has timed out": Effect.timeoutOption(Effect.promise(checkLater), 5),
+    "tryPromise that has timed out": Effect.timeoutOption(Effect.tryPromise(checkLater), 5),
+    "the loser of Promise.race": Effect.promise(() => Promise.race([after(1), checkLater()])),
     "a microtask": Effect.sync(() => queueMicrotask(overdraw)),
     "a forked eventually": Effect.fork(Nodes.eventually(check, { within: 10 })),
     "a forked caller": Effect.flatMap(start(), (a) => Effect.fork(a.run(check))),
@@ -72,6 +80,22 @@ describe("a failed assertion", () => {
     "the Effect of onEvent": start({ onEvent: () => check })
   }))("fails the run from %s", async (_, program) => {
     for (const seed of seedsTo(3)) expect(await failureOf(thenWait(program), seed)).toContain("overdrawn")
+  })
+
+  it.each(Object.entries<(late: Promise<void>) => Program>({
+    "a fiber": (late) => Effect.exit(Effect.promise(() => late)),
+    "catch": (late) => Effect.sync(() => void late.catch(() => {})),
+    "await": (late) => Effect.promise(() => assert.rejects(late)),
+    "another race": (late) => Effect.ignore(Effect.tryPromise(() => Promise.race([late, after(50)])))
+  }))("may be caught by %s after a timeout and a lost race", async (_, handle) => {
+    for (const pause of [1, 20]) {
+      await simulate(thenWait(Effect.gen(function*() {
+        const late = checkLater()
+        yield* Effect.promise(() => Promise.race([after(1), late]))
+        yield* Effect.timeoutOption(Effect.promise(() => late), 1)
+        yield* Effect.delay(handle(late), pause)
+      })))
+    }
   })
 
   it("belongs to the fiber that joins and catches it", async () => {
@@ -177,6 +201,19 @@ describe("a search that passes", { concurrent: false }, () => {
     "no kill in any seed": Effect.flatMap(pair(), ({ cluster }) => cluster.nemesis({ duration: 1, faults: ["kill"] }))
   }))("warns once: %s", async (text, program) => {
     expect((await printedBy(Deterministic.check(thenWait(program), { seeds: 3 }))).split(text)).toHaveLength(2)
+  })
+
+  it("warns of a result that is still to be computed", async () => {
+    const printedFor = (result: () => unknown) => printedBy(Deterministic.check(Effect.sync(result), { seeds: 1 }))
+    expect(await printedFor(checkLater)).toContain("returned a pending promise")
+    expect(await printedFor(() => check)).toContain("returned an Effect")
+    const fiber = Effect.runFork(Effect.void)
+    for (
+      const result of [fiber, Option.none(), Either.left(1), Effect.runSyncExit(check), Effect.runSync(Ref.make(1))]
+    ) {
+      expect(await printedFor(() => result)).toBe("")
+    }
+    expect(await printedFor(async () => {})).toBe("")
   })
 
   it("warns of a promise from outside that has timed out", async () => {

@@ -45,6 +45,8 @@ export interface World {
   readonly onRaise: (cause: Cause.Cause<unknown>) => void
   /** Called with an error or a cause that the runtime handles itself. */
   readonly onCaught: (thrown: unknown, source: string) => void
+  /** Called by the handler of a promise that drops a failure, because the wait for it has ended. */
+  readonly onLate: () => void
   readonly onSettled: (promise: Promise<unknown>) => void
   /** Called for each resource of `node:async_hooks`. */
   readonly onResource: (type: string, resource: object) => void
@@ -286,6 +288,27 @@ const hashed = (real: (key: object) => boolean) => (key: object): boolean => {
 const refused = (resource: string) => (real: Callback): Callback => (...args) =>
   world === undefined ? real(...args) : world.refuse(resource)
 
+type Race = (this: PromiseConstructor, values: Iterable<unknown>) => Promise<unknown>
+
+/** Takes the same microtasks as the original, and reports the rejections of the losers. */
+const race = (real: Race): Race =>
+  function(values) {
+    if (world === undefined) return real.call(this, values)
+    return new this((resolve, reject) => {
+      let isDecided = false
+      for (const value of values) {
+        this.resolve(value).then((result) => {
+          isDecided = true
+          resolve(result)
+        }, (error: unknown) => {
+          if (isDecided) world?.onLate()
+          isDecided = true
+          reject(error)
+        })
+      }
+    })
+  }
+
 const replaceAll = (): ReadonlyArray<() => void> => {
   const { crypto, performance, queueMicrotask } = globalThis
   const stopHooks = promiseHooks.createHook({
@@ -306,6 +329,7 @@ const replaceAll = (): ReadonlyArray<() => void> => {
       () => (error, place) => world?.onCaught(error, `${place} has thrown`)
     ),
     replace(Tasks.prototype, "run", watchedTasks),
+    replace(Promise, "race", race),
     replace(Date, "now", millis(Date, "now")),
     replace(globalThis, "Date", dates),
     replace(Date.prototype, "constructor", () => Date),

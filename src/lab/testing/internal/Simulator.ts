@@ -26,6 +26,7 @@ import { Coordinators, isIndirect } from "./Coordinators.js"
 import { assertionIn, defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
 import * as Globals from "./Globals.js"
 import { Jobs } from "./Jobs.js"
+import { isPendingEffect } from "./nodes/validation.js"
 import type { Order, Search, Stage, Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
@@ -93,9 +94,15 @@ const maxDoubts = 100
 
 /** The key under which a promise knows the process that created it, or else its run. */
 const creator = Symbol("process")
+/** The promise that a promise waits for, until its reaction. */
+const upstream = Symbol("upstream")
+/** How many handlers have received the result of a promise in time. A pending promise has no number. */
+const receivers = Symbol("receivers")
 
 interface Owned {
   [creator]?: Process | Globals.World
+  [upstream]?: Owned | undefined
+  [receivers]?: number
 }
 
 /** The simulator of a program with any result. */
@@ -124,6 +131,10 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** The unsettled promises for which fibers have begun to wait, with that time. */
   private readonly promises = new Map<Promise<unknown>, number>()
   private hasPromises = false
+  /** The promise whose handler runs now. */
+  private handled: Owned | undefined = undefined
+  /** The promises that were rejected after a wait for them had ended, with that time. */
+  private readonly late = new Map<Owned, number>()
   /** They are printed after the run, because output needs the real event loop. */
   private readonly doubts = new Set<string>()
   private readonly prng: Prng.Prng
@@ -409,8 +420,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly hash = (): number => this.hashes.next() >> 2
   readonly after = (millis: number, run: () => void, origin: unknown): Cancellable =>
     this.process?.after(millis, run, origin) ?? this.timers.after(millis, run)
-  readonly onSettled = (promise: Promise<unknown>): void => {
+  readonly onSettled = (promise: Promise<unknown> & Owned): void => {
     this.stirs = true
+    promise[receivers] = 0
     this.promises.delete(promise)
   }
   readonly onResource = (type: string, resource: object): void => this.jobs.add(type, resource)
@@ -433,6 +445,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly onPromise = (promise: Promise<unknown> & Owned, parent: object | undefined): void => {
     this.stirs = this.hasPromises = true
     promise[creator] = this.process ?? this
+    promise[upstream] = parent
     if (this.warnings === undefined || parent === undefined || Fibers.current() === undefined) return
     this.promises.set(promise, this.timers.now)
   }
@@ -441,6 +454,16 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     const owner = promise?.[creator]
     this.switchTo(owner instanceof Process ? owner : undefined)
     this.reacting = this.process ?? this.reacting
+    this.handled = promise?.[upstream]
+    if (promise?.[upstream] !== undefined) promise[upstream] = undefined
+    if (this.handled?.[receivers] !== undefined) this.handled[receivers]++
+  }
+  readonly onLate = (): void => {
+    const { handled } = this
+    if (handled?.[receivers] === undefined || Fibers.current() !== undefined) return
+    handled[receivers]--
+    this.handled = undefined
+    this.late.set(handled, this.timers.now)
   }
   readonly onRaise = (cause: Cause.Cause<unknown>): void => this.failures.receive(cause)
   readonly onCaught = (thrown: unknown, source: string): void => {
@@ -601,6 +624,16 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   private afterRejections(next: () => void): void {
     if (this.clusters === 0 && !this.hasPromises) return next()
+    const source = "a promise was rejected after a timeout or a race had ended the wait for it"
+    for (const [promise, millis] of this.late) {
+      if (promise[receivers] !== 0 || !(promise instanceof Promise)) continue
+      // only a handler can read the error, and during the run it would change the order of events
+      promise.catch((reason: unknown) => {
+        for (const error of defectsOf(Cause.die(reason))) {
+          this.failures.add({ error, source, millis, isFinal: true }, false)
+        }
+      })
+    }
     collectRejections((reason, promise: Owned) => {
       const process = promise[creator]
       if (process === this && defectsOf(Cause.die(reason)).some(isAssertion)) {
@@ -625,6 +658,13 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     }
     for (const { error, source } of [...failures.others.values()].slice(0, maxDoubts)) {
       this.warn(`${source}: ${explanation(Cause.die(error))}`)
+    }
+    const value = warnings !== undefined && this.exit?._tag === "Success" ? this.exit.value : undefined
+    if (isPendingEffect(value)) {
+      this.warn("the program has returned an Effect that nothing runs: use `yield*` or flatMap")
+    }
+    if (value instanceof Promise && creator in value && !(receivers in value)) {
+      this.warn("the program has returned a pending promise: wait for it with Effect.promise")
     }
     for (const text of this.doubts) warnings?.add(seed, text)
     for (const [promise, since] of this.promises) if (since < this.timers.now) warnings?.follow(seed, promise)

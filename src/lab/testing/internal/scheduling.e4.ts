@@ -23,6 +23,8 @@ import * as Globals from "./Globals.js"
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 type Method = (this: AnyFiber, ...args: ReadonlyArray<unknown>) => unknown
 type Raise = (this: Exit.Failure<unknown, unknown>, fiber: AnyFiber) => unknown
+type Register = (this: unknown, resume: (effect: unknown) => void, signal: unknown) => unknown
+type Wait = (this: { readonly register: Register }, fiber: { readonly _yielded: unknown }) => unknown
 
 export interface Driver {
   readonly shouldYield: (fiber: AnyFiber) => number | false
@@ -110,6 +112,24 @@ export const watchFibers = (): void => {
     function(fiber) {
       Globals.current()?.onRaise(this.cause)
       return real.call(this, fiber)
+    })
+  // Effect drops the result of a wait that was interrupted
+  Globals.replace<Wait>(Object.getPrototypeOf(Effect.never), "~effect/Effect/evaluate", (real) =>
+    function(fiber) {
+      if (Globals.current() === undefined) return real.call(this, fiber)
+      const { register } = this
+      let wait = fiber._yielded
+      const result = real.call({
+        ...this,
+        register(resume, signal) {
+          return register.call(this, (effect) => {
+            if (fiber._yielded !== wait && !(Exit.isExit(effect) && Exit.isSuccess(effect))) Globals.current()?.onLate()
+            resume(effect)
+          }, signal)
+        }
+      }, fiber)
+      wait = fiber._yielded
+      return result
     })
   Globals.replace<Method>(prototype, "yieldNow", (real) =>
     function(...args) {

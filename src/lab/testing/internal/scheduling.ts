@@ -1,7 +1,7 @@
 /** How a simulation takes control of the fibers of Effect. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
 import * as FiberRef from "effect/FiberRef"
@@ -17,6 +17,12 @@ import * as Globals from "./Globals.js"
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 type SetExit = (this: AnyFiber, exit: Exit.Exit<unknown, unknown>) => void
 type Unwind = (this: AnyFiber & { isInterrupted(): boolean }, exit: Exit.Failure<unknown, unknown>) => unknown
+type Resume = (effect: unknown) => void
+type Wait = (
+  this: { readonly _asyncInterruptor: Resume | null },
+  flags: number,
+  register: (resume: Resume) => void
+) => void
 type Log = (this: AnyFiber, message: unknown, cause: Cause.Cause<unknown>, level: unknown) => void
 
 /** What Effect calls. */
@@ -85,6 +91,20 @@ export const watchFibers = (): void => {
         else world.onRaise(exit.cause)
       }
       return real.call(this, exit)
+    })
+  // Effect drops the result of a wait that was interrupted
+  Globals.replace<Wait>(prototype, "initiateAsync", (real) =>
+    function(flags, register) {
+      if (Globals.current() === undefined) return real.call(this, flags, register)
+      real.call(this, flags, (resume) =>
+        register(
+          this._asyncInterruptor !== resume ? resume : (effect) => {
+            if (this._asyncInterruptor !== resume && !(Exit.isExit(effect) && Exit.isSuccess(effect))) {
+              Globals.current()?.onLate()
+            }
+            resume(effect)
+          }
+        ))
     })
   Globals.replace<Log>(prototype, "log", (real) =>
     function(message, cause, level) {
