@@ -70,7 +70,8 @@ export {
 
 export {
   /**
-   * No member keeps the revision any more: list the keys again, and watch from the revision after the listing.
+   * No member keeps the revision any more, or the watch has reached another cluster: list the keys again, and watch
+   * from the revision after the listing.
    *
    * @since 0.2.0
    * @category errors

@@ -24,3 +24,30 @@ it.scoped("a watch reports compacted revisions after one round, also if most mem
     }),
     500
   ))
+
+type Greeting = readonly [revision: number, cluster?: string]
+
+it.scoped.each<{ from?: number; members: Array<Greeting>; outcome: string }>([
+  { members: [[5], [0]], outcome: "from revision 5 to 0" },
+  { from: 6, members: [[5, "x"], [4, "x"]], outcome: "from revision 5 to 4" },
+  { members: [[5, "x"], [5], [5, "y"]], outcome: "has reached cluster y" },
+  { members: [[5], [5, "x"], [5], [6, "x"]], outcome: "continues" },
+  { from: 9, members: [[8], [2, "x"], [3, "x"]], outcome: "continues" }
+])("a watch stays in one history: $outcome", ({ from, members, outcome }) =>
+  going(
+    Effect.gen(function*() {
+      const answers = members.map(([revision, cluster]) =>
+        new Response(`event: progress\ndata: {"revision":${revision}}\n\n`, {
+          headers: cluster === undefined ? {} : { "synod-cluster": cluster }
+        })
+      )
+      const last = new Response(`event: change\ndata: {"revision":9,"events":[]}\n\n`)
+      const http = HttpClient.make((request) =>
+        Effect.succeed(HttpClientResponse.fromWeb(request, answers.shift() ?? last))
+      )
+      const client = yield* Effect.provideService(Client.make({ endpoints: ["http://a"] }), HttpClient.HttpClient, http)
+      const first = Stream.runHead(client.watch({ from }))
+      expect(yield* Effect.match(first, { onFailure: String, onSuccess: () => "continues" })).toContain(outcome)
+    }),
+    500
+  ))

@@ -31,6 +31,7 @@ it.scopedLive("a watch from a future revision reports the present one, and begin
     const { origin, store } = yield* serveStore()
     yield* store.put("k", "1")
     const response = yield* Effect.promise(() => fetch(`${origin}/watch?from=3`))
+    expect(response.headers.get("synod-cluster")).toBe("synod")
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
     const next = Effect.promise(async () => (await reader.read()).value)
     expect(yield* next).toBe(`event: progress\ndata: {"revision":1}\n\n`)

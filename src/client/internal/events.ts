@@ -21,6 +21,8 @@ const silenceMillis = 25_000
 export interface ServerEvent {
   readonly name: string
   readonly data: string
+  /** The cluster of the member. Members up to 0.3.0 do not name it. */
+  readonly cluster?: string | undefined
 }
 
 type Refusal = BadRequest | Forbidden | Unauthorized
@@ -108,10 +110,14 @@ export const serverEvents = (
       const { path, urlParams } = ask()
       const member = members.current
       let isEmpty = true
+      let cluster: string | undefined
       const response = Effect.flatMap(member.http.get(path, urlParams === undefined ? {} : { urlParams }), accepted)
       const answered = Effect.timeoutFail(response, { duration: requestMillis, onTimeout: () => late(member) })
       const empty = () => unknown("Unreadable", `${member.url} answered without events`)
-      return Stream.unwrap(Effect.map(answered, ({ stream }) => stream)).pipe(
+      return Stream.unwrap(Effect.map(answered, ({ headers, stream }) => {
+        cluster = headers["synod-cluster"]
+        return stream
+      })).pipe(
         Stream.decodeText(),
         Stream.splitLines,
         parse,
@@ -123,7 +129,7 @@ export const serverEvents = (
         Stream.map((event) => {
           isEmpty = false
           outage.end()
-          return event
+          return { ...event, cluster }
         }),
         Stream.concat(Stream.suspend(() => isEmpty ? Stream.fail(empty()) : Stream.empty)),
         Stream.catchAll((error) => {

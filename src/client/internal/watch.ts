@@ -44,9 +44,17 @@ export const watch = (
      * that has just started has few revisions.
      */
     let without = 0
+    /** The cluster of the watch, and a revision that it is known to have. */
+    let cluster: string | undefined
+    let known = 0
+    const replaced = (why: string, floor: number) =>
+      Effect.fail(
+        new Compacted({ wanted: next ?? 0, floor, message: `${why}: check the endpoints, and list the keys again` })
+      )
     const advance = (revision: number): void => {
       if (next !== undefined && revision < next) return
       next = revision + 1
+      known = revision
       without = 0
     }
     const take = (event: ServerEvent): Effect.Effect<Option.Option<typeof Change.Type>, Compacted> => {
@@ -57,13 +65,26 @@ export const watch = (
             return Option.some(change)
           })
         case "progress":
-          return Effect.map(readProgress(event), ({ revision }) => {
+          return Effect.flatMap(readProgress(event), ({ revision }) => {
+            // each connection begins with this event, after a linearizable read
+            if (revision < known) {
+              return replaced(`the cluster went back from revision ${known} to ${revision}`, revision)
+            }
+            if (event.cluster !== undefined) {
+              cluster ??= event.cluster
+              if (event.cluster !== cluster) {
+                return replaced(`the watch of cluster ${cluster} has reached cluster ${event.cluster}`, revision)
+              }
+              known = revision // a member of 0.2.0 also reports the revision before a `from` in the future
+            }
             advance(revision)
-            return Option.none()
+            return Effect.succeedNone
           })
         case "compacted":
-          return Effect.flatMap(readCompacted(event), (error) =>
-            (without ||= 1) < members.all.length ? Effect.succeedNone : Effect.fail(error))
+          return Effect.flatMap(
+            readCompacted(event),
+            (error) => (without ||= 1) < members.all.length ? Effect.succeedNone : Effect.fail(error)
+          )
         default:
           return Effect.succeedNone
       }

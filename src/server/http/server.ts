@@ -108,7 +108,8 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
     const may = mayOf(options.tokens, foreignClaims(options.store))
     const store = guardResults(guardClaims(options.store))
     const leases = leaseAccessOf(store, options.tokens, options.store.earlierMembers)
-    const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
+    const freshness = yield* Freshness.make(store.replica, gate.removed)
+    const source = { cluster: options.cluster, replica: store.replica, gate, freshness }
     const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(
       Layer.provide([

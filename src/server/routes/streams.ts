@@ -24,6 +24,7 @@ const progressMillis = 10_000
 
 /** What the streams of a member need. */
 export interface Source {
+  readonly cluster?: string | undefined
   readonly replica: KeyValueService["replica"]
   readonly gate: RequestGate
   readonly freshness: Freshness
@@ -38,11 +39,11 @@ const event = (name: string, data: object, id?: number): string =>
 const unavailable = ({ _tag, executed, message, reason }: Api.NotExecuted): string =>
   event("unavailable", { _tag, executed, reason, message })
 
-const respond = ({ gate }: Source, request: Request, events: Stream.Stream<string>) => {
+const respond = ({ cluster = "synod", gate }: Source, request: Request, events: Stream.Stream<string>) => {
   gate.markStream(NodeHttpServerRequest.toServerResponse(request) as Answer) // every response has this class
   return HttpServerResponse.stream(Stream.encodeText(events), {
     contentType: "text/event-stream",
-    headers: { "cache-control": "no-store" }
+    headers: { "cache-control": "no-store", "synod-cluster": encodeURIComponent(cluster) }
   })
 }
 
