@@ -31,6 +31,7 @@ import type { Codec } from "../network/Codec.js"
 import type { Decision } from "../protocols/two-phase-commit/Durable.js"
 import type { TxId } from "../protocols/two-phase-commit/TxId.js"
 import type { AbortReason, Culprit } from "../protocols/two-phase-commit/Types.js"
+import { ownStoreKey } from "./internal/commit/ownStore.js"
 
 /** @since 0.1.0 */
 export type { Decision } from "../protocols/two-phase-commit/Durable.js"
@@ -173,7 +174,8 @@ export interface Enlisted {
 }
 
 /**
- * Assigns a participant its part of the work.
+ * Assigns a participant its part of the work. For a `TransactionalStore` or a remote participant it copies the arrays
+ * and plain objects of the payload. Other participants get the payload itself.
  *
  * @example
  * ```ts
@@ -190,11 +192,22 @@ export interface Enlisted {
 export const enlist = <P>(participant: Participant<P> | RemoteParticipant<P>, payload: NoInfer<P>): Enlisted => ({
   node: "node" in participant ? participant.node : undefined,
   participant: participant.id,
-  payload,
+  payload: "node" in participant || ownStoreKey in participant ? copyOf(payload) : payload,
   // it is only ever given the payload beside it
   codec: "node" in participant ? participant.payload as Codec<unknown> : undefined,
-  isOnePhase: "node" in participant && participant.isOnePhase === true
+  isOnePhase: "node" in participant && participant.isOnePhase === true,
+  ...(ownStoreKey in participant && { [ownStoreKey]: participant[ownStoreKey] })
 })
+
+const copyOf = (value: unknown, parents: ReadonlyArray<unknown> = []): unknown => {
+  if (typeof value !== "object" || value === null || parents.includes(value)) return value
+  const [prototype, path] = [Object.getPrototypeOf(value), [...parents, value]]
+  if (Array.isArray(value) && prototype === Array.prototype) return value.map((item) => copyOf(item, path))
+  if (prototype !== Object.prototype) return value
+  const copy: Record<string, unknown> = { ...value }
+  for (const key of Object.keys(copy)) copy[key] = copyOf(copy[key], path)
+  return copy
+}
 
 /**
  * @since 0.1.0
@@ -260,8 +273,14 @@ export class InDoubt extends Data.TaggedError("InDoubt")<{ readonly tx: TxId }> 
  */
 export class CoordinatorUnavailable extends Data.TaggedError("CoordinatorUnavailable")<{
   readonly reason: "Overloaded" | "Stopped" | "NoQuorum" | "Unreachable"
+  /** The transaction for which `outcome` has asked. */
+  readonly tx?: TxId | undefined
 }> {
   override get message(): string {
+    if (this.tx !== undefined) {
+      return `the outcome of ${this.tx} is unknown (${this.reason}), and it may have committed. The nodes that decide ` +
+        "it are down, or have no record of it after a change of their disk or layer. Ask again, or look at its participants"
+    }
     return `the coordinator is unavailable (${this.reason}); no transaction was started`
   }
 }
@@ -343,7 +362,7 @@ export interface RunOptions {
 }
 
 /**
- * An open transaction. The enlisted work is done when the body has succeeded.
+ * An open transaction. The enlisted work is done when the body has succeeded. A later `enlist` is a defect.
  *
  * @since 0.1.0
  * @category models

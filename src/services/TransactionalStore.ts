@@ -36,6 +36,7 @@ import * as Node from "../node/ProtocolNode.js"
 import type { Operation } from "../protocols/two-phase-commit/Store.js"
 import type { Reply, Request, Words } from "../protocols/two-phase-commit/StoreNode.js"
 import { protocol } from "../protocols/two-phase-commit/StoreNode.js"
+import { firstAlone, make as txId } from "../protocols/two-phase-commit/TxId.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
@@ -142,22 +143,31 @@ export const make = (
           request,
           (reply) => {
             if (reply === undefined) return fail(new RequestLost({ node: self }))
-            position = node.unsafePosition?.() ?? position
+            if (request._tag === "Prepare") position = node.unsafePosition?.() ?? position
             onExit(read(reply))
           }
         )
         if (verdict !== "accepted") fail(new RequestRefused({ reason: verdict }))
       })
-    return participant(name, ask, node.crash, {
-      halt: Effect.sync(() => halt),
-      local: {
-        mark: () => ({ journal: journal ?? 0, position: node.unsafePosition?.() ?? position }),
-        crash: node.crash,
-        admission: Effect.void
-      }
-    })
+    const noted = yield* ask(() => ({ _tag: "Read", keys: [lackKey] }), (answer) => Exit.succeed(answer))
+    position = node.unsafePosition?.() ?? position
+    const local: NonNullable<OwnStore["local"]> = {
+      node: self,
+      lacks: noted._tag === "Values" ? noted.values[0] ?? undefined : undefined,
+      keepLack: Effect.suspend(() => {
+        if (local.lacks === undefined) return Effect.void
+        const note = requestOf("Write", txId(self, 0, firstAlone), [{ _tag: "Put", key: lackKey, value: local.lacks }])
+        return ask(() => note, () => Exit.void)
+      }),
+      mark: () => ({ journal: journal ?? 0, position }),
+      crash: node.crash,
+      admission: Effect.void
+    }
+    return participant(name, ask, node.crash, { halt: Effect.sync(() => halt), local })
   })
 }
+
+const lackKey = "\0synod/lacks"
 
 /** How long a replicated store waits for the decision on a transaction, at least, before it asks for the outcome. */
 const patience = Duration.seconds(5)

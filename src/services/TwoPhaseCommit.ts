@@ -269,6 +269,7 @@ const serve = (
     yield* Effect.addFinalizer(() => node.participants.warnOfLocks)
     yield* Effect.forkScoped(node.participants.attend(service.outcome, node.settle === undefined))
     yield* Effect.forkScoped(settleOrphans(node, service.outcome))
+    yield* Effect.forkScoped(node.participants.watch)
     return service
   })
 

@@ -87,6 +87,31 @@ describe.each([
     )
   }
 
+  it.sim(
+    "law: later writes do not make up for a lost promise",
+    once,
+    grounded(Effect.gen(function*() {
+      const other = new Recording("other")
+      const open = TransactionalStore.make({ node: "a", name: "east" })
+      const transfer = (store: TransactionalStore.TransactionalStore) =>
+        lifetime(
+          [store, other],
+          TwoPhaseCommit.run([TwoPhaseCommit.enlist(store, add), TwoPhaseCommit.enlist(other, {})])
+        )
+      const latest = open.pipe(changing((one) => Object.assign(one, { id: 1 })))
+      const older = Effect.provideService(latest, Storage, Context.get(yield* ground, Storage))
+      for (let i = 0; i < 2; i++) yield* Effect.scoped(Effect.flatMap(latest, transfer))
+      for (let i = 0; i < 2; i++) {
+        yield* Effect.scoped(Effect.gen(function*() {
+          const store = yield* older
+          for (let j = 0; j < 8; j++) yield* store.commitOnePhase!(`seed:${i}:${j}` as TwoPhaseCommit.TxId, add)
+          expect((yield* Effect.flip(transfer(store))).message).toContain("the store east lacks")
+        }))
+      }
+      yield* Effect.flatMap(latest, transfer)
+    }))
+  )
+
   for (const kind of ["make", "makeReplicated"] as const) {
     it.sim(
       `law: a start fails with the cause if a store of ${kind} has halted`,

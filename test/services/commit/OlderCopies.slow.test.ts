@@ -30,6 +30,7 @@ class Store extends Recording {
 
 const start = (layer: typeof TwoPhaseCommit.layer) =>
   Effect.gen(function*() {
+    vi.unstubAllEnvs() // a seed may run twice
     const cluster = yield* Nodes.make({ allowsDefect: (defect) => defect instanceof DiskRefused })
     const stores = nodes.map(() => new Store("store"))
     let log = ""

@@ -48,8 +48,9 @@ const slow = Effect.gen(function*() {
     Effect.map(consensus.replicate(machine), (replica) => ({
       ...replica,
       propose: (command, options) => {
-        const { _tag, decision } = command as Command & { readonly decision?: string } // there is no other machine
+        const { _tag, decision, transaction } = command as Command & { readonly decision?: string } // there is no other machine
         const executed = replica.propose(command, options)
+        if (transaction.endsWith(":0")) return executed // it opens an epoch
         if (_tag === "Forget") return Effect.tap(executed, () => Deferred.succeed(forgotten, undefined))
         return decision === "commit"
           ? Effect.tap(executed, Effect.sleep(500))

@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import { make as nodeId } from "../../../core/NodeId.js"
 import type { Outbox, Protocol } from "../../../core/Protocol.js"
 import { own } from "../Application.js"
 import { isBelowFloor } from "../Durable.js"
@@ -33,18 +34,22 @@ export const inherited = (transactions: ReadonlyArray<TxId>): ReadonlyArray<TxId
   transactions.filter((one) => partsOf(one).sequence < firstAlone)
     .sort((a, b) => isBefore(partsOf(a), partsOf(b)) ? -1 : 1)
 
+/** The floor under this name has the epoch 1 while a log decides for the node. Earlier releases ignore it. */
+const log = nodeId("two-phase-commit-decisions")
+
 /**
  * Each start settles the holdings in its first write, before any message. A new or accepted disk takes a new range of
  * epochs. What it finds in the stores belongs to a former disk, so it raises its floors above that. A node below the floor
- * of its log takes a new range at its next request.
+ * of its log takes a new range at its next request. So does a node that starts without its log, at once: it must presume
+ * no abort of what the log may have committed.
  */
 export const recovering = <W>(
   protocol: Protocol<Words<W>>,
   holdings: Holdings,
-  disk: Succession
+  disk: Succession,
+  hasLog = false
 ): Protocol<Words<W>> => {
-  const aboveFloor = (state: State<W>, out: Outbox<Words<W>>): State<W> => {
-    const { floor = 0 } = disk
+  const aboveFloor = (state: State<W>, out: Outbox<Words<W>>, floor = disk.floor ?? 0): State<W> => {
     if (floor <= state.epoch) return state
     const epoch = disk.baseAbove(floor) + 1
     return changed(persist(state, { _tag: "Epoch", epoch }, out), { epoch, isOpen: false, begun: 0 })
@@ -72,7 +77,10 @@ export const recovering = <W>(
         const { coordinator, epoch, sequence } = partsOf(transaction)
         state = persist(state, { _tag: "Floor", coordinator, floor: { epoch, sequence: sequence + 1 } }, out)
       }
-      return protocol.onRequest!(state, own, { _tag: "Recovered", transactions }, out)
+      state = protocol.onRequest!(state, own, { _tag: "Recovered", transactions }, out)
+      if (hasLog === (durable.floors.get(log)?.epoch === 1)) return state
+      if (!hasLog) state = aboveFloor(state, out, state.epoch + 1)
+      return persist(state, { _tag: "Floor", coordinator: log, floor: { epoch: hasLog ? 1 : 0, sequence: 0 } }, out)
     },
     onMessage: (state, from, message, out) => keepAborts(state, protocol.onMessage(state, from, message, out), out),
     onRequest: (state, id, request, out) =>

@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { isNodeId } from "../../../core/NodeId.js"
 import * as Decisions from "../../../protocols/two-phase-commit/Decisions.js"
-import { isTxId, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
+import { isTxId, make as txId, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
 import type { Decider, Settled } from "./node.js"
@@ -54,8 +54,18 @@ export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> =
         insist(replica, { _tag: "Decide", transaction, decision, participants, lowest }),
         (result): Settled => ({ _tag: "Settled", transaction, ...result })
       ),
-    open: (coordinator, epoch) =>
-      Effect.map(untilRead(replica), ({ commits, floors }) => {
+    open: (coordinator, epoch, unended) =>
+      Effect.gen(function*() {
+        yield* Effect.forEach(
+          unended,
+          ([transaction, participants]) =>
+            insist(replica, { _tag: "Decide", transaction, decision: "commit", participants }),
+          { concurrency: 64, discard: true }
+        )
+        // no transaction has the sequence 0, so this only raises the floor
+        const [transaction, lowest] = [txId(coordinator, epoch, 0), { epoch, sequence: 1 }]
+        yield* insist(replica, { _tag: "Decide", transaction, decision: "abort", participants: [], lowest })
+        const { commits, floors } = yield* untilRead(replica)
         const all: Array<Settled> = []
         for (const [transaction, participants] of commits) {
           const parts = partsOf(transaction)
@@ -64,6 +74,11 @@ export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> =
           }
         }
         return { commits: all, floor: floors.get(coordinator)?.epoch ?? 0 }
+      }),
+    decides: (transaction) =>
+      Effect.map(untilRead(replica), ({ commits, floors }) => {
+        const { coordinator, epoch } = partsOf(transaction)
+        return commits.has(transaction) || epoch <= (floors.get(coordinator)?.epoch ?? 0)
       }),
     forget: (transaction) => Effect.asVoid(insist(replica, { _tag: "Forget", transaction }))
   }

@@ -75,8 +75,10 @@ export const launch = <P extends Vocabulary>(
     const node = yield* Effect.tapError(
       Node.make<P>({ ...options, aside: (from) => (peers.hear(from), false), onLifeEnd: () => peers.heard.clear() }),
       (cause) =>
-        Effect.sync(() => {
-          if (isRefusal(cause)) admit(Effect.fail(new Transient({ reason: cause.message, cause })))
+        Effect.suspend(() => {
+          if (!isRefusal(cause)) return Effect.void
+          admit(Effect.fail(new Transient({ reason: cause.message, cause })))
+          return Effect.forEach(stores, ({ keepLack }) => keepLack, { discard: true })
         })
     )
     const comparison = comparisonOf(node, peers, events, pause)

@@ -39,6 +39,8 @@ import type { Host } from "./participants.js"
 import { Participants } from "./participants.js"
 import { type WithPromises, withPromises } from "./promises.js"
 
+type Stored = WithPromises<Words<Work>>
+
 /** The options with their defaults. */
 export interface Settings {
   readonly node: NodeId
@@ -58,10 +60,16 @@ export interface Decider {
    * Proposes a decision. Only the first proposal counts. The coordinator has no undecided transaction before `lowest`.
    */
   readonly propose: (proposal: Omit<Settled, "_tag">, lowest?: Position) => Effect.Effect<Settled>
-  /** Returns the commits of earlier lifetimes of a coordinator that some participants have not carried out, and the epoch of its floor. */
+  /** Whether the coordinator has opened this epoch or a later one. Otherwise its own disk may decide. */
+  readonly decides: (tx: TxId) => Effect.Effect<boolean>
+  /**
+   * Takes over the decisions of a coordinator up to an epoch, with the `unended` commits of its disk. Returns the commits
+   * of earlier lifetimes that some participants have not carried out, and the epoch of the floor.
+   */
   readonly open: (
     coordinator: NodeId,
-    epoch: number
+    epoch: number,
+    unended: ReadonlyArray<readonly [TxId, ReadonlyArray<NodeId>]>
   ) => Effect.Effect<{ readonly commits: ReadonlyArray<Settled>; readonly floor: number }>
   readonly forget: (tx: TxId) => Effect.Effect<void>
 }
@@ -107,6 +115,8 @@ export interface CommitNode extends Endpoint<Question, Reply>, Comparison {
   readonly events: Listeners<TxEvent>
   /** `undefined` during a restart. */
   readonly state: () => View | undefined
+  /** Whether this epoch still has to be opened in the log. No transaction begins until then. */
+  readonly awaitsLog?: (epoch: number) => boolean
   /** Whether the node may have promised a transaction of which it has no record. */
   readonly isOrphan: (tx: TxId) => boolean
   /** Ends a transaction of an earlier lifetime of this node, if the node itself cannot know its outcome. */
@@ -173,10 +183,8 @@ export const start = (
   Effect.gen(function*() {
     const fork = yield* FiberSet.makeRuntime<never, void, never>()
     const events = new Listeners<TxEvent>()
-    const own: { node: ProtocolNode<WithPromises<Words<Work>>> | undefined; epoch: number } = {
-      node: undefined,
-      epoch: 0
-    }
+    const own: { node: ProtocolNode<Stored> | undefined; epoch: number } = { node: undefined, epoch: 0 }
+    let opened = 0
     const endpoint = endpointOf(own)
     const host = hostOf<Request<Work>, Reply>(
       endpoint,
@@ -191,34 +199,38 @@ export const start = (
       if (decider === undefined) return
       const proposal = { transaction, decision, participants }
       const isOwn = TxIds.coordinatorOf(transaction) === settings.node
-      const settled = decider.propose(proposal, isOwn ? lowestOf(own.node?.unsafeState()) : undefined)
-      fork(Effect.flatMap(settled, (settled) => Effect.asVoid(insist(endpoint, settled))))
+      const lowest = isOwn ? lowestOf(own.node?.unsafeState()) : undefined
+      const settled = decider.propose(proposal, lowest?.epoch === opened ? lowest : undefined)
+      const settle = Effect.flatMap(settled, (settled) => Effect.asVoid(insist(endpoint, settled)))
+      const decides = decision === "commit" ? Effect.succeed(true) : decider.decides(transaction)
+      fork(Effect.flatMap(decides, (does) => does ? settle : Effect.void))
     }
 
-    /** After a start, the commits of earlier lifetimes are completed. */
+    /** After a start, the log takes over, and the commits of earlier lifetimes are completed. */
     const open = (epoch: number): Effect.Effect<void> => {
       if (decider === undefined || epoch === own.epoch) return Effect.void
       own.epoch = epoch
-      return Effect.flatMap(
-        decider.open(settings.node, epoch),
-        ({ commits, floor }) => {
-          disk.floor = Math.max(disk.floor, floor)
-          // any request moves the node above the floor, and its new epoch is opened again
-          const requests: ReadonlyArray<Request<Work>> = floor > epoch
-            ? [{ _tag: "Recovered", transactions: [] }]
-            : commits
-          return Effect.forEach(requests, (request) => insist(endpoint, request), { discard: true })
-        }
-      )
+      return Effect.ignore(Effect.gen(function*() {
+        yield* comparison.compared
+        let state = node.unsafeState()
+        for (; state?.isOpen !== true; state = node.unsafeState()) yield* Effect.zipRight(pause, comparison.compared)
+        if (state.epoch !== epoch) return yield* open(state.epoch)
+        const { commits, floor } = yield* decider.open(settings.node, epoch, [...state.durable.commits])
+        disk.floor = Math.max(disk.floor, floor)
+        // any request moves the node above the floor, and its new epoch is opened again
+        if (floor > epoch) return yield* insist<Request<Work>, Reply>(endpoint, { _tag: "Recovered", transactions: [] })
+        opened = Math.max(opened, epoch)
+        yield* Effect.forEach(commits, (commit) => insist(endpoint, commit), { discard: true })
+      }))
     }
 
     const plain = protocol<Work>({ ...settings.config, decision: decider === undefined ? "own" : "log" })
     const hosted = {
       node: settings.node,
-      protocol: recovering(plain, participants, disk),
+      protocol: recovering(plain, participants, disk, decider !== undefined),
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec }
     }
-    const options: NodeOptions<WithPromises<Words<Work>>> = {
+    const options: NodeOptions<Stored> = {
       ...withPromises<Words<Work>>(hosted, ({ prepared }, tx) => prepared.has(tx), participants),
       nodes: settings.nodes,
       cluster: `${settings.cluster}/two-phase-commit`,
@@ -251,6 +263,7 @@ export const start = (
       participants,
       events,
       state: node.unsafeState,
+      awaitsLog: (epoch) => decider !== undefined && epoch !== opened,
       isOrphan: (tx) => {
         const state = node.unsafeState()
         return state !== undefined && isOrphan(state, tx)

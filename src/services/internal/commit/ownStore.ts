@@ -4,9 +4,9 @@
  * @internal
  */
 import type * as Effect from "effect/Effect"
-import type { Participant, Transient } from "../../AtomicCommit.js"
+import type { Enlisted, Participant, Transient } from "../../AtomicCommit.js"
 
-/** The id of a journal, and the number of its last durable frame. */
+/** The id of a journal, and its last durable frame at its start or its last `prepare`. */
 export interface Mark {
   readonly journal: number
   readonly position: number
@@ -17,6 +17,11 @@ export interface OwnStore {
   readonly halt: Effect.Effect<string | undefined>
   /** Present if the data are on the node's disk. */
   readonly local?: {
+    readonly node: string
+    /** The promise for whose lack a node has refused this journal. Later writes do not bring it back. */
+    lacks: string | undefined
+    /** Writes `lacks` into the journal. */
+    readonly keepLack: Effect.Effect<void>
     readonly mark: () => Mark
     readonly crash: (defect: unknown) => Effect.Effect<void>
     /** Runs before each read. The node sets it. */
@@ -27,5 +32,11 @@ export interface OwnStore {
 export const ownStoreKey = Symbol("synod/own store")
 
 export const ownStoreOf = (
-  one: (Participant<never> & { readonly [ownStoreKey]?: OwnStore }) | undefined
+  one: ((Participant<never> | Enlisted) & { readonly [ownStoreKey]?: OwnStore }) | undefined
 ): OwnStore | undefined => one?.[ownStoreKey]
+
+/** A wrapper stands for the hosted participant with its id. The local store of another node does not. */
+export const isMeant = (hosted: Participant<never> | undefined, enlisted: Enlisted): boolean => {
+  const [here, there] = [ownStoreOf(hosted)?.local, ownStoreOf(enlisted)?.local]
+  return hosted !== undefined && (here === undefined || there === undefined || here.node === there.node)
+}

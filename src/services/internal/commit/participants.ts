@@ -27,6 +27,7 @@ import { VoteNo } from "../../AtomicCommit.js"
 import type { Part, Work } from "./codec.js"
 import { reported } from "./defects.js"
 import { callOf } from "./direct.js"
+import { ownerKey } from "./owner.js"
 import { ownStoreOf } from "./ownStore.js"
 import { layoutOf } from "./payloads.js"
 
@@ -58,6 +59,9 @@ class Branch {
   timesTold = 0
   /** Whether all participants have carried out the decision. */
   isDone = false
+  /** The participants that have not, and how many looks of `watch` have found any. */
+  owing: ReadonlyArray<string> = []
+  looks = 0
   /** The participants that have not answered, and how to stop them. */
   readonly preparing = new Map<string, Running | undefined>()
 
@@ -71,6 +75,18 @@ const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(5_000)
 /** The failed calls before the first warning, and between later ones: about a second, and five minutes. */
 const [quietFailures, failuresPerWarning] = [5, 60]
 
+/** The interval of `watch`. It warns after 30 seconds and then every five minutes. */
+const [lookMillis, quietLooks, looksPerWarning] = [10_000, 3, 30]
+
+/** An interrupted `prepare` is watched for an hour, among this many for each participant. */
+const [lateLooks, maxInterrupted] = [360, 4_096]
+
+/** A program without types may return anything. */
+const voteOf = (answer: unknown): "Prepared" | "ReadOnly" | VoteNo => {
+  if (answer === "ReadOnly" || answer instanceof VoteNo) return answer
+  return answer === false || answer instanceof Error ? new VoteNo({ reason: `prepare returned ${answer}` }) : "Prepared"
+}
+
 const stop = (running: Running) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(running)), Fibers.exitOf(running))
 
 const refusalOf = (cause: Cause.Cause<unknown>): VoteNo => {
@@ -81,6 +97,8 @@ const refusalOf = (cause: Cause.Cause<unknown>): VoteNo => {
 /** @internal */
 export class Participants {
   private readonly branches = new TransientMap<TxId, Branch>()
+  /** By participant: the aborted transactions whose `prepare` may still take effect, with their remaining looks. */
+  private readonly interrupted = new Map<string, Map<TxId, number>>()
   private readonly known: ReadonlyMap<string, Participant<unknown>>
   /** The codecs of participants that other nodes may enlist. */
   readonly codecs: ReadonlyMap<string, SharedParticipant["payload"]>
@@ -193,6 +211,48 @@ export class Participants {
     )
   })
 
+  /** Reports decisions that take long. One timer serves all calls. */
+  readonly watch: Effect.Effect<never> = Effect.forever(Effect.delay(
+    Effect.suspend(() => {
+      const [late] = [...this.branches.keys()].flatMap((tx) => {
+        const branch = this.branches.get(tx)!
+        const isDue = branch.owing.length > 0 && branch.looks++ % looksPerWarning === quietLooks
+        return isDue ? [`The ${branch.decision} of ${tx} still waits for ${branch.owing.join(", ")}`] : []
+      })
+      return late === undefined ? Effect.void : Effect.logWarning(
+        `${late}, and keeps its locks. A call that hangs is not repeated: give it a timeout, or restart the process.`
+      )
+    }),
+    lookMillis
+  ))
+
+  /** An interruption does not stop a `Promise`. So the abort is repeated if the participant lists the branch later. */
+  private watchLate(id: string, tx: TxId): void {
+    const participant = this.known.get(id)
+    // Synod's own participants end their late calls
+    if (participant === undefined || ownerKey in participant || ownStoreOf(participant) !== undefined) return
+    const watched = (this.interrupted.get(id) ?? new Map<TxId, number>()).set(tx, lateLooks)
+    if (watched.size > maxInterrupted) watched.delete(watched.keys().next().value!)
+    if (this.interrupted.has(id)) return
+    this.interrupted.set(id, watched)
+    const abortAgain = (held: TxId) =>
+      Effect.sync(() => {
+        if (!watched.has(held) || this.has(held)) return
+        this.branches.set(held, new Branch([id]))
+        this.decide(held, "abort")
+      })
+    const look: Effect.Effect<void> = Effect.flatMap(
+      Effect.delay(Effect.exit(Effect.suspend(() => Stream.runForEach(participant.recover, abortAgain))), lookMillis),
+      () => {
+        watched.forEach((left, one) => left > 1 ? watched.set(one, left - 1) : watched.delete(one))
+        if (watched.size > 0) return look
+        this.interrupted.delete(id)
+        return Effect.void
+      }
+    )
+    this.fork(look)
+  }
+
   /** Asks all participants at once. */
   prepare(tx: TxId, work: Work): void {
     if (this.has(tx)) return
@@ -213,13 +273,15 @@ export class Participants {
     this.branches.set(tx, branch)
     branch.decision = decision
     const { participants } = branch
-    let left = participants.length
-    if (left === 0) this.end(tx, branch)
-    const onTold = (): void => {
-      if (--left === 0) this.end(tx, branch)
-    }
+    branch.owing = participants
+    if (participants.length === 0) this.end(tx, branch)
     for (const id of participants) {
+      const onTold = (): void => {
+        branch.owing = branch.owing.filter((one) => one !== id)
+        if (branch.owing.length === 0) this.end(tx, branch)
+      }
       const preparing = branch.preparing.get(id)
+      if (preparing !== undefined && decision === "abort") this.watchLate(id, tx)
       if (preparing === undefined) this.tell(tx, id, decision, onTold)
       else this.fork(Effect.map(stop(preparing), () => this.tell(tx, id, decision, onTold)))
     }
@@ -274,10 +336,15 @@ export class Participants {
   }
 
   private prepareOne(tx: TxId, branch: Branch, part: Part): Running | undefined {
-    return this.run(part.participant, () => {
-      const given = this.given(part)
-      return given instanceof VoteNo ? Effect.fail(given) : given.participant.prepare(tx, given.payload)
-    }, (exit) => this.answered(tx, branch, part.participant, Exit.isSuccess(exit) ? exit.value : refusalOf(exit.cause)))
+    return this.run(
+      part.participant,
+      () => {
+        const given = this.given(part)
+        return given instanceof VoteNo ? Effect.fail(given) : given.participant.prepare(tx, given.payload)
+      },
+      (exit) =>
+        this.answered(tx, branch, part.participant, Exit.isSuccess(exit) ? voteOf(exit.value) : refusalOf(exit.cause))
+    )
   }
 
   /** Carries out a decision, however long a store takes. */

@@ -17,7 +17,7 @@ import { RecoveryFailed } from "../../../node/NodeError.js"
 import type { NodeOptions } from "../../../node/ProtocolNode.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
-import { type Mark, ownStoreOf } from "./ownStore.js"
+import { type Mark, type OwnStore, ownStoreOf } from "./ownStore.js"
 import type { Participants } from "./participants.js"
 
 /** With the transaction `none`, it erases what is known of the participant. */
@@ -61,8 +61,8 @@ export const withPromises = <P extends Committing>(
   participants: Participants
 ): Hosted<WithPromises<P>> => {
   const { durable: stored, onDurable, onRequest, onTimer } = protocol
-  const markOf = (id: string) => ownStoreOf(participants.find(id))?.local?.mark()
-  const present = () => new Map(participants.all.map(({ id }) => [labelOf(id), markOf(id)]))
+  const storeOf = (id: string) => ownStoreOf(participants.find(id))?.local
+  const present = () => new Map(participants.all.map(({ id }) => [labelOf(id), storeOf(id)]))
   const bare = (inner: P["durable"]): WithPromises<P>["durable"] => ({ inner, open: new Map(), last: new Map() })
   // this outbox accepts all records of the protocol
   const within = (out: Outbox<WithPromises<P>>) => out as unknown as Outbox<P>
@@ -93,7 +93,9 @@ export const withPromises = <P extends Committing>(
         const isNew = tx !== undefined && !before.durable.prepared.has(tx)
         const state = onRequest!(before, id, request, within(out))
         if (isNew && state.durable.prepared.has(tx)) {
-          for (const one of participants.of(tx)) out.persist(new Promised(tx, labelOf(one), markOf(one) ?? noMark))
+          for (const one of participants.of(tx)) {
+            out.persist(new Promised(tx, labelOf(one), storeOf(one)?.mark() ?? noMark))
+          }
         }
         return state
       },
@@ -138,8 +140,8 @@ const fold = ({ last, open }: Promises, record: Promised): Promises => {
   }
 }
 
-/** Describes the loss of each participant that has one. */
-const lossesOf = ({ last, open }: Promises, present: ReadonlyMap<string, Mark | undefined>): Map<string, string> => {
+/** Describes the loss of each participant that has one, and tells a store which promise it lacks. */
+const lossesOf = ({ last, open }: Promises, present: ReadonlyMap<string, OwnStore["local"]>): Map<string, string> => {
   const losses = new Map<string, string>()
   for (const { participant, transaction } of [...open.values()].flat()) {
     if (present.has(participant)) continue
@@ -150,8 +152,12 @@ const lossesOf = ({ last, open }: Promises, present: ReadonlyMap<string, Mark | 
     )
   }
   for (const { mark, participant, transaction } of last.values()) {
-    const found = present.get(participant)
-    if (found === undefined || (found.journal === mark.journal && found.position >= mark.position)) continue
+    const store = present.get(participant)
+    if (store === undefined) continue
+    const { journal, position } = store.mark()
+    if (journal === mark.journal && position >= mark.position && store.lacks !== transaction) continue
+    // another journal never passes, and may be the right one for another node
+    if (journal === mark.journal) store.lacks = transaction
     losses.set(
       participant,
       `the store ${participant} lacks its promise of the transaction ${transaction}, so its journal is blank, older ` +

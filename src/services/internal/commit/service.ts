@@ -34,12 +34,15 @@ export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitServ
     transact: (body, options) =>
       Effect.suspend(() => {
         const work: Array<Enlisted> = []
+        let isOpen = true
+        const close = Effect.sync(() => void (isOpen = false))
         const enlist = (...more: ReadonlyArray<Enlisted>) =>
           Effect.sync(() => {
+            if (!isOpen) throw new Error("enlist came after the body of transact had ended. Join its fiber in the body")
             for (const one of more) work.push(one)
           })
         return Effect.uninterruptibleMask((restore) =>
-          Effect.flatMap(restore(body({ enlist })), (value) =>
+          Effect.flatMap(Effect.ensuring(restore(body({ enlist })), close), (value) =>
             work.length === 0
               ? Effect.succeed(value)
               : Effect.flatMap(restore(runs.run(work, options)), (outcome) =>
@@ -48,7 +51,7 @@ export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitServ
                   : Effect.fail(new TxAborted({ outcome }))))
         )
       }),
-    outcome: (tx) => outcomeOf(node, tx),
+    outcome: (tx) => Effect.mapError(outcomeOf(node, tx), ({ reason }) => new CoordinatorUnavailable({ reason, tx })),
     inDoubt: Effect.sync(() => [
       ...inDoubtAt(node),
       ...orphansOf(node).map((tx) => ({ tx, participants: node.participants.of(tx), peers: [] }))
@@ -80,6 +83,10 @@ const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<
 
 const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> =>
   Effect.flatMap(statusOf(node, tx), (status) => {
+    // acceptors also say this of a transaction that they have never heard of
+    if (status === "forgotten" && node.settle !== undefined && orphansOf(node).includes(tx)) {
+      return Effect.succeed(said.pending)
+    }
     const isPresumed = status === "aborted" || (status === "forgotten" && partsOf(tx).sequence < firstAlone)
     if (node.decider === undefined || !isPresumed) return Effect.succeed(said[status])
     // a restarted coordinator may not have heard of it yet, and a log may have forgotten it

@@ -18,6 +18,7 @@ import type { Elsewhere } from "./onePhase.js"
 import { onePhase } from "./onePhase.js"
 import type { Completion } from "./outcome.js"
 import { briefly, completionOf } from "./outcome.js"
+import { isMeant } from "./ownStore.js"
 import { Unfit, writePayload } from "./payloads.js"
 
 /**
@@ -118,6 +119,10 @@ export class Runs {
         restore(this.unreachable(work, options)),
         (gone) =>
           Effect.flatMap(restore(durableEpochOf(this.node)), (epoch) => {
+            if (gone === undefined && this.node.awaitsLog?.(epoch) === true) {
+              const isOver = () => this.node.state()?.epoch !== epoch || this.node.awaitsLog?.(epoch) !== true
+              return restore(Effect.flatMap(Effect.repeat(pause, { until: isOver }), () => this.begin(work, options)))
+            }
             const tx = this.nextId(epoch, false)
             if (gone !== undefined) {
               this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined) // so that its outcome is known
@@ -199,10 +204,11 @@ const partsOf = (
 ): ReadonlyArray<{ node: NodeId; work: Work }> | Unfit => {
   if (work.length === 0) throw new IllegalTransaction({ reason: "NoParticipant" })
   const byNode = new Map<NodeId, Array<Part>>()
-  for (const { codec, node = settings.node, participant, payload } of work) {
+  for (const one of work) {
+    const { codec, node = settings.node, participant, payload } = one
     const isOwn = node === settings.node
     if (!settings.nodes.includes(node)) throw new IllegalTransaction({ reason: "UnknownNode", participant })
-    if (isOwn && participants.find(participant) === undefined) {
+    if (isOwn && !isMeant(participants.find(participant), one)) {
       throw new IllegalTransaction({ reason: "UnknownParticipant", participant })
     }
     const parts = byNode.get(node) ?? []
