@@ -14,7 +14,9 @@ it("a replica with a blank disk repeats no id of its earlier orders", () =>
       const network = Context.get(yield* Layer.build(Network.layerMemory()), Network.Network)
       const ids: Array<number> = []
       const send = (_, { message }) => void (message?._tag === "Order" && ids.push(message.order.id))
-      const join = (options) => Effect.map(network.join(options), (endpoint) => ({ ...endpoint, send }))
+      // the peers are reachable, and compare no disks
+      const links = { send, reachable: () => true, peer: undefined }
+      const join = (options) => Effect.map(network.join(options), (endpoint) => ({ ...endpoint, ...links }))
       const store = yield* Layer.build(KeyValue.KeyValue.layer.pipe(
         Layer.provide(Pbft.layer({ node: "b", nodes, authentication })),
         Layer.provide([Storage.layerMemory, Layer.succeed(Network.Network, { ...network, join })])
