@@ -109,7 +109,7 @@ const shared = {
     "swarm/",
     "lab/testing/internal/nodes/"
   ],
-  "node/internal/(?!identity/)": ["services/internal/(replica|key-value)/"],
+  "node/internal/(?!identity/)": ["services/internal/(replica|key-value)/", "services/internal/commit/formerLayer"],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
     "durable/internal/stores/",

@@ -69,20 +69,23 @@ it.sim(
   })
 )
 
-it.sim(
-  "a promise stays pending under Paxos Commit, and the former layer ends it",
-  once,
-  Effect.gen(function*() {
-    const { all, b, half, kinds, log, store } = yield* three("layer", "layer", "layer")
-    const { tx } = yield* half
-    const change = (kind: Kind) => (kinds.fill(kind), Effect.all([...all.map((one) => one.restart()), rest, rest]))
-    yield* change("layerPaxosCommit")
-    expect(yield* b.run(outcome(tx))).toBe("Pending")
-    expect(log()).toContain("former layer")
-    yield* change("layer")
-    expect([...store.committed]).toEqual([tx])
-  })
-)
+for (const [former, later] of [["layer", "layerPaxosCommit"], ["layerPaxosCommit", "layer"]] as const) {
+  it.sim(
+    `a node with a promise of ${former} refuses ${later}`,
+    once,
+    Effect.gen(function*() {
+      const { all, b, half, kinds, run, store } = yield* three(former, former, former)
+      const { tx } = yield* half
+      const change = (kind: Kind) => (kinds.fill(kind), Effect.all([...all.map((one) => one.restart()), rest, rest]))
+      yield* Effect.zipRight(rest, change(later))
+      expect(yield* b.status).toBe("failed")
+      yield* change(former)
+      expect([...store.committed]).toEqual([tx])
+      yield* change(later)
+      expect((yield* run)._tag).toBe("Committed")
+    })
+  )
+}
 
 const plain = three("layer", "layer", "layer")
 

@@ -35,6 +35,7 @@ import { Listeners } from "../replica/listeners.js"
 import type { Work } from "./codec.js"
 import { durableCodec, messageCodec, recordCodec } from "./codec.js"
 import { type Comparison, launch, makeSuccession } from "./disk.js"
+import { refuseFormerPromises } from "./formerLayer.js"
 import type { Host } from "./participants.js"
 import { Participants } from "./participants.js"
 import { type WithPromises, withPromises } from "./promises.js"
@@ -193,6 +194,7 @@ export const start = (
     )
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover(settings.node)
+    yield* refuseFormerPromises("two-phase-commit", settings, participants.undecided())
     const disk = yield* makeSuccession
 
     const propose = ({ decision, participants, transaction }: Event<Work> & { readonly _tag: "Proposed" }): void => {

@@ -35,8 +35,7 @@ export const settleOrphans = (node: CommitNode, outcome: TwoPhaseCommitService["
 }
 
 const unknown = (tx: TxId, holders: ReadonlyArray<string>): string =>
-  `Transaction ${tx} is prepared at ${holders.join(", ")}, and this node has no record of it. If the node has ` +
-  "changed to or from layerPaxosCommit, start all nodes with the former layer until inDoubt is empty. Otherwise a disk " +
+  `Transaction ${tx} is prepared at ${holders.join(", ")}, and this node has no record of it. A disk ` +
   "was lost, a database was restored, or another cluster uses the same participant. The transaction may have " +
   "committed, so it keeps its locks. If it stays in inDoubt, look at the other participants, and " +
   "end it with resolve."

@@ -31,6 +31,7 @@ import { Listeners } from "../replica/listeners.js"
 import { withOrigin } from "../replica/origin.js"
 import type { Work } from "./codec.js"
 import { launch, makeSuccession } from "./disk.js"
+import { refuseFormerPromises } from "./formerLayer.js"
 import type { CommitNode, Endpoint, Question, Settings, View } from "./node.js"
 import { ask, endpointOf, hostOf, pause } from "./node.js"
 import { Participants } from "./participants.js"
@@ -75,6 +76,7 @@ export const start = (
     )
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover(settings.node)
+    yield* refuseFormerPromises("paxos-commit", settings, participants.undecided())
     const disk = yield* makeSuccession
 
     const { config } = settings
