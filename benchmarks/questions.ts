@@ -1,4 +1,4 @@
-/** The tables of benchmarks/README.md and docs/scaling.md, by the names in their marks. */
+/** The tables of benchmarks/README.md and docs/reference/scaling.md, by the names in their marks. */
 import type { Question } from "./harness/page/tables.js"
 
 const latency = ["latency"]

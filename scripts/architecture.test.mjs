@@ -1,5 +1,5 @@
 // Tests .dependency-cruiser.cjs. It writes small source files to a temporary folder: some break a rule, and some are
-// correct. dependency-cruiser must report exactly the broken rules. `arrows` is the diagram of docs/architecture.md.
+// correct. dependency-cruiser must report exactly the broken rules. `arrows` is the diagram of docs/internals/architecture.md.
 // The allowed imports are computed from it here, and so compared with the table in .dependency-cruiser.cjs.
 import { spawnSync } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs"

@@ -1,4 +1,4 @@
-// The modules that users can import. docs/modules.md lists the supported ones, and released-modules.txt those that a
+// The modules that users can import. docs/reference/modules.md lists the supported ones, and released-modules.txt those that a
 // version has released. As a program, this file checks that every other public module is described by a page.
 // usage: node scripts/modules.mjs
 import { readdirSync, readFileSync } from "node:fs"
@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL("..", import.meta.url))
 const read = (file) => readFileSync(`${root}${file}`, "utf8")
 
 /** Returns the supported modules in the order of the page. `path` is the file below `src`, without its extension. */
-export const supportedModules = (page = read("docs/modules.md")) =>
+export const supportedModules = (page = read("docs/reference/modules.md")) =>
   page.split(/^## /m).find((section) => section.startsWith("Supported modules")).split(/^### /m).slice(1)
     .flatMap((section) => {
       const [group, ...lines] = section.split("\n")
@@ -48,9 +48,9 @@ export const problems = ({ exports, modules, pages, released, sources, supported
     ),
     ...supported.flatMap(({ from, name, path }) =>
       !importable.has(path)
-        ? [`docs/modules.md lists synod/${path}, which users cannot import.`]
+        ? [`docs/reference/modules.md lists synod/${path}, which users cannot import.`]
         : from !== undefined && exportedAs(sources, from, name) !== path
-        ? [`docs/modules.md says that ${from} exports synod/${path} as ${name}, but it does not.`]
+        ? [`docs/reference/modules.md says that ${from} exports synod/${path} as ${name}, but it does not.`]
         : []
     )
   ]

@@ -1,5 +1,5 @@
 // Builds the manual as a site in build/site, with TypeDoc, and fails if one of its links leads nowhere.
-// docs/README.md gives the pages their titles, groups and order. docs/modules.md lists the modules of the reference.
+// docs/README.md gives the pages their titles, groups and order. docs/reference/modules.md lists the modules of the reference.
 // usage: node scripts/site.mjs
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
@@ -40,7 +40,8 @@ const modules = supportedModules().map((module) => ({
 }))
 
 const unlistedPages = () =>
-  readdirSync(join(root, "docs")).filter((name) => !pages.some(({ file }) => file === join(root, "docs", name)))
+  readdirSync(join(root, "docs"), { recursive: true }).filter((name) => name.endsWith(".md"))
+    .filter((name) => !pages.some(({ file }) => file === join(root, "docs", name)))
     .map((name) => `docs/${name} is missing from the index, docs/README.md`)
 
 const importLine = ({ from, name, path }) =>
@@ -81,7 +82,7 @@ const describePage = (project, document) => {
   const { file, group, title } = pages.find(({ file }) => file === project.files.getReflectionPath(document))
   document.name = title
   document.frontmatter.category = group
-  if (file === index || file === join(root, "docs", "modules.md")) {
+  if (file === index || file === join(root, "docs", "reference", "modules.md")) {
     document.content = document.content.map((part) => linked(project, part))
   }
 }

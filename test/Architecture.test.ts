@@ -1,9 +1,9 @@
-/** A reader who knows the name of a feature finds its files on docs/architecture.md. */
+/** A reader who knows the name of a feature finds its files on docs/internals/architecture.md. */
 import { describe, expect, it } from "@effect/vitest"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 
 const source = (path: string) => new URL(`../src/${path}`, import.meta.url)
-const page = readFileSync(new URL("../docs/architecture.md", import.meta.url), "utf8")
+const page = readFileSync(new URL("../docs/internals/architecture.md", import.meta.url), "utf8")
 const named = [...page.matchAll(/`(?!(?:synod|dist|effect4?|house)\/)([\w/-]+)`/g)].map(([, path]) => path!)
 
 const foldersIn = (parent: string) =>

@@ -1,18 +1,18 @@
 /**
- * Evaluates the expressions in `docs/algorithms.md`, and compares them with the results on the page. `npm run
+ * Evaluates the expressions in `docs/services/algorithms.md`, and compares them with the results on the page. `npm run
  * docs:check` checks the types of the code on all pages.
  */
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 
-const page = fs.readFileSync(new URL("../docs/algorithms.md", import.meta.url), "utf8")
+const page = fs.readFileSync(new URL("../docs/services/algorithms.md", import.meta.url), "utf8")
 const folder = fileURLToPath(new URL("../build/shown/", import.meta.url))
 
 /** `expression // => value` becomes a pair. */
 const said = /^(\S.*) \/\/ => (.*)$/gm
 
-describe("docs/algorithms.md", () => {
+describe("docs/services/algorithms.md", () => {
   const blocks = [...page.matchAll(/^```ts\n(.*?)^```/gms)].map(([, code]) => code!)
 
   it("shows what comes out", async () => {

@@ -1,4 +1,4 @@
-/** The examples of docs/node.md and docs/clients.md, run by bash and curl from the top of the page to its end. */
+/** The examples of docs/services/node.md and docs/services/clients.md, run by bash and curl from the top of the page to its end. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
@@ -21,7 +21,7 @@ interface Block {
 }
 
 const blocksOf = (name: string): ReadonlyArray<Block> => {
-  const page = readFileSync(fileURLToPath(new URL(`../../docs/${name}.md`, import.meta.url)), "utf8")
+  const page = readFileSync(fileURLToPath(new URL(`../../docs/services/${name}.md`, import.meta.url)), "utf8")
   return [...page.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, language, text]) => ({
     language: language!,
     text: text!
@@ -43,7 +43,7 @@ it("each route of the contract has an example for curl", () => {
 })
 
 it.scopedLive.each([["node", 20], ["clients", 10]] as const)(
-  "every example of docs/%s.md does what the page says",
+  "every example of docs/services/%s.md does what the page says",
   ([name, least]) =>
     quiet(Effect.gen(function*() {
       const blocks = blocksOf(name)

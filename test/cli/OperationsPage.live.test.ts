@@ -1,4 +1,4 @@
-/** The commands of docs/operations.md, run by bash from the top of the page to its end, with real processes. */
+/** The commands of docs/services/operations.md, run by bash from the top of the page to its end, with real processes. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { spawn } from "node:child_process"
@@ -10,7 +10,7 @@ import { freePort } from "../../benchmarks/harness/Ports.js"
 import { temporaryFolder } from "./cluster.js"
 import { buildFirst, built } from "./support.js"
 
-const page = readFileSync(fileURLToPath(new URL("../../docs/operations.md", import.meta.url)), "utf8")
+const page = readFileSync(fileURLToPath(new URL("../../docs/services/operations.md", import.meta.url)), "utf8")
 
 buildFirst()
 

@@ -6,7 +6,7 @@ import { speedTable } from "./speed.js"
 import { tableOf } from "./tables.js"
 
 /** The pages that have marks, relative to the checkout. */
-export const pages = ["README.md", "benchmarks/README.md", "docs/scaling.md"]
+export const pages = ["README.md", "benchmarks/README.md", "docs/reference/scaling.md"]
 
 /** Returns the name of the first question that has a case. */
 export const questionOf = (suite: string, group: string): string | undefined =>

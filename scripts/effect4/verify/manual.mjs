@@ -36,7 +36,7 @@ const runBank = async (application, data) => {
 }
 
 export const firstPages = async (applications) => {
-  const [[readme], first] = [blocksOf("README.md"), blocksOf("docs/getting-started.md")]
+  const [[readme], first] = [blocksOf("README.md"), blocksOf("docs/guide/getting-started.md")]
   assert.equal(first.length, 3, "the getting-started page has a block that this check does not run")
   const ports = await freePorts(3)
   const programs = {
@@ -45,7 +45,7 @@ export const firstPages = async (applications) => {
     "bank.ts": first[1].replaceAll(/\b700(\d)\b/g, (_, n) => ports[n - 1]),
     "bank.test.ts": first[2]
   }
-  const only4 = blocksOf("docs/effect-4.md", "ts effect4").map((code, at) => [`block${at}.ts`, code])
+  const only4 = blocksOf("docs/reference/effect-4.md", "ts effect4").map((code, at) => [`block${at}.ts`, code])
   for (const [name, code] of only4) writeFileSync(join(applications[4], name), code)
   for (const application of Object.values(applications)) {
     for (const [name, code] of Object.entries(programs)) writeFileSync(join(application, name), code)

@@ -1,5 +1,5 @@
 /**
- * Known bugs of Paxos implementations (`docs/faults.md`). Each is planted as one replaced rule or one wrapper around
+ * Known bugs of Paxos implementations (`docs/testing/faults.md`). Each is planted as one replaced rule or one wrapper around
  * the protocol: `synod simulate multi-paxos --bug NAME`, `synod check multi-paxos --mutant NAME`.
  *
  * @since 0.1.0

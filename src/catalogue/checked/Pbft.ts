@@ -217,7 +217,7 @@ export const leavingOf = (config: Cluster, liar: NodeId, prepared: ReadonlyArray
 
 /**
  * The bugs that the model shows with its defaults. The others need a restart, a checkpoint or another view
- * (`docs/byzantine.md`).
+ * (`docs/services/byzantine.md`).
  */
 const found = ["B1-too-few-replicas", "B2-votes-unmatched", "B15-second-proposal", "B22-prepared-by-few"]
 

@@ -1,5 +1,5 @@
 /**
- * Known bugs of Raft implementations (`docs/faults.md`). Each is planted as one replaced rule, one wrapper around the
+ * Known bugs of Raft implementations (`docs/testing/faults.md`). Each is planted as one replaced rule, one wrapper around the
  * protocol or one broken store. They test the simulator and the checker: `synod simulate raft --bug NAME`, `synod check
  * raft --mutant NAME`.
  *

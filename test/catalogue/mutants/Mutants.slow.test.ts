@@ -1,4 +1,4 @@
-/** Every planted bug is found where docs/mutants.md says. */
+/** Every planted bug is found where docs/internals/mutants.md says. */
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
 import process from "node:process"
@@ -7,7 +7,7 @@ import { nameOf, retrace, traces, write } from "./retracing.js"
 import type { Row } from "./table.js"
 import { boundsOf, cells, intro, long, page, planted, retraced, rowLine } from "./table.js"
 
-const file = new URL("../../../docs/mutants.md", import.meta.url)
+const file = new URL("../../../docs/internals/mutants.md", import.meta.url)
 const isWriting = process.env["SYNOD_WRITE"] !== undefined
 
 const written = fs.existsSync(file) ? fs.readFileSync(file, "utf8") : ""

@@ -1,5 +1,5 @@
 /**
- * Writes the table of `docs/mutants.md`, which has one row for each planted bug of the catalogue. Everything except the
+ * Writes the table of `docs/internals/mutants.md`, which has one row for each planted bug of the catalogue. Everything except the
  * times is computed anew.
  */
 import * as Catalog from "synod/catalogue/Catalog"

@@ -1,10 +1,10 @@
-/** The sections of docs/theory.md are generated from the rows of the catalogue. */
+/** The sections of docs/testing/theory.md are generated from the rows of the catalogue. */
 import { describe, expect, it } from "@effect/vitest"
 import { existsSync, readFileSync } from "node:fs"
 import { rows, waiting } from "synod/catalogue/theory/index"
 import { labelOf } from "synod/catalogue/theory/Witness"
 
-const page = new URL("../../../docs/theory.md", import.meta.url)
+const page = new URL("../../../docs/testing/theory.md", import.meta.url)
 const reference = new URL("../../../../shared/reference/theory.md", import.meta.url)
 const mark = "<!-- sections -->\n"
 
@@ -30,7 +30,7 @@ const section = (row: (typeof rows)[number]): string => {
     .join("\n")
 }
 
-describe("the list of statements in docs/theory.md", () => {
+describe("the list of statements in docs/testing/theory.md", () => {
   it("is generated from the rows (`vitest -u` writes it)", async () => {
     const text = readFileSync(page, "utf8")
     const prose = text.slice(0, text.indexOf(mark) + mark.length)

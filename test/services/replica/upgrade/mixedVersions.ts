@@ -29,7 +29,7 @@ interface Node {
   release: number
   /**
    * The release that its disk began with. Data know no way back to Schemas that they never had
-   * (docs/changing-schemas.md).
+   * (docs/services/changing-schemas.md).
    */
   earliest: number
   /** The number of its starts. */
