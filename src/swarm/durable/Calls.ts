@@ -2,6 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as DurableActor from "../../durable/DurableActor.js"
 import type { DurableActors } from "../../durable/DurableActors.js"
+import * as Fibers from "../../edition/Fibers.js"
+import { currentProcess } from "../../lab/testing/internal/Process.js"
 import type { Call, Execution, History } from "./History.js"
 import { Execute, Forward, Read, type Types } from "./messages.js"
 import { type Cell, describe, nameOf, type Operation } from "./Script.js"
@@ -143,7 +145,9 @@ export class Calls {
   }
 
   private isExplained({ key, operation, startedAt, timeout }: Call, reason: string, message: string): boolean {
-    const { history, stage: { now, setting: { options: { stepTimeout = Infinity } } } } = this
+    const { history, stage, stage: { setting: { options: { stepTimeout = Infinity } } } } = this
+    // a handler may just have blocked the caller's process, whose fiber runs this
+    const now = () => stage.now() + (Fibers.refOf(Fibers.current()!, currentProcess)?.clock.lead ?? 0)
     const executions = history.executionsOf(operation)
     const failed = executions.filter(({ hasFailed }) => hasFailed)
     const hasTimedOut = (one: Execution) => !one.hasEnded && now() - one.startedAt >= stepTimeout - clockLead
