@@ -123,9 +123,11 @@ describe("without a good copy", () => {
 
   it.scopedLive("a member with a damaged journal refuses to start, and names the way forward", () =>
     quiet(Effect.gen(function*() {
-      const { folder, members, start } = yield* filled("a", "memory")
+      const { folder, members, start } = yield* filled("abc", "memory")
       yield* members[0]!.stop
       truncateSync(join(folder, "a", "journal-key-value", "HEADER"), 3)
-      assert.match((yield* Effect.flip(start("a"))).message, /has the votes of this node.*empty data folder/)
+      assert.match((yield* Effect.flip(start("a"))).message, /has the votes of this node.*folder of this journal away/)
+      rmSync(join(folder, "a", "journal-key-value"), { recursive: true })
+      yield* check(yield* start("a"))
     })))
 })

@@ -383,8 +383,8 @@ const alone = `no other member has a copy, so ${restore}`
 export const refusingJournal = (error: StorageCorrupt): StorageCorrupt =>
   withAdvice(
     error,
-    "the journal has the votes of this node, which no other member can give back. If the others have a quorum, start " +
-      `it with an empty data folder, as after a lost disk; otherwise ${restore}`
+    "the journal has the votes of this node, which no other member can give back. If the others have a quorum, move " +
+      `the folder of this journal away, and start the node as after a lost disk; otherwise ${restore}`
   )
 
 const withAdvice = ({ detail, file, offset }: StorageCorrupt, advice: string): StorageCorrupt =>
