@@ -22,6 +22,9 @@ const files = (directory, end) =>
     )
     : []
 
+/** Names a file by its whole path, because pages in different folders may have the same name. */
+const flatName = (file) => path.relative(root, file).replaceAll(/[^a-zA-Z0-9]/g, "_")
+
 const blocks = []
 const unchecked = []
 for (
@@ -62,7 +65,7 @@ const failures = []
 const follow = (page) => {
   const text = fs.readFileSync(page, "utf8")
   if (!text.includes("```console\n")) return
-  const folder = path.join(out, path.basename(page, ".md"))
+  const folder = path.join(out, flatName(page))
   fs.mkdirSync(folder)
   const last = new Map()
   let name
@@ -97,7 +100,7 @@ for (const page of files(path.join(root, "docs"), ".md")) follow(page)
 
 for (const [index, { at, code, file, text }] of blocks.entries()) {
   const line = text.slice(0, at).split("\n").length + 1
-  const name = `${path.relative(root, file).replaceAll(/[^a-zA-Z0-9]/g, "_")}_${line}.ts`
+  const name = `${flatName(file)}_${line}.ts`
   fs.writeFileSync(path.join(out, name), `${code}\nexport const example${index} = 0\n`)
 }
 fs.writeFileSync(
