@@ -1,5 +1,6 @@
 // Builds the manual as a site in build/site, with TypeDoc, and fails if one of its links leads nowhere.
 // docs/README.md gives the pages their titles, groups and order. docs/reference/modules.md lists the modules of the reference.
+// The lists of planted bugs and of theorems come from the catalogue.
 // usage: node scripts/site.mjs
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
@@ -15,6 +16,7 @@ import {
   ReflectionKind,
   TSConfigReader
 } from "typedoc"
+import { catalogueLists } from "./catalogue-lists.mjs"
 import { supportedModules } from "./modules.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
@@ -39,10 +41,16 @@ const modules = supportedModules().map((module) => ({
   file: join(root, "src", `${module.path}.ts`)
 }))
 
+const lists = new Map(Object.entries(await catalogueLists()).map(([page, text]) => [join(root, "docs", page), text]))
+
 const unlistedPages = () =>
   readdirSync(join(root, "docs"), { recursive: true }).filter((name) => name.endsWith(".md"))
     .filter((name) => !pages.some(({ file }) => file === join(root, "docs", name)))
     .map((name) => `docs/${name} is missing from the index, docs/README.md`)
+
+const listsWithoutPage = () =>
+  [...lists.keys()].filter((file) => !existsSync(file))
+    .map((file) => `${relative(root, file)} does not exist, but scripts/catalogue-lists.mjs has a list for it`)
 
 const importLine = ({ from, name, path }) =>
   from === undefined ? `import * as ${name} from "synod/${path}"` : `import { ${name} } from "${from}"`
@@ -82,6 +90,7 @@ const describePage = (project, document) => {
   const { file, group, title } = pages.find(({ file }) => file === project.files.getReflectionPath(document))
   document.name = title
   document.frontmatter.category = group
+  if (lists.has(file)) document.content.push({ kind: "text", text: `\n\n${lists.get(file)}` })
   if (file === index || file === join(root, "docs", "reference", "modules.md")) {
     document.content = document.content.map((part) => linked(project, part))
   }
@@ -143,7 +152,7 @@ if (project === undefined) throw new Error("TypeDoc could not read the source, s
 app.validate(project)
 await app.generateDocs(project, out)
 
-const problems = [...unlistedPages(), ...brokenLinks()]
+const problems = [...unlistedPages(), ...listsWithoutPage(), ...brokenLinks()]
 for (const problem of problems) console.error(problem)
 console.log(`${pages.length} pages and ${modules.length} modules: open ${join(out, "index.html")}`)
 process.exitCode = problems.length > 0 || app.logger.hasErrors() || app.logger.hasWarnings() ? 1 : 0

@@ -1,75 +1,75 @@
-/** Every planted bug is found where docs/internals/mutants.md says. */
+/** The checker finds every planted bug as findings.json records. `SYNOD_WRITE=1` records the findings again. */
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
 import process from "node:process"
+import * as Catalog from "synod/catalogue/Catalog"
+import type { Finding } from "./finding.js"
 import { find } from "./finding.js"
 import { nameOf, retrace, traces, write } from "./retracing.js"
-import type { Row } from "./table.js"
-import { boundsOf, cells, intro, long, page, planted, retraced, rowLine } from "./table.js"
 
-const file = new URL("../../../docs/internals/mutants.md", import.meta.url)
-const isWriting = process.env["SYNOD_WRITE"] !== undefined
+const recordOf = ({ loop, states, steps, violates }: Finding) => ({
+  violates: violates.join(", "),
+  steps,
+  loop,
+  states
+})
 
-const written = fs.existsSync(file) ? fs.readFileSync(file, "utf8") : ""
+const file = new URL("findings.json", import.meta.url)
+const recorded: { readonly [name: string]: ReturnType<typeof recordOf> } = JSON.parse(fs.readFileSync(file, "utf8"))
 
-const rowOf = ({ entry, mutant }: typeof planted[number]): Row => {
-  const before = process.cpuUsage()
-  const found = find(entry, mutant)
-  const { system, user } = process.cpuUsage(before)
-  return {
-    model: entry.name,
-    mutant,
-    bug: entry.mutants[mutant]!,
-    bounds: boundsOf(entry, mutant),
-    found,
-    millis: (user + system) / 1000
-  }
-}
+const planted = Catalog.entries.flatMap((entry) =>
+  Object.keys(entry.mutants).map((mutant) => ({ entry, mutant, name: nameOf(entry, mutant) }))
+)
 
-/** The row of the page that is about a mutant of a model. */
-const lineOf = (model: string, mutant: string): string | undefined =>
-  written.split(`## ${model}\n`)[1]?.split("\n## ")[0]?.split("\n").find((line) => line.startsWith(`| \`${mutant}\` |`))
+/** These searches take a minute, so they are recorded only if they have no record. */
+const long: ReadonlySet<string> = new Set(["R11-reused-position"])
+
+/** The test follows the known traces of these, because the searches take more than a second. */
+const retraced: ReadonlySet<string> = new Set([
+  ...long,
+  "R10-unconfirmed-read",
+  "P17-unconfirmed-read",
+  "B5-claims-believed",
+  "L1-unconfirmed-read",
+  "earlier-epoch",
+  "enters-while-giving-up",
+  "tells-the-uncommitted",
+  "token-of-the-release",
+  "waiter-cannot-leave"
+])
 
 describe("planted bugs of the catalogue", () => {
-  if (isWriting) {
-    it("are written to the page", { timeout: 600_000 }, () => {
+  if (process.env["SYNOD_WRITE"] !== undefined) {
+    it("are recorded", { timeout: 600_000 }, () => {
       const events = { ...traces }
-      const rows = planted.map((of) => {
-        const model = of.entry.name
-        const known = long.has(of.mutant) ? lineOf(model, of.mutant) : undefined
-        if (known !== undefined) return { model, line: known }
-        const row = rowOf(of)
-        expect(row.found.violates.length).toBeGreaterThan(0)
-        if (retraced.has(of.mutant)) events[nameOf(of.entry, of.mutant)] = row.found.events
-        return { model, line: rowLine(row) }
+      const lines = planted.map(({ entry, mutant, name }) => {
+        if (long.has(mutant) && name in recorded) return `  "${name}": ${JSON.stringify(recorded[name])}`
+        const found = find(entry, mutant)
+        expect(found.violates.length).toBeGreaterThan(0)
+        if (retraced.has(mutant)) events[name] = found.events
+        return `  "${name}": ${JSON.stringify(recordOf(found))}`
       })
       write(events)
-      fs.writeFileSync(file, page(rows))
+      fs.writeFileSync(file, `{\n${lines.toSorted().join(",\n")}\n}\n`)
     })
     return
   }
 
-  for (const of of planted) {
-    const { entry, mutant } = of
-    it(`${entry.name} with ${mutant} is found as the page says`, () => {
-      const line = lineOf(entry.name, mutant)
-      expect(line).toContain(entry.mutants[mutant])
-      expect(line).toContain(boundsOf(entry, mutant))
+  for (const { entry, mutant, name } of planted) {
+    it(`${entry.name} with ${mutant} is found as recorded`, () => {
       if (retraced.has(mutant)) {
-        const events = traces[nameOf(entry, mutant)] ?? []
-        const [violates, steps] = line!.split(" | ").slice(3)
-        return expect([retrace(entry, mutant, events).join(", "), String(events.length)]).toEqual([violates, steps])
+        const events = traces[name] ?? []
+        const violates = retrace(entry, mutant, events).join(", ")
+        return expect(recorded[name]).toMatchObject({ violates, steps: events.length })
       }
-      const row = rowOf(of)
-      expect(row.found.violates.length).toBeGreaterThan(0)
-      expect(row.found.steps).toBeGreaterThan(0)
-      expect(line?.split(" | ").slice(0, 6)).toEqual(["| " + cells(row)[0], ...cells(row).slice(1)])
+      const found = find(entry, mutant)
+      expect(found.violates.length).toBeGreaterThan(0)
+      expect(found.steps).toBeGreaterThan(0)
+      expect(recordOf(found)).toEqual(recorded[name])
     })
   }
 
-  it("the page has exactly one row for each", () => {
-    const rows = written.split("\n").filter((line) => line.startsWith("| `"))
-    expect(rows.length).toBe(planted.length)
-    expect(written.startsWith(intro)).toBe(true)
+  it("have exactly one record each", () => {
+    expect(Object.keys(recorded).toSorted()).toEqual(planted.map(({ name }) => name).toSorted())
   })
 })
