@@ -1,12 +1,12 @@
 /** Law: a stale backup has every write in the journal of its member, and changes nothing at that member. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Option, Random } from "effect"
-import { cpSync } from "node:fs"
+import { cpSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { ignored, Reader } from "synod/cli/internal/admin/backupReader"
 import type { Entry } from "synod/protocols/key-value/Entries"
 import { quiet } from "../services/support.js"
-import { makeCluster } from "./cluster.js"
+import { eventually, makeCluster } from "./cluster.js"
 
 const backupOf = (url: string, query = "?level=stale") =>
   Effect.promise(async () => {
@@ -16,6 +16,13 @@ const backupOf = (url: string, query = "?level=stale") =>
     expect(reader.push(bytes) ?? reader.finish()).toBeUndefined()
     return { ...reader.head!, entries: entries.toSorted((a, b) => a.key < b.key ? -1 : 1) }
   })
+
+/** Waits until a segment of the journal contains the text. Returns false after 20 seconds. */
+const reachesJournal = (folder: string, text: string) =>
+  eventually(Effect.try(() =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" })
+      .some((name) => name.endsWith(".log") && readFileSync(join(folder, name)).includes(text))
+  )).pipe(Effect.timeoutOption("20 seconds"), Effect.map(Option.isSome))
 
 const kinds = [["raft", "memory"], ["raft", "disk"], ["multi-paxos", "memory"], ["multi-paxos", "disk"]] as const
 
@@ -37,13 +44,23 @@ for (const [seed, [algorithm, store]] of kinds.entries()) {
           yield* store.transact({ success: [{ _tag: "Put", key, value: `v${i}`, lease }] })
         }
       }
-      const id = (yield* members.a.store.replica.status).role === "leader" ? "a" : "b"
-      const [leader, follower] = [members[id], members[id === "a" ? "b" : "a"]]
-      const before = yield* backupOf(leader.url, "")
-      expect(before.log).toBeUndefined()
-
-      yield* follower.stop
-      yield* Effect.flip(leader.store.put("unknown", "perhaps", { timeout: "300 millis" }))
+      // on a busy machine the leader may step down before the write, and then the follower returns for another attempt
+      const writeAlone = Effect.gen(function*() {
+        const before = yield* backupOf(members.a.url, "")
+        expect(before.log).toBeUndefined()
+        const id = (yield* members.a.store.replica.status).role === "leader" ? "a" : "b"
+        const other = id === "a" ? "b" : "a"
+        const leader = members[id]
+        yield* members[other].stop
+        const error = yield* Effect.flip(leader.store.put("unknown", "perhaps", { timeout: "300 millis" }))
+        if (error._tag === "OutcomeUnknown" && (yield* reachesJournal(join(folder, id), "perhaps"))) {
+          return { before, id, leader }
+        }
+        members[other] = yield* start(other)
+        for (const { store } of Object.values(members)) yield* store.put("again", "with an open session")
+        return yield* Effect.fail(error)
+      })
+      const { before, id, leader } = yield* Effect.retry(writeAlone, { times: 5 })
       const whole = yield* backupOf(leader.url)
       expect(whole.entries.slice(0, -1)).toEqual(before.entries)
       expect(whole.entries.at(-1)).toMatchObject({ key: "unknown", version: 1, modRevision: before.revision + 1 })
