@@ -62,7 +62,7 @@ describe("the check of fenced locks without a search agrees with the search", ()
     )
     const consistent = seen.filter((verdict) => verdict === "consistent").length
     expect(consistent).toBeGreaterThan(600)
-    expect(consistent).toBeLessThan(5_400)
+    expect(consistent).toBeLessThan(scaled(5_400))
   })
 
   /**
