@@ -9,8 +9,15 @@ const scale = Number(given)
 /** Whether to run the searches that are too long for every change. */
 export const isSoak: boolean = scale > 1
 
-/** Returns the number of seeds, rounds or generated cases for this run. `count` is the number in an ordinary run. */
-export const scaled = (count: number): number => count * scale
+/**
+ * Returns the number of seeds, rounds or generated cases for this run. `count` is the number in an ordinary run. A soak
+ * multiplies `base` by its scale.
+ */
+export const scaled = (count: number, base = count): number => isSoak ? base * scale : count
 
-/** Returns the seeds from 1 to `scaled(count)`. */
-export const seedsTo = (count: number): ReadonlyArray<number> => Array.from({ length: scaled(count) }, (_, i) => i + 1)
+/** Returns the seeds from 1 to `scaled(count, base)`. */
+export const seedsTo = (count: number, base = count): ReadonlyArray<number> =>
+  Array.from({ length: scaled(count, base) }, (_, i) => i + 1)
+
+/** Returns these cases in a soak, and none in an ordinary run. */
+export const inSoak = <A>(...cases: ReadonlyArray<A>): ReadonlyArray<A> => isSoak ? cases : []

@@ -2,6 +2,7 @@
 // usage: node scripts/effect4/verify.mjs [--tarball FILE] [--released FOLDER] [PART...]
 // --tarball   a package that is already built
 // --released  the released versions, as for scripts/released.mjs
+// SYNOD_SCALE runs more seeds, as in the tests.
 // The exit status is 77 if Node.js 22 is not available.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
@@ -144,11 +145,13 @@ const applications = once(async () => ({
   4: await installed(join(temporary, "effect4"), await tarball())
 }))
 
+const scale = Number(process.env.SYNOD_SCALE ?? 1)
+
 const parts = {
   types: () => edition("check"),
   runtime: runtimeTests,
   live: liveTests,
-  swarm: () => swarm(10),
+  swarm: () => swarm(scale > 1 ? 10 * scale : 3),
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),

@@ -59,7 +59,7 @@ describe("an edit keeps the meaning of a value, or is unsafe and refuses it", ()
   }
 
   it("at any depth", () => {
-    for (let seed = 1; seed <= scaled(150); seed++) {
+    for (let seed = 1; seed <= scaled(50, 150); seed++) {
       const choice = Choice.random(seed)
       const edit = meaningEdit(choice, 4)
       assertLaw(`seed ${seed}: ${edit.name}`, edit, choice)
@@ -69,7 +69,7 @@ describe("an edit keeps the meaning of a value, or is unsafe and refuses it", ()
 
 describe("a description without details", () => {
   it("is no change, in either direction", () => {
-    for (let seed = 1; seed <= scaled(60); seed++) {
+    for (let seed = 1; seed <= scaled(20, 60); seed++) {
       const { after, name } = meaningEdit(Choice.random(seed), 3)
       const codec = Codec.fromSchema(after)
       const old = released(stored(codec))

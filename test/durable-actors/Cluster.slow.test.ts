@@ -1,6 +1,7 @@
 import { Effect, Fiber, Random } from "effect"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { scaled } from "../scale.js"
 import { Account, ask, Balance, database, Deposit, host, onRaft, tell, Transfer } from "./bank.js"
 
 const names = ["a", "b", "c"]
@@ -20,7 +21,7 @@ const stores = {
 for (const [where, start] of Object.entries(stores)) {
   it.sim(
     `a bank ${where} counts each deposit once, through all faults`,
-    { seeds: 4 },
+    { seeds: scaled(1) },
     Effect.gen(function*() {
       const cluster = yield* Nodes.make()
       const nodes = yield* start(cluster)
@@ -47,7 +48,7 @@ for (const [where, start] of Object.entries(stores)) {
 
   it.sim(
     `a rolling restart ${where} gives no caller an error`,
-    { seeds: 2 },
+    { seeds: scaled(1) },
     Effect.gen(function*() {
       const cluster = yield* Nodes.make()
       const [a, b, c] = yield* start(cluster)

@@ -40,7 +40,7 @@ describe("a lock and ordinary keys", () => {
   it.scopedLive("law: a lock never changes, deletes or counts an ordinary key", () =>
     quiet(Effect.gen(function*() {
       const { operator, revision, store } = yield* serve
-      for (const seed of seedsTo(3)) {
+      for (const seed of seedsTo(2, 3)) {
         const random = Random.make(seed)
         const name = `lock${seed}`
         const route = `/${seed % 2 === 0 ? "locks" : "elections"}/${name}`

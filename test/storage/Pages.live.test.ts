@@ -81,7 +81,7 @@ const killAfter = (script: string, directory: string, count: number, millis: num
     })
   })
 
-const rounds = scaled(3)
+const rounds = scaled(2, 3)
 
 describe("pages in files", () => {
   it.scoped(

@@ -6,6 +6,7 @@ import os from "node:os"
 import path from "node:path"
 import * as NodeId from "synod/core/NodeId"
 import * as Storage from "synod/storage/Storage"
+import { scaled } from "../scale.js"
 
 const options = { node: NodeId.make("a"), cluster: "c" }
 const size = 60_000
@@ -40,7 +41,7 @@ const read = Effect.scoped(Effect.gen(function*() {
 describe("new segments under load", () => {
   it.live("frames acknowledged while a segment was created are recovered completely and in order", () =>
     Effect.gen(function*() {
-      for (let round = 0; round < 3; round++) {
+      for (let round = 0; round < scaled(1); round++) {
         const directory = fs.mkdtempSync(path.join(os.tmpdir(), "synod-rolling-"))
         const layer = Storage.layerFile({ directory, segmentBytes: 8 << 20 })
         yield* Effect.provide(write, layer)

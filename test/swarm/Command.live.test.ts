@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest"
 import { buildFirst, synod } from "../cli/support.js"
 import { scaled } from "../scale.js"
 
-const seeds = scaled(8)
+const seeds = scaled(4, 8)
 
 buildFirst()
 

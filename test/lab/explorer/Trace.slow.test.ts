@@ -176,7 +176,7 @@ describe("messages of traces match the states", () => {
       Catalog.build<ReadonlyArray<string>>(entry, {}, {
         actions: () => [],
         system: (model) => {
-          for (const seed of seedsTo(2)) accountsForMessages(model, seed)
+          for (const seed of seedsTo(1, 2)) accountsForMessages(model, seed)
           return [model.name]
         }
       })

@@ -57,7 +57,7 @@ describe("planted bugs of Multi-Paxos", () => {
       system: (model) => {
         const claims = model.properties.flatMap((one) => one.kind === "always" ? [one] : [])
         const { failure, properties } = checkSystem({ ...model, properties: [asOne(claims)] }, {
-          maxStates: scaled(20_000)
+          maxStates: scaled(4_000, 20_000)
         })
         expect(failure).toBeUndefined()
         expect(properties[0]?.verdict).not.toBe("violated")

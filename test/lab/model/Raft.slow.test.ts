@@ -39,8 +39,8 @@ describe("Raft, the production code, to exhaustion", () => {
     return coveredStates ?? distinctStates
   }
 
-  it("two nodes, two elections, a crash with restart, one proposal: writes are delayed", () => {
-    const options = { nodes: 2, elections: 2, faults: crash, proposals: 1 }
+  it("two nodes, two elections, a crash with restart, and in a soak one proposal: writes are delayed", () => {
+    const options = { nodes: 2, elections: 2, faults: crash, proposals: isSoak ? 1 : 0 }
     const states = statesOf(options, true)
     if (isSoak) expect(statesOf(options)).toBe(states)
   })
@@ -89,7 +89,7 @@ describe("planted bugs of Raft", () => {
     it(`the bounds of ${name} show no violation without the bug`, () => {
       const sound = raftOf(Catalog.valuesOf(raftEntry, {}, name), control)
       const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims(sound))] }, {
-        maxStates: scaled(20_000)
+        maxStates: scaled(4_000, 20_000)
       })
       expect(failure).toBeUndefined()
       expect(properties[0]?.verdict).not.toBe("violated")

@@ -2,15 +2,15 @@ import { assert, describe, it } from "@effect/vitest"
 import * as MultiPaxosKeyValue from "synod/catalogue/scenarios/MultiPaxosKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { mutants } from "../../catalogue/mutants/multiPaxos.js"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000, faults: "all" } as const
 
 describe("Multi-Paxos in the simulator", () => {
-  it.each([{ nodes: 1 }, { nodes: 3 }, { nodes: 4, elect: 2 }, { nodes: 5 }, { nodes: 5, elect: 4 }])(
+  it.each([{ nodes: 1 }, { nodes: 3 }, { nodes: 4, elect: 2 }, ...inSoak({ nodes: 5 }, { nodes: 5, elect: 4 })])(
     "all faults, $nodes nodes, electing quorums of $elect: every invariant holds after every step, every history is linearizable",
     (shape) => {
-      const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(4), options)
+      const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(2, 4), options)
       assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
       assert.isAbove(summary.counters.crashes, 0)
       assert.isAbove(summary.operations, 100)
@@ -29,7 +29,7 @@ describe("Multi-Paxos in the simulator", () => {
 
   it("with frequent snapshots and no tail, leaders adopt logs and followers catch up from images", () => {
     const shape = { nodes: 3, maxEntriesPerMessage: 1, snapshotEvery: 5, snapshotTail: 0, clients: 12 }
-    const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(4), options)
+    const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(2, 4), options)
     assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
   })
 
@@ -38,7 +38,7 @@ describe("Multi-Paxos in the simulator", () => {
       const summary = Simulation.runSeeds(
         MultiPaxosKeyValue.make({ nodes: 3, imaging: 600, ...shape }),
         1,
-        scaled(3),
+        scaled(1, 3),
         options
       )
       assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
@@ -48,7 +48,7 @@ describe("Multi-Paxos in the simulator", () => {
 
   it("the membership changes, up to all members: every invariant holds after every step, every history is linearizable", () => {
     const scenario = MultiPaxosKeyValue.make({ nodes: 3, joiners: 2, operators: 2 })
-    const summary = Simulation.runSeeds(scenario, 1, scaled(4), options)
+    const summary = Simulation.runSeeds(scenario, 1, scaled(2, 4), options)
     assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
     assert.isAbove(summary.counters.crashes, 0)
   })

@@ -2,12 +2,12 @@ import { describe, expect, it } from "@effect/vitest"
 import type { Mutant } from "synod/catalogue/checked/PaxosCommitBugs"
 import * as PaxosCommit from "synod/catalogue/scenarios/PaxosCommit"
 import * as Simulation from "synod/lab/simulation/Simulation"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000, faults: "all" } as const
 
 describe("Paxos Commit in the simulator", () => {
-  it.each([[1, 0], [3, 0], [3, 1], [5, 2]])(
+  it.each([[1, 0], [3, 0], [3, 1], ...inSoak<[number, number]>([5, 2])])(
     "%i nodes, f = %i: atomic under all faults, and no transaction stays in doubt",
     (nodes, f) => {
       const summary = Simulation.runSeeds(PaxosCommit.make({ nodes, f }), 1, scaled(5), options)

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { bugs } from "synod/catalogue/checked/PbftBugs"
 import * as PbftKeyValue from "synod/catalogue/scenarios/PbftKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000 }
 
@@ -24,7 +24,7 @@ describe("PBFT in the simulator", { timeout }, () => {
     assert.isAbove(report.operations, 50)
   })
 
-  it.each([[4, scaled(3)], [7, scaled(1)]])(
+  it.each([[4, scaled(1, 3)], ...inSoak<[number, number]>([7, scaled(1)])])(
     "every fault and f Byzantine nodes, %i replicas: every invariant holds after every step, every history is linearizable",
     (nodes, seeds) => {
       for (let seed = 1; seed <= seeds; seed++) {
@@ -37,7 +37,7 @@ describe("PBFT in the simulator", { timeout }, () => {
   it.each([{ imaging: 30 }, { imaging: 200, checkpointEvery: 4 }])(
     "every invariant holds while applications create the images and choose the digests: %o",
     (shape) => {
-      for (let seed = 1; seed <= scaled(2); seed++) {
+      for (let seed = 1; seed <= scaled(1, 2); seed++) {
         const short = { duration: 1_500, calm: 3_000, seed, faults: "all" } as const
         const { violations } = Simulation.run(PbftKeyValue.make({ nodes: 4, ...shape }), short)
         assert.deepStrictEqual(violations, [], `seed ${seed}`)
@@ -47,8 +47,9 @@ describe("PBFT in the simulator", { timeout }, () => {
 
   it("equal seeds give equal traces", () => {
     const hash = (seed: number) => runWith(seed, { nodes: 4 }).traceHash
-    assert.strictEqual(hash(3), hash(3))
-    assert.notStrictEqual(hash(3), hash(4))
+    const first = hash(3)
+    assert.strictEqual(hash(3), first)
+    assert.notStrictEqual(first, hash(4))
   })
 })
 

@@ -7,7 +7,7 @@ import * as Recording from "synod/lab/simulation/Recording"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import { mutants } from "../../catalogue/mutants/raft.js"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000 }
 
@@ -20,7 +20,7 @@ describe("Raft in the simulator", () => {
     assert.isAbove(report.operations, 100)
   })
 
-  it.each([1, 2, 3, 5])(
+  it.each([1, 2, 3, ...inSoak(5)])(
     "the benign tape of %i nodes elects a leader and serves its clients, under a plan with every fault",
     (nodes) => {
       const course = Simulation.courseOf({
@@ -36,10 +36,10 @@ describe("Raft in the simulator", () => {
     }
   )
 
-  it.each([1, 2, 3, 4, 5, 7])(
+  it.each([1, 2, 3, ...inSoak(4, 5, 7)])(
     "all faults, %i nodes: every invariant holds after every step, every history is linearizable",
     (nodes) => {
-      const summary = Simulation.runSeeds(RaftKeyValue.make({ nodes }), 1, scaled(4), { ...options, faults: "all" })
+      const summary = Simulation.runSeeds(RaftKeyValue.make({ nodes }), 1, scaled(2, 4), { ...options, faults: "all" })
       assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
       assert.isAbove(summary.counters.crashes, 0)
       assert.isAbove(summary.counters.dropped + (nodes === 1 ? 1 : 0), 0)
@@ -49,7 +49,7 @@ describe("Raft in the simulator", () => {
 
   it("all faults, while the membership changes and the leadership is transferred: every invariant holds", () => {
     const scenario = RaftKeyValue.make({ nodes: 3, joiners: 2, operators: 2 })
-    const summary = Simulation.runSeeds(scenario, 1, scaled(4), { ...options, faults: "all" })
+    const summary = Simulation.runSeeds(scenario, 1, scaled(2, 4), { ...options, faults: "all" })
     assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
     assert.isAbove(summary.operations, 100)
   })
@@ -80,7 +80,7 @@ describe("Raft in the simulator", () => {
   it("every invariant holds if the application creates images late, twice or for another index, also while the membership changes", () => {
     for (const shape of [{ snapshotEvery: 5, snapshotTail: 0 }, { joiners: 2, operators: 2 }]) {
       const scenario = RaftKeyValue.make({ nodes: 3, imaging: 600, ...shape })
-      const summary = Simulation.runSeeds(scenario, 1, scaled(4), { ...options, faults: "all" })
+      const summary = Simulation.runSeeds(scenario, 1, scaled(2, 4), { ...options, faults: "all" })
       assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
       assert.isAbove(summary.operations, 100)
     }
@@ -89,7 +89,7 @@ describe("Raft in the simulator", () => {
   it("lease reads are linearizable if clocks drift no more than declared", () => {
     const scenario = RaftKeyValue.make({ nodes: 3, operators: 1, drift: 34, clients: 8, keys: 1 })
     const plan = { drop: 0.02, slowLink: 0.005, partition: 1, cutLink: 0.6, pause: 0.2, skew: 1 }
-    const summary = Simulation.runSeeds(scenario, 1, scaled(4), { ...options, faults: "all", plan })
+    const summary = Simulation.runSeeds(scenario, 1, scaled(2, 4), { ...options, faults: "all", plan })
     assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
   })
 
@@ -104,7 +104,7 @@ describe("Raft in the simulator", () => {
 
   it("a recording that was written to a file and read replays the same run exactly", () => {
     const scenario = RaftKeyValue.make({ nodes: 3 })
-    for (const seed of [7, 8, 9]) {
+    for (const seed of [7, ...inSoak(8, 9)]) {
       const { counters, events, recording, traceHash } = Simulation.run(scenario, { ...options, seed, faults: "all" })
       const read = Recording.decode(Recording.encode(recording))
       if (read instanceof MalformedTape) throw read

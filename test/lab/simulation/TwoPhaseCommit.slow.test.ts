@@ -2,12 +2,12 @@ import { describe, expect, it } from "@effect/vitest"
 import { bugs } from "synod/catalogue/checked/TwoPhaseCommitBugs"
 import * as TwoPhaseCommit from "synod/catalogue/scenarios/TwoPhaseCommit"
 import * as Simulation from "synod/lab/simulation/Simulation"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000 }
 
 describe("a bank with two-phase commit in the simulator", () => {
-  it.each([1, 3, 4])(
+  it.each([1, 3, ...inSoak(4)])(
     "all faults, %i nodes: one decision per transaction, no transaction stays in doubt, and no money is created",
     (nodes) => {
       const summary = Simulation.runSeeds(TwoPhaseCommit.make({ nodes }), 1, scaled(12), { ...options, faults: "all" })

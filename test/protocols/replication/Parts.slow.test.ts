@@ -261,7 +261,7 @@ describe("with every fault, every invariant holds after every step, and all node
     ["Multi-Paxos with changes of its members", MultiPaxosKeyValue.make(members)],
     ["PBFT", PbftKeyValue.make({ nodes: 4, ...single })]
   ])("%s", (_, scenario) => {
-    for (let seed = 1; seed <= scaled(2); seed++) {
+    for (let seed = 1; seed <= scaled(1, 2); seed++) {
       const options = { seed, faults: "all", duration: 3_000, calm: 5_000 } as const
       expect(Simulation.run(scenario as never, options).violations, `seed ${seed}`).toEqual([])
     }

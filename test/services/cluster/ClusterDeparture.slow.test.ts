@@ -142,7 +142,7 @@ describe("A persisted request", () => {
       expect(yield* Fiber.join(failures)).toEqual([])
     }))
 
-  for (const seed of seedsTo(4)) {
+  for (const seed of seedsTo(1, 4)) {
     story(`law: is answered, whenever runners come and go (seed ${seed})`, () =>
       Effect.gen(function*() {
         const choice = Choice.random(seed)

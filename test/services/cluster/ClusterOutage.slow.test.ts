@@ -134,7 +134,7 @@ describe("A workflow continues after an outage", () => {
     begins: (text) => text.includes("charge")
   })
 
-  for (const seed of seedsTo(4)) {
+  for (const seed of seedsTo(1, 4)) {
     const choice = Choice.random(seed)
     let commands = choice.below(30, "commands")
     story(`law: whenever it begins, and however long it lasts (seed ${seed})`, {

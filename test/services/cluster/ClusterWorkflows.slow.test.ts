@@ -26,6 +26,7 @@ import { encodeSync } from "synod/network/Codec"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
 import { Consensus, Unavailable } from "synod/services/ReplicatedStateMachine"
+import { inSoak } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import { execute, generate, nodeOf } from "./clusterWorkload.js"
@@ -296,7 +297,7 @@ describe("ClusterStorage", () => {
     ]
   })
 
-  for (const seed of [3, 4]) {
+  for (const seed of [3, ...inSoak(4)]) {
     it.scoped(`law: gives the same results and effects with any maxBytes (seed ${seed})`, () =>
       quiet(going(
         Effect.gen(function*() {

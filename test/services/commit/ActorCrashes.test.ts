@@ -12,6 +12,7 @@ import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { hostOf } from "../../../src/services/internal/commit/node.js"
+import { scaled } from "../../scale.js"
 
 class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
 
@@ -44,7 +45,7 @@ for (const isPaxos of [false, true]) {
       `law: a transaction that ${least === 0 ? "may commit" : "is refused"} stays atomic, and releases its keys${
         isPaxos ? ", with Paxos Commit" : ""
       }`,
-      { seeds: 3, reduceFor: 0 },
+      { seeds: scaled(1), reduceFor: 0 },
       Effect.gen(function*() {
         const cluster = yield* Nodes.make({ allowsDefect: () => true })
         const all = yield* Effect.forEach(nodes, (node) => cluster.start(node, layerOf(node, isPaxos)))

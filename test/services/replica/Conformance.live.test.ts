@@ -15,6 +15,7 @@ import type { OutcomeUnknown, Status, Unavailable } from "synod/services/Replica
 import * as Storage from "synod/storage/Storage"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
+import { isSoak } from "../../scale.js"
 import { linkedCluster } from "../shared-log/cluster.js"
 import { etcdServer, isInstalled as isEtcdInstalled } from "../shared-log/etcdServer.js"
 import { postgres } from "../shared-log/postgres.js"
@@ -40,7 +41,7 @@ const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [
   ["PBFT", pbft]
 ]
 
-/** Each algorithm runs in memory and over TCP with files, and the first one also on the combinations between them. */
+/** Each algorithm runs in memory and over TCP with files, and in a soak the first one also on their combinations. */
 const grounds: ReadonlyArray<readonly [string, Grounds, "virtual" | "real"]> = [
   ["memory network, memory storage", memoryGrounds(), "virtual"],
   ["TCP, files", tcpGrounds(fileLayer), "real"],
@@ -116,7 +117,7 @@ const story = <E>(
 describe.sequential.each(algorithms)("KeyValue over %s: conformance", (_, algorithm) => {
   // a story ends after a number of operations, which takes long on a busy machine
   const timeout = 240_000
-  for (const [name, ground, time] of algorithm === Raft.layer ? grounds : grounds.slice(0, 2)) {
+  for (const [name, ground, time] of isSoak && algorithm === Raft.layer ? grounds : grounds.slice(0, 2)) {
     const law = `a linearizable history through a crash, a partition and a restart: ${name}`
     const run = (think: number) =>
       Effect.map(story(networked(algorithm, ground), think), (incarnations) => expect(incarnations).toBe(5))

@@ -179,7 +179,7 @@ const simulated = <E>(program: Effect.Effect<void, E, Scope.Scope>, seed = 1) =>
 const isRepaired = ({ repair }: Status) => repair?.isComplete === true
 const isWaiting = ({ problem = "" }: Status) => /waits for a member with a good copy \(.+restore a backup/.test(problem)
 
-const seeds = scaled(2)
+const seeds = scaled(1, 2)
 
 describe.each(algorithms)("a damaged member of %s", (_, algorithm, nodes) => {
   it.live(

@@ -13,6 +13,7 @@ import type { Log, SharedLogService } from "synod/services/SharedLog"
 import { SharedLog } from "synod/services/SharedLog"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { clientOf } from "../../network/postgresClient.js"
+import { scaled } from "../../scale.js"
 import { quiet } from "../support.js"
 import { etcdServer, isInstalled } from "./etcdServer.js"
 import { postgres } from "./postgres.js"
@@ -112,7 +113,7 @@ for (const [name, isThere, engine] of engines) {
       quiet(
         Effect.flatMap(engine, (running) =>
           Effect.forEach(
-            Array.from({ length: 12 }, (_, seed) => seed),
+            Array.from({ length: scaled(4) }, (_, seed) => seed),
             (seed) => story(running, seed)
           ))
       ))

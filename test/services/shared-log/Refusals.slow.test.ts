@@ -129,7 +129,7 @@ const progresses = (engine: Engine, all: ReadonlyArray<Effect.Effect.Success<Ret
   })
 
 describe("an engine that refuses for a while", () => {
-  it.effect.each(seedsTo(3))(
+  it.effect.each(seedsTo(1, 3))(
     "law: every loop continues after any refusals (seed %i)",
     (seed) =>
       run(

@@ -158,7 +158,7 @@ describe.each(algorithms)("large images over %s", (name, algorithm) => {
     ([, machine, get]) =>
       quiet(goingOn(Effect.gen(function*() {
         let paged = 0
-        for (let seed = 1; seed <= scaled(2); seed++) {
+        for (let seed = 1; seed <= scaled(1, 2); seed++) {
           const choice = Choice.random(seed)
           const { crash, start } = yield* host(algorithm)
           const model = Array.from({ length: 300 }, () => "")

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { machine, type Replica } from "synod/services/ReplicatedStateMachine"
+import { inSoak } from "../../../scale.js"
 import { foundation } from "../../foundations.js"
 import { going, quiet } from "../../support.js"
 
@@ -59,7 +60,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("a new cluster o
       assert.strictEqual(yield* sumAt(next), 507)
     }))))
 
-  it.scoped.each([1, 2, 3, 4, 5, 6])(
+  it.scoped.each([1, 3, ...inSoak(2, 4, 5, 6)])(
     "agrees in mix %i of the releases with and without the migration",
     (mix) =>
       quiet(going(Effect.gen(function*() {

@@ -17,6 +17,7 @@ import { Consensus, type Machine, machine } from "synod/services/ReplicatedState
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
 import * as Storage from "synod/storage/Storage"
+import { isSoak } from "../../../scale.js"
 import { type Algorithm, going, id, quiet } from "../../support.js"
 
 const abc = ["a", "b", "c"]
@@ -107,7 +108,10 @@ const pricesOf = (all: Items) => [all.size, ...new Set([...all].map(([, { price 
 describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("over %s", (_, algorithm) => {
   const moments = ["before the upgrade", "at the migration", "while it misses the migration", "afterwards"] as const
 
-  it.scoped.each(moments.flatMap((moment) => ["leader", "follower"].map((role) => ({ moment, role }))))(
+  const roles = algorithm === Raft.layer ? ["leader", "follower"] : ["follower", "leader"]
+  // outside a soak, each pair of a moment and a role runs over one of the algorithms
+  const cases = moments.flatMap((moment, i) => (isSoak ? roles : [roles[i % 2]!]).map((role) => ({ moment, role })))
+  it.scoped.each(cases)(
     "a $role with a damaged page $moment has the migrated values in the end",
     ({ moment, role }) =>
       quiet(going(

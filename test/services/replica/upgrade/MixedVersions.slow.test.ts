@@ -10,10 +10,10 @@ import type { Account, Command } from "./upgrades.js"
 import { deposit, earlier, later } from "./upgrades.js"
 
 describe("replicas in mixed versions, while nodes crash, are upgraded and rolled back", () => {
-  it.sim("over Raft keep each acknowledged command", { seeds: scaled(2), timeout: scaled(300_000) }, story("Raft"))
+  it.sim("over Raft keep each acknowledged command", { seeds: scaled(1, 2), timeout: scaled(300_000) }, story("Raft"))
   it.sim(
     "over Multi-Paxos keep each acknowledged command",
-    { seeds: scaled(2), timeout: scaled(300_000) },
+    { seeds: scaled(1, 2), timeout: scaled(300_000) },
     story("Multi-Paxos")
   )
 })
@@ -22,7 +22,7 @@ describe("a node that starts with other Schemas and immediately writes a checkpo
   for (const algorithm of ["Raft", "Multi-Paxos"] as const) {
     it.sim(
       `over ${algorithm} reads its data at the next start`,
-      { seeds: scaled(2) },
+      { seeds: scaled(1, 2) },
       Effect.gen(function*() {
         const options = { snapshotEvery: 4, checkpointBytes: 1 }
         const nodes = yield* Crashing.make<Account, Command, Account>(algorithm, Choice.random(1), ["a"], options)

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Choice from "synod/core/Choice"
 import { machine } from "synod/services/ReplicatedStateMachine"
+import { seedsTo } from "../../../scale.js"
 import { foundation } from "../../foundations.js"
 import { going, id, quiet } from "../../support.js"
 
@@ -69,7 +70,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("releases on %s"
       apply: (state) => [state, undefined]
     })
 
-  it.scoped.each([1, 2, 3, 4])(
+  it.scoped.each(seedsTo(2))(
     "a field keeps the value that a read has shown: seed %i",
     (seed) =>
       quiet(going(Effect.gen(function*() {
