@@ -104,6 +104,16 @@ story(
   }
 )
 
+story("nor the first calls of a node that starts", function*({ caller, host }) {
+  yield* host("a", [Shop], { sessionLifetime: 2_000 })
+  const wrong = yield* caller("wrong", [Shop])
+  yield* Effect.all([wrong.skew({ offsetMillis: day }), wrong.restart()])
+  yield* Effect.all([forAll(wrong, (id) => call(Shop, id, "pass")), wrong.skew({}), wrong.stop, Effect.sleep(8_000)])
+  const right = yield* wrong.restart()
+  yield* forAll(right, (id) => call(Shop, id, "note right"))
+  yield* expectNotes(right, ["right"])
+})
+
 story("nor those that follow while further sessions are forgotten", function*({ caller, cluster, host }) {
   const a = yield* host("a", [Shop], { sessionLifetime: 2_000 })
   const [wrong, right] = yield* Effect.forEach(["wrong", "right"], (name) => caller(name, [Shop]))

@@ -38,6 +38,8 @@ interface Waiting {
   unknown?: { readonly epoch: number; readonly detail: string } | undefined
   probe?: () => void
   isAbandoned?: boolean
+  /** What the node knew of stamps in the future when it stamped the call. */
+  caughtUpAt: number
 }
 
 /** Returns the detail of an outcome that tells its caller to wait. Only such refusals have layout 2. */
@@ -86,7 +88,8 @@ export class Caller {
         blocked,
         deadline: tasks.now() + timeout,
         resume,
-        isSent: false
+        isSent: false,
+        caughtUpAt: membership.caughtUpAt
       }
       this.waiting.set(this.keyOf(waiting), waiting)
       blocked?.probes.add(waiting.probe = () => this.probe(waiting))
@@ -127,7 +130,7 @@ export class Caller {
   onSend(call: Call<Uint8Array>): records.Terms | undefined {
     const waiting = this.waiting.get(this.keyOf(call))
     const timeout = (waiting?.deadline ?? -Infinity) - this.env.tasks.now()
-    if (waiting === undefined || timeout <= 0) return undefined
+    if (waiting === undefined || timeout <= 0 || this.needsStamp(waiting)) return undefined
     waiting.isSent = true
     const blocked = waiting.isAbandoned === true ? [] : waiting.blocked?.list()
     if (blocked !== undefined) waiting.last = { call, blocked: String(blocked) }
@@ -161,12 +164,18 @@ export class Caller {
     }))
   }
 
-  /** Makes a call again. Its earlier attempt was refused, and has ended. */
+  /** Whether a call has never left, and has a stamp that an owner may refuse, as the first calls after a start do. */
+  private needsStamp({ caughtUpAt, isSent, unknown }: Waiting): boolean {
+    return !isSent && unknown === undefined && caughtUpAt < this.env.membership.caughtUpAt
+  }
+
+  /** Makes a call again. Its earlier attempt was refused or has never left, and has ended. */
   private renew(waiting: Waiting): void {
     const { driver, membership } = this.env
     const { body, partition } = waiting
     this.waiting.delete(this.keyOf(waiting))
     waiting.unknown = undefined
+    waiting.caughtUpAt = membership.caughtUpAt
     waiting.sequence = nextSequence(driver.state, partition)
     this.waiting.set(this.keyOf(waiting), waiting)
     driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
@@ -181,6 +190,10 @@ export class Caller {
       const { deadline, unknown } = waiting
       const { epoch, owner } = driver.state.routes[waiting.partition]!
       if (unknown !== undefined && deadline > now && epoch > unknown.epoch) this.renew(waiting)
+      if (deadline > now && this.needsStamp(waiting)) {
+        driver.request({ _tag: "Abandon", partition: waiting.partition, sequence: waiting.sequence })
+        this.renew(waiting)
+      }
       if (deadline > now) continue
       this.abandon(waiting)
       if (unknown !== undefined) {

@@ -73,7 +73,7 @@ export class Membership {
   /** The rows of the hosts of 0.3.0 in an upgraded store. */
   private outdated: ReadonlyArray<string> = []
   /** The time of day at which it catches up with the stamps of calls. */
-  private caughtUpAt = 0
+  caughtUpAt = 0
   private lastBeat = 0
 
   constructor(
