@@ -1,7 +1,7 @@
-// Compiles and runs the code of the first pages as it stands there, and the examples that the package has.
+// Compiles the code of the guide as it stands there. Runs its first programs, and the examples that the package has.
 import assert from "node:assert/strict"
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import process from "node:process"
 import { root } from "../../package/manifest.mjs"
 import { needsEffect3 } from "../examples.mjs"
@@ -35,23 +35,35 @@ const runBank = async (application, data) => {
   return [Math.min(...all), Math.max(...all)]
 }
 
+/** Returns a file name and the code of each block of the guide. */
+const guideBlocks = () =>
+  readdirSync(join(root, "docs", "guide")).flatMap((page) =>
+    blocksOf(`docs/guide/${page}`, "ts(?: effect4)?").map((code, at) => [`${basename(page, ".md")}-${at}.ts`, code])
+  )
+
+const programOf = (page) => {
+  const blocks = blocksOf(`docs/guide/${page}.md`)
+  assert.equal(blocks.length, 1, `${page}.md must have exactly one program for this check to run`)
+  return blocks[0]
+}
+
 export const firstPages = async (applications) => {
-  const [[readme], first] = [blocksOf("README.md"), blocksOf("docs/guide/getting-started.md")]
-  assert.equal(first.length, 3, "the getting-started page has a block that this check does not run")
   const ports = await freePorts(3)
   const programs = {
-    "readme.ts": readme,
-    "actor.ts": first[0],
-    "bank.ts": first[1].replaceAll(/\b700(\d)\b/g, (_, n) => ports[n - 1]),
-    "bank.test.ts": first[2]
+    "readme.ts": blocksOf("README.md")[0],
+    "account.ts": programOf("getting-started"),
+    "calls.ts": programOf("calls"),
+    "events.ts": programOf("events"),
+    "bank.ts": programOf("cluster").replaceAll(/\b700(\d)\b/g, (_, n) => ports[n - 1]),
+    "bank.test.ts": programOf("testing")
   }
-  const only4 = blocksOf("docs/reference/effect-4.md", "ts effect4").map((code, at) => [`block${at}.ts`, code])
-  for (const [name, code] of only4) writeFileSync(join(applications[4], name), code)
+  const blocks = guideBlocks()
+  for (const [name, code] of blocks) writeFileSync(join(applications[4], name), code)
   for (const application of Object.values(applications)) {
     for (const [name, code] of Object.entries(programs)) writeFileSync(join(application, name), code)
   }
   // `npm run docs:check` does this for Effect 3
-  await checkTypes(applications[4], [...Object.keys(programs), ...only4.map(([name]) => name)])
+  await checkTypes(applications[4], ["readme.ts", ...blocks.map(([name]) => name)])
 
   // each edition continues with the data of the one before
   const data = join(applications[4], "run")
@@ -59,8 +71,10 @@ export const firstPages = async (applications) => {
   let [wallet, bank] = [0, 0]
   for (const application of [applications[4], applications[3]]) {
     const lastLine = async (name) => (await node([join(application, name)], data)).trim().split("\n").at(-1)
-    assert.equal(await lastLine("actor.ts"), "5")
     assert.equal(await lastLine("readme.ts"), String(wallet += 5))
+    assert.equal(await lastLine("account.ts"), String(wallet))
+    assert.equal(await lastLine("calls.ts"), "[ 4, 4, 'sold out' ]")
+    assert.equal(await lastLine("events.ts"), "1 hello")
     const [lowest, highest] = await runBank(application, data)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
