@@ -112,7 +112,7 @@ story("nor the first calls of a node that starts", function*({ caller, host }) {
   const right = yield* wrong.restart()
   yield* forAll(right, (id) => call(Shop, id, "note right"))
   yield* expectNotes(right, ["right"])
-})
+}, { wrap: (store) => ({ ...store, coordinate: (...given) => Effect.delay(store.coordinate(...given), 20) }) })
 
 story("nor those that follow while further sessions are forgotten", function*({ caller, cluster, host }) {
   const a = yield* host("a", [Shop], { sessionLifetime: 2_000 })
