@@ -8,10 +8,10 @@ import { choose, chooseHeadline, type Names, UnknownName } from "./harness/Choic
 import type { Selected } from "./harness/Headline.js"
 import { fdatasyncMillis, load, machine } from "./harness/Machine.js"
 import { measure, Mismatch, type Outcome, type Plan, roundsOf } from "./harness/Measure.js"
-import { fill, pages } from "./harness/page/pages.js"
+import { fill, pages, shown } from "./harness/page/pages.js"
 import { speedTable } from "./harness/page/speed.js"
 import { lines, table } from "./harness/Report.js"
-import { fileOf, merge, partOf, type Run, stored } from "./harness/Results.js"
+import { fileOf, merge, partOf, type Run, stored, textOf } from "./harness/Results.js"
 import { open, type Session, WorkerFailed } from "./harness/Session.js"
 import type { Group, Implementation, Suite } from "./harness/Suite.js"
 import { headline } from "./headline.js"
@@ -115,7 +115,7 @@ const runHeadline = async (options: Options, interruption: AbortSignal): Promise
     if (selected.isFullSize && !quick) await publish(selected.suite, run, options)
   }
   if (runs.length > 0) {
-    await store(`headline${partOf(options)}`, runs, options)
+    await store(`headline${partOf(options)}`, quick ? runs : shown("headline", runs), options)
     if (!quick) await writePages(options)
     if (!options.json) process.stdout.write(`${speedTable(headline, runs)}\n`)
   }
@@ -191,12 +191,12 @@ const raw = (outcomes: ReadonlyArray<Outcome>): NonNullable<Run["raw"]> =>
 
 const store = (name: string, runs: ReadonlyArray<Run>, { write }: Options): Promise<void> => {
   mkdirSync(dirname(fileOf(name)), { recursive: true })
-  return write(fileOf(name), `${JSON.stringify(runs, undefined, 1)}\n`)
+  return write(fileOf(name), textOf(runs))
 }
 
 /** Adds a full-size run to the results of its suite, and to the pages. */
 const publish = async (suite: Suite, run: Run, options: Options): Promise<void> => {
-  await store(suite.name, merge(suite.groups, stored(suite.name), run), options)
+  await store(suite.name, shown(suite.name, merge(suite.groups, stored(suite.name), run)), options)
   await writePages(options)
 }
 

@@ -31,7 +31,7 @@ export interface Run {
   readonly before?: { readonly load: number }
   readonly after?: { readonly load: number }
   readonly lines: ReadonlyArray<Comparison>
-  /** The rounds of each implementation. Absent if only the summary of a run was kept. */
+  /** The rounds of each implementation. Only the files of other sizes keep them. */
   readonly raw?: ReadonlyArray<{ readonly name: string }>
 }
 
@@ -44,6 +44,10 @@ export const fileOf = (name: string): string => join(root, "benchmarks", "result
 
 export const stored = (name: string): ReadonlyArray<Run> =>
   existsSync(fileOf(name)) ? JSON.parse(readFileSync(fileOf(name), "utf8")) : []
+
+/** The content of a file of results: a JSON array with one run a line. */
+export const textOf = (runs: ReadonlyArray<Run>): string =>
+  `[\n${runs.map((run) => JSON.stringify(run)).join(",\n")}\n]\n`
 
 /** The names of a group and of its implementations. */
 export interface Known {

@@ -1,9 +1,9 @@
 /** The stored results of the benchmarks, and the pages that are generated from them. */
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
-import { fill, pages, questionOf } from "../../benchmarks/harness/page/pages.js"
+import { fill, pages, shown } from "../../benchmarks/harness/page/pages.js"
 import { type Question, tableOf } from "../../benchmarks/harness/page/tables.js"
-import { merge, partOf, type Run, stored } from "../../benchmarks/harness/Results.js"
+import { merge, partOf, type Run, stored, textOf } from "../../benchmarks/harness/Results.js"
 import { questions } from "../../benchmarks/questions.js"
 import { alone, line, run } from "./runs.js"
 
@@ -20,11 +20,15 @@ describe("the pages", () => {
     expect(marks.toSorted()).toEqual(["headline", ...Object.keys(questions)].toSorted())
   })
 
-  it("have a question for each stored case", () => {
+  it("show all that is stored, which has one run a line", () => {
     const names = fs.readdirSync(new URL("benchmarks/results", root))
       .flatMap((file) => /^([a-z-]+)\.json$/.exec(file)?.[1] ?? [])
     expect(names.length).toBeGreaterThan(5)
-    for (const { group, suite } of names.flatMap(stored)) expect(questionOf(suite, group), group).toBeDefined()
+    for (const name of names) {
+      const text = read(`benchmarks/results/${name}.json`)
+      expect(text === textOf(shown(name, stored(name))), name).toBe(true)
+      expect(text.trim().split("\n").slice(1, -1), name).toHaveLength(stored(name).length)
+    }
   })
 
   it("keep their text, and the README its table until there is a run", () => {
@@ -105,6 +109,23 @@ describe("the stored results", () => {
     expect(partOf({ quick: false })).toBe("")
     expect(partOf({ operations: 10, quick: false })).toBe(".part")
     expect(partOf({ operations: 10, quick: true })).toBe(".quick")
+  })
+
+  it("keep only the comparisons that a table shows, and no single rounds", () => {
+    const tcp = { suite: "tcp" }
+    const hidden = line(3, "a", { implementation: "hand-shaped codec" })
+    expect(
+      shown("tcp", [run("get", [line(2), hidden], { ...tcp, raw: [{ name: "ours" }] }), run("put", [hidden], tcp)])
+    )
+      .toEqual([run("get", [line(2)], tcp)])
+
+    const ours = { implementation: "synod/client" }
+    const lines = [line(2, "etcd over gRPC", ours), line(3, "gone", ours), line(4, "etcd over gRPC")]
+    expect(summary(shown("headline", [
+      run("put by fibers", lines, { suite: "replicated" }),
+      run("gone", lines, { suite: "replicated" }),
+      run("get by fibers", [{ ...alone(5), ...ours }], { suite: "replicated" })
+    ]))).toEqual([["put by fibers", "etcd over gRPC", 2], ["get by fibers", undefined, 5]])
   })
 
   it("replace only the repeated comparisons, in the order of the suite", () => {

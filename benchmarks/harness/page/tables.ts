@@ -19,7 +19,7 @@ export interface Question {
   readonly suite: string
   /** Defaults to all cases of the suite that no earlier question has. */
   readonly cases?: RegExp
-  /** Implementations and further figures that only the file of results has. */
+  /** Implementations and further figures that only the command prints. */
   readonly without?: ReadonlyArray<string>
   /** The further figures to show. `latency` has the percentiles. */
   readonly figures?: ReadonlyArray<string>
@@ -126,10 +126,12 @@ const implementationRows: Layout = (all, { figures = [] }, mark) => {
 
 const layouts = { list: caseRows, figures: figureRows, implementations: implementationRows }
 
+export const shows = ({ without = [] }: Question, { implementation, peer }: Comparison): boolean =>
+  !without.some((name) => name === implementation || name === peer?.name)
+
 /** Returns the table and its legend. The runs of each case must be in the order of their time. */
 export const tableOf = (question: Question, runs: ReadonlyArray<Run>): string => {
-  const isShown = (name: string | undefined): boolean => !(question.without ?? []).some((one) => one === name)
-  const all = foundIn(runs).filter(({ line }) => isShown(line.implementation) && isShown(line.peer?.name))
+  const all = foundIn(runs).filter(({ line }) => shows(question, line))
   if (all.length === 0) return "Not measured."
   const { legend, mark } = originsOf(distinct(all.map(({ run }) => run)))
   return `${(question.layout === undefined ? caseRows : layouts[question.layout])(all, question, mark)}\n\n${legend}`
