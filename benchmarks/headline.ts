@@ -1,5 +1,5 @@
 /**
- * The rows of the README's table. Each is what a user gets through the documented interface with default options, or
+ * The rows of the headline table. Each is what a user gets through the documented interface with default options, or
  * its text names the condition. The sizes keep a run below ten minutes on two cores.
  */
 import type { Row } from "./harness/Headline.js"
@@ -10,6 +10,25 @@ const grpc = "etcd over gRPC"
 const searches = (model: string, label: string) => ({ group: `${model}, a process for each search`, label })
 
 export const headline: ReadonlyArray<Row> = [
+  {
+    text: "durable actors on one node behind `node:http`, 1 or 64 in flight: requests a second",
+    brief: "durable actors, one node, 1 or 64 in flight: requests/s",
+    suite: "durable",
+    cases: [
+      { group: "one at a time", label: "1 in flight" },
+      { group: "1,000 ids, 64 in flight", label: "64 in flight", shares: { [restate]: 0.5 } }
+    ],
+    ours: "DurableActor over Raft",
+    others: [restate, "Durable Objects in workerd"]
+  },
+  {
+    text: "the same on three nodes, 64 in flight",
+    brief: "durable actors, three nodes, 64 in flight: requests/s",
+    suite: "durable",
+    cases: [{ group: "three nodes, 1,000 ids, 64 in flight", shares: { [restate]: 0.5 } }],
+    ours: "DurableActor over Raft, three nodes",
+    others: [restate]
+  },
   {
     text: "actors with plain handlers, `unsafeTell` and unbounded mailboxes: " +
       "messages or round trips a CPU second, six workloads",
@@ -27,6 +46,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "the same with handlers that return an Effect and use `tell`, five workloads",
+    brief: "in-memory actors with Effects: operations/CPU s",
     suite: "actor",
     cases: [
       { group: "effectful ping-pong", label: "ping-pong", size: 2 },
@@ -49,23 +69,6 @@ export const headline: ReadonlyArray<Row> = [
     others: [erlang]
   },
   {
-    text: "durable actors on one node behind `node:http`, 1 or 64 in flight: requests a second",
-    suite: "durable",
-    cases: [
-      { group: "one at a time", label: "1 in flight" },
-      { group: "1,000 ids, 64 in flight", label: "64 in flight", shares: { [restate]: 0.5 } }
-    ],
-    ours: "DurableActor over Raft",
-    others: [restate, "Durable Objects in workerd"]
-  },
-  {
-    text: "the same on three nodes, 64 in flight",
-    suite: "durable",
-    cases: [{ group: "three nodes, 1,000 ids, 64 in flight", shares: { [restate]: 0.5 } }],
-    ours: "DurableActor over Raft, three nodes",
-    others: [restate]
-  },
-  {
     text: "three `synod node`, `synod/client`, 256 in flight: puts a second",
     suite: "replicated",
     cases: [{ group: "put by fibers", shares: { [grpc]: 0.25 } }],
@@ -81,6 +84,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "three `synod node`, an HTTP request for each put, 256 in flight: puts a second",
+    brief: "key-value store, three nodes, 256 in flight: small puts/s",
     suite: "replicated",
     cases: [{ group: "put over HTTP", size: 0.125 }],
     ours: "synod node",
@@ -88,6 +92,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "`withLock` in a loop at a follower of three nodes, without contention: locks a second",
+    brief: "`withLock`, three nodes, one caller: locks/s",
     suite: "lock",
     cases: [{ group: "uncontended", size: 0.4, shares: { "etcd v3lock": 0.25 } }],
     ours: "withLock in a follower",

@@ -18,7 +18,7 @@ import { headline } from "./headline.js"
 
 /** The options of the command. */
 export interface Options extends Names {
-  /** Defaults to 5, and to 3 for the README's table. */
+  /** Defaults to 5, and to 3 for the headline table. */
   readonly rounds?: number | undefined
   readonly quick: boolean
   /** The number of operations in a round. Defaults to that of each case. */

@@ -4,6 +4,7 @@ import type { Question } from "./harness/page/tables.js"
 const latency = ["latency"]
 const costs = ["bytes", "syncs", "ms", "idle: messages a second"]
 const costsOfAsks = ["bytes", "syncs", "commits", "ms", "idle: messages a second", "idle: bytes a second"]
+const scaling: Question = { suite: "scaling", isSimulated: true }
 
 export const questions: { readonly [name: string]: Question } = {
   "plain-handlers": {
@@ -32,6 +33,7 @@ export const questions: { readonly [name: string]: Question } = {
   "commit": { suite: "commit", layout: "list", figures: latency },
   "detector": {
     suite: "detector",
+    isSimulated: true,
     layout: "implementations",
     figures: ["detection, s", "messages per node and second"]
   },
@@ -42,8 +44,8 @@ export const questions: { readonly [name: string]: Question } = {
   "tcp": { suite: "tcp", without: ["hand-shaped codec"] },
   "log": { suite: "log" },
   "runtime": { suite: "runtime" },
-  "scaling-puts": { suite: "scaling", cases: /^puts/, figures: costs },
-  "scaling-nodes": { suite: "scaling", cases: /replicas|hosts/, figures: costsOfAsks },
-  "scaling-partitions": { suite: "scaling", cases: /partitions/, figures: costsOfAsks },
-  "scaling-actors": { suite: "scaling", figures: costsOfAsks }
+  "scaling-puts": { ...scaling, cases: /^puts/, figures: costs },
+  "scaling-nodes": { ...scaling, cases: /replicas|hosts/, figures: costsOfAsks },
+  "scaling-partitions": { ...scaling, cases: /partitions/, figures: costsOfAsks },
+  "scaling-actors": { ...scaling, figures: costsOfAsks }
 }

@@ -28,7 +28,7 @@ const knownCases = ({ cases }: Names, groups: ReadonlyArray<Group>): void => {
   }
 }
 
-/** The cases of the README's table. */
+/** The cases of the headline table. */
 export const chooseHeadline = (options: Names): ReadonlyArray<Selected> => {
   const all = select(headline, suites)
   knownCases(options, all.map(({ group }) => group))

@@ -1,4 +1,4 @@
-/** Selects the cases and implementations of the README's table from the suites. */
+/** Selects the cases and implementations of the headline table from the suites. */
 import type { Group, Suite } from "./Suite.js"
 
 export interface Case {
@@ -16,6 +16,8 @@ export interface Case {
 export interface Row {
   /** Names the unit, and each condition that a user does not get by default. */
   readonly text: string
+  /** The text in the README, which has only the rows with one. */
+  readonly brief?: string
   readonly suite: string
   readonly cases: ReadonlyArray<Case>
   readonly ours: string

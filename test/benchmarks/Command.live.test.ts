@@ -23,7 +23,7 @@ describe.sequential("synod bench", () => {
     [["headline", "--operations", "10"], "headline has its own peers and sizes"],
     [["log", "--rewrite"], "--rewrite measures nothing"],
     // this also finds a name in headline.ts that the suites do not have
-    [["headline", "--case", "nothing"], "--case nothing: no group of these suites; there are ping-pong"],
+    [["headline", "--case", "nothing"], "--case nothing: no group of these suites; there are one at a time"],
     [["--rounds", "0"], "--rounds must be an integer from 1 to 1000000000, got \"0\""],
     [["--operations", "0"], "--operations must be an integer from 1 to 1000000000, got \"0\""]
   ])("%j is bad usage", async (args, expected) => {
@@ -72,7 +72,7 @@ describe.sequential("synod bench", () => {
     assert.notProperty(JSON.parse(stdout), "peer")
   })
 
-  it("says in the README's table that a peer is missing, and publishes no quick figures", async () => {
+  it("says in the headline table that a peer is missing, and publishes no quick figures", async () => {
     const published = () => ["README.md", "benchmarks/README.md"].map((page) => readFileSync(join(root, page), "utf8"))
     const before = published()
     const args = ["bench", "headline", "--case", "remote asks", "--quick", "--rounds", "1"]

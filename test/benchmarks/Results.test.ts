@@ -17,7 +17,7 @@ describe("the pages", () => {
 
   it("have each question once", () => {
     const marks = pages.flatMap((page) => [...read(page).matchAll(/<!-- figures of (.*) -->/g)].map(([, name]) => name))
-    expect(marks.toSorted()).toEqual(["headline", ...Object.keys(questions)].toSorted())
+    expect(marks.toSorted()).toEqual(["headline", "overview", ...Object.keys(questions)].toSorted())
   })
 
   it("show all that is stored, which has one run a line", () => {
@@ -75,6 +75,10 @@ describe("a table", () => {
       "Synod 1.0, 2 cores of one, Node.js 20, Effect 3, 5 rounds, load 1.0 to 3.0. " +
       "ᵃ Synod 2.0 with a flag, 4 cores of two, 1 round, load 1.0 to 3.0."
     ])
+  })
+
+  it("of virtual time names its version, and no machine", () => {
+    expect(rows([run("put", [line(2)])], { isSimulated: true }).at(-1)).toBe("Synod 1.0, in virtual time.")
   })
 
   it("leaves out the implementations that its question excludes", () => {

@@ -2,7 +2,7 @@
 import type { Run } from "../Results.js"
 import { distinct, span } from "./cells.js"
 
-const originOf = ({ condition, machine: { cores, cpu, effect, node }, version }: Run): string =>
+export const originOf = ({ condition, machine: { cores, cpu, effect, node }, version }: Run): string =>
   [
     `Synod ${version}${condition === undefined ? "" : ` with ${condition}`}`,
     `${cores} cores of ${cpu}`,
@@ -30,7 +30,10 @@ export interface Origins {
   readonly legend: string
 }
 
-export const originsOf = (runs: ReadonlyArray<Run>): Origins => {
+/** Describes runs in virtual time, whose figures do not depend on the machine. */
+export const simulated = (runs: ReadonlyArray<Run>): string => `Synod ${runs[0]!.version}, in virtual time`
+
+export const originsOf = (runs: ReadonlyArray<Run>, textOf = describe): Origins => {
   const from = (origin: string) => runs.filter((run) => originOf(run) === origin)
   const origins = distinct(runs.map(originOf)).toSorted((a, b) => from(b).length - from(a).length)
   const markOf = (origin: string): string => {
@@ -39,6 +42,6 @@ export const originsOf = (runs: ReadonlyArray<Run>): Origins => {
   }
   return {
     mark: (run) => markOf(originOf(run)),
-    legend: origins.map((origin) => `${markOf(origin)} ${describe(from(origin))}.`.trim()).join(" ")
+    legend: origins.map((origin) => `${markOf(origin)} ${textOf(from(origin))}.`.trim()).join(" ")
   }
 }

@@ -2,7 +2,7 @@
 import { headline } from "../../headline.js"
 import { questions } from "../../questions.js"
 import type { Comparison, Run } from "../Results.js"
-import { speedTable } from "./speed.js"
+import { briefTable, speedTable } from "./speed.js"
 import { shows, tableOf } from "./tables.js"
 
 /** The pages that have marks, relative to the checkout. */
@@ -27,17 +27,20 @@ const isInQuestion = ({ group, suite }: Run, line: Comparison): boolean => {
 export const shown = (file: string, runs: ReadonlyArray<Run>): ReadonlyArray<Run> => {
   const isShown = file === "headline" ? isInHeadline : isInQuestion
   return runs
-    .map(({ raw: _, ...run }) => ({ ...run, lines: run.lines.filter((line) => isShown(run, line)) }))
+    .map(({ raw: _raw, ...run }) => ({ ...run, lines: run.lines.filter((line) => isShown(run, line)) }))
     .filter(({ lines }) => lines.length > 0)
 }
 
 const marked = /(<!-- figures of ([a-z-]+) -->)[^]*?(<!-- end of figures -->)/g
 
-/** Replaces each table of a page. That of the README stays as it is while there is no run for it. */
+/** Replaces each table of a page. The headline tables stay as they are while there is no run for them. */
 export const fill = (page: string, runsOf: (name: string) => ReadonlyArray<Run>): string =>
   page.replaceAll(marked, (whole, begin: string, name: string, end: string) => {
     const between = (text: string): string => `${begin}\n\n${text}\n\n${end}`
-    if (name === "headline") return runsOf(name).length === 0 ? whole : between(speedTable(headline, runsOf(name)))
+    if (name === "headline" || name === "overview") {
+      const runs = runsOf("headline")
+      return runs.length === 0 ? whole : between((name === "headline" ? briefTable : speedTable)(headline, runs))
+    }
     const question = questions[name]
     if (question === undefined) throw new Error(`benchmarks/questions.ts has no table "${name}"`)
     const { suite } = question

@@ -1,9 +1,9 @@
-/** The table of the README, from the runs of `synod bench headline`. */
+/** The headline table and its short form for the README, from the runs of `synod bench headline`. */
 import type { Row } from "../Headline.js"
 import { short } from "../Report.js"
 import type { Run } from "../Results.js"
 import { advantageOf, distinct, type Found, foundIn, isLoss, markdown, otherOf, ratioText, span } from "./cells.js"
-import { originsOf } from "./origins.js"
+import { originOf, originsOf } from "./origins.js"
 
 const absent = "not measured"
 
@@ -26,14 +26,32 @@ const ratiosOf = (row: Row, found: ReadonlyArray<Found>): string => {
   return `${span(ratios, ratioText)}${named}`
 }
 
+const rateOf = (own: ReadonlyArray<Found> | undefined): string =>
+  own === undefined ? absent : span(own.map(({ line }) => line.ours.median), short)
+
+/** Has one line for each row with a brief text. The caption names the origins of only these rows. */
+export const briefTable = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): string => {
+  const all = foundIn(runs)
+  const chosen = rows.filter(({ brief }) => brief !== undefined)
+  const cells = chosen.map((row) => {
+    const ratios = row.others.map((other) => {
+      const found = eachCase(row, all, other)
+      return `${other}: ${found === undefined ? absent : span(found.map((one) => advantageOf(one)!), ratioText)}`
+    })
+    return [row.brief!, rateOf(eachCase(row, all)), ratios.join("; ")]
+  })
+  const origins = distinct(chosen.flatMap((row) => eachCase(row, all) ?? []).map(({ run }) => originOf(run)))
+  return `${markdown(["case", "Synod", "ratio to other systems"], cells)}\n\n` +
+    "A ratio above 1 means that Synod is faster, a loss is bold, and a range covers several workloads." +
+    (origins.length === 0 ? "" : ` Measured with ${origins.join(" and with ")}.`)
+}
+
 export const speedTable = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): string => {
   const all = foundIn(runs)
   const { legend, mark } = originsOf(runs)
   const cells = rows.flatMap((row) => {
     const own = eachCase(row, all)
-    const figure = own === undefined
-      ? absent
-      : span(own.map(({ line }) => line.ours.median), short) + distinct(own.map(({ run }) => mark(run))).join("")
+    const figure = rateOf(own) + distinct((own ?? []).map(({ run }) => mark(run))).join("")
     return row.others.map((other, i) => {
       const found = eachCase(row, all, other)
       return [

@@ -13,7 +13,7 @@ import {
   span,
   twoDigits
 } from "./cells.js"
-import { type Origins, originsOf } from "./origins.js"
+import { type Origins, originsOf, simulated } from "./origins.js"
 
 export interface Question {
   readonly suite: string
@@ -28,6 +28,8 @@ export interface Question {
    * `figures` has a row for each figure, and `implementations` one for each implementation.
    */
   readonly layout?: "list" | "figures" | "implementations"
+  /** The figures are from virtual time, so the legend names no machine. */
+  readonly isSimulated?: true
 }
 
 type Layout = (all: ReadonlyArray<Found>, question: Question, mark: Origins["mark"]) => string
@@ -133,6 +135,6 @@ export const shows = ({ without = [] }: Question, { implementation, peer }: Comp
 export const tableOf = (question: Question, runs: ReadonlyArray<Run>): string => {
   const all = foundIn(runs).filter(({ line }) => shows(question, line))
   if (all.length === 0) return "Not measured."
-  const { legend, mark } = originsOf(distinct(all.map(({ run }) => run)))
+  const { legend, mark } = originsOf(distinct(all.map(({ run }) => run)), question.isSimulated && simulated)
   return `${(question.layout === undefined ? caseRows : layouts[question.layout])(all, question, mark)}\n\n${legend}`
 }
