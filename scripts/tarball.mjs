@@ -7,7 +7,8 @@
 // 4. Node.js and bundlers get the same names from their different files, and a bundle has only what it uses;
 // 5. a bundle needs no optional package, unless its module is made for that package;
 // 6. the package is small, prints its version, and names lines of src in stack traces;
-// 7. publint and attw find no fault.
+// 7. `synod/durable` has the modules of `synod`, and loads only what durable actors need;
+// 8. publint and attw find no fault.
 // usage: node scripts/tarball.mjs, after a build
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
@@ -27,6 +28,7 @@ import { dirname, join } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { supportedModules } from "./modules.mjs"
+import { checkLoads } from "./package/loads.mjs"
 import { isPublic, manifest, namesIn, root } from "./package/manifest.mjs"
 
 const maxBytes = 20_000_000
@@ -250,6 +252,7 @@ try {
     }
   }
   console.log(`joined modules: ${single.length} compared`)
+  console.log(checkLoads(installed))
 
   bundleWithoutOptional(open.filter((name) => !integrations.test(name)).map(specifier))
   const extra = optionalIn(

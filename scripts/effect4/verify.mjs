@@ -11,6 +11,7 @@ import { tmpdir } from "node:os"
 import { delimiter, dirname, join, resolve } from "node:path"
 import process from "node:process"
 import { parseArgs } from "node:util"
+import { checkLoads } from "../package/loads.mjs"
 import { root } from "../package/manifest.mjs"
 import { install, stage, staged } from "./stage.mjs"
 import { installed, linked } from "./verify/applications.mjs"
@@ -152,6 +153,7 @@ const parts = {
   runtime: runtimeTests,
   live: liveTests,
   swarm: () => swarm(scale > 1 ? 10 * scale : 3),
+  loads: async () => checkLoads(join((await applications())[4], "node_modules", "synod")),
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),

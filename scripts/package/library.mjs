@@ -28,17 +28,20 @@ const reached = (first, getModuleInfo) => {
 
 /**
  * Returns the joined file of each module that `synod` imports. Other modules may need optional packages, and remain
- * apart. Each folder has up to three files, so that a module loads Effect and Schema only if it needs them.
+ * apart. Each folder has up to three files, so that a module loads Effect and Schema only if it needs them. What
+ * `synod/durable` does not import is in three more files.
  */
 const filesOf = (home, getModuleInfo) => {
   const files = new Map()
+  const durable = reached(fileOf(home, "durable"), getModuleInfo)
   for (const id of reached(fileOf(home, "index"), getModuleInfo)) {
     const [room, ...rest] = nameOf(home, id).split("/")
     if (!isAbsolute(id) || rest.length === 0) continue
     const packages = [...reached(id, getModuleInfo)].filter((other) => !isAbsolute(other))
     const weight = packages.length === 0 ? "pure" : packages.includes("effect/Schema") ? "schema" : "effect"
-    // the explorer imports the catalogue, and the public modules of the codecs are in `network`
-    files.set(id, `${rest[0] === "explorer" ? rest[0] : room === "codec" ? "network" : room}-${weight}`)
+    // the checker does not need the explorer, and the public modules of the codecs are in `network`
+    const folder = rest[0] === "explorer" ? rest[0] : room === "codec" ? "network" : room
+    files.set(id, `${folder}-${weight}${durable.has(id) ? "" : "-rest"}`)
   }
   return files
 }
