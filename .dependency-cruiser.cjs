@@ -43,8 +43,8 @@ const rooms = {
   "lab/model": modelled,
   "lab/simulation": modelled,
   "lab/checker": modelled,
-  "lab/testing": [...served, "durable", ...searched, "catalogue", "lab/explorer"],
-  "lab/explorer": [...served, ...searched, "catalogue"],
+  "lab/testing": [...served, "durable", ...searched, "lab/explorer"],
+  "lab/explorer": [...served, ...searched],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
   contract: [...ground, "edition"],
@@ -129,6 +129,7 @@ const shared = {
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/checker/internal/space/premises": ["cli/internal/check/"],
   "lab/checker/internal/vacuity": ["cli/Verify"],
+  "lab/consistency/internal/registerHistory": ["lab/explorer/", "catalogue/published/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
   "lab/model/internal/(?!Hooks)": ["lab/checker/"]
 }
@@ -222,6 +223,20 @@ module.exports = {
       severity: "error",
       from: { path: "^src/[^/]+\\.ts$" },
       to: { path: "^src/(cli/|.*/internal/)" }
+    },
+    {
+      name: "entry-durable",
+      comment: "synod/durable exports only modules of the runtime.",
+      severity: "error",
+      from: { path: "^src/durable\\.ts$" },
+      to: { pathNot: `^src/(${["durable", ...served].join("|")})/` }
+    },
+    {
+      name: "entry-lab",
+      comment: "synod/lab and synod/testing do not load the catalogue, also not through another index module.",
+      severity: "error",
+      from: { path: "^src/(lab|testing)\\.ts$" },
+      to: { path: "^src/(catalogue/|(catalogue|deprecated|index)\\.ts$)" }
     },
     {
       name: "optional-peers",

@@ -11,12 +11,12 @@ const root = fileURLToPath(new URL("..", import.meta.url))
 
 const arrows = {
   cli: ["swarm"],
-  swarm: ["lab/testing", "client", "server", "durable"],
+  swarm: ["lab/testing", "catalogue", "client", "server", "durable"],
   server: ["services", "contract", "input"],
   input: ["network"],
   client: ["contract", "time"],
   contract: ["core", "edition"],
-  "lab/explorer": ["services", "catalogue"],
+  "lab/explorer": ["services", "lab/simulation", "lab/checker"],
   "lab/testing": ["lab/explorer", "durable"],
   catalogue: ["lab/simulation", "lab/checker"],
   "lab/simulation": ["lab/model"],
@@ -122,6 +122,8 @@ file("src/services/FromTest.ts", "../../test/setup.js", "inside-src")
 file("test/setup.ts")
 file("src/cellar/Wine.ts", "../core/Room.js", "known-room")
 file("src/index.ts", "./actor/Room.js")
+file("src/durable.ts", "./lab/model/Room.js", "entry-durable")
+file("src/lab.ts", "./catalogue/Room.js", "entry-lab")
 file("src/one.ts", "./actor/internal/fiber.js", "barrel")
 file("src/two.ts", "./cli/Room.js", "barrel")
 

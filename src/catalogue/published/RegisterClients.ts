@@ -7,6 +7,7 @@
 import type { NodeId } from "../../core/NodeId.js"
 import * as NodeIds from "../../core/NodeId.js"
 import type { Outbox, Protocol, Types } from "../../core/Protocol.js"
+import { initialValue, type Operation, type RegisterHistory } from "../../lab/consistency/internal/registerHistory.js"
 import { whole, word } from "../../lab/model/Entry.js"
 import type { NetworkModel } from "../../lab/model/NetworkModel.js"
 import * as NetworkModels from "../../lab/model/NetworkModel.js"
@@ -29,8 +30,7 @@ export interface ClientState {
 
 export type RegisterTypes<S, M> = Types<{ state: ClientState | S; message: RegisterMessage<M> }>
 
-/** The initial value of a register. */
-export const initialValue = ""
+export { initialValue, type RegisterHistory }
 
 /** Returns the nodes, servers first. The id of a node is its position. */
 export const registerNodes = (servers: number, clients: number): ReadonlyArray<NodeId> =>
@@ -66,21 +66,6 @@ export const registerClient = <S, M>(servers: number, puts: number): Protocol<Re
       return state
     }
   }
-}
-
-/**
- * A completed or open operation, with the number of the last completed operation of each other client when it began.
- */
-interface Operation {
-  readonly kind: "put" | "get"
-  /** The value that was written or read. */
-  readonly value: string | undefined
-  readonly seen: { readonly [client: string]: number }
-}
-
-/** The completed operations of each client, and the open one. */
-export type RegisterHistory = {
-  readonly [client: string]: { readonly done: ReadonlyArray<Operation>; readonly open: Operation | undefined }
 }
 
 /** Records the operations of the clients. */

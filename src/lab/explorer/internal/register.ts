@@ -2,10 +2,9 @@
  * Reads the operations of the register examples, whose clients are nodes, from the history in their models, and checks
  * them for linearizability.
  */
-import type { RegisterHistory } from "../../../catalogue/published/RegisterClients.js"
-import { initialValue } from "../../../catalogue/published/RegisterClients.js"
 import type { Event } from "../../consistency/History.js"
 import { fromEvents, MalformedHistory } from "../../consistency/History.js"
+import { initialValue, type RegisterHistory } from "../../consistency/internal/registerHistory.js"
 import { check } from "../../consistency/Linearizability.js"
 import type { RegisterInput, Value } from "../../consistency/Specification.js"
 import { register } from "../../consistency/Specification.js"
