@@ -1,12 +1,12 @@
 // The modules that users can import. docs/reference/modules.md lists the supported ones, and released-modules.txt those that a
 // version has released. As a program, this file checks that every other public module is described by a page.
 // usage: node scripts/modules.mjs
-import { readdirSync, readFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { posix } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
+import { namesIn, root } from "./package/manifest.mjs"
 
-const root = fileURLToPath(new URL("..", import.meta.url))
 const read = (file) => readFileSync(`${root}${file}`, "utf8")
 
 /** Returns the supported modules in the order of the page. `path` is the file below `src`, without its extension. */
@@ -57,13 +57,11 @@ export const problems = ({ exports, modules, pages, released, sources, supported
 }
 
 const main = () => {
-  const below = (folder, end) =>
-    readdirSync(`${root}${folder}`, { recursive: true }).filter((file) => file.endsWith(end))
   const supported = supportedModules()
   const found = problems({
     exports: JSON.parse(read("package.json")).exports,
-    modules: below("src", ".ts").filter((file) => !/\.(d|e4)\.ts$/.test(file)).map((file) => file.slice(0, -3)),
-    pages: below("docs", ".md").map((page) => read(`docs/${page}`)).join("\n"),
+    modules: namesIn(`${root}src`, ".ts").filter((name) => !/\.(d|e4)$/.test(name)),
+    pages: namesIn(`${root}docs`, ".md").map((page) => read(`docs/${page}.md`)).join("\n"),
     released: read("scripts/released-modules.txt").trim().split("\n"),
     sources: (path) => read(`src/${path}.ts`),
     supported

@@ -1,8 +1,8 @@
 // Some programs import files of dist instead of modules of the package. For a module that has moved since a release,
 // this script creates a file at the old path that exports the module from its new path. package.json has both paths.
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join, posix } from "node:path"
-import { manifest } from "./manifest.mjs"
+import { manifest, namesIn } from "./manifest.mjs"
 
 /** Returns the old and the new path of each moved module, without the file extension. */
 const forwarded = (home) =>
@@ -11,9 +11,9 @@ const forwarded = (home) =>
     const [old, target] = [from.slice(2), to.default.replace(/^\.\/dist\//, "").replace(/\.js$/, "")]
     if (old === target) return []
     if (!old.endsWith("/*")) return [[old, target]]
-    return readdirSync(join(home, "dist", dirname(target)), { recursive: true })
-      .filter((file) => file.endsWith(".js") && !file.split("/").includes("internal"))
-      .map((file) => [old.replace("*", file.slice(0, -3)), target.replace("*", file.slice(0, -3))])
+    return namesIn(join(home, "dist", dirname(target)), ".js")
+      .filter((name) => !name.split("/").includes("internal"))
+      .map((name) => [old.replace("*", name), target.replace("*", name)])
   })
 
 export const forward = (home) => {

@@ -54,6 +54,8 @@ export interface FileSystem {
   readonly link: (from: string, to: string) => Promise<void>
   readonly unlink: (path: string) => Promise<void>
   readonly fsync: (fd: number) => Promise<void>
+  /** False on Windows, which refuses `fsync` for a folder that is open for reading. */
+  readonly syncsFolders?: boolean
   /** Removes the content of a file. */
   readonly truncate: (fd: number) => Promise<void>
   /**
@@ -117,20 +119,20 @@ const preload = async (fd: number, position: number, length: number): Promise<vo
   }
 }
 
-const plain: Omit<FileSystem, "open" | "commit"> = {
-  mkdir: async (path) => {
-    const first = await fsp.mkdir(path, { recursive: true })
-    if (first === undefined) return
-    // a new folder is durable once its parent is synced, so sync every parent of the new folders, from the innermost
-    // outwards
-    const outermost = nodePath.dirname(nodePath.resolve(first))
-    for (let made = nodePath.resolve(path);; made = nodePath.dirname(made)) {
-      const parent = nodePath.dirname(made)
-      const handle = await fsp.open(parent, "r")
-      await handle.sync().finally(() => handle.close())
-      if (parent === outermost) return
-    }
-  },
+const mkdir = async (files: FileSystem, path: string): Promise<void> => {
+  const first = await fsp.mkdir(path, { recursive: true })
+  if (first === undefined || files.syncsFolders === false) return
+  // a new folder is durable once its parent is synced, so sync every parent of the new folders, from the innermost
+  // outwards
+  const outermost = nodePath.dirname(nodePath.resolve(first))
+  for (let made = nodePath.resolve(path);; made = nodePath.dirname(made)) {
+    const parent = nodePath.dirname(made)
+    await syncDirectory(files, parent)
+    if (parent === outermost) return
+  }
+}
+
+const plain: Omit<FileSystem, "mkdir" | "open" | "commit"> = {
   readdir: (path) => fsp.readdir(path),
   realpath: (path) => fsp.realpath(path),
   exists: fs.existsSync,
@@ -164,11 +166,14 @@ const open = (path: string, flags: string | number): Promise<number> =>
  */
 export const fileSystemOf = (platform: NodeJS.Platform): FileSystem => {
   const synced = platform === "linux" ? fs.constants.O_RDWR | fs.constants.O_DSYNC : undefined
-  return {
+  const files: FileSystem = {
     ...plain,
+    syncsFolders: platform !== "win32",
+    mkdir: (path) => mkdir(files, path),
     open: (path, flags) => open(path, flags === "r+d" ? synced ?? "r+" : flags),
     commit: synced === undefined ? writeAndSync : fs.write
   }
+  return files
 }
 
 export const nodeFileSystem = fileSystemOf(process.platform)
@@ -220,7 +225,7 @@ export const withFile = async <A>(
 }
 
 export const syncDirectory = (files: FileSystem, path: string): Promise<void> =>
-  withFile(files, path, "r", (fd) => files.fsync(fd))
+  files.syncsFolders === false ? Promise.resolve() : withFile(files, path, "r", (fd) => files.fsync(fd))
 
 /** Replaces a file atomically: what `write` writes appears under the name completely and durably, or not at all. */
 export const replaceFileBy = async (

@@ -66,7 +66,7 @@ const isAlive = (pid: number): boolean => {
 const contentOf = (isKernels: boolean): Uint8Array =>
   Buffer.from(`${process.pid}\n${startOf(process.pid)}\n${isKernels ? "kernel" : "process"}\n`)
 
-/** Returns the process that holds the lock of this file, or `undefined`. */
+/** Returns the process that holds the lock of this file, 0 if its id is unknown, or `undefined` if none does. */
 const holderOf = async (files: FileSystem, path: string): Promise<number | undefined> => {
   try {
     const [first, start = "?", kind] = Buffer.from(await files.readFile(path)).toString().split("\n")
@@ -79,6 +79,7 @@ const holderOf = async (files: FileSystem, path: string): Promise<number | undef
     return isAlive(pid) && (start === "?" || now === "?" || start === now) ? pid : undefined
   } catch (error) {
     if (codeOf(error) === "ENOENT") return undefined // a later generation exists
+    if (codeOf(error) === "EBUSY") return 0 // on Windows, only its holder can read a locked file
     throw error
   }
 }

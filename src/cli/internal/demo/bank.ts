@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Prng from "../../../core/Prng.js"
 import * as Durations from "../../../time/Durations.js"
-import { type BankProcess, type Order, type Setup, start } from "./bankProcess.js"
+import { type BankProcess, type Order, pausedBy, type Setup, start } from "./bankProcess.js"
 
 const opening = 100
 const clients = 64
@@ -90,10 +90,8 @@ export const play = ({ accounts, seed, setups, tell }: Story) =>
       bank.open.add(again)
       yield* bank.progress
       bank.open.delete(c!)
-      c!.signal("SIGSTOP")
-      tell(`SIGSTOP pauses process ${c!.pid}, after ${bank.transfers} transfers`)
-      yield* Durations.sleep(pauseMillis)
-      c!.signal("SIGCONT")
+      tell(`${pausedBy} pauses process ${c!.pid}, after ${bank.transfers} transfers`)
+      yield* c!.pause(pauseMillis)
       tell(`it continues, and still takes itself for the owner of its accounts`)
       bank.open.add(c!)
       yield* bank.progress

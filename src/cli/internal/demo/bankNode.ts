@@ -13,7 +13,7 @@ import * as DurableActors from "../../../durable/DurableActors.js"
 import * as Network from "../../../network/Network.js"
 import * as Raft from "../../../services/Raft.js"
 import * as Storage from "../../../storage/Storage.js"
-import type { Order, Receipt, Setup } from "./bankProcess.js"
+import type { Instruction, Order, Receipt, Setup } from "./bankProcess.js"
 
 class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
 class Balance extends Actor.Request("Balance", { success: Schema.Int }) {}
@@ -48,15 +48,17 @@ const execute = ({ account, amount, key, to }: Order) =>
 
 const tell = (receipt: Receipt): void => void process.send?.(receipt, () => {})
 
+const block = (millis: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, millis)
+
 const { directory, node, peers, secret }: Setup = JSON.parse(process.env["SYNOD_DEMO"]!)
 
 const serve = Effect.gen(function*() {
   const fork = Runtime.runFork(yield* Effect.runtime<DurableActors.DurableActors>())
-  process.on(
-    "message",
-    ([number, order]: readonly [number, Order]) =>
-      fork(Effect.match(execute(order), { onFailure: () => tell([number, null]), onSuccess: (n) => tell([number, n]) }))
-  )
+  process.on("message", (instruction: Instruction) => {
+    if ("blockMillis" in instruction) return block(instruction.blockMillis)
+    const [number, order] = instruction
+    fork(Effect.match(execute(order), { onFailure: () => tell([number, null]), onSuccess: (n) => tell([number, n]) }))
+  })
   yield* DurableActors.ready
   tell([0, 0])
   return yield* Effect.never

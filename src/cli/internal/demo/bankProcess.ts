@@ -6,6 +6,7 @@ import type * as Scope from "effect/Scope"
 import { fork } from "node:child_process"
 import process from "node:process"
 import type { Address } from "../../../network/Network.js"
+import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 
 export interface Setup {
@@ -23,6 +24,12 @@ export interface Order {
   readonly key?: string
 }
 
+/** An order with its number, or the time for which the process blocks its event loop. */
+export type Instruction = readonly [number: number, order: Order] | { readonly blockMillis: number }
+
+/** Windows has no signal that stops a process. */
+export const pausedBy = process.platform === "win32" ? "a blocked event loop" : "SIGSTOP"
+
 /** The number of an order and its answer, or null after an error. The number 0 says that the process is ready. */
 export type Receipt = readonly [number: number, answer: number | null]
 
@@ -31,7 +38,8 @@ export interface BankProcess {
   /** Returns null if the order has failed or the process has ended. */
   readonly execute: (order: Order) => Effect.Effect<number | null>
   readonly ready: Effect.Effect<void, CheckFailed>
-  readonly signal: (signal: "SIGSTOP" | "SIGCONT") => void
+  /** Stops the process, and lets it continue after this time. */
+  readonly pause: (millis: number) => Effect.Effect<void>
   /** Sends SIGKILL, and waits for the end. */
   readonly kill: Effect.Effect<void>
 }
@@ -68,7 +76,13 @@ export const start = (setup: Setup): Effect.Effect<BankProcess, never, Scope.Sco
             child.send([count, order], (error) => error !== null && resume(Effect.succeed(null)))
           }),
         ready: Deferred.await(ready),
-        signal: (signal) => void child.kill(signal),
+        pause: (millis) =>
+          Effect.gen(function*() {
+            if (pausedBy === "SIGSTOP") child.kill("SIGSTOP")
+            else child.send({ blockMillis: millis } satisfies Instruction)
+            yield* Durations.sleep(millis)
+            if (pausedBy === "SIGSTOP") child.kill("SIGCONT")
+          }),
         kill: Effect.zipRight(Effect.sync(() => child.kill("SIGKILL")), ended.await)
       }
     }),

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { mkdir, open, readFile, rename } from "node:fs/promises"
 import { dirname } from "node:path"
+import process from "node:process"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import { type AddressBook, PeerAddress } from "./addressBook.js"
 
@@ -50,6 +51,7 @@ const replace = async (file: string, text: string): Promise<void> => {
     await draft.close()
   }
   await rename(`${file}.tmp`, file)
+  if (process.platform === "win32") return // it refuses this sync of a folder
   const folder = await open(dirname(file), "r")
   await folder.sync().finally(() => folder.close())
 }
