@@ -4,7 +4,7 @@
  * input or usage, 3 = nothing failed, but something could not be judged, 141 = the reader of standard output closed the
  * pipe.
  */
-import { version } from "./internal/version.js"
+import { version } from "../core/internal/version.js"
 
 // `process` is the global one, because an import of node:process also opens the standard streams
 const words = process.argv.slice(2)

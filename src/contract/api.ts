@@ -11,6 +11,7 @@ import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
 import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
 import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
+import { version } from "../core/internal/version.js"
 import { batches, elections, keys, locks } from "./groups.js"
 import { backups, members } from "./operations.js"
 import {
@@ -196,7 +197,7 @@ const probes = HttpApiGroup.make("probes")
 /** The API. */
 export const api = HttpApi.make("synod")
   .annotate(OpenApi.Title, "Synod node")
-  .annotate(OpenApi.Version, "0.1.0")
+  .annotate(OpenApi.Version, version)
   .annotate(OpenApi.Description, "One member of a replicated, linearizable key-value store.")
   .addError(Unauthorized)
   .addError(Forbidden)

@@ -1,5 +1,6 @@
 /** The help texts of the commands. */
 import { describe, expect, it } from "@effect/vitest"
+import { readFileSync } from "node:fs"
 import { entries } from "synod/catalogue/Catalog"
 import { adminOf } from "synod/cli/Admin"
 import { benchCommand } from "synod/cli/Bench"
@@ -15,10 +16,19 @@ import { replay } from "synod/cli/Replay"
 import { shrink } from "synod/cli/Shrink"
 import { sort } from "synod/cli/Sort"
 import { theory } from "synod/cli/Theory"
+import { call } from "./support.js"
 
 const widest = (text: string) => Math.max(...text.split("\n").map((line) => line.length))
 const models = { entries, own: undefined }
 const checkHelp = (model?: string) => Help.ofCommand(checkOf(models), chooser(models), model)
+
+it("the help of synod begins with the version and the description of the package, and with the bank", async () => {
+  const { description, version } = JSON.parse(readFileSync("package.json", "utf8"))
+  const { stdout } = await call(["--help"])
+  expect(stdout.split("\n\n")[0]!.replaceAll("\n", " ")).toBe(`synod ${version} ${description}`)
+  expect(stdout).toContain("Commands\n  demo bank ")
+  expect(widest(stdout)).toBeLessThanOrEqual(80)
+})
 
 describe("the help of a command", () => {
   it.each([adminOf([]), benchCommand, checkHistory, demo, graph, node, replay, shrink, sort, theory])(

@@ -1,6 +1,7 @@
 /** The HTTP routes for single keys, and the status of a node. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import { readFileSync } from "node:fs"
 import * as Http from "node:http"
 import { maxKeyBytes } from "synod/contract/api"
 import { maxValueBytes, serve } from "./serverSupport.js"
@@ -162,7 +163,8 @@ describe("the HTTP side of a node", () => {
       assert.deepStrictEqual((yield* ask("GET", "/health/ready")).text, unhealthy.text)
       assert.deepStrictEqual((yield* ask("GET", "/health/live")).json(), { status: "alive", node: "a" })
       assert.strictEqual((yield* ask("GET", "/status")).json().leader, null)
-      const { paths } = (yield* ask("GET", "/openapi.json")).json()
+      const { info, paths } = (yield* ask("GET", "/openapi.json")).json()
+      assert.strictEqual(info.version, JSON.parse(readFileSync("package.json", "utf8")).version)
       assert.sameMembers(Object.keys(paths), [
         "/kv/{key}",
         "/kv",

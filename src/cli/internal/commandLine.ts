@@ -7,6 +7,7 @@ import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import process from "node:process"
+import { version } from "../../core/internal/version.js"
 import { reasonOf } from "../../input/systemErrors.js"
 import { BadInput, CheckFailed, Undecided } from "../Errors.js"
 import { loggerLayer, oneLine, printLine } from "../Output.js"
@@ -16,7 +17,6 @@ import type { Chooser } from "./arguments/help.js"
 import { suggestion } from "./arguments/nearest.js"
 import type { Models } from "./models/modelOptions.js"
 import { ended, PipeClosed, watchProcess } from "./process/exit.js"
-import { version } from "./version.js"
 
 /** A command, and what its help says of the first argument. */
 interface Loaded {
@@ -91,12 +91,13 @@ const commands = {
 
 type Name = keyof typeof commands
 
-/** What each command does, for the help. */
-const summaries: { readonly [name in Name]: string } = {
-  demo: "run three nodes through a crash and a partition, and check the history",
+/** What each command does, in the order of the help. */
+const summaries: { readonly [name in Name | "demo bank"]: string } = {
+  "demo bank": "run a bank of durable actors through a crash, and audit it",
+  demo: "run a key-value store through a crash and a partition, and check the history",
   node: "run one member of a replicated key-value store",
   admin: "operate a cluster of these members: status, members, backup, restore",
-  simulate: "run a protocol or the whole system in virtual time under faults",
+  simulate: "run durable actors, a protocol or the whole system in virtual time under faults",
   replay: "repeat a failure of `simulate`, or write it as a test or a page",
   shrink: "find a smaller form of a failure of `simulate`",
   check: "visit every reachable state of a model, and check its properties",
@@ -176,7 +177,7 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
     }
     if (first === undefined || asks(words, "--help", "-h")) {
       const { overview } = yield* Effect.promise(() => import("./arguments/help.js"))
-      return printLine(overview(names.map((name) => [name, summaries[name]])))
+      return printLine(overview(Object.entries(summaries)))
     }
     const message = `no command ${JSON.stringify(first)}${suggestion(first, names)}`
     return yield* new BadInput({ message: `${message}; the commands: ${names.join(", ")}` })

@@ -2,7 +2,7 @@
  * The help of the commands, in at most 80 columns: a list of the commands, and for each command its arguments and
  * options, one after the other.
  */
-import { version } from "../version.js"
+import { version } from "../../../core/internal/version.js"
 import type { Command } from "./command.js"
 import { common } from "./command.js"
 import type { Described } from "./inputs.js"
@@ -57,10 +57,14 @@ const options = (described: ReadonlyArray<Described>): string => {
   return list("Options", [...own, ["-h, --help", "show this help"], ...common.map(itemOf)])
 }
 
+/** The description in package.json. */
+const description = "Durable actors for Effect: accounts, orders and rooms that survive crashes and handle each " +
+  "message exactly once, with a deterministic simulator to test them"
+
 /** The help of `synod` itself. */
 export const overview = (commands: ReadonlyArray<Item>): string =>
   [
-    `synod ${version}: run, test and check distributed protocols\n`,
+    `synod ${version}\n${paragraph(description)}\n`,
     "Usage: synod COMMAND [OPTIONS]\n",
     list("Commands", commands),
     options([]),
