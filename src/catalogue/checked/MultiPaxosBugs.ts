@@ -1,6 +1,6 @@
 /**
- * Known bugs of Paxos implementations (`docs/testing/faults.md`). Each is planted as one replaced rule or one wrapper around
- * the protocol: `synod simulate multi-paxos --bug NAME`, `synod check multi-paxos --mutant NAME`.
+ * Known bugs of Paxos implementations. Each is planted as one replaced rule or one wrapper around the protocol:
+ * `synod simulate multi-paxos --bug NAME`, `synod check multi-paxos --mutant NAME`.
  *
  * @since 0.1.0
  */

@@ -215,10 +215,7 @@ export const leavingOf = (config: Cluster, liar: NodeId, prepared: ReadonlyArray
   return { _tag: "ViewChange", change: { view: 1, signer: liar, ...content, signature } }
 }
 
-/**
- * The bugs that the model shows with its defaults. The others need a restart, a checkpoint or another view
- * (`docs/services/byzantine.md`).
- */
+/** The bugs that the model shows with its defaults. The others need a restart, a checkpoint or another view. */
 const found = ["B1-too-few-replicas", "B2-votes-unmatched", "B15-second-proposal", "B22-prepared-by-few"]
 
 /** The entry for the catalogue. */

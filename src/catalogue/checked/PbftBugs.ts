@@ -1,6 +1,6 @@
 /**
  * Known bugs of PBFT implementations. Each is planted as one replaced rule, one wrapper around the protocol, or one
- * broken store. The numbers are those of `docs/services/byzantine.md`.
+ * broken store.
  *
  * @since 0.1.0
  */

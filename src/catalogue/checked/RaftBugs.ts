@@ -1,7 +1,7 @@
 /**
- * Known bugs of Raft implementations (`docs/testing/faults.md`). Each is planted as one replaced rule, one wrapper around the
- * protocol or one broken store. They test the simulator and the checker: `synod simulate raft --bug NAME`, `synod check
- * raft --mutant NAME`.
+ * Known bugs of Raft implementations. Each is planted as one replaced rule, one wrapper around the protocol or one
+ * broken store. They test the simulator and the checker: `synod simulate raft --bug NAME`,
+ * `synod check raft --mutant NAME`.
  *
  * @since 0.1.0
  */

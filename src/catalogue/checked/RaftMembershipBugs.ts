@@ -1,6 +1,6 @@
 /**
- * Known bugs of Raft implementations that appear only during membership changes, leadership transfers or lease reads
- * (`docs/testing/faults.md`). They are planted as in `RaftBugs`.
+ * Known bugs of Raft implementations that appear only during membership changes, leadership transfers or lease reads.
+ * They are planted as in `RaftBugs`.
  *
  * @since 0.1.0
  */

@@ -1,8 +1,7 @@
 /**
  * Every numbered statement of the theory with its witnesses, in order, and results without a number.
  *
- * `synod theory` runs this list, `test/catalogue/theory` checks each verdict, and `docs/testing/theory.md` has a section for
- * each row.
+ * `synod theory` runs this list, and `test/catalogue/theory` checks each verdict.
  *
  * @since 0.1.0
  */

@@ -134,7 +134,6 @@ export type Options = Omit<Config, "patience">
 /**
  * Returns recommended settings for an interval in milliseconds: a timeout of 1.9 intervals, with questions to the node
  * and three others in the last 0.3 of it. One lost beat, or a pause of 0.9 intervals, causes no mistake.
- * `docs/services/failure-detectors.md` has the measurements.
  *
  * @since 0.1.0
  * @category constants

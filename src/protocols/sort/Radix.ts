@@ -2,8 +2,7 @@
  * Sorts arrays of 64-bit numbers in place with a radix sort in WebAssembly. The order is that of
  * `TypedArray.prototype.sort`.
  *
- * docs/services/sort.md compares both on 1e7 random doubles, and `npm run bench -- sort` measures again. `RadixTwin` is a slow
- * reference implementation.
+ * `npm run bench -- sort` compares both. `RadixTwin` is a slow reference implementation.
  *
  * @since 0.1.0
  */
