@@ -31,7 +31,7 @@ import type { Codec } from "../network/Codec.js"
 import type { Decision } from "../protocols/two-phase-commit/Durable.js"
 import type { TxId } from "../protocols/two-phase-commit/TxId.js"
 import type { AbortReason, Culprit } from "../protocols/two-phase-commit/Types.js"
-import { ownStoreKey } from "./internal/commit/ownStore.js"
+import { ownStoreKey } from "./internal/commit/participantKeys.js"
 
 /** @since 0.1.0 */
 export type { Decision } from "../protocols/two-phase-commit/Durable.js"

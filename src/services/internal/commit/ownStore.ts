@@ -5,6 +5,7 @@
  */
 import type * as Effect from "effect/Effect"
 import type { Enlisted, Participant, Transient } from "../../AtomicCommit.js"
+import { ownStoreKey } from "./participantKeys.js"
 
 /** The id of a journal, and its last durable frame at its start or its last `prepare`. */
 export interface Mark {
@@ -28,8 +29,6 @@ export interface OwnStore {
     admission: Effect.Effect<void, Transient>
   }
 }
-
-export const ownStoreKey = Symbol("synod/own store")
 
 export const ownStoreOf = (
   one: ((Participant<never> | Enlisted) & { readonly [ownStoreKey]?: OwnStore }) | undefined

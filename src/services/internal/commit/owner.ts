@@ -6,8 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Settings } from "./node.js"
-
-export const ownerKey = Symbol("synod/owner")
+import { ownerKey } from "./participantKeys.js"
 
 export const checkOwners = ({ node, participants }: Settings): Effect.Effect<void> =>
   Effect.forEach(participants, (hosted) => {

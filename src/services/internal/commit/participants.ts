@@ -27,8 +27,8 @@ import { VoteNo } from "../../AtomicCommit.js"
 import type { Part, Work } from "./codec.js"
 import { reported } from "./defects.js"
 import { callOf } from "./direct.js"
-import { ownerKey } from "./owner.js"
 import { ownStoreOf } from "./ownStore.js"
+import { ownerKey } from "./participantKeys.js"
 import { layoutOf } from "./payloads.js"
 
 /**
