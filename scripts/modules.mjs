@@ -1,11 +1,12 @@
-// The modules that users can import. docs/reference/modules.md lists the supported ones, and released-modules.txt those that a
-// version has released. As a program, this file checks that every other public module is described by a page.
+// The modules that users can import. docs/reference/modules.md lists the supported ones, and test/released/modules.txt
+// the released ones. As a program, this file checks that every other public module is described by a page.
 // usage: node scripts/modules.mjs
 import { readFileSync } from "node:fs"
 import { posix } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { namesIn, root } from "./package/manifest.mjs"
+import { listed } from "./released/fixtures.mjs"
 
 const read = (file) => readFileSync(`${root}${file}`, "utf8")
 
@@ -20,11 +21,11 @@ export const supportedModules = (page = read("docs/reference/modules.md")) =>
       })
     })
 
-/** Returns whether the `exports` of a package lead to a module. Node.js takes the longest pattern that matches. */
-const isImportable = (exports, path) => {
+/** Returns the module to which the `exports` of a package lead. Node.js takes the longest pattern that matches. */
+const targetOf = (exports, path) => {
   const matches = (key) => key.endsWith("*") ? `./${path}`.startsWith(key.slice(0, -1)) : key === `./${path}`
   const [key] = Object.keys(exports).filter(matches).toSorted((a, b) => b.length - a.length)
-  return key !== undefined && exports[key]?.default !== undefined
+  return exports[key]?.default?.replace("*", path.slice(key.length - "./*".length)).replaceAll(/^\.\/dist\/|\.js$/g, "")
 }
 
 /** Returns the module that an entry point exports under a name. */
@@ -36,14 +37,14 @@ const exportedAs = (sources, from, name) => {
 
 /** Returns what is wrong with the public interface, as sentences. `sources` returns the text of a module. */
 export const problems = ({ exports, modules, pages, released, sources, supported }) => {
-  const importable = new Set(modules.filter((path) => isImportable(exports, path)))
+  const importable = new Set(modules.filter((path) => targetOf(exports, path) !== undefined))
   const described = new Set([...pages.matchAll(/["`]synod\/([\w/-]+)["`]/g)].map(([, path]) => path))
   return [
     ...[...importable].filter((path) => !released.includes(path) && !described.has(path)).map((path) =>
       `src/${path}.ts is a new public module. Move it into a folder that the exports of package.json close, ` +
       `such as internal, or describe \`synod/${path}\` on a page.`
     ),
-    ...released.filter((path) => !importable.has(path)).map((path) =>
+    ...released.filter((path) => !importable.has(targetOf(exports, path))).map((path) =>
       `synod/${path} was released, and users can no longer import it.`
     ),
     ...supported.flatMap(({ from, name, path }) =>
@@ -62,7 +63,7 @@ const main = () => {
     exports: JSON.parse(read("package.json")).exports,
     modules: namesIn(`${root}src`, ".ts").filter((name) => !/\.(d|e4)$/.test(name)),
     pages: namesIn(`${root}docs`, ".md").map((page) => read(`docs/${page}.md`)).join("\n"),
-    released: read("scripts/released-modules.txt").trim().split("\n"),
+    released: listed("modules.txt").map(([path]) => path),
     sources: (path) => read(`src/${path}.ts`),
     supported
   })

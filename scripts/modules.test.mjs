@@ -15,7 +15,7 @@ assert.deepEqual(supported, [{ group: "Actors", name: "Actor", from: "synod", pa
 
 const released = ["actor/Actor", "core/Heap"]
 const sound = {
-  exports: { "./actor/internal/*": { types: "./*.d.ts" }, "./*": { default: "./*.js" } },
+  exports: { "./actor/internal/*": { types: "./*.d.ts" }, "./*": { default: "./dist/*.js" } },
   modules: [...released, "actor/internal/Cell"],
   pages: page,
   released,

@@ -81,7 +81,7 @@ const main = () => {
     "SECURITY.md",
     ...["benchmarks", "docs"].flatMap((folder) => below(folder, ".md")),
     ...["benchmarks", "examples", "src", "test", "types-test"].flatMap((folder) => below(folder, ".ts"))
-  ].toSorted()
+  ].filter((file) => !/^test.released.\w+.programs/.test(file)).toSorted()
   const list = `${root}scripts/wording.json`
   const allowed = JSON.parse(readFileSync(list, "utf8"))
   const left = {}

@@ -1,7 +1,6 @@
 // Runs every check of the edition for Effect 4. All parts run even when one fails.
-// usage: node scripts/effect4/verify.mjs [--tarball FILE] [--released FOLDER] [PART...]
+// usage: node scripts/effect4/verify.mjs [--tarball FILE] [PART...]
 // --tarball   a package that is already built
-// --released  the released versions, as for scripts/released.mjs
 // SYNOD_SCALE runs more seeds, as in the tests.
 // The exit status is 77 if Node.js 22 is not available.
 import { build } from "esbuild"
@@ -17,6 +16,7 @@ import { install, stage, staged } from "./stage.mjs"
 import { installed, linked } from "./verify/applications.mjs"
 import { mixedCluster } from "./verify/cluster.mjs"
 import { examples, firstPages } from "./verify/manual.mjs"
+import { runParts } from "./verify/parts.mjs"
 import { node, stopAll } from "./verify/processes.mjs"
 import { releasedData } from "./verify/released.mjs"
 
@@ -41,10 +41,7 @@ const [major, minor] = process.versions.node.split(".").map(Number)
 if (major < 22 || (major === 22 && minor < 19)) process.exit(withNewerNode())
 
 const { positionals, values } = parseArgs({
-  options: {
-    tarball: { type: "string" },
-    released: { type: "string", default: join(root, "..", "shared", "released") }
-  },
+  options: { tarball: { type: "string" } },
   allowPositionals: true
 })
 const temporary = mkdtempSync(join(tmpdir(), "synod-effect4-"))
@@ -157,23 +154,9 @@ const parts = {
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
-  released: async () => releasedData((await applications())[4], join(temporary, "reader"), resolve(values.released))
-}
-
-const unknown = positionals.filter((name) => !Object.hasOwn(parts, name))
-if (unknown.length > 0) {
-  console.error(`there is no part ${unknown[0]}. The parts are: ${Object.keys(parts).join(", ")}`)
-  process.exit(2)
+  released: async () => `${await vitest("test/released/Data.live")}, ${await releasedData((await applications())[4])}`
 }
 
 install()
 stage()
-for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
-  const begin = performance.now()
-  const verdict = await parts[name]().then((result) => result.trim() || "ok", (error) => {
-    process.exitCode = 1
-    return `FAILED\n${error.message}`
-  })
-  stopAll()
-  console.log(`${name}, ${Math.round((performance.now() - begin) / 1000)} s: ${verdict}`)
-}
+await runParts(parts, positionals)

@@ -34,16 +34,16 @@ export const kill = ({ child, ended }) => {
 
 export const stopAll = () => running.forEach((child) => child.kill("SIGKILL"))
 
-/** Returns the standard output of a program. Throws if it fails, or does not end within 15 minutes. */
-export const run = async (command, args, cwd, env) => {
+/** Returns the standard output of a program. Throws if it fails, or does not end in time. */
+export const run = async (command, args, cwd, env, millis = 900_000) => {
   const started = start(command, args, cwd, env)
-  const timer = setTimeout(kill, 900_000, started)
+  const timer = setTimeout(kill, millis, started)
   const status = await started.ended.finally(() => clearTimeout(timer))
   if (status !== 0) throw new Error(`${args.join(" ")} ended with ${status}:\n${started.output}`)
   return started.stdout
 }
 
-export const node = (args, cwd) => run(process.execPath, args, cwd)
+export const node = (args, cwd, millis) => run(process.execPath, args, cwd, plain, millis)
 
 /** Waits until `find` returns a value. Throws with the output of the processes if one ends, or after five minutes. */
 export const until = async (what, processes, find) => {

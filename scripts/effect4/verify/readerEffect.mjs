@@ -13,6 +13,7 @@ export const Logger = {
 export const Schema = {
   ...S,
   BigInt: S.BigIntFromString,
+  BigIntFromSelf: S.BigInt,
   Literal: (...literals) => S.Literals(literals),
   Tuple: (...elements) => S.Tuple(elements),
   Union: (...members) => S.Union(members),
