@@ -1,8 +1,8 @@
 import { describe, expect, it } from "@effect/vitest"
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { fileURLToPath } from "node:url"
+import { corpus } from "../corpora.js"
 import { buildFirst, call, refusal, synod } from "./support.js"
 
 buildFirst()
@@ -16,7 +16,7 @@ const inFolder = async (run: (folder: string) => Promise<void>) => {
   }
 }
 
-const corpus = fileURLToPath(new URL("../../../shared/corpora/graphs/graphalytics", import.meta.url))
+const graphalytics = corpus("graphs", "graphalytics")
 
 describe("synod graph", () => {
   it("writes a line for each vertex, and prints a summary", () =>
@@ -61,10 +61,10 @@ describe("synod graph", () => {
       expect(readdirSync(folder).toSorted()).toEqual(["g.e", "g.v", "out"])
     }))
 
-  it.skipIf(!existsSync(corpus))(
-    "takes direction and parameters from Graphalytics' properties (skipped where ../shared/corpora is absent)",
+  it.skipIf(graphalytics === undefined)(
+    "takes direction and parameters from Graphalytics' properties (needs SYNOD_CORPORA)",
     async () => {
-      const file = join(corpus, "example-undirected")
+      const file = join(graphalytics!, "example-undirected")
       const { stdout } = await call([
         "graph",
         "cdlp",

@@ -1,6 +1,5 @@
 /** The published models of the catalogue: state counts, properties and planted bugs. */
 import { describe, expect, it } from "@effect/vitest"
-import fs from "node:fs"
 import * as Catalog from "synod/catalogue/Catalog"
 import { models as published } from "synod/catalogue/published/index"
 import { encode } from "synod/core/Canonical"
@@ -11,7 +10,7 @@ import { isLiveness, predicates } from "synod/lab/model/Property"
 import { group, permuteState } from "synod/lab/model/Symmetry"
 import { isSoak } from "../../scale.js"
 import { always, asOne } from "../mutants/finding.js"
-import { corpus, countsOf, rows } from "./corpus.js"
+import { countsOf, openCounts, rows } from "./corpus.js"
 import { exploreActions, exploreSystem } from "./oracle.js"
 
 /** The models' own parameters, small enough for a slow twin. */
@@ -93,7 +92,7 @@ const verdictOf = ({ kind, name, trace, verdict }: Verdict<unknown>) => ({
 })
 
 describe("models after published ones", () => {
-  if (!fs.existsSync(corpus)) it.skip("the open counts are not here: ../shared/corpora/state-counts", () => {})
+  if (openCounts.length === 0) it.skip("the corpus of state counts (needs SYNOD_CORPORA)", () => {})
   else {
     const open = rows()
     it("knows open counts", () => expect(open.length).toBeGreaterThanOrEqual(35))

@@ -2,8 +2,7 @@
 import fs from "node:fs"
 import * as Catalog from "synod/catalogue/Catalog"
 import { check, checkSystem } from "synod/lab/checker/Checker"
-
-export const corpus = new URL("../../../../shared/corpora/state-counts/open-counts.json", import.meta.url)
+import { corpus } from "../../corpora.js"
 
 type Parameters = { readonly [name: string]: unknown }
 
@@ -106,6 +105,11 @@ const translations: {
   ]
 }
 
+const file = corpus("state-counts", "open-counts.json")
+
+/** Empty without the corpus. */
+export const openCounts: ReadonlyArray<Published> = file === undefined ? [] : JSON.parse(fs.readFileSync(file, "utf8"))
+
 /**
  * Where our search does not agree with TLC's report, and why we think so. A depth that is one more than the longest
  * shortest path is what TLC may say with several workers (tlaplus#883; the CI of tlaplus/Examples, where these rows are
@@ -122,9 +126,8 @@ const ours: { readonly [published: string]: Pick<Row, "depth"> } = {
  * Every published row of a model that the catalogue has, but for counts of searches that stopped at a discovery: they
  * depend on the order of the search.
  */
-export const rows = (): ReadonlyArray<Row> => {
-  const published: ReadonlyArray<Published> = JSON.parse(fs.readFileSync(corpus, "utf8"))
-  return published.flatMap(({ depth, distinct, generated, model, note, parameters }) => {
+export const rows = (): ReadonlyArray<Row> =>
+  openCounts.flatMap(({ depth, distinct, generated, model, note, parameters }) => {
     const translation = translations[model]
     if (translation === undefined || note?.startsWith("stops on discovery") === true) return []
     const [name, translate] = translation
@@ -139,7 +142,6 @@ export const rows = (): ReadonlyArray<Row> => {
       ...ours[model]
     }]
   })
-}
 
 /** What a full search counts, whatever the properties say. */
 export const countsOf = (entry: Catalog.Entry, parameters: Row["parameters"], symmetry = false) =>

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import fs from "node:fs"
 import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
 import { check } from "synod/lab/checker/Checker"
 import { Entry, Frontier } from "synod/lab/checker/internal/search/Frontier"
@@ -10,16 +9,6 @@ import { StateTable } from "synod/lab/checker/internal/tables/StateTable"
 import * as ActionModel from "synod/lab/model/ActionModel"
 import { scaled } from "../../scale.js"
 import { explore } from "./oracle.js"
-
-const corpus = new URL("../../../../shared/corpora/state-counts/open-counts.json", import.meta.url)
-
-interface Count {
-  readonly model: string
-  readonly parameters: { readonly [name: string]: unknown }
-  readonly distinct: number
-  readonly generated: number | null
-  readonly depth: number | null
-}
 
 /** Counts up to a bound in steps of one or two. */
 const counter = (bound: number, claim: (n: number) => boolean = () => true) =>
@@ -38,25 +27,6 @@ const counter = (bound: number, claim: (n: number) => boolean = () => true) =>
   })
 
 describe("exhaustive search over guarded actions", () => {
-  if (!fs.existsSync(corpus)) it.skip("skipped: ../shared/corpora/state-counts is absent", () => {})
-  else {
-    const counts: ReadonlyArray<Count> = JSON.parse(fs.readFileSync(corpus, "utf8"))
-    const open = counts.filter(({ model, parameters }) => model === "two-phase-commit" && !("symmetry" in parameters))
-    it("the corpus has counts", () => expect(open.length).toBeGreaterThanOrEqual(6))
-    for (const { depth, distinct, generated, parameters } of open) {
-      it(`two-phase-commit ${JSON.stringify(parameters)} has the published counts`, () => {
-        const report = check(twoPhaseCommit(Number(parameters["resourceManagers"])))
-        expect(report.complete).toBe(true)
-        expect([report.distinctStates, report.generatedStates, report.depth]).toEqual([
-          distinct,
-          generated ?? report.generatedStates,
-          depth ?? report.depth
-        ])
-        expect(report.properties.map(({ verdict }) => verdict)).toEqual(["holds", "holds", "holds"])
-      })
-    }
-  }
-
   it("agrees with the simple reference search", () => {
     for (const model of [twoPhaseCommit(1), twoPhaseCommit(2), twoPhaseCommit(3)]) {
       const { depth, distinctStates, generatedStates } = check(model)

@@ -1,5 +1,4 @@
 import { describe, expect, it } from "@effect/vitest"
-import fs from "node:fs"
 import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
 import * as NodeId from "synod/core/NodeId"
 import type * as Protocol from "synod/core/Protocol"
@@ -7,13 +6,8 @@ import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as SystemModel from "synod/lab/model/SystemModel"
 import { explorePlain } from "../model/twin.js"
+import { networks } from "./networks.js"
 
-const corpus = new URL("../../../../shared/corpora/state-counts/open-counts.json", import.meta.url)
-const networks: { readonly [name: string]: NetworkModel.NetworkModel } = {
-  unordered_nonduplicating: NetworkModel.unordered(),
-  unordered_duplicating: NetworkModel.set({ remembersLast: true }),
-  ordered: NetworkModel.ordered()
-}
 const lossy = (network: NetworkModel.NetworkModel): NetworkModel.NetworkModel => ({ ...network, lossy: true })
 
 const [a, b, c] = ["a", "b", "c"].map(NodeId.make) as [NodeId.NodeId, NodeId.NodeId, NodeId.NodeId]
@@ -125,51 +119,20 @@ const voting = (persists: boolean, network: NetworkModel.NetworkModel, faults: P
   })
 
 describe("exhaustive search over systems of nodes", () => {
-  if (!fs.existsSync(corpus)) it.skip("skipped: ../shared/corpora/state-counts is absent", () => {})
-  else {
-    const counts: ReadonlyArray<{
-      readonly model: string
-      readonly parameters: { readonly [name: string]: unknown }
-      readonly distinct: number
-      readonly generated: number | null
-      readonly depth: number | null
-    }> = JSON.parse(fs.readFileSync(corpus, "utf8"))
-    const of = (model: string) => counts.filter((count) => count.model === model)
-    it("the corpus has counts", () => expect(of("single-decree-paxos").length).toBe(4))
-    for (const { depth, distinct, generated, parameters } of of("single-decree-paxos")) {
-      it(`paxos ${JSON.stringify(parameters)} has the published counts`, () => {
-        const report = checkSystem(singleDecreePaxos({
-          servers: Number(parameters["servers"]),
-          clients: Number(parameters["clients"]),
-          network: networks[String(parameters["network"])]!
-        }))
-        expect([report.distinctStates, report.generatedStates, report.depth, report.complete]).toEqual([
-          distinct,
-          generated ?? report.generatedStates,
-          depth ?? report.depth,
-          true
-        ])
-        expect(report.properties.map(({ name, verdict }) => `${name} ${verdict}`)).toEqual([
-          "linearizable holds",
-          "value chosen holds"
-        ])
-      })
-    }
-    for (const { distinct, parameters } of of("ping-pong")) {
-      it(`ping-pong ${JSON.stringify(parameters)} has the published count`, () => {
-        const network = networks[String(parameters["network"])]!
-        const report = checkSystem(
-          pingPong(Number(parameters["maxNat"]), parameters["lossy"] === true ? lossy(network) : network)
-        )
-        expect(report.distinctStates).toBe(distinct)
-      })
-    }
-    for (const { distinct, parameters } of of("ignored-message")) {
-      it(`an ignored message ${JSON.stringify(parameters)} has the published count`, () => {
-        expect(checkSystem(ignoring(networks[String(parameters["network"])]!)).distinctStates).toBe(distinct)
-      })
-    }
-  }
+  it("ping-pong has the counts of Stateright's tests", () => {
+    const duplicating = networks["unordered_duplicating"]!
+    const models = [
+      pingPong(1, lossy(duplicating)),
+      pingPong(5, lossy(duplicating)),
+      pingPong(5, duplicating),
+      pingPong(5, NetworkModel.unordered())
+    ]
+    expect(models.map((model) => checkSystem(model).distinctStates)).toEqual([14, 4_094, 11, 11])
+  })
+
+  it("an ignored message adds a state only in an ordered network, as in Stateright's tests", () => {
+    expect(Object.values(networks).map((network) => checkSystem(ignoring(network)).distinctStates)).toEqual([2, 2, 3])
+  })
 
   it("agrees with the simple reference search, on every network, with faults", () => {
     let states = 0

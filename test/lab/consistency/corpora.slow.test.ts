@@ -1,6 +1,7 @@
 /** The judges of histories agree with published collections of labelled histories. */
 import { describe, expect, it } from "@effect/vitest"
 import { existsSync, readFileSync } from "node:fs"
+import { join } from "node:path"
 import { checkFile, type Model } from "synod/lab/consistency/CheckFile"
 import { log, type LogInput } from "synod/lab/consistency/Collections"
 import * as Consistency from "synod/lab/consistency/Consistency"
@@ -15,19 +16,17 @@ import {
   type Value
 } from "synod/lab/consistency/Specification"
 import { fromHistory, type Transactions, Unsupported } from "synod/lab/consistency/Transactions"
-
-const corpora = new URL("../../../../shared/corpora/", import.meta.url)
+import { corpus } from "../../corpora.js"
 
 interface Expected {
   readonly [file: string]: { readonly model: string; readonly linearizable: boolean }
 }
 
-const present = (name: string) => existsSync(new URL(`${name}/expected.json`, corpora))
-const expectations = (name: string): Expected =>
-  present(name) ? JSON.parse(readFileSync(new URL(`${name}/expected.json`, corpora), "utf8")) : {}
-const read = (name: string, file: string) => readFileSync(new URL(`${name}/${file}`, corpora), "utf8")
+const present = (name: string) => corpus(name) !== undefined
+const read = (name: string, file: string) => readFileSync(corpus(name, file)!, "utf8")
+const expectations = (name: string): Expected => present(name) ? JSON.parse(read(name, "expected.json")) : {}
 const existing = (name: string) =>
-  Object.entries(expectations(name)).filter(([file]) => existsSync(new URL(`${name}/${file}`, corpora)))
+  Object.entries(expectations(name)).filter(([file]) => existsSync(join(corpus(name)!, file)))
 
 const formatOf = (name: string, file: string): { format: Format; model: Model } =>
   name === "knossos"
@@ -45,7 +44,7 @@ const etcdHistories = (): ReadonlyArray<readonly [History<RegisterInput, Value>,
   })
 
 for (const [name, count] of [["porcupine", 55], ["knossos", 40]] as const) {
-  describe.skipIf(!present(name))(`corpus ${name} (skipped where ../shared/corpora is absent)`, () => {
+  describe.skipIf(!present(name))(`corpus ${name} (needs SYNOD_CORPORA)`, () => {
     it("has all its files", () => {
       expect(existing(name).length).toBe(count)
     })
@@ -67,7 +66,7 @@ for (const [name, count] of [["porcupine", 55], ["knossos", 40]] as const) {
 }
 
 describe.skipIf(!present("porcupine"))(
-  "the commit rule on the etcd logs (skipped where ../shared/corpora is absent)",
+  "the commit rule on the etcd logs (needs SYNOD_CORPORA)",
   () => {
     it("wrong verdicts appear if operations are committed because they are pure in the current state only", () => {
       const wrong = etcdHistories().filter(([history, linearizable]) =>
@@ -98,8 +97,8 @@ const judge = (file: string, over: "operations" | "transactions") =>
     return [consistency, result.verdict]
   }))
 
-describe.skipIf(!existsSync(new URL("isovista", corpora)))(
-  "corpus isovista (skipped where ../shared/corpora is absent)",
+describe.skipIf(!present("isovista"))(
+  "corpus isovista (needs SYNOD_CORPORA)",
   () => {
     for (const over of ["transactions", "operations"] as const) {
       it(`yugabyte_tcc.txt over ${over} violates causality as labelled: a session misses its own write`, () => {
@@ -169,11 +168,11 @@ const dbcop = (bytes: Buffer): Transactions => {
   return { initial: 0, transactions }
 }
 
-const snapshot = new URL("polysi-dbcop/20_10_15_10000_0.5_uniform-0.bincode", corpora)
+const snapshot = corpus("polysi-dbcop", "20_10_15_10000_0.5_uniform-0.bincode")
 
-describe.skipIf(!existsSync(snapshot))("corpus polysi-dbcop (skipped where ../shared/corpora is absent)", () => {
+describe.skipIf(snapshot === undefined)("corpus polysi-dbcop (needs SYNOD_CORPORA)", () => {
   it("a history under snapshot isolation satisfies causal convergence and the levels that follow from it", () => {
-    const transactions = dbcop(readFileSync(snapshot))
+    const transactions = dbcop(readFileSync(snapshot!))
     expect(transactions.transactions.length).toBe(200)
     for (const level of untimed.filter((level) => Consistency.implies("causal-convergence", level))) {
       expect(Consistency.checkTransactions(level, transactions).verdict, level).toBe("consistent")
@@ -188,8 +187,8 @@ interface ElleCase {
   >
 }
 
-describe.skipIf(!existsSync(new URL("elle", corpora)))(
-  "corpus elle (skipped where ../shared/corpora is absent)",
+describe.skipIf(!present("elle"))(
+  "corpus elle (needs SYNOD_CORPORA)",
   () => {
     it("strong-SI, with single operations on one log, is sequentially consistent but not linearizable", () => {
       const cases: ReadonlyArray<ElleCase> = JSON.parse(read("elle", "list-append-cases.json"))

@@ -35,7 +35,7 @@ describe("jobs on a partitioned graph in the simulator", () => {
 })
 
 describe.skipIf(!Corpus.isPresent)(
-  "the Graphalytics examples (skipped where ../shared/corpora/graphs is absent)",
+  "the Graphalytics examples (needs SYNOD_CORPORA)",
   () => {
     // test/protocols/graph compares the single-threaded kernels with the references; this test compares the distributed
     // results with the kernels

@@ -1,19 +1,15 @@
-/**
- * Graphs with known results, in the folder `../shared/corpora/graphs` beside the repository. Tests that need them are
- * skipped without it.
- */
-import { existsSync, readFileSync } from "node:fs"
+/** The corpus of graphs with known results. */
+import { readFileSync } from "node:fs"
 import type { Graph } from "synod/protocols/graph/Graph"
 import type { ReaderOptions } from "synod/protocols/graph/Text"
 import { EdgeReader, formatOf, VertexReader } from "synod/protocols/graph/Text"
+import { corpus } from "../../corpora.js"
 
-const corpus = new URL("../../../../shared/corpora/graphs/", import.meta.url)
+export const isPresent = corpus("graphs") !== undefined
 
-export const isPresent = existsSync(corpus)
+const bytesOf = (file: string): Uint8Array => readFileSync(corpus("graphs", file)!)
 
-const bytesOf = (file: string): Uint8Array => readFileSync(new URL(file, corpus))
-
-export const textOf = (file: string): string => readFileSync(new URL(file, corpus), "utf8")
+export const textOf = (file: string): string => readFileSync(corpus("graphs", file)!, "utf8")
 
 export const read = (file: string, options: ReaderOptions): Graph => {
   const reader = new EdgeReader({ format: formatOf(file), ...options })

@@ -1,11 +1,11 @@
 /** Quorums agree with the test cases of etcd-io/raft. */
 import { assert, describe, it } from "@effect/vitest"
-import { existsSync, readFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import * as NodeId from "synod/core/NodeId"
 import * as Quorum from "synod/core/Quorum"
+import { corpus } from "../corpora.js"
 import { type Case, parse } from "./datadriven.js"
 
-const folder = new URL("../../../shared/corpora/etcd-raft/quorum/", import.meta.url)
 const files = ["majority_commit.txt", "majority_vote.txt"]
 
 const list = (text: string | undefined): ReadonlyArray<string> =>
@@ -36,13 +36,9 @@ const answer = (given: Case): string => {
   return index === Infinity ? "∞" : String(index)
 }
 
-describe("etcd-io/raft quorum cases", () => {
-  if (!existsSync(folder)) {
-    it.skip("skipped: the corpus is absent", () => {})
-    return
-  }
+describe.skipIf(corpus() === undefined)("etcd-io/raft quorum cases (needs SYNOD_CORPORA)", () => {
   it.each(files)("%s", (file) => {
-    const cases = parse(readFileSync(new URL(file, folder), "utf8"))
+    const cases = parse(readFileSync(corpus("etcd-raft", "quorum", file)!, "utf8"))
     assert.isAbove(cases.length, 15)
     for (const given of cases) {
       // the committed index is on the last line, after a drawing

@@ -14,7 +14,7 @@ const levelsOf = (distances: ReadonlyArray<number>): ReadonlyArray<number> =>
     (_, level) => distances.filter((distance) => distance === level).length
   )
 
-describe.skipIf(!Corpus.isPresent)("the corpus of graphs (skipped where ../shared/corpora/graphs is absent)", () => {
+describe.skipIf(!Corpus.isPresent)("the corpus of graphs (needs SYNOD_CORPORA)", () => {
   const expected = Corpus.isPresent ? JSON.parse(Corpus.textOf("expected.json")) : {}
 
   for (const direction of ["directed", "undirected"] as const) {
