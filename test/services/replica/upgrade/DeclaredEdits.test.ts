@@ -135,7 +135,9 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("over %s", (kind
       })
     ))
 
-  it.scoped.skipIf(kind === "a shared log")(
+  // A known fault: over a shared log, the node drops the field and keeps no state aside.
+  const secondRemoval = kind === "a shared log" ? it.scoped.fails : it.scoped
+  secondRemoval(
     "a removal that runs a second time keeps the state aside",
     () =>
       logging(() =>
