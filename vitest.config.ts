@@ -8,7 +8,7 @@ import { scaled } from "./test/scale.js"
 /** The name of a file decides its project, and the scripts of package.json choose projects. */
 const named = (kind: string) => [`test/**/*.${kind}.test.ts`]
 
-/** These tests are written for Effect 4, and `npm run test:effect4` runs them. */
+/** These tests are written for Effect 4, and `node scripts/effect4.mjs test` runs them. */
 const plainEffect4 = ["test/**/*.e4.*"]
 
 /** vitest would leave one processor free, which on two doubles the time. */

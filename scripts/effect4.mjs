@@ -22,7 +22,7 @@ const check = (paths, sources) => {
     ? modules().map((name) => `src/${name}.ts`)
     : [...sources].filter(([file, origin]) => file.endsWith(".ts") && isChosen(origin)).map(([file]) => file)
   const compilerOptions = { types: ["node"], composite: false, noEmit: true, declarationMap: false }
-  write("tsconfig.check.json", JSON.stringify({ extends: "./tsconfig.base.json", files, compilerOptions }))
+  write("tsconfig.check.json", JSON.stringify({ extends: "./config/tsconfig.base.json", files, compilerOptions }))
   const compiler = join(root, "node_modules", "@typescript", "native", "bin", "tsc")
   const { status, stdout } = node([compiler, "-p", "tsconfig.check.json", "--pretty", "false"], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -45,14 +45,14 @@ const transpile = async () => {
     outdir: "dist",
     format: "esm",
     target: "es2022",
-    tsconfig: "tsconfig.base.json",
+    tsconfig: "config/tsconfig.base.json",
     logLevel: "error"
   })
   console.log(staged)
   return 0
 }
 
-const test = (args) => node([join(home, "node_modules", "vitest", "vitest.mjs"), "run", ...args]).status
+const test = (args) => node([join(home, "node_modules", "vitest", "vitest.mjs"), "run", "--config", "config/vitest.config.ts", ...args]).status
 
 const pack = async () => {
   const { pack } = await import("./effect4/pack.mjs")

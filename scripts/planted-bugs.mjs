@@ -57,7 +57,7 @@ await build({
   platform: "node",
   format: "esm",
   packages: "external",
-  tsconfig: join(root, "tsconfig.base.json"),
+  tsconfig: join(root, "config/tsconfig.base.json"),
   plugins: [plant]
 })
 const { isDrawnBy, runPromise, runRange } = await import(pathToFileURL(outfile).href).finally(() => rmSync(outfile))

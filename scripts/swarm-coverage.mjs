@@ -39,7 +39,7 @@ const { metafile } = await build({
   sourcemap: "external",
   metafile: true,
   absWorkingDir: root,
-  tsconfig: join(root, "tsconfig.base.json")
+  tsconfig: join(root, "config/tsconfig.base.json")
 })
 
 /** Runs the seeds, and returns the counts of V8 by the URL of each module. */

@@ -32,7 +32,7 @@ await build({
   platform: "node",
   format: "esm",
   packages: "external",
-  tsconfig: join(root, "tsconfig.base.json")
+  tsconfig: join(root, "config/tsconfig.base.json")
 })
 const { main } = await import(pathToFileURL(join(outdir, "trial.fixture.js")).href)
 main({ names: positionals, seconds, seed, commandLine, logMember: join(outdir, "logMember.fixture.js") })

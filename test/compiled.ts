@@ -14,7 +14,7 @@ const folder = fileURLToPath(new URL("../build/src/", import.meta.url))
 
 export const compiledFiles = /\/build\/src\/.*\.js$/
 
-const tsconfig = fileURLToPath(new URL("../tsconfig.base.json", import.meta.url))
+const tsconfig = fileURLToPath(new URL("../config/tsconfig.base.json", import.meta.url))
 
 const namesIn = (top: string) => fs.readdirSync(top, { recursive: true, encoding: "utf8" })
 

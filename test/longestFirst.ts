@@ -1,6 +1,6 @@
 /**
- * The order in which vitest starts the test files. `durations.json` has the seconds of the long files, and `npm run
- * test:durations` measures them again. A file that it does not name still runs.
+ * The order in which vitest starts the test files. `durations.json` has the seconds of the long files. As a
+ * reporter, this module measures them again. A file that the list does not name still runs.
  */
 import fs from "node:fs"
 import path from "node:path"

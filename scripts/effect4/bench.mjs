@@ -31,7 +31,7 @@ buildSync({
   outbase: ".",
   outdir: out,
   target: "node22",
-  tsconfig: "tsconfig.base.json",
+  tsconfig: "config/tsconfig.base.json",
   logLevel: "error"
 })
 symlinkSync(join(staged, "dist"), join(out, "dist"), "dir")

@@ -30,12 +30,12 @@ const assertDeclared = (imports) => {
 
 const writeDist = async () => {
   rmSync(join(staged, "dist"), { recursive: true, force: true })
-  const compilerOptions = { types: ["node"], rootDir: "src", outDir: "build/declarations", emitDeclarationOnly: true }
+  const compilerOptions = { types: ["node"], rootDir: "../src", outDir: "../build/declarations", emitDeclarationOnly: true }
   write(
-    "tsconfig.build.json",
+    "config/tsconfig.build.json",
     JSON.stringify({
       extends: "./tsconfig.base.json",
-      files: modules().map((name) => `src/${name}.ts`),
+      files: modules().map((name) => `../src/${name}.ts`),
       compilerOptions: {
         ...compilerOptions,
         composite: false,

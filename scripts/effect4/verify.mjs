@@ -112,7 +112,7 @@ const swarm = async (seeds) => {
     ignoreAnnotations: true,
     plugins: [withoutServer]
   }
-  const [outfile, tsconfig] = [join(staged, "build", "swarm.mjs"), join(staged, "tsconfig.base.json")]
+  const [outfile, tsconfig] = [join(staged, "build", "swarm.mjs"), join(staged, "config/tsconfig.base.json")]
   await build({
     stdin: { contents, resolveDir: staged },
     outfile,

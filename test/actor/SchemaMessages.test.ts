@@ -1,4 +1,4 @@
-/** Tests Schema's own tagged classes as messages at runtime. types-test/Actor.tst.ts tests their types. */
+/** Tests Schema's own tagged classes as messages at runtime. test/types/Actor.tst.ts tests their types. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

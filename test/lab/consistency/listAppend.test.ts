@@ -1,7 +1,7 @@
 /** Transactions that append to lists, as Elle checks them. */
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import type { ListOperation, ListTransaction, Ordering, Result } from "synod/lab/consistency/ListAppend"
+import type { ListOperation, ListTransaction, Ordering } from "synod/lab/consistency/ListAppend"
 import { AppendedTwice, check } from "synod/lab/consistency/ListAppend"
 import { scaled } from "../../scale.js"
 

@@ -1,8 +1,8 @@
 /** The configuration of vitest 5 for the edition for Effect 4. It runs in effect4/build: see scripts/effect4.mjs. */
 import { availableParallelism } from "node:os"
 import { defineConfig } from "vitest/config"
-import { compiledFiles, compiledSource } from "./test/compiled.js"
-import { scaled } from "./test/scale.js"
+import { compiledFiles, compiledSource } from "../test/compiled.js"
+import { scaled } from "../test/scale.js"
 
 export default defineConfig({
   plugins: [compiledSource],
