@@ -13,10 +13,14 @@ const cli = resolve("node_modules/synod", readJson("node_modules/synod/package.j
 const flags = (options) => Object.entries(options).flatMap(([key, value]) => [`--${key}`, value])
 const tokenOf = (user) => `example-token-of-the-${user}`
 
+const send = (http, user, method, path, body) => {
+  const headers = { connection: "close", ...user && { authorization: `Bearer ${tokenOf(user)}` } }
+  return fetch(`http://${http}${path}`, { method, headers, body: JSON.stringify(body) })
+}
+
 /** Returns a function that sends a request, and throws if the node refuses it. */
 const client = (http, user) => async (method, path, body) => {
-  const headers = { connection: "close", ...user && { authorization: `Bearer ${tokenOf(user)}` } }
-  const response = await fetch(`http://${http}${path}`, { method, headers, body: JSON.stringify(body) })
+  const response = await send(http, user, method, path, body)
   if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`, { cause: response.status })
   if (!path.endsWith("/bytes")) return response.json()
   return [response.headers.get("content-type"), Buffer.from(await response.arrayBuffer()).toString("hex")]
@@ -31,7 +35,7 @@ const serving = async ({ env, port, settings, ...options }, act) => {
   const server = start(process.execPath, args, ".", { ...process.env, ...env })
   try {
     await until("a node that listens", [server], () => server.output.includes("HTTP on"))
-    await until("a ready node", [server], async () => (await fetch(`http://${http}/health/ready`)).ok)
+    await until("a ready node", [server], async () => (await send(http, env && "shop", "GET", "/health/ready")).ok)
     return await act(http)
   } finally {
     server.child.kill("SIGTERM")
