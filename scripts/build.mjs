@@ -18,7 +18,13 @@ const main = path("dist", "cli", "main.js")
 const stamp = path("build", "dist.stamp")
 const lock = path("build", "dist.lock")
 const scripts = readdirSync(path("scripts", "package")).map((name) => `scripts/package/${name}`)
-const inputs = ["package.json", "config/tsconfig.base.json", "config/tsconfig.src.json", "config/tsconfig.build.json", ...scripts]
+const inputs = [
+  "package.json",
+  "config/tsconfig.base.json",
+  "config/tsconfig.src.json",
+  "config/tsconfig.build.json",
+  ...scripts
+]
 
 /** Returns the time of the last change in src. Folders count too, because they change when a file is deleted. */
 const newestInput = () => {

@@ -52,7 +52,9 @@ const transpile = async () => {
   return 0
 }
 
-const test = (args) => node([join(home, "node_modules", "vitest", "vitest.mjs"), "run", "--config", "config/vitest.config.ts", ...args]).status
+const test = (args) =>
+  node([join(home, "node_modules", "vitest", "vitest.mjs"), "run", "--config", "config/vitest.config.ts", ...args])
+    .status
 
 const pack = async () => {
   const { pack } = await import("./effect4/pack.mjs")

@@ -30,7 +30,12 @@ const assertDeclared = (imports) => {
 
 const writeDist = async () => {
   rmSync(join(staged, "dist"), { recursive: true, force: true })
-  const compilerOptions = { types: ["node"], rootDir: "../src", outDir: "../build/declarations", emitDeclarationOnly: true }
+  const compilerOptions = {
+    types: ["node"],
+    rootDir: "../src",
+    outDir: "../build/declarations",
+    emitDeclarationOnly: true
+  }
   write(
     "config/tsconfig.build.json",
     JSON.stringify({
