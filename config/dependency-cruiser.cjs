@@ -305,10 +305,10 @@ module.exports = {
     },
     {
       name: "inside-src",
-      comment: "src must not import from test, types-test, benchmarks, examples or scripts.",
+      comment: "src must not import from test, benchmarks, examples or scripts.",
       severity: "error",
       from: { path: "^src/" },
-      to: { path: "^(test|types-test|benchmarks|examples|scripts)/" }
+      to: { path: "^(test|benchmarks|examples|scripts)/" }
     }
   ],
   options: {
@@ -317,7 +317,7 @@ module.exports = {
     doNotFollow: { path: "node_modules" },
     tsPreCompilationDeps: true,
     combinedDependencies: false,
-    tsConfig: { fileName: "tsconfig.src.json" },
+    tsConfig: { fileName: require.resolve("./tsconfig.src.json") },
     enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "default", "types"] }
   }
 }

@@ -1,6 +1,6 @@
-// Tests .dependency-cruiser.cjs. It writes small source files to a temporary folder: some break a rule, and some are
+// Tests config/dependency-cruiser.cjs. It writes small source files to a temporary folder: some break a rule, and some are
 // correct. dependency-cruiser must report exactly the broken rules. `arrows` is the diagram of docs/internals/architecture.md.
-// The allowed imports are computed from it here, and so compared with the table in .dependency-cruiser.cjs.
+// The allowed imports are computed from it here, and so compared with the table in config/dependency-cruiser.cjs.
 import { spawnSync } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
@@ -130,7 +130,14 @@ file("src/two.ts", "./cli/Room.js", "barrel")
 mkdirSync(join(root, "build"), { recursive: true })
 const scratch = mkdtempSync(join(root, "build", "architecture-"))
 try {
-  for (const name of ["package.json", "tsconfig.base.json", "tsconfig.src.json", ".dependency-cruiser.cjs"]) {
+  for (
+    const name of [
+      "package.json",
+      "config/tsconfig.base.json",
+      "config/tsconfig.src.json",
+      "config/dependency-cruiser.cjs"
+    ]
+  ) {
     cpSync(join(root, name), join(scratch, name))
   }
   symlinkSync(join(root, "node_modules"), join(scratch, "node_modules"), "dir")
@@ -141,7 +148,7 @@ try {
   const tool = join(root, "node_modules", "dependency-cruiser", "bin", "dependency-cruise.mjs")
   const { stderr, stdout } = spawnSync(
     process.execPath,
-    [tool, "--config", ".dependency-cruiser.cjs", "--output-type", "json", "src"],
+    [tool, "--config", "config/dependency-cruiser.cjs", "--output-type", "json", "src"],
     { cwd: scratch, encoding: "utf8", maxBuffer: 1 << 28 }
   )
   if (stdout === "") throw new Error(`dependency-cruiser printed nothing: ${stderr}`)

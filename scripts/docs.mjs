@@ -106,7 +106,7 @@ for (const [index, { at, code, file, text }] of blocks.entries()) {
 fs.writeFileSync(
   path.join(out, "tsconfig.json"),
   JSON.stringify({
-    extends: "../../tsconfig.test.json",
+    extends: "../../config/tsconfig.examples.json",
     include: ["./*.ts", "../../src/**/*.d.ts"],
     references: [],
     compilerOptions: {

@@ -113,7 +113,7 @@ const brokenLinks = () => {
 const app = await Application.bootstrap({
   name: "Synod",
   includeVersion: true,
-  tsconfig: join(root, "tsconfig.src.json"),
+  tsconfig: join(root, "config/tsconfig.src.json"),
   entryPoints: modules.map(({ file }) => file),
   readme: join(root, "README.md"),
   projectDocuments: pages.map(({ file }) => file),

@@ -52,7 +52,7 @@ const licences = (files) => {
 
 const common = {
   absWorkingDir: root,
-  tsconfig: "tsconfig.base.json",
+  tsconfig: "config/tsconfig.base.json",
   platform: "node",
   target: "node20",
   format: "esm",

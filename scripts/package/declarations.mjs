@@ -13,7 +13,7 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
   rmSync(all, { recursive: true, force: true })
   const compiler = join(root, "node_modules", "@typescript", "native", "bin", "tsc")
   const [status] = await once(
-    spawn(process.execPath, [compiler, "-p", "tsconfig.build.json"], { cwd: home, stdio: "inherit" }),
+    spawn(process.execPath, [compiler, "-p", "config/tsconfig.build.json"], { cwd: home, stdio: "inherit" }),
     "close"
   )
   if (status !== 0) throw new Error("the compiler could not write the declarations")

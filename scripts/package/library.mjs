@@ -56,7 +56,7 @@ const withFastNamespaces = (code) =>
     "Object.setPrototypeOf({\n$1}, null)"
   )
 
-const { compilerOptions } = JSON.parse(readFileSync(join(root, "tsconfig.base.json"), "utf8"))
+const { compilerOptions } = JSON.parse(readFileSync(join(root, "config/tsconfig.base.json"), "utf8"))
 
 /** Translates each module that a public one reaches. In a joined file, esbuild would rename classes. */
 const plugin = (home) => ({
