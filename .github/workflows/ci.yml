@@ -52,5 +52,5 @@ jobs:
           node-version: 22
       - run: npm ci --ignore-scripts --no-audit --no-fund
       - run: npm run build
-      - run: npm run --silent synod -- demo
+      - run: npm run --silent synod -- demo bank
       - run: npm test

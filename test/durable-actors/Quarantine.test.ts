@@ -64,7 +64,10 @@ story("a call that ends its host is refused like any poison, and a job beside it
   const { Shop, a, counts } = yield* begin(stage)
   const b = yield* stage.caller("b", [Shop])
   yield* b.run(call(Shop, "good", "job long done"))
-  const refusal = { reason: "Unsupported", detail: expect.stringMatching(/Ask for Shop "bad" cannot run: it is quarantined/) }
+  const refusal = {
+    reason: "Unsupported",
+    detail: expect.stringMatching(/Ask for Shop "bad" cannot run: it is quarantined/)
+  }
   expect(yield* Effect.flip(b.run(call(Shop, "bad", "poison")))).toMatchObject(refusal)
   expect(counts.deaths).toBe(5)
   expect(yield* Effect.delay(a.run(notes(Shop, "good")), 5_000)).toEqual(["done"])

@@ -322,8 +322,7 @@ export class DivergenceCheck<S, C, R> {
       return
     }
     if (judgement._tag === "Outvoted" && judgement.nodes.includes(node)) {
-      this.verdict =
-        `its state differs from that of the majority ${all}. Its data are kept as they are; move its ` +
+      this.verdict = `its state differs from that of the majority ${all}. Its data are kept as they are; move its ` +
         `journal's folder away, and the node gets the state of the others`
       return halt(new NodeHalted({ detail: this.verdict }))
     }
