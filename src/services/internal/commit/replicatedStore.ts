@@ -175,7 +175,7 @@ export const conclude = (log: Log, transaction: TxId, decision: Decision): Effec
     const by = hosts.get(transaction)
     return by && { by, process: processes?.get(by), request: { _tag: "Decide", transaction, decision } }
   }, { level: "stale" }).pipe(
-    Effect.flatMap((command) => command === undefined ? Effect.void : log.propose(command)),
+    Effect.flatMap((command) => command === undefined ? Effect.void : Effect.asVoid(log.propose(command))),
     Effect.ignore
   )
 
