@@ -1,7 +1,7 @@
-import { Effect, Fiber } from "effect"
-import { ActorStore } from "synod"
+import { Effect, Fiber, Stream } from "effect"
+import { ActorStore, DurableActor } from "synod"
 import { expect } from "vitest"
-import { call, message, metric, notes, outcomeOf, puppet, range, story, together } from "./stage.js"
+import { call, message, metric, notes, outcomeOf, post, puppet, range, story, together } from "./stage.js"
 
 /** A story whose second argument can make the store fail. It counts the calls of `get`. */
 const withOutage = (name, body, options = {}) => {
@@ -13,7 +13,7 @@ const withOutage = (name, body, options = {}) => {
     ...store,
     coordinate: guarded(store.coordinate, "coordinate"),
     commit: guarded(store.commit, "commit"),
-    scan: guarded(store.scan),
+    scan: guarded(store.scan, "scan"),
     get: (keys) => Effect.suspend(() => (outage.gets++, guarded(store.get)(keys)))
   })
   story(name, (stage) => body(stage, Object.assign(outage, { isDown: false, gets: 0 })), { wrap, ...options })
@@ -90,4 +90,24 @@ withOutage("a gauge shows for how long the store has been silent", function*({ h
   expect(yield* silence).toBe(2)
   outage.isDown = false
   expect(yield* silence).toBe(0)
+})
+
+withOutage("answers and events of another release wait for the store", function*({ caller, host }, outage) {
+  const Shop = puppet("Shop", { pay: (self) => (self.publish("paid"), "paid") })
+  const Later = puppet("Shop", {}, { removed: ["Bonus"] })
+  const [a, c] = [yield* host("a", [Shop]), yield* caller("c", [Later])]
+  // the host learns the Schemas of the caller, which has no answer to read yet
+  yield* Effect.zipRight(a.run(call(Shop, "x", "pay")), c.run(post(Later, "x", "pass")))
+  const events = Stream.flatMap(
+    Stream.fromEffect(DurableActor.ref(Later, "x")),
+    (ref) => DurableActor.events(ref, { after: 1 })
+  )
+  const event = yield* Effect.fork(c.run(Stream.runHead(events)))
+  yield* Effect.sleep(1_000)
+  outage.isDown = "scan"
+  const answer = yield* Effect.fork(c.run(call(Later, "x", "pay", { timeout: 60_000 })))
+  expect(yield* c.run(outcomeOf(call(Later, "x", "pass", { timeout: 10_000 })))).toBe("Deadline")
+  outage.isDown = false
+  expect(yield* Fiber.join(answer)).toBe("paid")
+  expect((yield* Fiber.join(event)).value).toEqual({ number: 2, event: "paid" })
 })

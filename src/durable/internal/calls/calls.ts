@@ -1,4 +1,5 @@
 /** Asks, tells and subscriptions: they encode a message, call its owner, and decode the outcome. */
+import * as Cause from "effect/Cause"
 import * as Chunk from "effect/Chunk"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -9,7 +10,7 @@ import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { bare } from "../../../codec/description/typeNames.js"
 import * as Fibers from "../../../edition/Fibers.js"
-import { type OutcomeUnknown, ResultUnreadable } from "../../../services/ReplicatedStateMachine.js"
+import { OutcomeUnknown, ResultUnreadable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { EventsLost, Refused, StepFailed, textOf } from "../errors.js"
 import { pollMillis } from "../events/Subscribers.js"
@@ -20,6 +21,7 @@ import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { type Kind, refusedPath, sideOf } from "../schemas/manifests.js"
 import { maxNameLength } from "../settings.js"
+import type { OutgoingCall } from "./Caller.js"
 import { CurrentOrigin } from "./Origin.js"
 
 /** An actor, as a node reaches it. */
@@ -52,12 +54,44 @@ const tooLarge = (what: string, size: number, most: number, unit: string) =>
 export const readValue = ({ env: { formats } }: Node, type: ActorType, kind: Kind, value: records.Value, id = "") =>
   Effect.map(formats.fetch(type, value), (format) => type.read(kind, value, format, id))
 
+const valuesIn = (outcome: records.Outcome, mode: Mode): ReadonlyArray<records.Value> => {
+  if (outcome._tag === "Events") return outcome.values
+  if (outcome._tag === "Success" && mode === "ask") return [outcome.value]
+  return outcome._tag === "Failure" && mode !== "tell" ? [outcome.value] : []
+}
+
+/** An outcome has arrived only when the node has the Schemas of its values. They may have to come from the store. */
+const exchange = (
+  { node: { caller, env: { formats, reads, tasks } }, type }: Target,
+  mode: Mode,
+  outgoing: OutgoingCall
+): Effect.Effect<records.Outcome, Refused | OutcomeUnknown> => {
+  const deadline = tasks.now() + outgoing.timeout
+  return Effect.flatMap(caller.call(outgoing), (outcome) => {
+    const values = valuesIn(outcome, mode)
+    if (values.every((value) => formats.has(type, value))) return Effect.succeed(outcome)
+    const fetch: Effect.Effect<unknown, OutcomeUnknown> = Effect.catchAll(
+      Effect.forEach(values, (value) => formats.fetch(type, value)),
+      (error) => {
+        if (caller.problem !== undefined) return Effect.fail(new OutcomeUnknown({ reason: "Stopped" }))
+        reads.report(Cause.fail(error))
+        return Effect.zipRight(Durations.sleep(200), fetch)
+      }
+    )
+    const late = Effect.zipRight(
+      Durations.sleep(deadline - tasks.now()),
+      Effect.fail(new OutcomeUnknown({ reason: "Deadline" }))
+    )
+    // `answerOf` reports damaged Schemas
+    const known = Effect.catchAllDefect(fetch, () => Effect.void)
+    return Effect.as(Effect.raceFirst(Effect.interruptible(known), Effect.interruptible(late)), outcome)
+  })
+}
+
 const answerOf = ({ node, type }: Target, kind: Kind, value: records.Value): Effect.Effect<unknown> =>
   value.format === type.format
     ? Effect.succeed(type.read(kind, value, undefined))
     : readValue(node, type, kind, value).pipe(
-      Effect.tapError(() => Durations.sleep(200)),
-      Effect.retry({ times: 25 }),
       Effect.orDie,
       Effect.catchAllDefect((error) => Effect.die(new ResultUnreadable({ detail: textOf(error) })))
     )
@@ -95,7 +129,7 @@ export const call = (
   options: CallOptions | undefined
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
-    const { id, node: { caller, env: { releases, settings, tasks } }, partition, type } = target
+    const { id, node: { env: { releases, settings, tasks } }, partition, type } = target
     const [tag, given, isAsk] = [request._tag, options?.key, mode !== "tell"]
     checkOptions(options)
     if (mode === "ask" && !type.has("success", tag) && type.has("message", tag)) {
@@ -138,12 +172,12 @@ export const call = (
     const blocked = current?.blockedBy(fiber, isAsk)
     const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
     if (origin === undefined || derived === undefined) {
-      return Effect.flatMap(caller.call({ partition, callee: target.key, body, timeout, blocked }), result)
+      return Effect.flatMap(exchange(target, mode, { partition, callee: target.key, body, timeout, blocked }), result)
     }
     const deadline = tasks.now() + timeout
     return origin.gate(target, deadline, blocked).pipe(
       Effect.flatMap(() =>
-        caller.call({ partition, callee: target.key, body, timeout: deadline - tasks.now(), blocked })
+        exchange(target, mode, { partition, callee: target.key, body, timeout: deadline - tasks.now(), blocked })
       ),
       Effect.onExit((exit) =>
         Effect.sync(() => (exit._tag === "Failure" || exit.value._tag === "Crashed") && origin.reuse(derived))
@@ -169,7 +203,7 @@ const poll = (target: Target, after: number | undefined): Effect.Effect<records.
   if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
   const body = records.body.encode({ _tag: "Poll", type: type.name, id, after })
   return Effect.catchAll(
-    caller.call({ partition, body, timeout: pollMillis + settings.timeout }),
+    exchange(target, "ask", { partition, body, timeout: pollMillis + settings.timeout }),
     (error: Refused | OutcomeUnknown) =>
       caller.problem === undefined && error.reason !== "Unsupported"
         ? Effect.flatMap(Durations.sleep(200), () => poll(target, after))
