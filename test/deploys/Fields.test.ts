@@ -377,9 +377,21 @@ story("a canary stores no row for an actor that it only reads", function*(stage)
   const old = yield* stage.host("a", [plain])
   yield* stage.host("b", [inCents])
   yield* Effect.sleep(2_000)
-  const seen = yield* old.run(Effect.forEach(ids, (id) => change(plain, id, {})))
-  expect(yield* stage.keys("actors")).toHaveLength(seen.filter((state) => "items" in state).length)
+  expect(yield* old.run(Effect.forEach(ids, (id) => change(plain, id)))).toContainEqual({ cents: 0 })
+  expect(yield* stage.keys("actors")).toEqual([])
 })
+
+for (const fate of ["runs", "is lost"]) {
+  story(`a written value that equals \`initial\` stays, while the earlier host ${fate}`, function*(stage) {
+    const [old, canary] = [yield* stage.host("a", [plain]), yield* stage.host("b", [inCents])]
+    yield* Effect.delay(fate === "runs" ? Effect.void : old.kill, 2_000)
+    yield* canary.run(Effect.forEach(ids, (id) => change(inCents, id, {})))
+    yield* Effect.all([old.stop, canary.stop])
+    const generous = cart({ cents: Int }, { cents: 500 }, { version: 2, migration: inCents.declared.migration })
+    expect(yield* under(stage, generous, Effect.forEach(ids, (id) => change(generous, id))))
+      .toEqual(ids.map(() => ({ cents: 0 })))
+  })
+}
 
 story("a deletion keeps what it has not seen after a rollback, and nothing after a plain removal", function*(stage) {
   const remove = (_, self) => self.delete()

@@ -28,18 +28,20 @@ const isWrite = ({ epoch, type }: Subject, { bytes, isPresent, item, state }: Re
   if (item._tag !== "Call" || item.reservation?.isDerived === false) return true
   const { tag } = item.message
   const isQuery = type.has("success", tag) && !type.isConstant("success", tag)
-  return !isQuery || (item.message.bytes.length > 0 && !epoch.env.capacity.isScarce)
+  if (!isQuery) return true
+  // it may be a read, which must neither need room nor take the actor from the hosts of an earlier version
+  const { capacity, releases } = epoch.env
+  return item.message.bytes.length > 0 && !capacity.isScarce && (type.chain.length === 1 || !releases.hasEarlier(type))
 }
 
 /** `stored` has another format than that of the type. */
 export const mustStore = (subject: Subject, stored: Value | undefined, returned: Returned): boolean => {
   const { epoch: { env: { capacity, carriers, formats, releases } }, type } = subject
-  // a host of an earlier version could no longer read the actor
-  if (stored === undefined) return isWrite(subject, returned) && (type.chain.length === 1 || !releases.hasEarlier(type))
+  if (stored === undefined) return isWrite(subject, returned)
   if (carriers.isCurrent(type, stored)) return false
   const format = formats.of(type, stored)!
   const isMigrated = format.manifest.version < type.manifest.version
-
+  // a host of an earlier version could no longer read the actor
   if (isMigrated && releases.hasEarlier(type)) return false
   if (isWrite(subject, returned)) return true
   if (capacity.isScarce || isMigrated) return !capacity.isScarce
