@@ -9,7 +9,7 @@ import type { Stage } from "../Setting.js"
 import type { Account, Step } from "./Account.js"
 import type { Application } from "./Application.js"
 import { programOf } from "./program.js"
-import { oldestOf, type Release, shapeOf } from "./Release.js"
+import { hasWrongMigration, oldestOf, type Release, shapeOf } from "./Release.js"
 import type { Tree } from "./Tree.js"
 
 export const rareEvents = ["a release is refused", "a release had to be refused", "a start beside an unreadable actor"]
@@ -51,6 +51,8 @@ export class Fleet {
   /** Whether the check says that a release can follow, or be rolled back to from, each one that has served. */
   isPromised(release: Release): boolean {
     const { application: { served }, tree } = this
+    // the check compares Schemas, and cannot see the code of a migration
+    if ([...served].some((other) => hasWrongMigration(release, other))) return false
     return [...served].every((other) =>
       other === release || tree.verdict(other, release) !== "NeedsMigration" || tree.verdict(release, other) === "Safe"
     )

@@ -73,6 +73,15 @@ export const accepts = ({ kind }: Field, value: unknown): boolean =>
 export const lineOf = (release: Release | undefined): ReadonlyArray<Release> =>
   release === undefined ? [] : [release, ...lineOf(release.previous)]
 
+/** Whether a migration of a release passes on a literal of a writer that the Schema of its result lacks. */
+export const hasWrongMigration = (release: Release, writer: Release): boolean =>
+  lineOf(release).some(({ fields, version }) =>
+    version > writer.version && fields.some((field) => {
+      const kind = fieldOf(writer, field.id)?.kind
+      return typeof kind === "object" && !kind.every((literal) => accepts(field, literal))
+    })
+  )
+
 /** The earliest version that a release can migrate. */
 export const oldestOf = (release: Release): number => lineOf(release).find((one) => !one.hasMigration)!.version
 
