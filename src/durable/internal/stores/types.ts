@@ -36,9 +36,11 @@ export interface Range {
   /** Undefined ends with the last row. */
   readonly before: string | undefined
   readonly limit: number
+  /** The page has the last `limit` rows of the range, in descending order. */
+  readonly isReversed?: boolean | undefined
 }
 
-/** Rows in the order of their keys. A store may return fewer than the limit, but at least one if there is one. */
+/** Rows in the order of their range. A store may return fewer than the limit, but at least one if there is one. */
 export interface Page {
   readonly rows: ReadonlyArray<readonly [key: string, value: Uint8Array]>
   /** False only if the range has no further row. */
@@ -75,6 +77,8 @@ export interface ActorStoreService {
   readonly isExclusive?: boolean
   /** It is cheap. A store without a maximum lacks it, or gives `undefined`, as does one that cannot tell now. */
   readonly usage?: Effect.Effect<Usage | undefined, ActorStoreError>
+  /** Only a store that SQL can read has it. It creates what shows the JSON of rows, unless that exists. */
+  readonly prepareJson?: Effect.Effect<void, ActorStoreError>
   /** Writes rows of the shared tables, applies the claims, and returns the view after that. A full store accepts it. */
   readonly coordinate: (
     writes: ReadonlyArray<Write<Uint8Array>>,
