@@ -2,7 +2,7 @@ import { createHash } from "node:crypto"
 import { describe, expect, it } from "vitest"
 import * as Prng from "../../src/core/Prng.js"
 import type { Command } from "../../src/durable/internal/stores/commands.js"
-import { addKey, keysAfter, removeKey } from "../../src/durable/internal/stores/keyIndex.js"
+import { addKey, keysAfter, keysBefore, removeKey } from "../../src/durable/internal/stores/keyIndex.js"
 import { memoryMachine as machine } from "../../src/durable/internal/stores/memoryMachine.js"
 import { decodeSync, encodeSync } from "../../src/network/Codec.js"
 import { seedsTo } from "../scale.js"
@@ -21,6 +21,7 @@ describe("the order of keys", () => {
       if (step % 100 > 0) continue
       const after = ["", String(random.below(1_000)), keys[0] ?? ""][random.below(3)]!
       expect([...keysAfter(nodes, "t/", after)].join()).toBe(keys.filter((key) => key > after).sort().join())
+      expect([...keysBefore(nodes, "t/", after)].toReversed()).toEqual(keys.filter((key) => key < after).sort())
     }
     expect(nodes.size).toBe(0)
   })
@@ -32,6 +33,8 @@ describe("the order of keys", () => {
     let reads = 0
     const [next] = keysAfter({ get: (name) => (reads++, nodes.get(name)) }, "t/", keyOf(7_000))
     expect([next, reads <= 5]).toEqual([keyOf(7_001), true])
+    const [previous] = keysBefore({ get: (name) => (reads++, nodes.get(name)) }, "t/", keyOf(7_000))
+    expect([previous, reads <= 10]).toEqual([keyOf(6_999), true])
     for (let i = 0; i < 9_999; i++) removeKey(nodes, "t/", keyOf(i))
     expect([...nodes.keys()]).toEqual(["t/"])
   })

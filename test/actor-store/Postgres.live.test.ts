@@ -227,6 +227,29 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(found!.entries).toBeLessThan(10_000)
     }))
 
+  it.scopedLive("a reversed scan visits one row beyond its limit or its bytes, also with stale statistics", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      const last = (limit: number) => ({ ...whole("actors", 0, limit), isReversed: true })
+      yield* Effect.scoped(Effect.gen(function*() {
+        const store = yield* open(yield* clientOf("own", server.port, { max: 1 }), "back")
+        yield* admin.unsafe("ALTER TABLE back.actors SET (autovacuum_enabled = off)")
+        yield* admin.unsafe("VACUUM ANALYZE back.actors")
+        for (let n = 0; n < 10; n++) yield* store.scan([last(3)])
+        const writes = Array.from({ length: 50 }, (_, i) => put("actors", String(100 + i), "x".repeat(100_000)))
+        yield* store.commit([batch(0, 0, 1, ...writes)])
+        for (const [limit, length] of [[3, 3], [Infinity, 11]] as const) {
+          const [page] = yield* store.scan([last(limit)])
+          expect([page!.rows.length, page!.hasMore]).toEqual([length, true])
+        }
+        yield* store.commit([batch(0, 0, 2, put("actors", "last", ""))])
+      }))
+      const statistics = admin`SELECT n_tup_ins::int AS inserted, seq_tup_read::int AS scanned,
+        idx_tup_fetch::int AS fetched FROM pg_stat_user_tables WHERE relid = 'back.actors'::regclass`
+      yield* Effect.repeat(statistics, { until: ([row]) => row!.inserted === 51, schedule: often })
+      expect(yield* statistics).toEqual([{ inserted: 51, scanned: 0, fetched: 4 + 12 }])
+    }))
+
   it.scopedLive("ends an epoch whose commits the database has lost, and never reports an earlier epoch", () =>
     quiet(Effect.gen(function*() {
       const admin = yield* connect

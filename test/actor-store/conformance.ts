@@ -46,8 +46,8 @@ export const read = (store: Store, table: Table, partition: number, key: string)
 export const scanAll = (store: Store, range: Range) =>
   Effect.gen(function*() {
     const all: Array<readonly [string, Uint8Array]> = []
-    for (let { after } = range;; after = all.at(-1)![0]) {
-      const [page] = yield* store.scan([{ ...range, after }])
+    for (let rest = range;; rest = { ...range, [range.isReversed ? "before" : "after"]: all.at(-1)![0] }) {
+      const [page] = yield* store.scan([rest])
       expect(page!.rows.length).toBeLessThanOrEqual(range.limit)
       for (const row of page!.rows) all.push(row)
       if (!page!.hasMore || page!.rows.length === 0) return all
@@ -93,12 +93,12 @@ class Model {
     return "Committed"
   }
 
-  range({ after, before, partition, table }: Range): Array<readonly [string, string]> {
+  range({ after, before, isReversed, partition, table }: Range): Array<readonly [string, string]> {
     const prefix = `${table} ${partition} `
     return [...this.rows].filter(([name]) => name.startsWith(prefix))
       .map(([name, value]) => [name.slice(prefix.length), value] as const)
       .filter(([key]) => key > after && (before === undefined || key < before))
-      .sort(byKey)
+      .sort((a, b) => isReversed ? byKey(b, a) : byKey(a, b))
   }
 }
 
@@ -140,7 +140,13 @@ const generators = (seed: number, model: Model) => {
       }),
     keys: () => some(20, () => ({ ...row(), key: key() })),
     ranges: () =>
-      some(3, () => ({ ...row(), after: pick(["", key()]), before: pick([undefined, key()]), limit: pick([1, 3, 50]) }))
+      some(3, () => ({
+        ...row(),
+        isReversed: pick([undefined, false, true, true]),
+        after: pick(["", key()]),
+        before: pick([undefined, key()]),
+        limit: pick([1, 3, 50])
+      }))
   }
 }
 
@@ -179,6 +185,7 @@ const compare = (stores: ReadonlyArray<Store>, seed: number, calls: number) =>
     for (let partition = 0; partition < partitions; partition++) {
       const range = whole("actors", partition, 40)
       expect(shown(yield* scanAll(store, range))).toEqual(model.range(range))
+      expect(shown(yield* scanAll(store, { ...range, isReversed: true }))).toEqual(model.range(range).toReversed())
     }
   })
 
@@ -257,6 +264,24 @@ const laws: Record<string, Law> = {
         .toEqual(rows.map(([, value]) => value))
     }),
 
+  "any printable text is a key and a bound, in both directions of one scan": (store) =>
+    Effect.gen(function*() {
+      const short = [" ", "  ", "\"", "$1", "$$", "'", "'; --", "NULL", "\\", "\\\"", "\\'", "a", "a ", "a  ", "a,b"]
+      const long = [" ", "\\", "~"].map((last) => "~~".padEnd(maxKeyLength, last))
+      const keys = [...short, "{", "{\"a\"}", "{}", "}", "~", "~~", "~~ ", ...long]
+      const ranges = ["", ...keys].flatMap((key) => [{ after: key }, { before: key }, { after: "a ", before: key }])
+        .flatMap((bounds) => [true, false].map((isReversed) => ({ ...whole("actors", 1, 1), ...bounds, isReversed })))
+      const model = new Model()
+      yield* store.commit([0, 2].map((partition) => batch(partition, 0, 1, put("actors", "neighbour", "0"))))
+      for (const round of [1, 2, 3]) {
+        const writes = keys.map((key, i) => put("actors", key, i % round === 0 ? `${round}` : undefined))
+        model.write(1, writes)
+        yield* store.commit([batch(1, 0, round, ...writes)])
+        expect((yield* store.scan(ranges)).map(({ hasMore, rows }) => [shown(rows), hasMore]))
+          .toEqual(ranges.map((range) => model.range(range)).map((all) => [all.slice(0, 1), all.length > 1]))
+      }
+    }),
+
   "the longest key, an empty value and commits of the largest size are stored whole": (store) =>
     Effect.gen(function*() {
       yield* store.coordinate([], [claim(0, 0)])
@@ -271,6 +296,8 @@ const laws: Record<string, Law> = {
       expect(found.map(isWhole)).toEqual([true, true, true])
       const rows = yield* scanAll(store, whole("actors", 0))
       expect(rows.map(([key, one]) => [key, isWhole(one)])).toEqual(keys.map((key) => [key, true]))
+      const reversed = yield* scanAll(store, { ...whole("actors", 0), isReversed: true })
+      expect(reversed.map(([key, one]) => [key, isWhole(one)])).toEqual(keys.toReversed().map((key) => [key, true]))
       const pages = yield* store.scan(["", keys[0]!, keys[1]!].map((after) => ({ ...whole("actors", 0), after })))
       expect(pages.map(({ rows }) => rows[0]![0])).toEqual(keys)
       yield* store.commit([batch(0, 1, 9, put("keys", "empty", ""))])

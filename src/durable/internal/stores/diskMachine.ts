@@ -2,8 +2,9 @@
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { bufferOf } from "../../../codec/slab.js"
-import * as DiskMap from "../../../services/DiskMap.js"
 import type { Definition } from "../../../services/DiskState.js"
+import { type LmdbMap, openLmdb } from "../../../services/internal/replica/disk/lmdb/map.js"
+import { prefixOf } from "../../../services/internal/replica/disk/tables.js"
 import { type Command, command, type Result, result } from "./commands.js"
 import { execute, type Rows } from "./machine.js"
 
@@ -12,25 +13,29 @@ const bytesOf = (text: string): Uint8Array => {
   return new Uint8Array(buffer, byteOffset, length)
 }
 
-const rowsOf = (map: DiskMap.DiskMap): Rows => ({
+/** The rows are in the first table of the map. */
+const table = prefixOf("")
+
+const rowsOf = (map: LmdbMap): Rows => ({
   get: (section, key) => {
-    const text = map.get(section + key)
+    const text = map.get(table + section + key)
     return text === undefined ? undefined : bytesOf(text)
   },
-  *entries(section, after) {
-    for (const [name, text] of map.entries({ prefix: section, after: section + after })) {
-      yield [name.slice(section.length), bytesOf(text)]
+  *entries(section, from, isReversed) {
+    const prefix = table + section
+    for (const [name, text] of map.entries({ prefix, after: prefix + from, isReversed })) {
+      yield [name.slice(prefix.length), bytesOf(text)]
     }
   },
   set: (section, key, value) => {
-    if (value === undefined) map.delete(section + key)
-    else map.set(section + key, bufferOf(value).toString("latin1"))
+    if (value === undefined) map.delete(table + section + key)
+    else map.set(table + section + key, bufferOf(value).toString("latin1"))
   }
 })
 
 export const diskMachine: Definition<Rows, Command, Result, Command, Result> = {
   engine: {
-    open: (folder) => Effect.map(DiskMap.engine.open(folder), (state) => ({ ...state, data: rowsOf(state.data) }))
+    open: (folder) => Effect.map(openLmdb(folder), (state) => ({ ...state, data: rowsOf(state) }))
   },
   command,
   result,

@@ -52,6 +52,21 @@ export function* keysAfter(
   }
 }
 
+/** Yields the keys below `before`, in descending order. */
+export function* keysBefore(
+  nodes: ReadonlyNodes,
+  tree: string,
+  before: string,
+  node = read(nodes, tree)
+): Generator<string, void> {
+  const { keys, level } = node
+  for (let i = rank(keys, before) - 1; i >= 0; i--) {
+    if (keys[i] === before) continue
+    if (level === 0) yield keys[i]!
+    else yield* keysBefore(nodes, tree, before, childOf(nodes, tree, node, i))
+  }
+}
+
 /** Estimates the sum of `weightOf` over all keys, from at most `samples` of them that are evenly spread. */
 export const estimate = (
   nodes: ReadonlyNodes,

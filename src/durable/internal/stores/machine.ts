@@ -12,7 +12,7 @@ import { Reader, Writer } from "../../../network/Codec.js"
 import type { Batch, Ownership, Table, Verdict, View, Write } from "../../../protocols/durable-actors/Rows.js"
 import { judge } from "../../../protocols/durable-actors/Rows.js"
 import { codes, type Command, type Result } from "./commands.js"
-import type { Page, Range, RowKey } from "./types.js"
+import { afterAllKeys, type Page, type Range, type RowKey } from "./types.js"
 
 /** The name of the machine, and of its channel. */
 export const machineName = "actor-store"
@@ -20,8 +20,8 @@ export const machineName = "actor-store"
 /** Rows in sections. No name of a section begins with another one. */
 export interface ReadonlyRows {
   get(section: string, key: string): Uint8Array | undefined
-  /** Yields the rows with keys above `after`, in order. */
-  entries(section: string, after: string): Iterable<readonly [key: string, value: Uint8Array]>
+  /** Yields the rows with keys above `from` in ascending order, or those below it in descending order. */
+  entries(section: string, from: string, isReversed?: boolean): Iterable<readonly [key: string, value: Uint8Array]>
 }
 
 export interface Rows extends ReadonlyRows {
@@ -82,11 +82,14 @@ export const valueOf = (rows: ReadonlyRows, { key, partition, table }: RowKey): 
 export const pagesOf = (rows: ReadonlyRows, ranges: ReadonlyArray<Range>): ReadonlyArray<Page> =>
   ranges.map((range) => pageOf(rows, range, Math.min(maxPageBytes, scanBytes / ranges.length)))
 
-const pageOf = (rows: ReadonlyRows, { after, before, limit, partition, table }: Range, pageBytes: number): Page => {
+const pageOf = (rows: ReadonlyRows, range: Range, pageBytes: number): Page => {
+  const { after, before, isReversed = false, limit, partition, table } = range
   const found: Array<readonly [string, Uint8Array]> = []
   let bytes = 0
-  for (const row of rows.entries(sectionOf(table, partition), after)) {
-    if (before !== undefined && row[0] >= before) break
+  for (
+    const row of rows.entries(sectionOf(table, partition), isReversed ? before ?? afterAllKeys : after, isReversed)
+  ) {
+    if (isReversed ? row[0] <= after : before !== undefined && row[0] >= before) break
     if (found.length >= limit || bytes >= pageBytes) return { rows: found, hasMore: true }
     found.push(row)
     bytes += row[0].length + row[1].length

@@ -11,7 +11,7 @@ import { type Codec, combine, persistentMap, Writer } from "../../../network/Cod
 import { ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
 import { type Machine, machine } from "../../../services/StateMachine.js"
 import { type Command, command, type Result, result } from "./commands.js"
-import { addKey, estimate, keysAfter, type ReadonlyNodes, removeKey } from "./keyIndex.js"
+import { addKey, estimate, keysAfter, keysBefore, type ReadonlyNodes, removeKey } from "./keyIndex.js"
 import { execute, machineName, type ReadonlyRows, type Rows, sectionOf } from "./machine.js"
 import type { Usage } from "./types.js"
 import { rowBytes } from "./usage.js"
@@ -27,8 +27,9 @@ class Maps<Values extends ReadonlyValues, Index extends ReadonlyNodes> implement
     return this.values.get(section + key)
   }
 
-  *entries(section: string, after: string): Iterable<readonly [string, Uint8Array]> {
-    for (const key of keysAfter(this.index, section, after)) yield [key, this.get(section, key)!]
+  *entries(section: string, from: string, isReversed = false): Iterable<readonly [string, Uint8Array]> {
+    const keys = (isReversed ? keysBefore : keysAfter)(this.index, section, from)
+    for (const key of keys) yield [key, this.get(section, key)!]
   }
 }
 

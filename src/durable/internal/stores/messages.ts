@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema"
 import { type Codec, fromSchema } from "../../../network/Codec.js"
 import { ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
-import type { RowKey } from "./types.js"
+import type { Range, RowKey } from "./types.js"
 
 export const channel = "actor-store/calls"
 
@@ -52,6 +52,23 @@ export type Answer = typeof Answer.Type
 export type Message = typeof Message.Type
 
 export const codec: Codec<Message> = fromSchema(Message)
+
+/**
+ * A reversed range travels with a negative limit. A server of 0.3.0 answers it without rows, and with `hasMore` unless
+ * the range is empty. No correct page looks like that.
+ */
+export const rangeToWire = ({ isReversed, ...range }: Range): Range =>
+  isReversed === true ? { ...range, limit: -range.limit } : range
+
+export const rangeFromWire = (range: Range): Range =>
+  range.limit < 0 ? { ...range, limit: -range.limit, isReversed: true } : range
+
+/** Replaces such an answer of 0.3.0 with a failure. */
+export const checkedAnswer = (call: Call, answer: Answer): Answer =>
+  call._tag === "Scan" && answer._tag === "Scan" &&
+    answer.pages.some(({ hasMore, rows }, i) => hasMore && rows.length === 0 && (call.ranges[i]?.limit ?? 0) < 0)
+    ? { _tag: "Failure", detail: "it runs Synod 0.3.0, which cannot read rows in descending order; upgrade that node" }
+    : answer
 
 /** A `Get` of this row alone asks for the usage. No store has the row, so a server of 0.3.0 answers `undefined`. */
 export const usageRow: RowKey = { table: "members", partition: -1, key: "usage" }

@@ -20,7 +20,8 @@ import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
 import * as Durations from "../../../time/Durations.js"
 import { checkCommit, checkCoordinate } from "./arguments.js"
-import { type Answer, type Call, channel, codec, type Message, usageCodec, usageRow } from "./messages.js"
+import type { Answer, Call, Message } from "./messages.js"
+import { channel, checkedAnswer, codec, rangeToWire, usageCodec, usageRow } from "./messages.js"
 import { readsInPortions } from "./portions.js"
 import { ActorStoreError, type ActorStoreService } from "./types.js"
 
@@ -83,7 +84,7 @@ class Caller {
       const begun = this.now()
       const answered = Durations.patiently(Effect.timeoutTo(this.request(server, call), {
         duration: patience,
-        onSuccess: (answer): Answer | undefined => answer,
+        onSuccess: (answer): Answer | undefined => checkedAnswer(call, answer),
         onTimeout: () => undefined
       }))
       return Effect.flatMap(answered, (answer) => {
@@ -185,7 +186,10 @@ const readsOf = (caller: Caller, maxBytes: number, now: () => number) =>
     get: (keys, maxBytes) =>
       Effect.map(caller.read((upToDate) => ({ _tag: "Get", upToDate, maxBytes, keys })), ({ values }) => values),
     scan: (ranges, maxBytes) =>
-      Effect.map(caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges })), ({ pages }) => pages)
+      Effect.map(
+        caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges: ranges.map(rangeToWire) })),
+        ({ pages }) => pages
+      )
   }, { maxBytes, slowMillis: minPatienceMillis, now })
 
 /** It is no `read`: the server does not catch up for it. */

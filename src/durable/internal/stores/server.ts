@@ -10,7 +10,16 @@ import { encodeSync } from "../../../network/Codec.js"
 import type { Endpoint, NetworkJoinError } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
-import { type Answer, type Call, channel, codec, type Message, usageCodec, usageRow } from "./messages.js"
+import {
+  type Answer,
+  type Call,
+  channel,
+  codec,
+  type Message,
+  rangeFromWire,
+  usageCodec,
+  usageRow
+} from "./messages.js"
 import { fitting } from "./portions.js"
 import type { ActorStoreError, ActorStoreService, Page } from "./types.js"
 
@@ -65,7 +74,10 @@ const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effec
               _tag: "Get",
               values: fitting(values, room, (value) => value?.length ?? 0)
             }))
-            : Effect.map(store.scan(call.ranges), (pages) => ({ _tag: "Scan", pages: fittingPages(pages, room) }))
+            : Effect.map(store.scan(call.ranges.map(rangeFromWire)), (pages) => ({
+              _tag: "Scan",
+              pages: fittingPages(pages, room)
+            }))
       )
     }
   }

@@ -27,6 +27,9 @@ export interface RowKey {
   readonly key: string
 }
 
+/** It sorts after each key. */
+export const afterAllKeys = "\x7f"
+
 /** The first `limit` rows whose keys lie between `after` and `before`. Both are excluded. */
 export interface Range {
   readonly table: Table

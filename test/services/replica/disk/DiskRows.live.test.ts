@@ -12,7 +12,7 @@ import { DiskListing } from "synod/services/internal/key-value/diskListing"
 import { encodeRow } from "synod/services/internal/key-value/diskRows"
 import { DiskStore } from "synod/services/internal/key-value/diskStore"
 import { Backlog, groupWeight } from "synod/services/internal/replica/disk/lmdb/backlog"
-import { LmdbMap } from "synod/services/internal/replica/disk/lmdb/map"
+import { LmdbMap, openLmdb } from "synod/services/internal/replica/disk/lmdb/map"
 import { temporary } from "../../../storage/support.js"
 
 const opened = Effect.flatMap(temporary, DiskMap.engine.open)
@@ -160,5 +160,22 @@ it.live("a commit takes one group, or all of them if LMDB is far behind", () =>
       }
       yield* map.flush
       expect(commits).toEqual(expected)
+    }
+  }))
+
+it.scopedLive("law: a reversed range merges the disk and the backlog, also across a commit", () =>
+  Effect.gen(function*() {
+    const map = yield* Effect.flatMap(temporary, openLmdb)
+    const choice = Choice.random(1)
+    const model = new Map<string, string>()
+    const draw = () => `${choice.below(3, "prefix")}${choice.below(12, "key")}`
+    for (let step = 0; step < 400; step++) {
+      const [key, after] = [draw(), draw()]
+      for (const one of [map, model]) map.write(() => step % 3 === 0 ? one.delete(key) : one.set(key, `${step}`))
+      const entries = map.entries({ prefix: after[0], after, isReversed: true })
+      const first = entries.next()
+      if (step % 20 === 0) yield* map.flush
+      expect(first.done ? [] : [first.value, ...entries])
+        .toEqual([...model].filter(([one]) => one[0] === after[0] && one < after).sort(([a], [b]) => a < b ? 1 : -1))
     }
   }))

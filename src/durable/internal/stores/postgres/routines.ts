@@ -23,6 +23,9 @@ const planner = Object.entries({
   plan_cache_mode: "force_generic_plan"
 })
 
+/** Expressions that give the current transaction these settings. */
+export const indexPlansOnly = planner.map(([name, value]) => `set_config('${name}', '${value}', true)`).join(", ")
+
 /** A server that confirms before it writes is told to write first. A call that its client gave up stops waiting. */
 const opening = `
   IF pg_is_in_recovery() THEN RAISE 'the server is a standby' USING ERRCODE = '${readOnly}'; END IF;
@@ -30,7 +33,7 @@ const opening = `
     COMMIT;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   END IF;
-  PERFORM ${planner.map(([name, value]) => `set_config('${name}', '${value}', true)`).join(", ")},
+  PERFORM ${indexPlansOnly},
     set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true),
     set_config('lock_timeout', wait_millis::text, true);`
 

@@ -1,6 +1,6 @@
 /**
  * The store of durable actors in PostgreSQL. Each write, and each portion of a read, is one statement. It
- * calls a routine of `routines.ts`.
+ * calls a routine of `routines.ts`. Only a scan with a reversed range needs more (`mixedScan`).
  *
  * A database goes back when a backup is restored, or an asynchronous standby is promoted. An owner would then write on
  * top of rows that are gone, or share its epoch with another node. So each view and each batch is compared with what
@@ -12,24 +12,22 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { detailOf, refusalOf } from "../../../../postgres/refusal.js"
-import type { Runner } from "../../../../postgres/runner.js"
+import type { Runner, Statement } from "../../../../postgres/runner.js"
 import { prepared } from "../../../../postgres/runner.js"
-import type { Query, Rows } from "../../../../postgres/sessions.js"
+import type { Rows } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, printable, replicationBarrier, server } from "../../../../postgres/sql.js"
 import type { Batch, Claim, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { checkCommit, checkCoordinate } from "../arguments.js"
 import { readsInPortions } from "../portions.js"
-import type { ActorStoreService, Page } from "../types.js"
-import { ActorStoreError } from "../types.js"
+import type { ActorStoreService, Page, Range } from "../types.js"
+import { ActorStoreError, afterAllKeys } from "../types.js"
+import { indexPlansOnly } from "./routines.js"
 
 const maxCommitBytes = 8_388_608
 
 /** The largest answer to a read, apart from its last row. */
 const portionBytes = 4_194_304
-
-/** It sorts after each key. */
-const end = "\x7f"
 
 const remedies: { readonly [code: string]: string } = {
   "42P07": "the schema has a table of another program; choose another one with the option schema",
@@ -158,7 +156,7 @@ const argumentsOf = (
   ]
 }
 
-type Run = (statement: Query, ...values: ReadonlyArray<unknown>) => Effect.Effect<Rows, ActorStoreError>
+type Run = (statement: Statement, ...values: ReadonlyArray<unknown>) => Effect.Effect<Rows, ActorStoreError>
 
 const readsOf = (run: Run, statements: ReturnType<typeof statementsOf>, { now, timeoutMillis }: Settings) =>
   readsInPortions({
@@ -174,11 +172,11 @@ const readsOf = (run: Run, statements: ReturnType<typeof statementsOf>, { now, t
     scan: (ranges, bytes) =>
       Effect.map(
         run(
-          statements.scan,
+          ranges.some(({ isReversed }) => isReversed) ? statements.mixedScan(ranges) : statements.scan,
           column(ranges, "table"),
           column(ranges, "partition"),
           column(ranges, "after"),
-          ranges.map(({ before }) => before ?? end),
+          ranges.map(({ before }) => before ?? afterAllKeys),
           ranges.map(({ limit }) => Math.min(limit, 2 ** 31 - 1)),
           Math.ceil(bytes / ranges.length),
           bytes
@@ -234,25 +232,56 @@ const parameters = (count: number): string => Array.from({ length: count }, (_, 
  * It ends after the row with which it reaches `bytes`. The server knows the length of a large value without reading it.
  * This is no part of the routines, because a node of 0.3.0 does not start with tables of another version.
  */
-const read = (columns: string, call: string, order: string, size: string, bytes: string): string =>
+const read = (columns: string, source: string, order: string, size: string, bytes: string): string =>
   `SELECT standby, ${columns}, (SELECT ${replicationBarrier("true")}) AS barrier
   FROM ${server} LEFT JOIN (
     SELECT *, lead(place) OVER earlier AS next, sum(${overheadBytes} + coalesce(${size}, 0)) OVER earlier AS spent
-    FROM ${call} WITH ORDINALITY
+    FROM ${source}
     WINDOW earlier AS (ORDER BY ${order} ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
   ) AS found ON coalesce(spent, 0) < ${bytes}::int`
+
+const readPages = (source: string, order: string): string =>
+  read("place, row_key, data, next", source, order, "length(row_key) + octet_length(data)", "$7")
+
+/** The page of the range `r`, as `scan_rows` would give it. It takes one row at a time, to stop at the size of a page. */
+const reversedPage = (schema: string, table: string): string =>
+  `(WITH RECURSIVE walk(key, value, step, bytes, fits) AS (
+    SELECT r.before COLLATE "C", NULL::bytea, 0, 0, true WHERE r.is_reversed AND r.name = '${table}'
+    UNION ALL
+    SELECT one.key, one.value, step + 1, bytes + octet_length(one.key) + octet_length(one.value),
+      step < r.most AND bytes < $6::int
+    FROM walk, LATERAL (
+      SELECT key, value FROM ${schema}.${table}
+      WHERE partition = r.number AND key > r.after AND key < walk.key ORDER BY key DESC LIMIT 1
+    ) AS one WHERE fits
+  ) SELECT CASE WHEN fits THEN key END, CASE WHEN fits THEN value END, step FROM walk WHERE step > 0)`
+
+/**
+ * A scan in both directions. Version 1 of the tables has no routine for it. So a first statement gives the planner the
+ * settings of the routines, and the second one cannot be prepared.
+ */
+const mixedScan = (schema: string, ranges: ReadonlyArray<Range>): Statement => {
+  const tables = new Set(column(ranges.filter(({ isReversed }) => isReversed), "table"))
+  const directions = ranges.map(({ isReversed }) => isReversed === true).join()
+  const rows = `(SELECT r.place::int, page.*
+    FROM unnest($1::text[], $2::int[], $3::text[], $4::text[], $5::int[], ARRAY[${directions}])
+      WITH ORDINALITY AS r(name, number, after, before, most, is_reversed, place),
+    LATERAL (
+      SELECT row_key, data, ordinality
+      FROM ${schema}.scan_rows(ARRAY[r.name], ARRAY[r.number], ARRAY[r.after], ARRAY[r.before], ARRAY[r.most], $6::int)
+        WITH ORDINALITY WHERE NOT r.is_reversed
+      UNION ALL ${Array.from(tables, (table) => reversedPage(schema, table)).join(" UNION ALL ")}
+      OFFSET 0
+    ) AS page) AS pages`
+  return [`SELECT ${indexPlansOnly}`, readPages(rows, "place, ordinality")]
+}
 
 const statementsOf = (schema: string) => ({
   coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, NULL)`),
   commit: prepared(`CALL ${schema}.commit_batches(${parameters(14)}, NULL)`),
-  get: prepared(read("place, data", `${schema}.get_rows(${parameters(3)})`, "place", "octet_length(data)", "$4")),
-  scan: prepared(
-    read(
-      "place, row_key, data, next",
-      `${schema}.scan_rows(${parameters(6)})`,
-      "ordinality",
-      "length(row_key) + octet_length(data)",
-      "$7"
-    )
-  )
+  get: prepared(
+    read("place, data", `${schema}.get_rows(${parameters(3)}) WITH ORDINALITY`, "place", "octet_length(data)", "$4")
+  ),
+  scan: prepared(readPages(`${schema}.scan_rows(${parameters(6)}) WITH ORDINALITY`, "ordinality")),
+  mixedScan: (ranges: ReadonlyArray<Range>) => mixedScan(schema, ranges)
 })

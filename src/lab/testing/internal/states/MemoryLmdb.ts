@@ -52,6 +52,12 @@ export class Rows {
     return low
   }
 
+  /** Yields the names up to this key, in descending order. */
+  *downFrom(key: Uint8Array | undefined): Generator<string> {
+    const { names } = this
+    for (let i = key === undefined ? names.length : this.rank(`${nameOf(key)}\0`); i > 0; i--) yield names[i - 1]!
+  }
+
   /** `undefined` removes a row. */
   with(changes: Iterable<readonly [string, Buffer | undefined]>): Rows {
     const values = new Map(this.values)
@@ -190,9 +196,10 @@ export class MemoryLmdb {
       clearAsync: () => this.change(tree, rowsIn().names, undefined),
       getKeys: (range: Range) => namesIn(range).map((name) => Buffer.from(name, "latin1")),
       getKeysCount: (range: Range) => namesIn(range).length,
-      *getRange(range: Range) {
-        const { values } = rowsIn(range)
-        for (const name of namesIn(range)) yield { key: Buffer.from(name, "latin1"), value: values.get(name)! }
+      *getRange(range: Range & { readonly reverse?: boolean }) {
+        const rows = rowsIn(range)
+        const names = range.reverse === true ? rows.downFrom(range.start) : namesIn(range)
+        for (const name of names) yield { key: Buffer.from(name, "latin1"), value: rows.values.get(name)! }
       },
       getStats: () => {
         const { bytes, values } = this.file.latest.trees.get(tree) ?? noRows

@@ -17,7 +17,7 @@ export interface Rows extends ReadonlyRows, Pick<DiskMap, "delete" | "set"> {
 export interface RowsVersion extends ReadonlyRows, Pick<DiskMapVersion, "close" | "counting" | "isOpen"> {}
 
 /** No name is the beginning of another one with this character. */
-const prefixOf = (name: string): string => {
+export const prefixOf = (name: string): string => {
   if (name.includes("\u0000")) throw new RangeError("the name of a table must not contain the character U+0000")
   return `${name}\u0000`
 }

@@ -20,7 +20,6 @@ import { StorageFailed } from "../../../../../storage/StorageError.js"
 import { StateDamaged } from "../damage.js"
 import { checkedKey, decodeValue, encodeValue, maxKeyBytes, transientKey } from "../encoding.js"
 import type { OpenState } from "../engine.js"
-import type { Range } from "../mapTypes.js"
 import type { Rows } from "../tables.js"
 import type { Group } from "./backlog.js"
 import { Backlog, groupWeight, latestOf, unchanged } from "./backlog.js"
@@ -32,7 +31,7 @@ import { errorOf, failureOf } from "./errors.js"
 import type { Trees } from "./open.js"
 import { fileDevice, openTrees } from "./open.js"
 import { scrubFile, scrubRows } from "./scrub.js"
-import type { Source } from "./version.js"
+import type { DirectedRange, Source } from "./version.js"
 import { LmdbVersion } from "./version.js"
 
 /**
@@ -89,7 +88,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     return true
   }
 
-  readonly entries: Rows["entries"] = (range) => this.rows(range)
+  readonly entries = (range?: DirectedRange): IterableIterator<readonly [string, string]> => this.rows(range)
 
   readonly count = (prefix: string): number => this.inVersion((version) => version.count(prefix))
 
@@ -109,14 +108,14 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
    * A caller may take the first entry and drop the iterator. So the map closes its version after a commit, or when there
    * are too many, and an iterator that goes on takes another one.
    */
-  private *rows({ after: first, prefix }: Range = {}): Generator<readonly [string, string]> {
+  private *rows({ after: first, isReversed, prefix }: DirectedRange = {}): Generator<readonly [string, string]> {
     const { lent } = this
     for (let after = first, isEnd = false; !isEnd;) {
       const version = this.version()
       lent.add(version)
       if (lent.size > maxLent) this.takeBack(lent.values().next().value!)
       try {
-        for (const entry of version.entries({ after, prefix })) {
+        for (const entry of version.entries({ after, prefix, isReversed })) {
           yield entry
           after = entry[0]
           if (!version.isOpen()) break

@@ -54,9 +54,9 @@ export class CheckedTree {
     return stored && checksumIn(key, stored)
   }
 
-  /** Returns the rows from `start` on, or all of them. The caller must end the iterator before the transaction. */
-  *from(start: Uint8Array | undefined, transaction: Transaction): Generator<Row, void> {
-    const range = () => ({ transaction, ...(start !== undefined && { start }) })
+  /** Returns the rows from `start` on, up or down, or all. The caller must end the iterator before the transaction. */
+  *from(start: Uint8Array | undefined, transaction: Transaction, reverse = false): Generator<Row, void> {
+    const range = () => ({ transaction, reverse, ...(start !== undefined && { start }) })
     const rows = this.rows.getRange(range())[Symbol.iterator]()
     const checksums = this.checksums.getRange(range())[Symbol.iterator]()
     try {

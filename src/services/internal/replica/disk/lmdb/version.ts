@@ -17,6 +17,11 @@ import { Mismatch } from "./tree.js"
 /** The work in one step of a count. */
 const lookupsInStep = 256
 
+export interface DirectedRange extends Range {
+  /** Reads the keys below `after`, in descending order. `after` must then begin with the prefix. */
+  readonly isReversed?: boolean | undefined
+}
+
 /** What a version uses of its map. */
 export interface Source {
   readonly trees: Trees
@@ -64,16 +69,19 @@ export class LmdbVersion implements RowsVersion {
   }
 
   /** `seen` receives the checksum of each row that is read from the disk. */
-  *entries({ after, prefix = "" }: Range = {}, seen?: Total): Generator<readonly [string, string]> {
-    const isIn = (key: string): boolean => key.startsWith(prefix) && (after === undefined || key > after)
+  *entries(range: DirectedRange = {}, seen?: Total): Generator<readonly [string, string]> {
+    const { after, isReversed = false, prefix = "" } = range
+    const precedes = (a: string, b: string): boolean => isReversed ? a > b : a < b
+    const isIn = (key: string): boolean => key.startsWith(prefix) && (after === undefined || precedes(after, key))
     const changed = [...this.changes.keys()].filter(isIn).sort()
+    if (isReversed) changed.reverse()
     const start = encodeKey(after !== undefined && after > prefix ? after : prefix).subarray(0, maxKeyBytes)
     let next = 0
-    for (const row of this.rows(this.source.trees.entries, start.length === 0 ? undefined : start)) {
+    for (const row of this.rows(this.source.trees.entries, start.length === 0 ? undefined : start, isReversed)) {
       const key = decodeKey(row.key)
       if (!key.startsWith(prefix)) break
       seen?.add(row.checksum)
-      while (next < changed.length && changed[next]! < key) yield* this.change(changed[next++]!)
+      while (next < changed.length && precedes(changed[next]!, key)) yield* this.change(changed[next++]!)
       if (changed[next] === key) yield* this.change(changed[next++]!)
       else if (isIn(key)) yield [key, decodeValue(row.value)]
     }
@@ -108,8 +116,8 @@ export class LmdbVersion implements RowsVersion {
     })
   }
 
-  private *rows(tree: CheckedTree, start: Uint8Array | undefined): Generator<Row> {
-    const cursor = tree.from(start, this.transaction)
+  private *rows(tree: CheckedTree, start: Uint8Array | undefined, isReversed = false): Generator<Row> {
+    const cursor = tree.from(start, this.transaction, isReversed)
     const next = () => cursor.next()
     this.cursors.add(cursor)
     try {
