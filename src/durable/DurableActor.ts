@@ -36,13 +36,21 @@ import type { Supervision } from "../actor/Supervision.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import * as calls from "./internal/calls/calls.js"
 import * as inspection from "./internal/calls/inspection.js"
+import type {
+  CollectionSchema,
+  CollectionSchemas,
+  Index,
+  IndexValues,
+  Key,
+  RowOf
+} from "./internal/collections/types.js"
 import type { EventsLost, Refused, StepFailed } from "./internal/errors.js"
 import { DurableActors } from "./internal/node.js"
 import { actorKey, partitionOf } from "./internal/rows/rowKeys.js"
 import { assertListed } from "./internal/runtime/Environment.js"
 import { typeOf } from "./internal/schemas/ActorType.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
-import type { Behavior, Code, Declared, JobContext, JobOptions, NotAState, Self, Type } from "./internal/types.js"
+import type { Behavior, Code, Declared, JobContext, JobOptions, NotAState, SelfWith, Type } from "./internal/types.js"
 
 /** @since 0.3.0 */
 export type { CallOptions, Numbered } from "./internal/calls/calls.js"
@@ -52,6 +60,8 @@ export { EventsLost, Refused, StepFailed } from "./internal/errors.js"
 export type { Behavior, JobContext, Self, Type, When } from "./internal/types.js"
 /** @since 0.4.0 */
 export type { JobOptions } from "./internal/types.js"
+/** @since 0.4.0 */
+export type { Collection, CollectionSchema, Range } from "./internal/collections/types.js"
 /** @since 0.3.0 */
 export { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 
@@ -59,6 +69,26 @@ type AnyClass = Declared["messages"][number]
 type Of<Classes extends ReadonlyArray<AnyClass>> = InstanceType<Classes[number]>
 type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never
 type Needs<H> = { readonly [K in keyof H]: H[K] extends (...args: never) => infer O ? ContextOf<O> : never }[keyof H]
+
+/** Converts the state, the messages and the collections of an earlier version. */
+type Migration<S0, M0, C0, S, M, C> = {
+  readonly from: Type<never, S0> & { readonly _All?: M0; readonly _Collections?: C0 }
+  readonly state: (state: NoInfer<S0>, id: string) => NoInfer<S>
+  /** Returns the first rows of new collections from the earlier state. */
+  readonly collections?: NoInfer<{ readonly [Name in keyof C]?: (state: S0, id: string) => Iterable<RowOf<C[Name]>> }>
+  /** Converts the values of collections that both versions have. By default their Schemas translate them. */
+  readonly rows?: NoInfer<
+    {
+      readonly [Name in keyof C & keyof C0]?: (
+        value: RowOf<C0[Name]>[1],
+        key: RowOf<C0[Name]>[0],
+        id: string
+      ) => RowOf<C[Name]>[1]
+    }
+  >
+  /** Converts messages, reminders and jobs. By default their Schemas translate them. */
+  readonly message?: (message: M0) => NoInfer<M>
+}
 
 type JobHandlers<Job extends Tagged, M> = {
   readonly [Tag in Job["_tag"]]: (
@@ -73,18 +103,41 @@ type JobHandlers<Job extends Tagged, M> = {
  * @since 0.3.0
  * @category models
  */
-export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tagged> extends Type<M, S, Event> {
-  /** This field exists in the type only. */
+export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tagged, C = unknown, Indexes = unknown>
+  extends Type<M, S, Event, Indexes>
+{
+  /** These fields exist in the type only. */
   readonly _All?: All | Job
+  readonly _Collections?: C
   /**
    * Adds the handlers of the messages, and those of the jobs. A job may return a message, which its actor then handles
    * exactly once.
    */
   readonly on: <const H extends Handlers<S, All>, const J extends JobHandlers<Job, All>>(
-    handlers: H | ((self: Self<All, Event, Job>) => H),
+    handlers: H | ((self: SelfWith<All, Event, Job, C>) => H),
     ...jobs: [Job] extends [never] ? [] : [jobs: J]
-  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>>
+  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>, Indexes>
 }
+
+/**
+ * Declares a collection: a sorted map whose rows are stored one by one. A key is a string, a number, a boolean, a date or a
+ * tuple of them.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { DurableActor } from "synod"
+ *
+ * const seats = DurableActor.map(Schema.Int, Schema.Struct({ buyer: Schema.String }))
+ * ```
+ *
+ * @since 0.4.0
+ * @category constructors
+ */
+export const map = <K extends Key, KI, V, VI>(
+  key: Schema.Schema<K, KI>,
+  value: Schema.Schema<V, VI>
+): CollectionSchema<K, V> => ({ key, value })
 
 /**
  * Declares a type of durable actors. Call `.on(handlers)` on the result to complete it. The handlers are those of
@@ -103,7 +156,10 @@ export const make = <
   const Private extends ReadonlyArray<AnyClass> = [],
   const Jobs extends ReadonlyArray<AnyClass> = [],
   S0 = never,
-  M0 extends Tagged = never
+  M0 extends Tagged = never,
+  C = unknown,
+  const I = unknown,
+  C0 = unknown
 >(name: string, options: {
   readonly messages: Classes
   /** Further messages, which only reminders, jobs and `onWake` can send. */
@@ -124,6 +180,15 @@ export const make = <
   readonly state: Schema.Schema<S, SI> & NotAState<NoInfer<S>>
   /** Returns the state of an actor that has stored none. */
   readonly initial: (id: string) => NoInfer<S>
+  /** Sorted maps of any size, which handlers find in `self.collections`. */
+  readonly collections?: C & CollectionSchemas
+  /**
+   * Functions of the state, for `DurableActors.find`. `undefined`, `null` and `None` leave an actor out. An index is built
+   * again when the source of its function changes, or with `{ version, value }` when that version does.
+   */
+  readonly indexes?: I & Readonly<Record<string, Index<NoInfer<S>>>>
+  /** Whether PostgreSQL also keeps the states and the collections as `jsonb`. Other stores do not. Defaults to false. */
+  readonly sql?: boolean
   readonly events?: Schema.Schema<Event, EI>
   /** The number of events that each actor keeps for its subscribers. Defaults to 1,000. */
   readonly keptEvents?: number
@@ -137,8 +202,8 @@ export const make = <
    */
   readonly supervision?: Supervision
   /**
-   * The fields whose stored values may be deleted, such as `"credit"` or `"lines.note"`, and the tags of the messages and jobs
-   * that are gone. The path of a field of a message begins with its tag. Steps keep any other field that they do not know.
+   * The fields whose stored values may be deleted, such as `"credit"` or `"lines.note"`, and the collections, messages and jobs
+   * that are gone. The path of a field of those begins with their name. Steps keep any other field that they do not know.
    */
   readonly removed?: ReadonlyArray<string>
   /** The present name of each field that had another, by its former path: `{ "lines.qty": "quantity" }`. */
@@ -146,13 +211,16 @@ export const make = <
   /** Raise it with each migration. Defaults to 1. */
   readonly version?: number
   /** Converts the values of an earlier declaration, when an actor reads them. */
-  readonly migration?: {
-    readonly from: Type<never, S0> & { readonly _All?: M0 }
-    readonly state: (state: NoInfer<S0>, id: string) => NoInfer<S>
-    /** Converts messages, reminders and jobs. By default their Schemas translate them. */
-    readonly message?: (message: M0) => NoInfer<Of<Classes> | Of<Private> | Of<Jobs>>
-  }
-}): Declaration<Of<Classes>, S, Event, Of<Classes> | Of<Private>, Of<Jobs>> => {
+  readonly migration?: Migration<S0, M0, C0, NoInfer<S>, NoInfer<Of<Classes> | Of<Private> | Of<Jobs>>, NoInfer<C>>
+}): Declaration<
+  Of<Classes>,
+  S,
+  Event,
+  Of<Classes> | Of<Private>,
+  Of<Jobs>,
+  C,
+  unknown extends I ? unknown : IndexValues<I>
+> => {
   // the runtime passes each function the values of its Schemas; the type system cannot express this
   const declared = { ...options, name } as unknown as Declared
   typeOf(declared)

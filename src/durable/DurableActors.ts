@@ -10,7 +10,8 @@ import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import * as inspection from "./internal/calls/inspection.js"
 import * as deploys from "./internal/deploys/operations.js"
-import type { IncompatibleActor, Refused } from "./internal/errors.js"
+import type { IncompatibleActor, QueryRefused, Refused } from "./internal/errors.js"
+import * as queries from "./internal/indexes/find.js"
 import { DurableActors, make, type Node } from "./internal/node.js"
 import { assertListed, type Environment } from "./internal/runtime/Environment.js"
 import { type ActorType, typeOf } from "./internal/schemas/ActorType.js"
@@ -20,6 +21,10 @@ import type { Behavior, Type } from "./internal/types.js"
 
 /** @since 0.3.0 */
 export { IncompatibleActor } from "./internal/errors.js"
+/** @since 0.4.0 */
+export { QueryRefused } from "./internal/errors.js"
+/** @since 0.4.0 */
+export type { Found } from "./internal/indexes/find.js"
 /** @since 0.3.0 */
 export type { DeadLetter, Reminder } from "./internal/calls/inspection.js"
 /** @since 0.4.0 */
@@ -155,6 +160,38 @@ const listed = ({ env }: Node, { declared }: Type<never>): ActorType => {
 }
 
 /**
+ * Finds actors by an index, in the order of its values. It sees each step that was answered before it began, and wakes no
+ * actor. Pass the `cursor` of a result to continue behind it. A long result is no snapshot: an actor whose value changes
+ * meanwhile may be missing, or appear twice.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { DurableActor, DurableActors } from "synod"
+ *
+ * const Order = DurableActor.make("Order", {
+ *   messages: [],
+ *   state: Schema.Struct({ status: Schema.String }),
+ *   initial: () => ({ status: "new" }),
+ *   indexes: { status: (order) => order.status }
+ * })
+ *
+ * export const unpaid = DurableActors.find(Order, "status", { equals: "unpaid", limit: 50 })
+ * ```
+ *
+ * @since 0.4.0
+ * @category inspection
+ */
+export const find = <S, Indexes, Name extends keyof Indexes & string>(
+  type: Type<never, S, unknown, Indexes>,
+  index: Name,
+  options: queries.Options<NoInfer<Indexes[Name]>> = {}
+): Stream.Stream<queries.Found<S>, ActorStoreError | QueryRefused, DurableActors> =>
+  // they were decoded with the Schema of this type
+  Stream.flatMap(DurableActors, (node) =>
+    queries.find(node.env, listed(node, type), index, options) as Stream.Stream<never, ActorStoreError | QueryRefused>)
+
+/**
  * Lists the sends, jobs and reminders that no running host can read, as after a rollback. Each waits for a release that
  * knows it, until it is discarded or `deadLetterUnknownAfter` has passed.
  *
@@ -181,7 +218,7 @@ export const keptStates = <S>(
     deploys.keptStates(node, listed(node, type)) as Stream.Stream<never, ActorStoreError>)
 
 /**
- * Rewrites all states and stored messages of a type with its present Schemas. The stream reports the progress, and ends when
+ * Rewrites all states, rows and stored messages of a type with its present Schemas. The stream reports the progress, and ends when
  * `migration` can be removed. It first waits until all hosts have these Schemas. The hosts then do the work in
  * the background, also after a restart or an interruption of the stream. You cannot go back to an earlier version afterwards.
  *

@@ -83,6 +83,26 @@ export class IncompatibleActor extends Data.TaggedError("IncompatibleActor")<{
   }
 }
 
+/**
+ * A query of an index cannot give a complete result.
+ *
+ * - `Building`: the index is new or has changed, and is not complete yet.
+ * - `InvalidCursor`: the cursor belongs to another query, or to an earlier function of the index.
+ * - `Outdated`: the function gives another value than it gave for the same state.
+ * - `Unreadable`: this release cannot read a state that matches.
+ *
+ * @since 0.4.0
+ * @category errors
+ */
+export class QueryRefused extends Data.TaggedError("QueryRefused")<{
+  readonly reason: "Building" | "InvalidCursor" | "Outdated" | "Unreadable"
+  readonly detail: string
+}> {
+  override get message(): string {
+    return this.detail
+  }
+}
+
 export const unfinishedImport =
   "an import into the store is not complete. If it has failed, stop the hosts and run it again"
 

@@ -28,7 +28,7 @@ export interface Options {
   readonly deadLetterUnknownAfter?: Duration.DurationInput | undefined
   /** Maximum number of idle actors that stay awake at this node. Defaults to 50,000. */
   readonly maxAwakeActors?: number | undefined
-  /** Maximum size of their encoded states together. Defaults to 32 MiB. */
+  /** Maximum size of their encoded states and of the cached rows. The rows take at most half. Defaults to 32 MiB. */
   readonly maxAwakeBytes?: number | undefined
   /** Maximum number of messages that wait for one actor. Defaults to 10,000. */
   readonly mailboxCapacity?: number | undefined
@@ -123,6 +123,3 @@ export const limitedBy = (settings: Settings, { maxCommitBytes, network }: Actor
 
 /** Maximum length of an id, a key or the name of a reminder, in UTF-16 code units. */
 export const maxNameLength = 4_096
-
-/** Maximum number of reminders of one actor. */
-export const maxReminders = 1_000

@@ -6,6 +6,7 @@ import type * as Effect from "effect/Effect"
 import type * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
 import type { AnyClass, Supervision, Tagged } from "../../actor/internal/types.js"
+import type { Collections, CollectionSchemas, Index } from "./collections/types.js"
 
 export type { NotAState } from "../../actor/internal/state.js"
 
@@ -28,7 +29,7 @@ export type When =
  * @since 0.3.0
  * @category models
  */
-export interface Type<in M, out S = unknown, out Event = unknown> {
+export interface Type<in M, out S = unknown, out Event = unknown, out Indexes = unknown> {
   readonly name: string
   /** @internal */
   readonly declared: Declared
@@ -36,6 +37,7 @@ export interface Type<in M, out S = unknown, out Event = unknown> {
   readonly _M?: (message: M) => void
   readonly _S?: S
   readonly _Event?: Event
+  readonly _Indexes?: Indexes
 }
 
 /**
@@ -44,7 +46,9 @@ export interface Type<in M, out S = unknown, out Event = unknown> {
  * @since 0.3.0
  * @category models
  */
-export interface Behavior<in M, out S = unknown, out Event = unknown, out R = never> extends Type<M, S, Event> {
+export interface Behavior<in M, out S = unknown, out Event = unknown, out R = never, out Indexes = unknown>
+  extends Type<M, S, Event, Indexes>
+{
   /** @internal */
   readonly code: Code
   readonly hasHandlers: true
@@ -75,9 +79,12 @@ export interface Self<in M, in Event, in Job> {
   }
   /** Interrupts and removes the job of this name. If the job has already ended, its result still arrives. */
   readonly cancelJob: (name: string) => void
-  /** Deletes the reminders so far, and the state, whatever the handler returns. The next message finds the initial one. */
+  /** Deletes the reminders so far, the state and the collections, whatever the handler returns. The next message finds the initial one. */
   readonly delete: () => void
 }
+
+/** The `self` that handlers get. */
+export type SelfWith<M, Event, Job, C> = Self<M, Event, Job> & { readonly collections: Collections<C> }
 
 /**
  * The actor that started a job, and a key that is the same for each attempt and differs for each job.
@@ -117,6 +124,9 @@ export interface Declared {
   readonly stepTimeout?: Duration.DurationInput | undefined
   readonly state: Schema.Schema.Any
   readonly initial: (id: string) => unknown
+  readonly collections?: CollectionSchemas | undefined
+  readonly indexes?: Readonly<Record<string, Index<unknown>>> | undefined
+  readonly sql?: boolean | undefined
   readonly events?: Schema.Schema.Any | undefined
   readonly keptEvents?: number | undefined
   readonly singletons?: ReadonlyArray<string> | undefined
@@ -129,6 +139,10 @@ export interface Declared {
     readonly from: Type<never>
     readonly state: (state: unknown, id: string) => unknown
     readonly message?: ((message: Tagged) => Tagged) | undefined
+    readonly collections?: Readonly<
+      Partial<Record<string, (state: unknown, id: string) => Iterable<readonly [unknown, unknown]>>>
+    >
+    readonly rows?: Readonly<Partial<Record<string, (value: unknown, key: unknown, id: string) => unknown>>>
   } | undefined
 }
 

@@ -7,6 +7,7 @@ import { encodedBy } from "../../../edition/Schemas.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { type Refused, textOf } from "../errors.js"
 import type { Node } from "../node.js"
+import { jsonText } from "../rows/json.js"
 import { rowsOf } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { part, timeOf, timeOfReminder } from "../rows/rowKeys.js"
@@ -87,8 +88,10 @@ export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreE
     let detail: string | undefined
     const readable = Stream.mapConcat(rowsOf(node.env.store, "actors", part(type)), ([, key, value]) => {
       try {
-        const { id, reminders, state } = records.actorRow.decode(value)
-        return state !== undefined || reminders.some(([name]) => name.startsWith(":")) ? [id] : []
+        const { collections, id, reminders, state } = records.actorRow.decode(value)
+        return state !== undefined || collections !== undefined || reminders.some(([name]) => name.startsWith(":"))
+          ? [id]
+          : []
       } catch (error) {
         detail ??= `the row of the actor ${key} cannot be read: ${textOf(error)}`
         return []
@@ -155,14 +158,6 @@ export const removeDeadLetter = (
   )
 }
 
-/** Encoded forms that JSON cannot represent become arrays and strings. */
-const jsonOf = (_: string, value: unknown): unknown =>
-  typeof value === "bigint"
-    ? String(value)
-    : value instanceof Map || value instanceof Set || value instanceof Uint8Array
-    ? [...value]
-    : value
-
 export const stateJson = (
   { id, key, node, partition, type }: Target
 ): Effect.Effect<Option.Option<string>, ActorStoreError> =>
@@ -173,5 +168,5 @@ export const stateJson = (
     const value = row && records.actorRow.decode(row).state
     if (value === undefined) return Option.none()
     const state = yield* readValue(node, type, "state", value, id)
-    return Option.some(JSON.stringify(encodedBy(type.declared.state)(state), jsonOf) ?? "null")
+    return Option.some(jsonText(encodedBy(type.declared.state)(state)))
   })

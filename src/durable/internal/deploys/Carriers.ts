@@ -9,7 +9,7 @@ import type { Manifest, Value } from "../rows/records.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
 import { type Formats, rowOfFormat, rowOfRank } from "../schemas/Formats.js"
-import { editsOf, editsPart, nameOf, sideOf } from "../schemas/manifests.js"
+import { editsOf, editsPart, nameOf, partOf, prefixOf, sideOf, stateKindOf } from "../schemas/manifests.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
 
 interface Entry {
@@ -20,11 +20,14 @@ interface Entry {
 }
 
 /** The format of a state with carried fields. It has the former names that either release knows. */
-const manifestOf = ({ manifest }: ActorType, written: Manifest, { side }: Carrier): Manifest => {
-  const names = Object.entries({ ...editsOf(written, "state").renamed, ...editsOf(manifest, "state").renamed })
-  const edits = { state: { renamed: Object.fromEntries(names.sort(([a], [b]) => a < b ? -1 : 1)) } }
-  return { ...manifest, parts: [[editsPart, JSON.stringify(edits)], ["state", JSON.stringify(describeSide(side))]] }
+const manifestOf = ({ manifest }: ActorType, written: Manifest, part: string, { side }: Carrier): Manifest => {
+  const names = Object.entries({ ...editsOf(written, part).renamed, ...editsOf(manifest, part).renamed })
+  const edits = { [part]: { renamed: Object.fromEntries(names.sort(([a], [b]) => a < b ? -1 : 1)) } }
+  return { ...manifest, parts: [[editsPart, JSON.stringify(edits)], [part, JSON.stringify(describeSide(side))]] }
 }
+
+/** A state, or with a `tag` a row of that collection. A row carries fields as a state does. */
+type Written = Pick<Value, "format" | "tag">
 
 /** The memory of one part of a state that carries fields. */
 const bytesPerPart = 200
@@ -48,6 +51,11 @@ export class Carried {
     return format === undefined ? this : new Carried(carrier, format, carrier.carry(cargo, returned, bytes))
   }
 
+  /** Those of a value that has no predecessor. */
+  get emptied(): Carried {
+    return new Carried(this.carrier, this.format, { tree: undefined, lost: new Set() })
+  }
+
   /** The paths of the fields that the state has lost since it was stored. */
   get lost(): ReadonlyArray<string> {
     return this.carrier.lossesOf(this.cargo)
@@ -61,7 +69,7 @@ export class Carried {
   /** Returns the value to store in the place of one without these fields. */
   addTo(own: Value): Value {
     const bytes = this.carrier.bytesOf(this.cargo)
-    return bytes === undefined ? own : { format: this.format!, tag: "", bytes }
+    return bytes === undefined ? own : { format: this.format!, tag: own.tag, bytes }
   }
 
   /** Returns what is left when the state has been stored as this value. */
@@ -79,56 +87,59 @@ export class Carriers {
   ) {}
 
   /** Whether a state can be read and replaced. Otherwise `prepare` must run first. */
-  has(type: ActorType, { format }: Pick<Value, "format">): boolean {
-    return format === type.format || this.entries.has(format)
+  has(type: ActorType, { format, tag }: Written): boolean {
+    return format === type.format || this.entries.has(format + tag)
   }
 
-  prepare(type: ActorType, value: Pick<Value, "format">): Effect.Effect<void, ActorStoreError> {
+  prepare(type: ActorType, value: Written): Effect.Effect<void, ActorStoreError> {
     return Effect.gen(this, function*() {
       const { formats, store } = this.env
       const written = yield* formats.fetch(type, value)
       if (written === undefined || this.has(type, value)) return
-      const reader = type.readerOf("state", written.manifest)
-      const carrier = reader && this.carrierOf(type, reader, written)
+      const [kind, { tag }] = [stateKindOf(value), value]
+      const reader = type.readerOf(kind, written.manifest)
+      const carrier = reader?.has(kind, tag) === true ? this.carrierOf(type, reader, written, tag) : undefined
       if (carrier === undefined || reader !== type) {
-        return void this.entries.set(value.format, carrier === undefined ? {} : { carrier })
+        return void this.entries.set(value.format + tag, carrier === undefined ? {} : { carrier })
       }
-      const manifest = manifestOf(type, written.manifest, carrier)
+      const manifest = manifestOf(type, written.manifest, partOf(kind, tag), carrier)
       const format = nameOf(manifest)
-      if (format !== value.format && !this.has(type, { format })) {
+      if (format !== value.format && !this.has(type, { format, tag })) {
         // a host of 0.3.0 drops the fields of a format that ranks before its own, so this one takes the side of the stored one
         const own = (yield* formats.ranks(type.name)).get(type.format)!
         const rank = rowOfRank(type.name, format, own + (written.isEarlier ? -0.5 : 0.5))
         yield* store.coordinate([rowOfFormat(manifest), rank], [])
-        yield* this.prepare(type, { format })
+        yield* this.prepare(type, { format, tag })
       }
-      this.entries.set(value.format, { carrier, format })
+      this.entries.set(value.format + tag, { carrier, format })
     })
   }
 
-  private carrierOf(type: ActorType, reader: ActorType, written: Format): Carrier | undefined {
-    const findings = reader.findings("state", "", written)
+  private carrierOf(type: ActorType, reader: ActorType, written: Format, tag: string): Carrier | undefined {
+    const kind = stateKindOf({ tag })
+    const part = partOf(kind, tag)
+    const findings = reader.findings(kind, tag, written)
     const unknown = findings.filter(isUndeclared)
-    for (const finding of unknown.filter(({ path }) => !this.named.has(`${reader.format} ${path}`))) {
-      this.named.add(`${reader.format} ${finding.path}`)
-      const isReused = editsOf(reader.manifest, "state").removed?.includes(finding.fields!.join(".")) === true
+    for (const finding of unknown.filter(({ path }) => !this.named.has(`${reader.format} ${tag}${path}`))) {
+      this.named.add(`${reader.format} ${tag}${finding.path}`)
+      const isReused = editsOf(reader.manifest, part).removed?.includes(finding.fields!.join(".")) === true
       this.env.tasks.log(
-        `another release has stored states of ${reader.name} with a field that ${
+        `another release has stored ${tag || "states"} of ${reader.name} with a field that ${
           reader === type ? "this one" : "`migration.from`"
         } does not know. Its values are kept. ` +
           (isReused
             ? `${finding.path} is declared as removed, but a later release has it again.`
-            : adviceOn(finding, findings))
+            : adviceOn(finding, findings, prefixOf(part)))
       )
     }
     return unknown.length === 0 && !findings.some(isMerge)
       ? undefined
-      : new Carrier(sideOf(written.manifest, "state")!, reader.side("state", "", written), findings)
+      : new Carrier(sideOf(written.manifest, part)!, reader.side(kind, tag, written), findings)
   }
 
   /** Returns what a stored state carries, if it may. `own` has its bytes under this release. It requires `has`. */
   load(stored: Value, own: Uint8Array): Carried | undefined {
-    const { carrier, format } = this.entries.get(stored.format) ?? {}
+    const { carrier, format } = this.entries.get(stored.format + stored.tag) ?? {}
     const cargo = carrier?.load(stored.bytes, format === undefined ? undefined : own)
     return cargo === undefined || (cargo.lost.size === 0 && isEmpty(cargo))
       ? undefined
@@ -136,7 +147,7 @@ export class Carriers {
   }
 
   /** Whether this release has written a state, with or without carried fields. It requires `has`. */
-  isCurrent(type: ActorType, { format }: Value): boolean {
-    return format === type.format || this.entries.get(format)!.format === format
+  isCurrent(type: ActorType, { format, tag }: Written): boolean {
+    return format === type.format || this.entries.get(format + tag)!.format === format
   }
 }

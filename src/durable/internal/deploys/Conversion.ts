@@ -1,6 +1,6 @@
 /**
  * Rewrites what other releases of one type have stored in one partition. It reads a page at a time, and stores how far it has
- * come, so the next owner continues there. States and reminders are rewritten in steps of their actors.
+ * come, so the next owner continues there. States, rows and reminders are rewritten in steps of their actors.
  */
 import * as Effect from "effect/Effect"
 import { isUndeclared } from "../../../codec/translation/edits.js"
@@ -9,36 +9,30 @@ import { textOf } from "../errors.js"
 import type { TaskItem } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import type { RowLocks } from "../keys/RowLocks.js"
-import { type Addressed, messageIn, messageInBody, readable, stateIn } from "../rows/listings.js"
+import { type Addressed, messageIn, messageInBody, readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
-import { actorKey, endOf, part } from "../rows/rowKeys.js"
+import { part, reminderNames } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
-import type { Epoch, Row, Step } from "../runtime/Epoch.js"
+import type { Row } from "../runtime/Epoch.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import type { ActorStoreError, Page } from "../stores/types.js"
+import type { Page } from "../stores/types.js"
+import { pageRows, Pass, type Site as PassSite, type Work } from "./Pass.js"
 
 export const progressKey = (type: string): string => `~migration/${part(type)}`
 
-export interface Site {
-  readonly epoch: Epoch
+export interface Site extends PassSite {
   readonly locks: RowLocks
   readonly jobs: Jobs
-  readonly offer: (id: string, item: TaskItem) => void
-  /** The partitions of a node take turns. */
-  readonly turns: Effect.Semaphore
 }
 
 const tables = ["actors", "reminders", "dead_letters"] as const
-const pageRows = 128
 const maxRetryMillis = 600_000
-/** A page waits for an actor for this time. Its step still runs when its turn comes. */
-const mailboxMillis = 2_000
 
-type Work<A = void> = Effect.Effect<A, ActorStoreError>
 type Position = Pick<records.Progress, "after" | "table">
 
 export class Conversion {
+  private readonly pass: Pass
   private converted: number
   /** The first value of this pass that could not be converted, and its place. */
   private obstacle: { readonly text: string; readonly at: Position } | undefined = undefined
@@ -49,6 +43,7 @@ export class Conversion {
     private readonly type: ActorType,
     private readonly progress: records.Progress
   ) {
+    this.pass = new Pass(site, type, (text) => this.note(text))
     this.converted = progress.converted
     this.position = progress
   }
@@ -75,15 +70,11 @@ export class Conversion {
     }
   })
 
-  private commit(step: Step): Work {
-    return Effect.async((resume) => void this.site.epoch.step({ ...step, onCommitted: () => resume(Effect.void) }))
-  }
-
   private save(obstacle: string | undefined, isFinished: boolean): Work {
     const { converted, progress: { request } } = this
     const { after, table } = this.obstacle?.at ?? this.position
     const value = records.progressRow.encode({ request, table, after, converted, obstacle, isFinished })
-    return this.commit({ writes: [{ table: "counters", key: progressKey(this.type.name), value }] })
+    return this.site.epoch.commit({ writes: [{ table: "counters", key: progressKey(this.type.name), value }] })
   }
 
   private note(text: string, at = this.position): void {
@@ -92,44 +83,57 @@ export class Conversion {
 
   /** Converts the next rows, and returns the position behind them. */
   private page(): Work<Position> {
-    const { site: { epoch: { env: { reads: { patient } }, partition } }, type: { name } } = this
+    const { epoch, epoch: { env: { reads: { patient } }, partition } } = this.site
     return Effect.gen(this, function*() {
       const { after, table: number } = this.position
       const table = tables[number]!
-      // the least key of an actor follows this bound, and belongs to the empty id
-      const range = table === "actors"
-        ? { after: after || `${part(name)}.${"~".repeat(300)}`, before: endOf(part(name)) }
-        : { after, before: undefined }
-      yield* this.commit({})
-      const [page] = yield* patient.scan([{ table, partition, limit: pageRows, ...range }])
-      const rows = page!.rows.filter(([key]) => table !== "actors" || key.startsWith(actorKey(name, "")))
-      if (table === "dead_letters") yield* Effect.forEach(rows, (row) => this.deadLetter(row), { discard: true })
-      else {
-        const ids = yield* table === "actors" ? this.idsOfStates(rows) : this.idsOfReminders(rows)
-        const busy = (id: string) => Effect.sync(() => this.note(`the mailbox of ${nameOf(name, id)} is busy`))
-        const convert = (id: string) =>
-          Effect.race(this.actor(id), Effect.zipRight(Durations.sleep(mailboxMillis), busy(id)))
-        yield* Effect.forEach(new Set(ids), convert, { concurrency: "unbounded", discard: true })
-      }
-      return page!.hasMore ? { table: number, after: page!.rows.at(-1)![0] } : { table: number + 1, after: "" }
+      const behind = (end: string | undefined) => ({ table: end === undefined ? number + 1 : number, after: end ?? "" })
+      yield* epoch.commit({})
+      if (table === "actors") return behind(yield* this.states(after))
+      const [page] = yield* patient.scan([{ table, partition, limit: pageRows, after, before: undefined }])
+      const { hasMore, rows } = page!
+      yield* table === "reminders"
+        ? this.reminders(rows)
+        : Effect.forEach(rows, (row) => this.deadLetter(row), { discard: true })
+      return behind(hasMore ? rows.at(-1)![0] : undefined)
     })
   }
 
-  private idsOfStates(rows: Page["rows"]): Work<ReadonlyArray<string>> {
-    const { site: { epoch: { env: { carriers } } }, type } = this
-    const states = rows.flatMap(([, value]) => stateIn(value))
-    return Effect.map(
-      Effect.forEach(states, ({ state }) => carriers.prepare(type, state)),
-      () => states.filter(({ state }) => !carriers.isCurrent(type, state)).map(({ id }) => id)
+  /** Returns the collections of an actor that this release has removed. */
+  private removedFrom({ collections = [] }: records.ActorRow): ReadonlyArray<string> {
+    const { type } = this
+    return collections.map(({ name }) => name).filter((name) =>
+      name !== reminderNames && !type.has("collection", name) && !type.isForeign(name)
     )
   }
 
-  private idsOfReminders(rows: Page["rows"]): Work<ReadonlyArray<string>> {
-    const reminders = rows.flatMap(([, value]) => messageIn("reminder", value))
-    return Effect.map(
-      Effect.forEach(reminders, (one) => this.message(one)),
-      (converted) => reminders.filter((_, i) => converted[i] !== undefined).map(({ id }) => id)
-    )
+  /** Converts the next actors with their collections. Returns the key behind which further ones lie. */
+  private states(after: string): Work<string | undefined> {
+    const { pass, site: { epoch: { env: { carriers } } }, type } = this
+    return Effect.gen(this, function*() {
+      const { end, rows } = yield* pass.actors(after)
+      const stale = rows.filter((row) =>
+        (row.state !== undefined && !carriers.isCurrent(type, row.state)) || this.removedFrom(row).length > 0
+      )
+      yield* Effect.forEach(stale, ({ id }) => this.actor(id, []), { concurrency: "unbounded", discard: true })
+      for (const count of yield* Effect.forEach(rows, (row) => pass.rows(row, true), { concurrency: 16 })) {
+        this.converted += count
+      }
+      return end
+    })
+  }
+
+  private reminders(rows: Page["rows"]): Work {
+    return Effect.gen(this, function*() {
+      const keys = new Map<string, ReadonlyArray<string>>()
+      for (const [key, value] of rows) {
+        const [one] = messageIn("reminder", value)
+        if (one !== undefined && (yield* this.message(one)) !== undefined) {
+          keys.set(one.id, [...keys.get(one.id) ?? [], key])
+        }
+      }
+      yield* Effect.forEach(keys, (one) => this.actor(...one), { concurrency: "unbounded", discard: true })
+    })
   }
 
   /** Returns the message in this release's format, if it has another. One of a later release is no obstacle. */
@@ -156,13 +160,19 @@ export class Conversion {
     })
   }
 
-  /** The mailbox waits while the reminders are read, so no step changes them meanwhile. */
-  private actor(id: string): Work {
-    const { epoch: { env: { reads: { patient }, settings }, partition }, offer } = this.site
+  /**
+   * Converts a state, the reminders that its row names, and those with `further` keys. The mailbox waits while they are read,
+   * so no step changes them meanwhile.
+   */
+  private actor(id: string, further: ReadonlyArray<string>): Work {
+    const { epoch: { env: { reads: { patient }, settings }, partition } } = this.site
     let [writes, hasMore] = [new Array<Row>(), false]
     const load = ({ reminders }: records.ActorRow) =>
       Effect.gen(this, function*() {
-        const keys = reminders.map(([, key]) => ({ table: "reminders", partition, key } as const))
+        const keys = Array.from(
+          new Set([...reminders.map(([, key]) => key), ...further]),
+          (key) => ({ table: "reminders", partition, key } as const)
+        )
         let bytes = 0
         ;[writes, hasMore] = [[], false]
         for (const [i, stored] of (keys.length === 0 ? [] : yield* patient.get(keys)).entries()) {
@@ -176,20 +186,14 @@ export class Conversion {
           writes.push({ table: "reminders", key: keys[i]!.key, value })
         }
       })
-    const step = Effect.async<string | undefined>((resume) =>
-      offer(id, {
-        _tag: "Task",
-        message: undefined,
-        load,
-        convertsState: true,
-        edit: (draft) => writes.forEach((row) => draft.rows.push(row)),
-        onEnd: (problem) => resume(Effect.succeed(problem))
-      })
-    )
-    return Effect.flatMap(step, (problem) => {
-      if (problem !== undefined) return Effect.sync(() => this.note(problem))
+    const edit: TaskItem["edit"] = (draft) => {
+      for (const row of writes) draft.rows.push(row)
+      for (const name of this.removedFrom(draft.row)) draft.changes.clear(name)
+    }
+    return Effect.flatMap(this.pass.step(id, { load, edit, rewrites: "state" }), (isDurable) => {
+      if (!isDurable) return Effect.void
       this.converted += Math.max(1, writes.length)
-      return hasMore ? this.actor(id) : Effect.void
+      return hasMore ? this.actor(id, further) : Effect.void
     })
   }
 

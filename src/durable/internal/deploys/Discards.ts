@@ -1,7 +1,9 @@
 /** Deletes a waiting message or a kept state for an operator, at the owner of its actor. */
+import * as Effect from "effect/Effect"
 import * as Sessions from "../../../protocols/durable-actors/Sessions.js"
 import type { TaskItem } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
+import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
 
@@ -23,9 +25,15 @@ export class Discards {
   discard(delivery: Delivery, { id, key, kind, type }: records.BodyOf<"Discard">): void {
     const { epoch, jobs } = this
     if (kind === "send") return this.mark(delivery, key)
-    if (kind !== "job") {
-      const edit: TaskItem["edit"] = (draft) => kind === "state" ? draft.discardKept(key) : draft.discardReminder(key)
-      return this.offer(type, id, { _tag: "Task", message: undefined, delivery, edit })
+    const task = { _tag: "Task", message: undefined, delivery } as const
+    if (kind === "state") return this.offer(type, id, { ...task, edit: (draft) => draft.discardKept(key) })
+    if (kind === "reminder") {
+      let name: string | undefined
+      const load = () =>
+        Effect.map(epoch.env.store.get([{ table: "reminders", partition: epoch.partition, key }]), ([value]) => {
+          name = readable(() => value && records.reminderRow.decode(value))[0]?.name
+        })
+      return this.offer(type, id, { ...task, load, edit: (draft) => draft.reminders.discard(key, name) })
     }
     const job = jobs.all(epoch).find((one) => one.key === key)
     if (job === undefined) epoch.answer(delivery, { _tag: "Absent" })

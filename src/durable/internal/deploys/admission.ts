@@ -293,6 +293,7 @@ export const register = (env: Environment, isHost: boolean): Effect.Effect<void,
     const running = isHost ? yield* releases.read(hostsIn(view)) : []
     const all = [...types.values()].map(({ type }) => type)
     const admitted = isHost ? yield* Effect.forEach(all, (type) => new Admission(env, type).run(running)) : []
+    if (isHost && all.some(({ declared }) => declared.sql === true)) yield* store.prepareJson ?? Effect.void
     const formats = all.flatMap(({ chain }) => chain.map(rowOfFormat))
     const wanted = isHost ? [...formats, releases.row] : formats
     const found = yield* store.get(wanted.map(({ key, table }) => ({ table, partition: 0, key })))

@@ -14,7 +14,7 @@ import * as records from "../rows/records.js"
 import { keptPrefix } from "../rows/rowKeys.js"
 import { counter, hostsIn, notesIn, releaseOf } from "../runtime/Membership.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
-import { canRead, jsonIn } from "../schemas/manifests.js"
+import { canRead, jsonIn, stateKindOf } from "../schemas/manifests.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { progressKey } from "./Conversion.js"
 import { requestKey } from "./Conversions.js"
@@ -46,6 +46,8 @@ export interface KeptState<out S = unknown> {
   readonly key: string
   readonly id: string
   readonly time: Date
+  /** The collection, if this is one of its rows. `json` is then `[[key, value]]`, and `state` is undefined. */
+  readonly collection?: string
   /** The paths of the fields that lost a value in that step. */
   readonly fields: ReadonlyArray<string>
   /** The state as this node reads it. Undefined if it cannot read it with all of its fields. */
@@ -61,13 +63,13 @@ export interface KeptState<out S = unknown> {
  * @category models
  */
 export interface MigrationStatus {
-  /** The number of states and messages that have been rewritten. */
+  /** The number of states, rows and messages that have been rewritten. */
   readonly converted: number
   readonly partitions: number
   readonly finishedPartitions: number
   /** What keeps it from finishing now. */
   readonly obstacles: ReadonlyArray<string>
-  /** Whether no state and no stored message needs `migration` or `renamed` any longer. */
+  /** Whether no state, no row and no stored message needs `migration` or `renamed` any longer. */
   readonly isFinished: boolean
 }
 
@@ -113,8 +115,11 @@ export const keptStates = (
       id,
       time: new Date(time),
       fields,
-      state: readable(() => isWhole(type, format) ? type.read("state", state, format, id) : undefined)[0],
-      json: jsonIn((format ?? type).manifest, "state", state)
+      ...state.tag !== "" && { collection: state.tag },
+      state: readable(() =>
+        state.tag === "" && isWhole(type, format) ? type.read("state", state, format, id) : undefined
+      )[0],
+      json: jsonIn((format ?? type).manifest, stateKindOf(state), state)
     }))
   })
 

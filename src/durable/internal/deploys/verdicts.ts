@@ -47,6 +47,7 @@ type Note = (verdict: Level, path: string, message: string) => void
 /** What to do about a Schema that cannot read the earlier values. */
 const remedies: Readonly<Record<Kind, string>> = {
   state: "A `migration` with a higher `version` can convert them.",
+  collection: "A `migration` with a higher `version` and a function in `rows` can convert them.",
   message: "A `migration` with a higher `version` and a `message` function can convert them.",
   event: "Events are not migrated: keep the earlier Schema, and add a field or a member.",
   success: "Answers are not migrated: keep the earlier Schema, and add a field or a request.",
@@ -56,6 +57,7 @@ const remedies: Readonly<Record<Kind, string>> = {
 /** What follows if the earlier release meets a value that it does not accept. */
 const consequences: Readonly<Record<Kind, readonly [Level, string]>> = {
   state: ["OneWay", "It refuses an actor that has stored such a value."],
+  collection: ["OneWay", "Its steps crash when they read such a row."],
   message: ["Safe", "Such a message waits for a host of the later release."],
   event: ["OneWay", "Its subscribers fail at such an event."],
   success: ["OneWay", "Its callers die at such an answer, so deploy them first."],

@@ -3,7 +3,7 @@
  * what becomes of a message that has no step: it is tried again, declined, or becomes a dead letter.
  *
  * ```
- * Loading -> Loaded -> Idle <-> Running    a handler has returned an Effect
+ * Loading -> Loaded -> Idle <-> Running    a handler has returned an Effect, or its step reads rows
  *                      Idle <-> Waiting    for a delay, a finalizer, the store or the quarantine
  * ```
  * Each status can become `Stopped`.
@@ -18,7 +18,7 @@ import { runIdOf } from "../calls/Origin.js"
 import { invariant, textOf } from "../errors.js"
 import { Subscribers } from "../events/Subscribers.js"
 import * as records from "../rows/records.js"
-import { timeOfReminder } from "../rows/rowKeys.js"
+import { reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
 import type { Runnable } from "../runtime/Scheduler.js"
@@ -26,8 +26,8 @@ import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { hasRemoved } from "../schemas/manifests.js"
 import type { Subject } from "../steps/Draft.js"
-import { type Actor, type Result, Steps, type StepServices } from "../steps/Steps.js"
-import { isAbandoned, runWithin } from "../steps/timeouts.js"
+import { type Actor, type Result, type Running, Steps, type StepServices } from "../steps/Steps.js"
+import { isAbandoned, runWithin, type Timeout } from "../steps/timeouts.js"
 import type { Code } from "../types.js"
 import { Mailbox } from "./Mailbox.js"
 import {
@@ -61,6 +61,7 @@ export interface ActorServices extends StepServices {
 
 /** A send becomes a dead letter if its actor has found its own outbox full for this long. That ends a deadlock. */
 const outboxPatienceMillis = 60_000
+const tooEarly = "collections cannot be written while a host of Synod 0.3.0 runs; upgrade all hosts"
 const wakeRetryMillis = 5_000
 const markedAtOnce = 32
 /** A repeated reminder that was quarantined leaves out its times for this long. */
@@ -343,16 +344,16 @@ export class Activation implements Actor, Runnable {
     const again = () => mailbox.retry(item)
     // the stored messages of a type that this node lacks are unknown ones
     const needsState = item._tag === "Task"
-      ? item.convertsState === true
+      ? item.rewrites !== undefined
       : message !== undefined && types.has(type.name)
     if (problem !== undefined && (needsState || !this.hasRow)) this.decline(item, this.refusal, problem)
     else if (delivery !== undefined && !epoch.isNext(delivery)) this.decline(item, "Overloaded", "it came too early")
     else if (item._tag === "Send" && !capacity.hasRoomForSend(() => callIdOf(item.delivery.call))) {
       this.decline(item, "Full", fullDetail)
-    } else if (item._tag === "Reminder" && !this.hasReminder(item.key)) this.dropReminder(item)
+    } else if (item._tag === "Reminder" && !this.isCurrent(item)) return false
     else if (this.steps.isAhead) this.waitFor(item, (resume) => void epoch.step({ onCommitted: resume }), again)
     else if (item._tag === "Task" && item.load !== undefined) this.loadFor(item, item.load)
-    else if (message === undefined) this.settle(item, this.steps.pass(item))
+    else if (message === undefined) this.follow(item, this.steps.pass(item), (result) => this.settle(item, result))
     else if (!formats.has(type, message)) {
       this.waitFor(item, (resume) => reads.insist(epoch, formats.fetch(type, message), resume), again)
     } else return this.isCleared(item)
@@ -389,8 +390,27 @@ export class Activation implements Actor, Runnable {
     return false
   }
 
-  private hasReminder(key: string): boolean {
-    return this.steps.row.reminders.some(([, other]) => other === key)
+  /** Like `isAdmitted`: whether the name of a reminder still has its row. */
+  private isCurrent(item: ReminderItem): boolean {
+    const { epoch, steps, steps: { row, ticket } } = this
+    if (row.reminders.some(([, key]) => key === item.key)) return true
+    const head = row.collections?.find(({ name }) => name === reminderNames)
+    if (head !== undefined && item.named?.ticket !== ticket) {
+      const read = Effect.map(
+        steps.collections.keyOfReminder(head.generation, item.row.name),
+        (key) => item.named = { key, ticket }
+      )
+      this.waitFor(
+        item,
+        (resume) => epoch.run(read, resume),
+        () =>
+          item.named?.ticket === ticket
+            ? this.mailbox.retry(item)
+            : this.decline(item, "Unsupported", "its name is damaged")
+      )
+    } else if (head !== undefined && item.named!.key === item.key) return true
+    else this.dropReminder(item)
+    return false
   }
 
   /** The reminder was replaced or removed after it had been read, or while it was a dead letter. */
@@ -401,6 +421,40 @@ export class Activation implements Actor, Runnable {
     this.finish(item)
   }
 
+  private timeoutOf(item: MailboxItem): Timeout {
+    const millis = this.type.stepTimeout ?? this.epoch.env.settings.stepTimeout
+    return {
+      millis,
+      option: "stepTimeout",
+      describe: () => `the step of ${item.message?.tag ?? "a task"} at ${this.name}`
+    }
+  }
+
+  /** Runs an attempt to its end. `onEnd` also learns whether its handler was left behind. */
+  private follow(
+    item: MailboxItem,
+    attempt: Result | Running,
+    onEnd: (result: Result, isLeft: boolean) => void,
+    isLeft = false
+  ): void {
+    if (attempt._tag !== "Running") return onEnd(attempt, isLeft)
+    const timeout = this.timeoutOf(item)
+    this.become("Running", timeout.describe)
+    const { epoch, wait } = this
+    const fiber = runWithin(
+      epoch,
+      attempt.effect,
+      attempt.isHandler ? timeout : { ...timeout, millis: Infinity },
+      (exit) => {
+        if (this.status === "Stopped") return this.onLeftBehind?.()
+        this.become("Idle")
+        this.follow(item, attempt.end(exit), onEnd, isAbandoned(exit))
+        epoch.env.scheduler.add(this)
+      }
+    )
+    if (fiber !== undefined && this.wait === wait) this.fiber = fiber
+  }
+
   private handle(item: MailboxItem, beganAt: number): void {
     const { epoch, steps, type } = this
     const { settings, tasks } = epoch.env
@@ -409,21 +463,18 @@ export class Activation implements Actor, Runnable {
     const begun = steps.begin(item, message)
     const tag = message._tag
     if (begun._tag === "Running") {
-      const describe = () => `the step of ${tag} at ${this.name}`
-      this.become("Running", describe)
-      const timeout = { millis: type.stepTimeout ?? settings.stepTimeout, option: "stepTimeout", describe }
-      const fiber = runWithin(epoch, begun.effect, timeout, (exit) => {
-        if (this.status === "Stopped") return this.onLeftBehind?.()
-        this.become("Idle")
+      const resources = begun.isHandler ? steps.resources : undefined
+      this.follow(item, begun, (result, isLeft) => {
         this.mailbox.record(item, tasks.now() - beganAt)
-        const result = steps.end(tag, exit)
-        const cleanUp = result._tag === "Succeeded" ? undefined : steps.resources!.discard(isAbandoned(exit))
-        if (result._tag === "Succeeded" && item._tag === "Wake") steps.resources!.keepForWake()
-        if (cleanUp === undefined) this.settle(item, result)
-        else this.waitFor(item, (resume) => runWithin(epoch, cleanUp, timeout, resume), () => this.settle(item, result))
-        epoch.env.scheduler.add(this)
+        const cleanUp = result._tag === "Succeeded" ? undefined : resources?.discard(isLeft)
+        if (result._tag === "Succeeded" && item._tag === "Wake") resources?.keepForWake()
+        if (cleanUp === undefined) return this.settle(item, result)
+        this.waitFor(
+          item,
+          (resume) => runWithin(epoch, cleanUp, this.timeoutOf(item), resume),
+          () => this.settle(item, result)
+        )
       })
-      if (fiber !== undefined && this.isRunning) this.fiber = fiber
     } else this.settle(item, begun)
     const millis = tasks.now() - beganAt
     if (begun._tag !== "Running") this.mailbox.record(item, millis)
@@ -461,6 +512,9 @@ export class Activation implements Actor, Runnable {
       case "StoreFull":
         if (item._tag === "Send") this.epoch.env.capacity.noteSend(callIdOf(item.delivery.call), result.bytes)
         return item._tag === "Wake" ? this.giveUp(item, fullDetail) : this.decline(item, "Full", fullDetail)
+      case "TooEarly":
+        this.epoch.env.tasks.warn("too early", tooEarly)
+        return item._tag === "Wake" ? this.giveUp(item, tooEarly) : this.decline(item, "Unknown", tooEarly)
       case "OutboxFull":
         return this.postpone(item, result)
       case "Unheard":
@@ -488,7 +542,7 @@ export class Activation implements Actor, Runnable {
   private crash(item: MailboxItem, cause: Cause.Cause<unknown>): void {
     const { epoch, type: { supervision } } = this
     const { counters, tasks } = epoch.env
-    const tag = item.message?.tag
+    const tag = item.message?.tag ?? "a task"
     counters.crashes++
     tasks.crashed(this.key, `${tag} has crashed`, cause)
     if (isAsk(item)) {

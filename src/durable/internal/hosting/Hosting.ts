@@ -1,9 +1,13 @@
 /** The actors of the partitions that a node owns. It wakes them for calls and reminders, and lets them sleep. */
+import * as Effect from "effect/Effect"
 import { isDurable, type Pending } from "../../../protocols/durable-actors/Types.js"
 import type { Caller } from "../calls/Caller.js"
+import { Collector } from "../collections/Collector.js"
+import { RowCache } from "../collections/RowCache.js"
 import { Conversions } from "../deploys/Conversions.js"
 import { Discards } from "../deploys/Discards.js"
 import { invariant, textOf } from "../errors.js"
+import { Build } from "../indexes/Build.js"
 import { Jobs } from "../jobs/Jobs.js"
 import { Keys, type Reservation } from "../keys/Keys.js"
 import { RowLocks } from "../keys/RowLocks.js"
@@ -14,6 +18,7 @@ import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import { DueRows } from "../runtime/DueRows.js"
 import type { Environment } from "../runtime/Environment.js"
 import { type Delivery, Epoch, type Observer, type Row, type Send } from "../runtime/Epoch.js"
+import { cached } from "../schemas/manifests.js"
 import { chargeOfSend, Outbox } from "../steps/Outbox.js"
 import { Activation, type ActorServices } from "./Activation.js"
 import { removeDeadLetter } from "./deadLetters.js"
@@ -26,11 +31,13 @@ interface Partition {
   readonly locks: RowLocks
   readonly keys: Keys
   readonly discards: Discards
+  readonly collector: Collector
   readonly reminders: Reminders
   readonly singletons: ReadonlyArray<readonly [type: string, id: string]>
   readonly actors: Map<string, Activation>
   /** When a handover no longer waits for handlers and finalizers. */
   deadline: number
+  hasBuilds: boolean
 }
 
 /** The number of expired keys that a node deletes in a second. */
@@ -42,6 +49,7 @@ const shortMailbox = 256
 const singletonRetryMillis = 5_000
 
 export class Hosting implements ActorServices, Observer {
+  readonly cache: RowCache
   readonly jobs: Jobs
   readonly outbox: Outbox
   readonly quarantine: Quarantine
@@ -57,8 +65,11 @@ export class Hosting implements ActorServices, Observer {
   private readonly conversions: Conversions
   private readonly reminders: DueRows
   private readonly expiry: DueRows
+  private readonly collectorTurns = Effect.unsafeMakeSemaphore(2)
+  private readonly buildTurns = new Map<string, Effect.Semaphore>()
 
   constructor(private readonly env: Environment, caller: Caller) {
+    this.cache = new RowCache(Math.min(env.settings.maxAwakeBytes / 2, 2 ** 30))
     this.outbox = new Outbox(env)
     this.quarantine = new Quarantine(env)
     this.spentKeys = new SpentKeys(env, caller)
@@ -70,6 +81,10 @@ export class Hosting implements ActorServices, Observer {
   }
 
   readonly onResize = (bytes: number): void => void (this.awakeBytes += bytes)
+
+  collectorOf(partition: number): Collector {
+    return this.partitions.get(partition)!.collector
+  }
 
   onSend(epoch: Epoch, send: Send): void {
     this.outbox.count(epoch, chargeOfSend(send), 1)
@@ -108,14 +123,27 @@ export class Hosting implements ActorServices, Observer {
       locks,
       keys,
       discards,
+      collector: new Collector(epoch, this.collectorTurns),
       reminders,
       singletons,
       actors: new Map(),
-      deadline: Infinity
+      deadline: Infinity,
+      hasBuilds: false
     })
+    this.startBuilds(this.partitions.get(number)!)
     reminders.pullBack()
     this.jobs.open(epoch, jobs)
     for (const [type, id] of singletons) this.wake(number, type, id)?.call()
+  }
+
+  private startBuilds(partition: Partition): void {
+    const { epoch } = partition
+    if (partition.hasBuilds || !epoch.isUpgraded) return
+    partition.hasBuilds = true
+    for (const [name, { type }] of this.env.types) {
+      const turns = cached(this.buildTurns, name, () => Effect.unsafeMakeSemaphore(2))
+      new Build({ epoch, turns, offer: (id, item) => this.offerTask(epoch.partition, name, id, item) }, type).start()
+    }
   }
 
   /** Returns undefined if this node hands the partition over. An actor of a type that it lacks only ends stored messages. */
@@ -250,7 +278,7 @@ export class Hosting implements ActorServices, Observer {
     const now = tasks.now()
     let busy = 0
     for (const actor of this.awake) {
-      const isCrowded = this.awake.size > maxAwakeActors || this.awakeBytes > maxAwakeBytes
+      const isCrowded = this.awake.size > maxAwakeActors || this.awakeBytes + this.cache.bytes > maxAwakeBytes
       if (!isCrowded && actor.lastUsed + sleepAfter > now) return actor.lastUsed + sleepAfter - now
       if (actor.canSleep) this.stop(actor)
       else {
@@ -299,6 +327,7 @@ export class Hosting implements ActorServices, Observer {
     if (isRetry) this.retriedAt = tasks.now()
     for (const partition of this.partitions.values()) {
       const { epoch, locks, singletons } = partition
+      this.startBuilds(partition)
       this.conversions.follow(
         { epoch, locks, jobs: this.jobs },
         ({ name }) => (id, item) => this.offerTask(epoch.partition, name, id, item)

@@ -2,6 +2,7 @@
 import type * as Effect from "effect/Effect"
 import type { Restarts } from "../../../actor/internal/Restarts.js"
 import type { Identity } from "../calls/Origin.js"
+import type { Changes } from "../collections/Changes.js"
 import type { Reservation } from "../keys/Keys.js"
 import type * as records from "../rows/records.js"
 import { identityOfReminder } from "../rows/rowKeys.js"
@@ -48,6 +49,8 @@ export interface ReminderItem extends Attempts {
   /** The size of the stored row. */
   readonly bytes: number
   readonly isDue: boolean
+  /** The key that its name had after the step with this ticket, if that had to be read. */
+  named?: { readonly key: string | undefined; readonly ticket: number }
   /** Called when its step is durable, or with false if it must be tried again later. */
   readonly onEnd: (isDone: boolean) => void
 }
@@ -63,8 +66,10 @@ export interface WakeItem extends Attempts {
 /** What a task can do in its step. */
 interface Editable {
   readonly rows: Array<Row>
+  readonly row: records.ActorRow
+  readonly changes: Changes
+  readonly reminders: { discard(key: string, name: string | undefined): void }
   discardKept(key: string): void
-  discardReminder(key: string): void
 }
 
 /** A step of the runtime, for an operator. It also runs at an actor whose state cannot be read. */
@@ -74,8 +79,8 @@ export interface TaskItem extends Attempts {
   readonly delivery?: Delivery
   /** Runs when all earlier steps are durable. The mailbox waits for it. */
   load?: ((row: records.ActorRow) => Effect.Effect<void, unknown>) | undefined
-  /** Whether the step stores the state in the format of this release. */
-  readonly convertsState?: boolean
+  /** Whether the step renews what is derived from the state, or also stores the state in the format of this release. */
+  readonly rewrites?: "derived" | "state"
   readonly edit: (draft: Editable) => void
   /** Called when its step is durable, or with the reason for which it has none. */
   readonly onEnd?: (problem?: string) => void

@@ -53,11 +53,29 @@ const twoLayouts = <A, I, B, J>(
   // each codec gets only the values that `isSecond` assigns to it
   layoutsOf<A | B>({ 1: lazy(first) as never, 2: lazy(second) as never }, (value) => isSecond(value) ? 2 : 1)
 
+type WithJson<A> = A & { readonly json?: string | undefined }
+
+/** Layout 3 puts JSON for SQL before another layout: its length in four bytes, big-endian, and its UTF-8. */
+const withJson = <A extends object>(inner: Layout<A>): Omit<Layout<WithJson<A>>, "codec"> => ({
+  encode: (value) => {
+    if (value.json === undefined) return inner.encode(value)
+    const bytes = Buffer.concat([Buffer.of(3, 0, 0, 0, 0), Buffer.from(value.json), inner.encode(value)])
+    bytes.writeUInt32BE(Buffer.byteLength(value.json), 1)
+    return new Uint8Array(bytes)
+  },
+  decode: (bytes) => {
+    if (bytes[0] !== 3) return inner.decode(bytes)
+    const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    const end = 5 + buffer.readUInt32BE(1)
+    return { ...inner.decode(bytes.subarray(end)), json: buffer.toString("utf8", 5, end) }
+  }
+})
+
 /** Whether a value has one of these fields. */
 const hasAny = (...names: ReadonlyArray<string>) => (value: object): boolean =>
   names.some((name) => Reflect.get(value, name) !== undefined)
 
-/** A value of the user. `format` names the Schemas that wrote it, and `tag` the class of a message. */
+/** A value of the user. `format` names the Schemas that wrote it, and `tag` the class of a message or a collection. */
 const Value = Struct({ format: Text, tag: Text, bytes: Bytes })
 export type Value = typeof Value.Type
 
@@ -123,6 +141,10 @@ export const outcome = twoLayouts(
   (one) => one._tag === "Refused" && (one.reason === "Deadlock" || one.reason === "Unknown")
 )
 
+/** A collection that has rows. None has a sort key above `last`. */
+const CollectionHead = Struct({ name: Text, generation: Text, size: Num, last: Text })
+export type CollectionHead = typeof CollectionHead.Type
+
 const actorFields = {
   id: Text,
   state: UndefinedOr(Value),
@@ -140,16 +162,45 @@ const ActorRow = Struct({
   /** The names of its kept states. */
   kept: optional(List(Text)),
   /** The format that has kept the last one, while no other has written since. That state has all that the row carries. */
-  keptBy: optional(Text)
+  keptBy: optional(Text),
+  collections: optional(List(CollectionHead)),
+  /** Its entries in the indexes. */
+  entries: optional(List(Text))
 })
-export type ActorRow = typeof ActorRow.Type
-export const actorRow: Layout<ActorRow> = twoLayouts(
+export type ActorRow = WithJson<typeof ActorRow.Type>
+export const actorRow = withJson<typeof ActorRow.Type>(twoLayouts(
   Struct(actorFields),
   ActorRow,
-  (row: ActorRow) => row.kept !== undefined
-)
+  (row: ActorRow) => row.kept !== undefined || row.collections !== undefined || row.entries !== undefined
+))
 
-/** A row of `actors`, under `%kept/type/id/name`: a state whose successor has lost values of these `fields`. */
+/** A row of `actors`, under `%r/generation/sort key`: a map with one entry of a collection. */
+export const collectionRow = withJson(layoutOf(Struct({ format: Text, bytes: Bytes }), 2))
+
+/** A row of `actors`, under `%r/generation/name`: the key of a reminder. */
+export const reminderNameRow = layoutOf(Text, 2)
+
+/** A row `~garbage/generation` of `counters`: the name of a collection whose rows are to be deleted. */
+export const garbageRow = layoutOf(Text, 2)
+
+/** The value of each row of `actors` under `%i/index/sort key/id`. */
+export const entryRow = Uint8Array.of(2)
+
+/**
+ * A row `~derived/type` of `counters`. The steps keep the indexes and the JSON whose fingerprints are `wanted`. Some have been
+ * `complete` since an epoch. A pass continues `after` a key, unless it has ended.
+ */
+const BuildRow = Struct({
+  wanted: List(Text),
+  complete: List(Schema.Tuple(Text, Num)),
+  after: UndefinedOr(Text),
+  includesRows: Flag,
+  obstacle: UndefinedOr(Text)
+})
+export type BuildRow = typeof BuildRow.Type
+export const buildRow = withJson(layoutOf(BuildRow, 2))
+
+/** A row of `actors`, under `%kept/type/id/name`: a state or a row whose successor has lost values of these `fields`. */
 export const keptRow = layoutOf(Struct({ ...actor, state: Value, fields: List(Text), time: Num }), 2)
 
 const numbers = List(Num)

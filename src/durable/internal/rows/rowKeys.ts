@@ -61,3 +61,11 @@ export const eventKey = (actorKey: string, number: number): string => `${actorKe
 export const keptPrefix = (type: string): string => `%kept/${part(type)}`
 
 export const keptKey = (actorKey: string, name: string): string => `${keptPrefix("")}${actorKey}/${name}`
+
+/** Returns what precedes the sort keys in the rows of a collection. A collection gets a new generation when it is cleared. */
+export const generationPrefix = (generation: string): string => `%r/${generation}/`
+
+/** The collection that has the keys of the reminders that do not fit into the row of their actor, by their names. */
+export const reminderNames = ""
+
+export const entryKey = (entry: string, id: string): string => `${entry}/${part(id)}`

@@ -1,5 +1,5 @@
 /** One epoch of a partition at its owner: it submits steps, and tells when they are durable. */
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { Ring } from "../../../actor/internal/Ring.js"
@@ -70,6 +70,7 @@ export class Epoch {
   /** The value of `StoreLink.served` at which the age was 0. */
   private born: number | undefined = undefined
   private storedAge = 0
+  private serial = 0
 
   constructor(
     readonly env: Environment,
@@ -125,6 +126,27 @@ export class Epoch {
     const answer = delivery && { delivery, outcome: outcome ?? done() }
     this.env.driver.request({ _tag: "Step", partition, epoch, ticket, writes, sends, answer, mayGrow })
     return ticket
+  }
+
+  /** Submits a step, and waits until it is durable. The end of the epoch interrupts the wait. */
+  commit(step: Step): Effect.Effect<void> {
+    return Effect.async((resume) => {
+      const onClose = () => resume(Effect.interrupt)
+      if (!this.isOpen) return onClose()
+      this.onClose.add(onClose)
+      this.step({
+        ...step,
+        onCommitted: () => {
+          this.onClose.delete(onClose)
+          resume(Effect.void)
+        }
+      })
+    })
+  }
+
+  /** Returns a short name that this partition has never used. */
+  unique(): string {
+    return `${this.epoch.toString(36)}.${(this.serial++).toString(36)}`
   }
 
   /** Marks the partition, and stores its age if the stored one is behind by `maxLag`. It requires `isUpgraded`. */

@@ -83,6 +83,11 @@ export class Membership {
     private readonly observer: Observer
   ) {}
 
+  /** Ends the time in which a deploy can go back to 0.3.0. Returns false while such a host runs. */
+  upgrade(): boolean {
+    return this.isUpgraded ||= this.upgradeAt < Infinity
+  }
+
   /** Whether a conversion of any type has been requested. */
   get hasRequests(): boolean {
     return [...this.notes.keys()].some((key) => key.startsWith("#migrate/"))

@@ -49,6 +49,10 @@ export const allRows = (
     }
   })
 
+/** Returns how many rows like these the next call should read, so that they take about 4 MiB. */
+export const nextCount = (rows: ReadonlyArray<Uint8Array | null | undefined>): number =>
+  Math.min(keysPerCall, Math.ceil(2 ** 22 / Math.max(1, ...rows.map((row) => row?.length ?? 0))))
+
 export class Reads {
   private readonly waiting = new Ring<Read>()
   private calls = 0
@@ -98,6 +102,12 @@ export class Reads {
     })
   }
 
+  /** Like `get` for the reads of one call. A step waits for them, so they leave at once unless others are under way. */
+  getAtOnce(reads: ReadonlyArray<Read>): void {
+    if (this.calls === 0) this.call(reads)
+    else for (const read of reads) this.get(read)
+  }
+
   private isWanted({ expiry, reader }: Read): boolean {
     if (!reader.isOpen) return false
     if (expiry === undefined || expiry.at > this.tasks.now()) return true
@@ -128,8 +138,10 @@ export class Reads {
     tasks.run(store.get(reads.map(({ key }) => key)), (exit) => {
       this.isFailing = exit._tag === "Failure"
       if (exit._tag === "Success") {
-        reads.forEach(({ onValue, reader }, i) => reader.isOpen && tasks.guard(() => onValue(exit.value[i]), reader))
-        return next()
+        next()
+        return reads.forEach(({ onValue, reader }, i) =>
+          reader.isOpen && tasks.guard(() => onValue(exit.value[i]), reader)
+        )
       }
       this.report(exit.cause)
       tasks.run(Durations.sleep(retryMillis), () => {

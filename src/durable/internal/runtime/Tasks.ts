@@ -56,6 +56,9 @@ export class Tasks {
     })
   }
 
+  /** Continues in a later turn of the event loop. */
+  readonly nextTurn: Effect.Effect<void> = Effect.async((resume) => void setImmediate(() => resume(Effect.void)))
+
   /** Runs code of the runtime. After a defect the memory of `owner` cannot be trusted, so it is aborted. */
   guard(f: () => void, owner?: { readonly abort?: () => void }): void {
     try {

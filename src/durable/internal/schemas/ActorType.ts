@@ -13,12 +13,15 @@ import { bare } from "../../../codec/description/typeNames.js"
 import { adviceOn, namesIn } from "../../../codec/translation/edits.js"
 import { type Finding, findingsOf } from "../../../codec/translation/relation.js"
 import { type EditedSide, isSameSide, relateSides, runOf, translatedBy } from "../../../codec/translation/sides.js"
-import { tagOf, untyped } from "../../../edition/Schemas.js"
+import { encodedBy, tagOf, untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
+import { Index } from "../indexes/Index.js"
 import { type Manifest, type Value } from "../rows/records.js"
+import { sortKeyOf } from "../rows/sortKeys.js"
 import { assertKnown } from "../stores/options.js"
 import type { Declared } from "../types.js"
+import { collectionsProblem } from "./declaredCollections.js"
 import { editsByPart } from "./declaredEdits.js"
 import {
   ageOf,
@@ -26,11 +29,15 @@ import {
   type Chain,
   editsOf,
   editsPart,
+  hasRemoved,
+  isState,
+  jsonIn,
   type Kind,
   nameOf,
   partOf,
   prefixOf,
-  sideOf
+  sideOf,
+  stateKindOf
 } from "./manifests.js"
 
 /** Other Schemas of the same type. `isEarlier` says that hosts have run them before those of this node. */
@@ -51,6 +58,12 @@ interface Translation {
   readonly codec: Codec.Codec<unknown>
 }
 
+/** The key and the value of a row of a collection. */
+export type Entry = readonly [key: unknown, value: unknown]
+
+/** A row is a map with one entry. */
+export const entryOf = (map: unknown): Entry => [...map as Iterable<Entry>][0]!
+
 const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
 
 const defaultSupervision = restart({ intensity: 4, backoff: Schedule.exponential("50 millis") })
@@ -64,6 +77,9 @@ const options: ReadonlyArray<keyof Declared> = [
   "stepTimeout",
   "state",
   "initial",
+  "collections",
+  "indexes",
+  "sql",
   "events",
   "keptEvents",
   "singletons",
@@ -89,11 +105,13 @@ export class ActorType {
   readonly chain: Chain
   readonly supervision: Supervision
   readonly keptEvents: number
+  readonly indexes: ReadonlyArray<Index>
   /** In milliseconds. Undefined leaves it to the layer. */
   readonly stepTimeout: number | undefined
   private readonly earlier: ActorType | undefined
   private readonly codecs: Readonly<Record<Kind, Map<string, Codec.Codec<unknown>>>> = {
     state: new Map(),
+    collection: new Map(),
     event: new Map(),
     message: new Map(),
     success: new Map(),
@@ -101,6 +119,8 @@ export class ActorType {
   }
   /** The classes that take their fields as a plain object. The others are their own Schemas. */
   private readonly classes = new Map<string, new(fields: unknown) => Tagged>()
+  /** The Schemas of the state and the collections, by their tags. */
+  private readonly schemas = new Map<string, Schema.Schema.Any>()
   private readonly layouts = new Map<string, string>()
   private readonly translations = new WeakMap<Manifest, Map<string, Translation>>()
 
@@ -108,7 +128,13 @@ export class ActorType {
   constructor(readonly declared: Declared) {
     const { events, keptEvents = 1_000, migration, name, singletons = [], state, version = 1 } = declared
     assertKnown(`durable actor ${JSON.stringify(name)}`, declared, options)
-    assertKnown(`the migration of ${JSON.stringify(name)}`, migration ?? {}, ["from", "state", "message"])
+    assertKnown(`the migration of ${JSON.stringify(name)}`, migration ?? {}, [
+      "from",
+      "state",
+      "message",
+      "collections",
+      "rows"
+    ])
     this.name = name
     this.supervision = declared.supervision ?? defaultSupervision
     this.keptEvents = keptEvents
@@ -124,7 +150,16 @@ export class ActorType {
     }
     this.stepTimeout = this.millisOf("stepTimeout", declared.stepTimeout)
     this.checkJobOptions()
-    this.codecs.state.set("", codecOf(state))
+    const problem = collectionsProblem(declared)
+    if (problem !== undefined) this.refuse(problem)
+    this.indexes = Object.entries(declared.indexes ?? {}).sort(([a], [b]) => a < b ? -1 : 1).map((one) =>
+      new Index({ name, version }, ...one)
+    )
+    this.schemas.set("", state)
+    for (const [tag, { key, value }] of Object.entries(declared.collections ?? {})) {
+      this.schemas.set(tag, Schema.ReadonlyMapFromSelf({ key, value }))
+    }
+    for (const [tag, schema] of this.schemas) this.codecs[stateKindOf({ tag })].set(tag, codecOf(schema))
     if (events !== undefined) this.codecs.event.set("", codecOf(events))
     for (const Class of [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []]) this.add(Class)
     const codecs = Object.entries(this.codecs).flatMap(([kind, ofKind]) =>
@@ -201,6 +236,20 @@ export class ActorType {
     return this.codecs[kind].has(tag)
   }
 
+  /** Whether this release neither has a collection, nor has removed it. */
+  isForeign(collection: string): boolean {
+    return !this.has("collection", collection) && !this.chain.some((stage) => hasRemoved(stage, collection))
+  }
+
+  /** Returns a state or a row in the encoded form of its Schema, or as its bytes describe it if it has no such form. */
+  encoded(kind: Kind, tag: string, value: unknown): unknown {
+    try {
+      return encodedBy(this.schemas.get(tag)!)(value)
+    } catch {
+      return JSON.parse(jsonIn(this.manifest, kind, this.write(kind, tag, value)) ?? (tag === "" ? "null" : "[[]]"))
+    }
+  }
+
   /** Whether a Schema has only one value. */
   isConstant(kind: Kind, tag: string): boolean {
     return bare(sideOfCodec(this.codec(kind, tag)).plain).base.shape.kind === "constant"
@@ -209,7 +258,9 @@ export class ActorType {
   private codec(kind: Kind, tag: string): Codec.Codec<unknown> {
     const codec = this.codecs[kind].get(tag)
     if (codec !== undefined) return codec
-    const what = kind === "event" ? "Schema of events" : `${kind === "message" ? "message" : "request"} ${tag}`
+    const what = kind === "event"
+      ? "Schema of events"
+      : `${kind === "success" || kind === "failure" ? "request" : kind} ${tag}`
     throw new TypeError(`${this.name} has no ${what}`)
   }
 
@@ -225,7 +276,7 @@ export class ActorType {
   /** Encodes a value, and returns it also as decoding gives it. Throws if it does not satisfy its Schema. */
   check(kind: Kind, tag: string, value: unknown, onExcess?: Warn): readonly [Value, unknown] {
     const codec = this.codec(kind, tag)
-    const root = kind === "message" ? tag : partOf(kind, tag)
+    const root = kind === "message" || kind === "collection" ? tag : partOf(kind, tag)
     const fields = kind === "message" && this.classes.has(tag) ? { ...value as Tagged } : value
     const walk = new Walk(root)
     walk.onExcess = onExcess
@@ -268,6 +319,7 @@ export class ActorType {
     }
     const old = earlier.read(kind, value, format, id, onExcess)
     if (kind === "state") return this.check(kind, "", migration.state(old, id), onExcess)[1]
+    if (kind === "collection") return this.migrateRow(value.tag, entryOf(old), id, onExcess)
     const message = old as Tagged // it was read as one
     if (migration.message !== undefined) {
       const converted = migration.message(message)
@@ -275,6 +327,45 @@ export class ActorType {
     }
     const between = { manifest: earlier.manifest, isEarlier: true }
     return this.read(kind, earlier.write(kind, message._tag, message), between)
+  }
+
+  /** Converts a row of the version before this one. Without a function its Schemas translate it, and lose nothing. */
+  private migrateRow(name: string, [key, value]: Entry, id: string, onExcess?: Warn): unknown {
+    const convert = this.declared.migration!.rows?.[name]
+    if (convert !== undefined) {
+      return this.check("collection", name, new Map([[key, convert(value, key, id)]]), onExcess)[1]
+    }
+    const earlier = this.earlier!
+    const { codec } = this.translation("collection", name, { manifest: earlier.manifest, isEarlier: true })
+    return Codec.decodeSync(codec, earlier.write("collection", name, new Map([[key, value]])).bytes)
+  }
+
+  /** Returns the rows that the migrations move out of a stored state, by their collections. Throws if one would be lost. */
+  movedRows(state: Value, format: Format | undefined, id: string): Map<string, ReadonlyArray<Entry>> {
+    const { declared: { migration }, earlier } = this
+    const moved = new Map<string, ReadonlyArray<Entry>>()
+    if (earlier === undefined || format === undefined || format.manifest.version >= this.manifest.version) return moved
+    for (const [name, entries] of earlier.movedRows(state, format, id)) {
+      if (!hasRemoved(this.manifest, name)) {
+        moved.set(
+          name,
+          entries.map((one) => entryOf(this.migrateRow(name, one, id)))
+        )
+      }
+    }
+    for (const [name, rowsOf] of Object.entries(migration!.collections ?? {})) {
+      const entries = [...rowsOf!(earlier.read("state", state, format, id), id)]
+      const keys = new Set<string>()
+      for (const [i, entry] of entries.entries()) {
+        if (!Array.isArray(entry)) {
+          throw new TypeError(`\`migration.collections.${name}\` must return pairs of a key and a value`)
+        }
+        if (keys.add(sortKeyOf(entry[0], `a key of ${name}`)).size > i) continue
+        throw new TypeError(`\`migration.collections.${name}\` returns the key ${JSON.stringify(entry[0])} twice`)
+      }
+      if (entries.length > 0) moved.set(name, entries)
+    }
+    return moved
   }
 
   /** Returns a message of another release in this one's format. Throws if it cannot be read. */
@@ -311,7 +402,7 @@ export class ActorType {
   side(kind: Kind, tag: string, written: Format): EditedSide {
     const edits = editsOf(this.manifest, partOf(kind, tag))
     const removed = edits.removed?.filter((path) =>
-      kind !== "state" || written.reused?.has(namesIn(path).join(".")) !== true
+      !isState(kind) || written.reused?.has(prefixOf(partOf(kind, tag)) + namesIn(path).join(".")) !== true
     )
     return { ...sideOfCodec(this.codec(kind, tag)), edits: { ...edits, removed } }
   }
@@ -321,7 +412,7 @@ export class ActorType {
     return this.translation(kind, tag, format).findings
   }
 
-  /** A message loses only the fields that this release declares as removed. */
+  /** A message, and a row of an earlier version, loses only the fields that this release declares as removed. */
   private translation(kind: Kind, tag: string, format: Format): Translation {
     const { manifest } = format
     const part = partOf(kind, tag)
@@ -329,7 +420,8 @@ export class ActorType {
       const [codec, own, written] = [this.codec(kind, tag), this.side(kind, tag, format), sideOf(manifest, part)]
       if (written === undefined) throw new TypeError(`the writer of the value has no ${part}`)
       if (isSameSide(written, own)) return { findings: [], codec }
-      const relation = relateSides(written, own, { lossless: kind === "message" })
+      const isMigrated = kind === "collection" && manifest.version < this.manifest.version
+      const relation = relateSides(written, own, { lossless: kind === "message" || isMigrated })
       const run = runOf(relation)
       const findings = findingsOf(relation)
       const refusal = findingsOf(relation, true).filter(({ change }) => change === "refused")

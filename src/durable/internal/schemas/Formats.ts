@@ -10,7 +10,7 @@ import { endOf, part } from "../rows/rowKeys.js"
 import { allRows } from "../runtime/Reads.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import type { ActorType, Format } from "./ActorType.js"
-import { findingsBetween, nameOf } from "./manifests.js"
+import { findingsBetween, isState, nameOf, prefixOf } from "./manifests.js"
 
 export const rowOfFormat = (one: Manifest): Write<Uint8Array> => ({
   table: "schemas",
@@ -110,14 +110,17 @@ export class Formats {
     return Effect.map(Effect.forEach(others, (format) => this.manifestOf(format)), (manifests) => {
       const found = manifests.flatMap((one, i) =>
         one.version === type.manifest.version
-          ? findingsBetween(one, type.manifest, "state").map((finding) => ({
-            ...finding,
-            isLater: isLater(others[i]!)
-          }))
+          ? one.parts.filter(([part]) => isState(part)).flatMap(([part]) =>
+            findingsBetween(one, type.manifest, part).map((finding) => ({
+              ...finding,
+              prefix: prefixOf(part),
+              isLater: isLater(others[i]!)
+            }))
+          )
           : []
       )
-      const reused = found.filter((one) => one.isDeclared === true && one.isLater).map(({ fields }) =>
-        fields!.join(".")
+      const reused = found.filter((one) => one.isDeclared === true && one.isLater).map(({ fields, prefix }) =>
+        prefix + fields!.join(".")
       )
       return { reused: new Set(reused), hasBranches: found.some(isUndeclared) }
     })

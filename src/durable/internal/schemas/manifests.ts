@@ -9,8 +9,8 @@ import { type EditedSide, relateSides } from "../../../codec/translation/sides.j
 import { jsonOf } from "../../../codec/values/tree.js"
 import { type Manifest, manifest as layout, type Value } from "../rows/records.js"
 
-/** What a value is. With the tag of a message it names a Schema. */
-export type Kind = "state" | "event" | "message" | "success" | "failure"
+/** What a value is. With the tag of a message or the name of a collection it names a Schema. */
+export type Kind = "state" | "collection" | "event" | "message" | "success" | "failure"
 
 /** The release of a type, and then those from which it migrates. */
 export type Chain = ReadonlyArray<Manifest>
@@ -18,6 +18,12 @@ export type Chain = ReadonlyArray<Manifest>
 export const partOf = (kind: Kind, tag: string): string => tag === "" ? kind : `${kind} ${tag}`
 
 export const kindOf = (part: string): Kind => part.split(" ", 1)[0] as Kind // a part begins with its kind
+
+/** Whether a kind or a part belongs to what an actor is: its state or a collection. */
+export const isState = (part: string): boolean => part === "state" || kindOf(part) === "collection"
+
+/** Returns the kind of a state, or of a row of a collection. */
+export const stateKindOf = ({ tag }: Pick<Value, "tag">): Kind => tag === "" ? "state" : "collection"
 
 /** The part of a manifest that has the `Edits` of the other parts, as JSON. */
 export const editsPart = "edits"
@@ -32,14 +38,20 @@ export const editsOf = (manifest: Manifest, part: string): Edits =>
   // `ActorType` has written it
   (JSON.parse(textOf(manifest, editsPart) ?? "{}") as Readonly<Record<string, Edits | undefined>>)[part] ?? {}
 
-/** Whether a release declares that it has removed a class of messages or jobs. */
+/** Whether a release declares that it has removed a collection, or a class of messages or jobs. */
 export const hasRemoved = (manifest: Manifest, tag: string): boolean =>
   editsOf(manifest, "state").removed?.includes(tag) === true
 
 /** Returns what precedes the paths of a part in `removed` and `renamed`. */
 export const prefixOf = (part: string): string => {
   const [kind, tag] = [kindOf(part), part.slice(part.indexOf(" ") + 1)]
-  return kind === "state" ? "" : kind === "event" ? "events." : kind === "message" ? `${tag}.` : `${tag}.${kind}.`
+  return kind === "state"
+    ? ""
+    : kind === "event"
+    ? "events."
+    : kind === "message" || kind === "collection"
+    ? `${tag}.`
+    : `${tag}.${kind}.`
 }
 
 /** Returns the value of a key, and creates it the first time. */
@@ -69,10 +81,10 @@ export const sideOf = (manifest: Manifest, part: string): EditedSide | undefined
     }
   })
 
-/** Whether a value needs a migration to reach a reader, or comes from beyond one. Only states and messages do. */
+/** Whether a value needs a migration to reach a reader, or comes from beyond one. Only states, rows and messages do. */
 export const ageOf = (kind: Kind, written: Manifest, reader: Manifest): "earlier" | "same" | "later" => {
-  if (kind !== "state" && kind !== "message") return "same"
-  const since = kind === "state" ? "version" : "messageVersion"
+  if (!isState(kind) && kind !== "message") return "same"
+  const since = isState(kind) ? "version" : "messageVersion"
   return reader.version < written[since] ? "later" : written.version < reader[since] ? "earlier" : "same"
 }
 

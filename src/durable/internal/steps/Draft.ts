@@ -2,26 +2,19 @@
 import { Buffer } from "node:buffer"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { tagOf } from "../../../edition/Schemas.js"
-import { hash } from "../../../protocols/durable-actors/Placement.js"
 import { maxKeyLength, overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import type { Origin } from "../calls/Origin.js"
+import type { Changes } from "../collections/Changes.js"
 import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
-import { nextTime, scheduleOf, skewMillis } from "../reminders/schedules.js"
+import { type Derived, isSameDerived } from "../indexes/derived.js"
+import { ReminderChanges } from "../reminders/ReminderChanges.js"
+import { scheduleOf } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
-import {
-  eventKey,
-  hashed,
-  identityOfReminder,
-  keptKey,
-  ordered,
-  part,
-  reminderPrefix,
-  timeOfReminder
-} from "../rows/rowKeys.js"
+import { entryKey, eventKey, hashed, keptKey, part, timeOfReminder } from "../rows/rowKeys.js"
 import { assertListed } from "../runtime/Environment.js"
 import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
-import { maxNameLength, maxReminders } from "../settings.js"
+import { maxNameLength } from "../settings.js"
 import { assertKnown } from "../stores/options.js"
 import type { Type, When } from "../types.js"
 
@@ -48,14 +41,6 @@ export const assertName = (what: string, name: string): void => {
   }
 }
 
-/** The key of a repeated reminder ends with these hashes, so that `onWake` can compare it without a read. */
-const suffixOf = ({ message, repeat }: records.ReminderRow): readonly [ofRepeat: string, ofMessage: string] => {
-  if (repeat === undefined || message === undefined) return ["", ""]
-  const times = repeat._tag === "Every" ? repeat.millis : Object.entries(repeat).sort().join()
-  const content = message.format + message.tag + Buffer.from(message.bytes).toString("latin1")
-  return [`=${hash(String(times)).toString(36)}=`, hash(content).toString(36)]
-}
-
 export class Draft {
   readonly rows: Array<Row> = []
   readonly sends: Array<Send> = []
@@ -63,12 +48,8 @@ export class Draft {
   jobs: Array<readonly [key: string, row: records.JobRow]> = []
   /** The escaped names of the earlier jobs that end with this step. */
   readonly cancelledJobs: Array<string> = []
-  /** The repeated reminders that `onWake` has given another message, by their former keys. */
-  renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
   isDeleted = false
   isDeadLetter = false
-  /** The latest time of day at which it has scheduled a reminder without a fixed date. */
-  scheduledAt = -Infinity
   /** Set when the handler has returned an Effect. */
   origin: Origin | undefined = undefined
   /** Stands for this step in promises and timers. */
@@ -79,11 +60,51 @@ export class Draft {
   /** The size of that row, if the step writes it. */
   rowBytes: number | undefined = undefined
 
-  /** The row of a state that this step keeps aside. It is a step of its own, so that a large state fits. */
-  keptState: { readonly row: Row; readonly fields: ReadonlyArray<string> } | undefined = undefined
+  /** The state and the rows that this step keeps aside. Each is a step of its own, so that a large one fits. */
+  readonly kept: Array<{ readonly row: Row; readonly fields: ReadonlyArray<string> }> = []
+  /** Most steps need none of these. */
+  ownReminders: ReminderChanges | undefined = undefined
+  ownChanges: Changes | undefined = undefined
+  private replacedBytes: Map<Row, number> | undefined = undefined
 
-  constructor(private readonly subject: Subject, readonly item: MailboxItem, readonly before: records.ActorRow) {
+  constructor(
+    private readonly subject: Subject & { openChanges(): Changes },
+    readonly item: MailboxItem,
+    readonly before: records.ActorRow
+  ) {
     this.row = before
+  }
+
+  get reminders(): ReminderChanges {
+    return this.ownReminders ??= new ReminderChanges(this.subject.epoch, this)
+  }
+
+  get changes(): Changes {
+    return this.ownChanges ??= this.subject.openChanges()
+  }
+
+  get usesCollections(): boolean {
+    return this.ownChanges !== undefined || this.before.collections !== undefined
+  }
+
+  /** Adds a write to `actors`. The stored row has `replacedBytes`. */
+  replace(key: string, value: Uint8Array | undefined, replacedBytes: number): Row {
+    const row = { table: "actors", key, value } as const
+    this.rows.push(row)
+    ;(this.replacedBytes ??= new Map()).set(row, replacedBytes)
+    return row
+  }
+
+  /** Gives the actor other entries in the indexes, and other JSON. */
+  derive(derived: Derived): void {
+    if (isSameDerived(this.row, derived)) return
+    const { entryRow } = records
+    const [{ id }, before, after] = [this.subject, this.row.entries ?? [], derived.entries ?? []]
+    for (const entry of before) {
+      if (!after.includes(entry)) this.replace(entryKey(entry, id), undefined, entryRow.length)
+    }
+    for (const entry of after) if (!before.includes(entry)) this.replace(entryKey(entry, id), entryRow, 0)
+    this.row = { ...this.row, entries: derived.entries, json: derived.json }
   }
 
   private messageOf(type: ActorType, message: Tagged): records.Value {
@@ -114,7 +135,7 @@ export class Draft {
     const now = epoch.env.time.now()
     const [due, repeat] = scheduleOf(when, now)
     const hasDelay = "after" in when && when.after !== undefined
-    const row = {
+    this.reminders.schedule(due, {
       type: type.name,
       id,
       name: `:${name}`,
@@ -122,53 +143,14 @@ export class Draft {
       message: this.messageOf(type, message),
       scheduledAt: hasDelay && epoch.isUpgraded ? now : undefined,
       ...this.storedTrace
-    }
-    const earlier = this.item._tag === "Wake"
-      ? this.before.reminders.find(([other]) => other === row.name)?.[1]
-      : undefined
-    if (earlier === undefined) return void this.schedule(due, row)
-    // an actor that its reminder wakes would put that reminder off forever
-    const [ofRepeat, ofMessage] = suffixOf(row)
-    const time = timeOfReminder(earlier)
-    if (repeat !== undefined && earlier.endsWith(ofRepeat + ofMessage) && this.keyOf(row.name) === earlier) return
-    const isSame = repeat !== undefined && (earlier.startsWith("~") ? earlier.includes(ofRepeat) : time <= due)
-    if (!isSame && time > now) return void this.schedule(due, row)
-    const key = this.schedule(time, row, identityOfReminder(earlier))
-    if (key !== earlier) (this.renewed ??= new Map()).set(earlier, { key, row })
-  }
-
-  private keyOf(name: string): string | undefined {
-    return this.row.reminders.find(([other]) => other === name)?.[1]
-  }
-
-  private schedule(due: number, reminder: records.ReminderRow, identity?: string): string {
-    const { env: { time, unique }, isUpgraded } = this.subject.epoch
-    const { name, repeat, type } = reminder
-    this.cancel(name)
-    if (this.row.reminders.length >= maxReminders) {
-      throw new RangeError(`an actor has at most ${maxReminders} reminders`)
-    }
-    const middle = identity ?? `${ordered(due)}/${unique()}`
-    const key = isUpgraded ? reminderPrefix(type) + middle + suffixOf(reminder).join("") : middle
-    const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
-    this.scheduledAt = Math.max(this.scheduledAt, row.scheduledAt ?? -Infinity)
-    this.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })
-    this.row = { ...this.row, reminders: [...this.row.reminders, [name, key]] }
-    return key
-  }
-
-  cancel(name: string): void {
-    const key = this.keyOf(name)
-    if (key === undefined) return
-    this.rows.push(removal("reminders", key))
-    this.row = { ...this.row, reminders: this.row.reminders.filter(([other]) => other !== name) }
+    })
   }
 
   /** The first purge that waits stays, so that repeated deletions do not put it off. */
   delete(): void {
     const first = this.row.reminders.find(([name]) => name.startsWith(`${purge}/`))
     this.isDeleted = true
-    for (const entry of this.row.reminders) if (entry !== first) this.cancel(entry[0])
+    this.reminders.cancelAll(first?.[0])
   }
 
   /** Deletes the kept states of a deleted actor, unless its release does not know what they have. `fields` are kept too. */
@@ -179,12 +161,6 @@ export class Draft {
       for (const name of kept) this.rows.push(removal("actors", keptKey(this.subject.key, name)))
     }
     if (this.row.kept !== undefined) this.row = rest
-  }
-
-  discardReminder(key: string): void {
-    const name = this.row.reminders.find(([, other]) => other === key)?.[0]
-    if (name === undefined) this.rows.push(removal("reminders", key))
-    else this.cancel(name)
   }
 
   discardKept(key: string): void {
@@ -199,35 +175,30 @@ export class Draft {
 
   /** Keeps the stored state aside, unless an earlier one has all that it carries. The next one loses these `fields`. */
   keep(fields: ReadonlyArray<string>): void {
-    const { epoch, id, key, type } = this.subject
+    const { epoch, type } = this.subject
     const { kept = [], keptBy, state } = this.row
     if (keptBy === type.format) return
-    const name = hashed(state!.format + Buffer.from(state!.bytes).toString("latin1"))
-    const value = records.keptRow.encode({ type: type.name, id, state: state!, fields, time: epoch.env.time.now() })
-    this.keptState = { row: { table: "actors", key: keptKey(key, name), value }, fields }
+    const name = this.keepAside(state!, fields)
     if (epoch.isUpgraded) this.row = { ...this.row, kept: [...new Set([...kept, name])], keptBy: type.format }
   }
 
-  /** Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. */
-  fire({ isDue, key }: ReminderItem, row: records.ReminderRow, pauseMillis: number): void {
-    const reminder = { ...row, trace: undefined, pulledFrom: undefined }
-    const { name, repeat } = reminder
-    const now = this.subject.epoch.env.time.now()
-    const due = timeOfReminder(key)
-    const { scheduledAt = now, pulledFrom = { due, scheduledAt } } = row
-    if (isDue) {
-      if (repeat === undefined) this.cancel(name)
-      else this.schedule(nextTime(repeat, due <= now + skewMillis ? due : now, now + pauseMillis), reminder)
-    } else if (pulledFrom.scheduledAt <= now + skewMillis) {
-      this.schedule(pulledFrom.due, { ...reminder, scheduledAt: pulledFrom.scheduledAt })
-    } else {
-      const next = repeat === undefined ? now + pulledFrom.due - pulledFrom.scheduledAt : nextTime(repeat, now, now)
-      this.schedule(next, { ...reminder, scheduledAt: now, pulledFrom })
-    }
+  /** Stores a copy of a state or of a row, and returns its name. */
+  keepAside(state: records.Value, fields: ReadonlyArray<string>): string {
+    const { epoch, id, key, type } = this.subject
+    const name = hashed(state.format + state.tag + Buffer.from(state.bytes).toString("latin1"))
+    const value = records.keptRow.encode({ type: type.name, id, state, fields, time: epoch.env.time.now() })
+    this.kept.push({ row: { table: "actors", key: keptKey(key, name), value }, fields })
+    return name
+  }
+
+  /** Fires a reminder. That of a deleted actor removes some of its events. */
+  fire(item: ReminderItem, row: records.ReminderRow, pauseMillis: number): void {
+    const { name } = row
+    this.reminders.fire(item, row, pauseMillis)
     if (!name.startsWith(purge) || (name === purge && this.row.state !== undefined)) return
     const last = name === purge ? this.row.lastEvent : Number(name.slice(purge.length + 1))
     this.purge(last)
-    if (this.row.firstEvent <= last) this.schedule(timeOfReminder(key), reminder)
+    if (this.row.firstEvent <= last) this.reminders.schedule(timeOfReminder(item.key), row)
   }
 
   private purge(last: number): void {
@@ -281,8 +252,11 @@ export class Draft {
     // a full store would refuse a deletion that adds the reminder and frees less
     if (this.isDeleted && capacity.isScarce) this.purge(this.row.lastEvent)
     const name = `${purge}/${this.row.lastEvent}`
-    if (this.isDeleted && this.row.firstEvent <= this.row.lastEvent && this.keyOf(name) === undefined) {
-      this.schedule(time.now() + (capacity.isScarce ? 0 : purgeAfterMillis), {
+    if (
+      this.isDeleted && this.row.firstEvent <= this.row.lastEvent &&
+      this.row.reminders.every(([other]) => other !== name)
+    ) {
+      this.reminders.schedule(time.now() + (capacity.isScarce ? 0 : purgeAfterMillis), {
         type: type.name,
         id,
         name,
@@ -295,7 +269,8 @@ export class Draft {
       this.row = isKept ? { ...this.row, state } : { ...this.row, state, keptBy: undefined }
     }
     if (this.row === this.before) return
-    const isEmpty = state === undefined && this.row.lastEvent === 0 && this.row.reminders.length === 0
+    const isEmpty = state === undefined && this.row.lastEvent === 0 && this.row.reminders.length === 0 &&
+      this.row.collections === undefined
     const value = isEmpty ? undefined : records.actorRow.encode(this.row)
     this.rowBytes = value?.length ?? 0
     this.rows.push({ table: "actors", key, value })
@@ -303,18 +278,20 @@ export class Draft {
 
   /**
    * Returns the most by which a complete step makes the store grow. It is `isExact` unless the step deletes rows of unknown
-   * size. `rowBytes` is the size of the actor's row before the step.
+   * size. `rowBytes` is the size of the actor's row before the step, and `movedBytes` that of the rows that precede it.
    */
-  growth(rowBytes: number): { readonly bytes: number; readonly isExact: boolean } {
+  growth(rowBytes: number, movedBytes: number): { readonly bytes: number; readonly isExact: boolean } {
     const { item } = this
-    let [bytes, isExact] = [0, true]
-    for (const { key, table, value } of this.keptState === undefined ? this.rows : [this.keptState.row, ...this.rows]) {
+    let [bytes, isExact] = [movedBytes, true]
+    for (const row of this.kept.length === 0 ? this.rows : [...this.kept.map((one) => one.row), ...this.rows]) {
+      const { key, table, value } = row
+      if (table === "counters") continue // a full store accepts them
       if (value !== undefined) bytes += overheadBytes + key.length + value.length
       const replaced = table === "actors" && key === this.subject.key
         ? rowBytes
         : item._tag === "Reminder" && key === item.key
         ? item.bytes
-        : undefined
+        : this.replacedBytes?.get(row)
       if (replaced === undefined) isExact &&= value !== undefined
       else if (replaced > 0) bytes -= overheadBytes + key.length + replaced
     }

@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer"
 import type { Warn } from "../../../codec/conformance/Walk.js"
 import type { Carried } from "../deploys/Carriers.js"
 import { mustStore } from "../deploys/unchangedStates.js"
+import { derivedOf } from "../indexes/derived.js"
 import type { Value } from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Draft, Subject } from "./Draft.js"
@@ -59,7 +60,7 @@ export class State {
   }
 
   /** Checks the state that a handler has returned. Throws if it does not satisfy its Schema. */
-  changeTo(returned: unknown, { before: { state: present }, isDeleted, item }: Draft): Change {
+  changeTo(returned: unknown, { before: { state: present }, isDeleted, item, ownChanges }: Draft): Change {
     const { bytes, subject, subject: { epoch, id, type } } = this
     if (isDeleted) return { next: type.check("state", "", type.declared.initial(id)) }
     // the handler may have changed the state in place
@@ -68,6 +69,8 @@ export class State {
     const next = unchecked && isSame(unchecked, bytes) ? undefined : type.check("state", "", returned, this.onExcess)
     const carried = next === undefined ? this.carried : this.carried?.into(returned, next[0])
     const isDue = (next !== undefined && !isSame(next[0].bytes, bytes)) ||
+      // its rows are a part of the state
+      (ownChanges?.hasWrites === true && (present === undefined || !epoch.env.carriers.isCurrent(type, present))) ||
       (present?.format !== type.format && mustStore(subject, present, { item, state: returned, isPresent, bytes }))
     if (isDue) return { next, stored: this.storing(next?.[0] ?? this.own, carried) }
     if (next === undefined || carried === undefined || !epoch.env.carriers.isCurrent(type, present!)) return { next }
@@ -88,14 +91,22 @@ export class State {
   }
 
   /** Completes a draft with a change. It keeps the stored state aside if a value would be lost. */
-  write(draft: Draft, { stored }: Change): void {
+  write(draft: Draft, { next, stored }: Change): void {
     const { carried, subject: { epoch, type } } = this
     const { state: present } = draft.before
     if (draft.isDeleted) {
       // the handler has not seen the fields of a release that may return
       const isForeign = carried !== undefined && epoch.env.formats.of(type, present!)?.hasBranches === true
       draft.deleteKept(isForeign ? carried.paths : [])
+      draft.derive({})
       return draft.complete(undefined)
+    }
+    const { item, ownChanges } = draft
+    const isRenewed = item._tag === "Task"
+      ? item.rewrites !== undefined
+      : draft.row !== draft.before && ownChanges?.hasWrites === true
+    if (epoch.isUpgraded && (stored !== undefined || (isRenewed && present !== undefined))) {
+      draft.derive(derivedOf(epoch.env, type, draft.row, next === undefined ? this.value : next[1]))
     }
     const lost = stored?.carried?.lost
     if (lost === undefined || lost.length === 0) return draft.complete(stored?.value ?? present)

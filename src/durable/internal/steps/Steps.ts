@@ -9,10 +9,13 @@ import * as Tracer from "effect/Tracer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Origin.js"
+import { ActorCollections, type CollectionServices, type Plan } from "../collections/ActorCollections.js"
+import type { Changes } from "../collections/Changes.js"
 import { invariant, textOf } from "../errors.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
+import type { ReminderChanges } from "../reminders/ReminderChanges.js"
 import { skewMillis } from "../reminders/schedules.js"
 import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
@@ -30,15 +33,15 @@ import { type Change, State } from "./State.js"
 import { isAbandoned, TimedOut } from "./timeouts.js"
 
 /** What the steps of a node share. */
-export interface StepServices {
+export interface StepServices extends CollectionServices {
   readonly jobs: Jobs
   readonly outbox: Outbox
   readonly spentKeys: SpentKeys
-  readonly onResize: (bytes: number) => void
   pullBackReminders(): void
 }
 
 export interface Actor extends Subject, Blocker {
+  readonly isOpen: boolean
   onEvents(events: ReadonlyArray<records.Value>): void
 }
 
@@ -47,15 +50,19 @@ export type Result =
   | { readonly _tag: "Succeeded" | "Failed" }
   | { readonly _tag: "StoreFull"; readonly bytes: number }
   | { readonly _tag: "Crashed"; readonly cause: Cause.Cause<unknown> }
+  /** It writes a collection while a host of 0.3.0 runs. */
+  | { readonly _tag: "TooEarly" }
   /** A declared failure that nobody receives. */
   | { readonly _tag: "Unheard"; readonly detail: string }
   /** `isOwn` says that the actor has reached its own limit, or that its own messages are in the way. */
   | { readonly _tag: "OutboxFull"; readonly detail: string; readonly isOwn: boolean }
 
-/** A handler that has returned an Effect. Pass its exit to `end`. */
+/** An attempt that waits: for a handler that has returned an Effect, or for the rows that its writes replace. */
 export interface Running {
   readonly _tag: "Running"
+  readonly isHandler: boolean
   readonly effect: Effect.Effect<unknown, unknown>
+  readonly end: (exit: Exit.Exit<unknown, unknown>) => Result | Running
 }
 
 const unchanged: Change = {}
@@ -77,11 +84,12 @@ export class Steps implements Subject {
   row: records.ActorRow
   ticket = 0
   draft: Draft | undefined = undefined
-  renewed: Draft["renewed"] = undefined
+  renewed: ReminderChanges["renewed"] = undefined
   resources: Resources | undefined = undefined
   /** Since when sends to this actor have found its outbox full. */
   outboxFullSince: number | undefined = undefined
   private continuations: Continuations | undefined = undefined
+  private ownCollections: ActorCollections | undefined = undefined
   private rowBytes = 0
   private unconfirmedBytes = 0
   private readonly state: State
@@ -101,6 +109,14 @@ export class Steps implements Subject {
     return this.unconfirmedBytes > maxUnconfirmedBytes || this.epoch.unconfirmedBytes > 8 * maxUnconfirmedBytes
   }
 
+  get collections(): ActorCollections {
+    return this.ownCollections ??= new ActorCollections(this.actor, this.services)
+  }
+
+  openChanges(): Changes {
+    return this.collections.open(this.row)
+  }
+
   setRow(row: records.ActorRow, rowBytes: number): void {
     this.row = row
     this.rowBytes = rowBytes
@@ -109,6 +125,7 @@ export class Steps implements Subject {
   /** Reads the state of the row, whose format this node has prepared. Throws if it cannot. */
   start(): void {
     this.state.load(this.row.state)
+    if (this.row.collections !== undefined || this.type.chain.length > 1) this.collections.start(this.row)
   }
 
   /** Returns a stored message of an earlier version in this one, unless a host could then no longer read it. */
@@ -127,9 +144,14 @@ export class Steps implements Subject {
   }
 
   /** Takes a step without a handler. */
-  pass(item: MailboxItem): Result {
-    const isConverted = item._tag === "Task" && item.convertsState === true
-    return this.submit(() => this.open(item), isConverted ? this.state.converted(this.row.state) : unchanged, done())
+  pass(item: MailboxItem): Result | Running {
+    const isConverted = item._tag === "Task" && item.rewrites === "state"
+    return this.load(
+      () => this.open(item),
+      isConverted ? this.state.converted(this.row.state) : unchanged,
+      done(),
+      () => {}
+    )
   }
 
   /** Calls the handler of a message. */
@@ -155,7 +177,12 @@ export class Steps implements Subject {
       return crashed(error)
     }
     if (result instanceof Answered || !Effect.isEffect(result)) return this.finish(message._tag, result)
-    return { _tag: "Running", effect: this.provide(this.draft, result as Effect.Effect<unknown, unknown>) }
+    const effect = this.provide(this.draft, result as Effect.Effect<unknown, unknown>)
+    return { _tag: "Running", isHandler: true, effect, end: (exit) => this.end(message._tag, exit) }
+  }
+
+  private pace<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return (this.continuations ??= new Continuations(this.epoch.env, this.type.name)).pace(effect)
   }
 
   private traced(draft: Draft, trace: records.Trace, message: Tagged, handler: NonNullable<Handlers[string]>): unknown {
@@ -181,12 +208,11 @@ export class Steps implements Subject {
     })
 
     const context = Context.add(Context.make(CurrentOrigin, origin), Scope.Scope, scope)
-    this.continuations ??= new Continuations(epoch.env, this.type.name)
-    return this.continuations.pace(Effect.provide(detachedEffect(origin.enter(handler), draft.owner), context))
+    return this.pace(Effect.provide(detachedEffect(origin.enter(handler), draft.owner), context))
   }
 
   /** Ends the attempt whose handler has returned an Effect. */
-  end(tag: string, exit: Exit.Exit<unknown, unknown>): Result {
+  private end(tag: string, exit: Exit.Exit<unknown, unknown>): Result | Running {
     if (exit._tag === "Success") return this.finish(tag, exit.value)
     const { cause } = exit
     const { item, origin } = this.draft!
@@ -208,7 +234,7 @@ export class Steps implements Subject {
   }
 
   /** Checks what a handler has returned, and submits the step. */
-  private finish(tag: string, returned: unknown): Result {
+  private finish(tag: string, returned: unknown): Result | Running {
     const draft = this.draft!
     let checked: ReturnType<Steps["check"]>
     this.close()
@@ -218,9 +244,34 @@ export class Steps implements Subject {
       this.undo()
       return crashed(error)
     }
-    const result = this.submit(() => draft, checked.change, checked.outcome)
-    if (result !== succeeded) this.undo()
-    return result
+    return this.load(() => draft, checked.change, checked.outcome, () => this.undo())
+  }
+
+  private collectionsFor(draft: Draft): ActorCollections | undefined {
+    const isNeeded = draft.ownChanges !== undefined || this.ownCollections?.hasMoves === true
+    return isNeeded ? this.collections : undefined
+  }
+
+  /** Reads the rows that a step replaces, and then submits it. `undo` runs if it is not submitted. */
+  private load(open: () => Draft, change: Change, outcome: Uint8Array, undo: () => void): Result | Running {
+    const ended = (result: Result): Result => {
+      if (result !== succeeded) undo()
+      return result
+    }
+    let draft: Draft
+    let effect: Effect.Effect<void> | undefined
+    try {
+      draft = open()
+      effect = this.collectionsFor(draft)?.prepare(draft)
+    } catch (error) {
+      return ended(crashed(error))
+    }
+    if (effect === undefined) return ended(this.submit(() => draft, change, outcome))
+    const end: Running["end"] = (exit) =>
+      exit._tag === "Success"
+        ? this.load(() => draft, change, outcome, undo)
+        : ended({ _tag: "Crashed", cause: exit.cause })
+    return { _tag: "Running", isHandler: false, effect: this.pace(effect), end }
   }
 
   /** Returns the encoded answer, and what becomes of the state. */
@@ -242,8 +293,11 @@ export class Steps implements Subject {
     const { epoch, key, services: { jobs, spentKeys } } = this
     const { capacity, counters, settings: { maxStepBytes }, tasks, time } = epoch.env
     let draft: Draft
+    let plan: Plan | undefined
     try {
       draft = open()
+      plan = this.collectionsFor(draft)?.complete(draft, change.stored !== undefined || draft.isDeleted)
+      if (draft.row.collections !== undefined && !epoch.env.membership.upgrade()) return { _tag: "TooEarly" }
       this.state.write(draft, change)
     } catch (error) {
       return crashed(error)
@@ -261,7 +315,7 @@ export class Steps implements Subject {
     }
     const refusal = sends.length + draft.jobs.length > 0 ? this.checkOutbox(draft) : undefined
     if (refusal !== undefined) return refusal
-    const growth = draft.growth(this.rowBytes)
+    const growth = draft.growth(this.rowBytes, plan?.movedBytes ?? 0)
     if ((growth.isExact || growth.bytes < 0) && !capacity.take(growth.bytes)) {
       return { _tag: "StoreFull", bytes: growth.bytes }
     }
@@ -270,7 +324,8 @@ export class Steps implements Subject {
     if (reservation !== undefined) after.push(reservation.release)
     if (item._tag === "Reminder") after.push(() => item.onEnd(true))
     if (item._tag === "Task") after.push(() => item.onEnd?.())
-    if (draft.keptState !== undefined) this.keep(draft.keptState)
+    for (const kept of draft.kept) this.keep(kept)
+    if (plan !== undefined) after.unshift(plan.submit())
     if (origin !== undefined && origin.keys.length > 0 && !isRepeatable) {
       after.push(() => spentKeys.add(origin, item._tag === "Call" ? Math.max(0, item.deadline - tasks.now()) : 0))
     }
@@ -286,12 +341,13 @@ export class Steps implements Subject {
     this.row = draft.row
     this.state.accept(draft, change)
     this.rowBytes = draft.rowBytes ?? this.rowBytes
-    this.renewed = draft.renewed ?? this.renewed
+    const { renewed = this.renewed, scheduledAt = -Infinity } = draft.ownReminders ?? {}
+    this.renewed = renewed
     const onCommitted = after.length === 0 ? undefined : () => after.forEach((f) => f())
     const mayGrow = growth.bytes > 0
     this.ticket = epoch.step({ writes: rows, sends, delivery: deliveryOf(item), outcome, mayGrow, onCommitted })
-    if (draft.scheduledAt > epoch.latestTime + skewMillis) epoch.latestTime = draft.scheduledAt
-    if (draft.scheduledAt > -Infinity && draft.scheduledAt > time.now() + skewMillis) this.services.pullBackReminders()
+    if (scheduledAt > epoch.latestTime + skewMillis) epoch.latestTime = scheduledAt
+    if (scheduledAt > -Infinity && scheduledAt > time.now() + skewMillis) this.services.pullBackReminders()
     if (events.length > 0) this.actor.onEvents(events)
     return succeeded
   }
@@ -321,7 +377,7 @@ export class Steps implements Subject {
     return undefined
   }
 
-  private keep({ fields, row }: NonNullable<Draft["keptState"]>): void {
+  private keep({ fields, row }: Draft["kept"][number]): void {
     const { epoch, id, type: { name } } = this
     epoch.step({ writes: [row], mayGrow: true })
     const names = fields.join(", ")
@@ -372,5 +428,6 @@ export class Steps implements Subject {
     if (this.draft?.origin !== undefined) this.draft.origin.isCutOff = true
     this.close()
     this.state.release()
+    this.ownCollections?.stop()
   }
 }

@@ -4,7 +4,9 @@ import * as Option from "effect/Option"
 import { contextHere } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { CurrentOrigin } from "../calls/Origin.js"
-import type { Self } from "../types.js"
+import { collectionOf } from "../collections/collection.js"
+import type { CollectionSchemas } from "../collections/types.js"
+import type { SelfWith } from "../types.js"
 import { currentOwner } from "./asyncContext.js"
 import type { Draft, Subject } from "./Draft.js"
 
@@ -16,7 +18,9 @@ const isInside = (draft: Draft): boolean => {
   return origin === undefined ? (currentOwner() ?? draft.owner) === draft.owner : origin === draft.origin
 }
 
-export const selfOf = (steps: Subject & { readonly draft: Draft | undefined }): Self<Tagged, unknown, Tagged> => {
+export const selfOf = (
+  steps: Subject & { readonly draft: Draft | undefined }
+): SelfWith<Tagged, unknown, Tagged, CollectionSchemas> => {
   const current = (): Draft => {
     const { draft, type } = steps
     if (draft !== undefined && isInside(draft)) return draft
@@ -24,9 +28,15 @@ export const selfOf = (steps: Subject & { readonly draft: Draft | undefined }): 
   }
   return {
     id: steps.id,
+    collections: Object.fromEntries(
+      Object.keys(steps.type.declared.collections ?? {}).map((name) => [
+        name,
+        collectionOf(name, () => current().changes)
+      ])
+    ),
     send: (type, id, message) => current().send(type, id, message as Tagged), // a type has only such messages
     remind: (name, when, message) => current().remind(name, when, message),
-    cancel: (name) => current().cancel(`:${name}`),
+    cancel: (name) => current().reminders.cancel(`:${name}`),
     publish: (event) => current().publish(event),
     run: (job: Tagged, options?: { readonly name?: string | undefined }) => current().run(job, options),
     cancelJob: (name) => current().cancelJob(name),

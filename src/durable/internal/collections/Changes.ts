@@ -1,0 +1,97 @@
+/** What one step does to the collections of its actor. */
+import * as Effect from "effect/Effect"
+import type { CollectionHead } from "../rows/records.js"
+import { reminderNames } from "../rows/rowKeys.js"
+import { cached } from "../schemas/manifests.js"
+import type { Subject } from "../steps/Draft.js"
+import type { ActorRows } from "./ActorRows.js"
+import { CollectionDraft } from "./CollectionDraft.js"
+import { type Loss, RowCodec } from "./RowCodec.js"
+
+export class Changes {
+  /** The collections whose rows are to be deleted in the background. */
+  readonly discarded: Array<CollectionHead> = []
+  /** The rows that are kept aside. */
+  readonly losses: Array<Loss> = []
+  readonly drafts = new Map<string, CollectionDraft>()
+  private readonly codecs = new Map<string, RowCodec>()
+
+  constructor(
+    private readonly subject: Subject,
+    private readonly rows: ActorRows,
+    private heads: ReadonlyArray<CollectionHead>
+  ) {}
+
+  /** Whether the step writes to a collection of the user. */
+  get hasWrites(): boolean {
+    for (const [name, draft] of this.drafts) if (name !== reminderNames && draft.hasWrites) return true
+    return this.discarded.some(({ name }) => name !== reminderNames)
+  }
+
+  /** Whether a collection may have rows. */
+  has(name: string): boolean {
+    return this.drafts.get(name)?.hasWrites === true || this.heads.some((head) => head.name === name)
+  }
+
+  codecOf(name: string): RowCodec {
+    return cached(this.codecs, name, () => new RowCodec(this.subject, name, (loss) => this.losses.push(loss)))
+  }
+
+  of(name: string): CollectionDraft {
+    return cached(this.drafts, name, () => {
+      const head = this.heads.find((one) => one.name === name) ??
+        { name, generation: this.subject.epoch.unique(), size: 0, last: "" }
+      return new CollectionDraft(head, this.rows, (row) => {
+        const read = name === reminderNames ? undefined : this.codecOf(name).prepare(row)
+        return read && this.rows.insist(read)
+      })
+    })
+  }
+
+  /** Throws as soon as the writes cannot fit into a step. */
+  checkSize(): void {
+    const { maxStepBytes } = this.subject.epoch.env.settings
+    let bytes = 0
+    for (const draft of this.drafts.values()) bytes += draft.bytes
+    if (bytes <= maxStepBytes) return
+    throw new RangeError(
+      `the rows of the step have more than ${maxStepBytes} bytes (maxStepBytes); write them in several steps`
+    )
+  }
+
+  clear(name: string): void {
+    const head = this.heads.find((one) => one.name === name)
+    this.drafts.delete(name)
+    this.codecs.get(name)?.forget()
+    this.heads = this.heads.filter((one) => one !== head)
+    if (head !== undefined) this.discarded.push(head)
+  }
+
+  /** Clears the collections of a deleted actor. Throws if the handler cannot have known what it deletes. */
+  clearAll(): void {
+    const { type } = this.subject
+    for (const name of new Set([...this.heads.map((head) => head.name), ...this.drafts.keys()])) {
+      if (name === reminderNames) continue
+      if (type.isForeign(name)) {
+        throw new Error(
+          `the actor cannot be deleted, because another release has stored rows in its collection ${name}. ` +
+            `Declare that collection, or write \`removed: [${JSON.stringify(name)}]\``
+        )
+      }
+      this.clear(name)
+    }
+  }
+
+  /** Returns what must be read before `result`, if anything. */
+  load(): Effect.Effect<void> | undefined {
+    const waiting = [...this.drafts.values()].filter((draft) => !draft.isLoaded)
+    return waiting.length === 0 ? undefined : Effect.forEach(waiting, (draft) => draft.load(), { discard: true })
+  }
+
+  /** The collections that have rows after the step. Those that it has not changed keep their objects. */
+  get result(): ReadonlyArray<CollectionHead> {
+    const heads = new Map(this.heads.map((head) => [head.name, head]))
+    for (const [name, { head }] of this.drafts) heads.set(name, head)
+    return [...heads.values()].filter(({ size }) => size > 0)
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * One collection during one step, as bytes under sort keys.
+ *
+ * A write needs the row that it replaces: for the size of the collection, for the growth of the store, and for the fields of
+ * other releases. If that row is not in memory, the write waits until `load` has read it.
+ */
+import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
+import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
+import type { CollectionHead } from "../rows/records.js"
+import { generationPrefix } from "../rows/rowKeys.js"
+import { behind, type Interval } from "../rows/sortKeys.js"
+import { nextCount } from "../runtime/Reads.js"
+import { type ActorRows, overlaid } from "./ActorRows.js"
+import { rowOverheadBytes, type Stored } from "./RowCache.js"
+
+export interface Edit {
+  readonly value: Stored
+  /** The size of the row before the step, or 0. */
+  readonly replacedBytes: number
+}
+
+/** Returns what must be read before a row can be used, if anything. */
+export type Prepare = (row: Uint8Array) => Effect.Effect<void> | undefined
+
+const maxRangeBytes = 16 * 2 ** 20
+const maxPageRows = 1_000
+
+const isSame = (a: Stored, b: Stored): boolean => a === b || (a !== null && b !== null && Buffer.compare(a, b) === 0)
+
+export class CollectionDraft {
+  /** The writes by the keys of the store. */
+  readonly edits = new Map<string, Edit>()
+  /** The size of the writes. */
+  bytes = 0
+  private readonly waiting = new Map<string, { readonly bytes: number; readonly change: (row: Stored) => Stored }>()
+  private readonly prefix: string
+  private size: number
+  private last: string
+
+  constructor(readonly before: CollectionHead, private readonly rows: ActorRows, private readonly prepare: Prepare) {
+    this.prefix = generationPrefix(before.generation)
+    this.size = before.size
+    this.last = before.last
+  }
+
+  get isLoaded(): boolean {
+    return this.waiting.size === 0
+  }
+
+  get hasWrites(): boolean {
+    return this.edits.size + this.waiting.size > 0
+  }
+
+  /** It requires `isLoaded`. */
+  get head(): CollectionHead {
+    const { before, last, size } = this
+    return size === before.size && last === before.last ? before : { ...before, size, last }
+  }
+
+  private peek(key: string): Stored | undefined {
+    const edit = this.edits.get(this.prefix + key)
+    return edit !== undefined ? edit.value : key > this.before.last ? null : this.rows.peek(this.prefix + key)
+  }
+
+  /** Replaces a row by the result of `change`, which has about `bytes`. Pass the `present` row if it is known. */
+  update(key: string, bytes: number, change: (row: Stored) => Stored, present = this.peek(key)): void {
+    if (present === null || (present !== undefined && this.prepare(present) === undefined)) {
+      return this.apply(key, present, change(present))
+    }
+    this.forget(key)
+    const waiting = { bytes: overheadBytes + key.length + bytes, change }
+    this.waiting.set(key, waiting)
+    this.bytes += waiting.bytes
+  }
+
+  private forget(key: string): void {
+    this.bytes -= this.waiting.get(key)?.bytes ?? 0
+    this.waiting.delete(key)
+  }
+
+  private apply(key: string, present: Stored, value: Stored): void {
+    this.forget(key)
+    if (isSame(present, value)) return
+    const earlier = this.edits.get(this.prefix + key)
+    this.edits.set(this.prefix + key, { value, replacedBytes: earlier?.replacedBytes ?? present?.length ?? 0 })
+    this.bytes += (value?.length ?? 0) + (earlier === undefined ? overheadBytes + key.length : -(present?.length ?? 0))
+    this.size += Number(value !== null) - Number(present !== null)
+    if (key > this.last) this.last = key
+  }
+
+  private prepareAll(rows: ReadonlyArray<Stored>): Effect.Effect<void> {
+    for (const row of rows) {
+      const effect = row === null ? undefined : this.prepare(row)
+      if (effect !== undefined) return Effect.flatMap(effect, () => this.prepareAll(rows))
+    }
+    return Effect.void
+  }
+
+  private read(keys: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<Stored>> {
+    return Effect.tap(this.rows.read(keys.map((key) => this.prefix + key)), (rows) => this.prepareAll(rows))
+  }
+
+  /** Applies the writes that wait. Other fibers of the step may write meanwhile. */
+  load(count = 16): Effect.Effect<void> {
+    const keys: Array<string> = []
+    for (const key of this.waiting.keys()) if (keys.push(key) >= count) break
+    if (keys.length === 0) return Effect.void
+    return Effect.flatMap(this.read(keys), (rows) => {
+      keys.forEach((key, i) => {
+        const waiting = this.waiting.get(key)
+        if (waiting !== undefined) this.apply(key, rows[i]!, waiting.change(rows[i]!))
+      })
+      return this.load(nextCount(rows))
+    })
+  }
+
+  get(key: string): Effect.Effect<Stored> {
+    if (this.waiting.has(key)) return Effect.flatMap(this.load(), () => this.get(key))
+    const known = this.peek(key)
+    if (known === null || (known !== undefined && this.prepare(known) === undefined)) return Effect.succeed(known)
+    return Effect.flatMap(
+      this.read([key]),
+      ([row]) => this.waiting.has(key) || this.edits.has(this.prefix + key) ? this.get(key) : Effect.succeed(row!)
+    )
+  }
+
+  /** Returns the rows of an interval, as `decode` gives them. */
+  range<A>(interval: Interval, decode: (key: string, row: Uint8Array) => A): Effect.Effect<ReadonlyArray<A>> {
+    return Effect.gen(this, function*() {
+      const { before: head, edits, prefix } = this
+      const found: Array<A> = []
+      let rest = { ...interval, after: prefix + interval.after, before: prefix + interval.before }
+      let bytes = 0
+      yield* this.load()
+      // rows that were removed a moment ago may fill a page, so each further one is larger
+      for (let spare = 1; found.length < interval.limit; spare *= 8) {
+        const wanted = interval.limit - found.length
+        const stored = interval.after >= head.last
+          ? { rows: [], end: undefined }
+          : yield* this.rows.scan({ ...rest, limit: Math.min(wanted + spare - 1, maxPageRows) })
+        const slice = overlaid(rest, stored, Array.from(edits, ([key, { value }]) => [key, value] as const))
+        const rows = slice.rows.slice(0, wanted)
+        yield* this.prepareAll(rows.map(([, row]) => row))
+        for (const [key, row] of rows) {
+          if ((bytes += rowOverheadBytes + row.length) > maxRangeBytes) {
+            throw new RangeError(
+              `a range of ${head.name} exceeds 16 MiB after ${found.length} rows; give it a lower limit`
+            )
+          }
+          found.push(decode(key.slice(prefix.length), row))
+        }
+        if (slice.end === undefined) break
+        rest = behind(rest, slice.end)
+      }
+      return found
+    })
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Deletes the rows of the generations that no actor of a partition uses any longer. The step that ends a generation writes a
+ * marker, and the commit that deletes its last row removes it. So the next owner continues the work.
+ */
+import * as Effect from "effect/Effect"
+import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
+import { readable } from "../rows/listings.js"
+import { type CollectionHead, garbageRow, reminderNameRow } from "../rows/records.js"
+import { generationPrefix, reminderNames } from "../rows/rowKeys.js"
+import { beyondAll } from "../rows/sortKeys.js"
+import { type Epoch, removal, type Row } from "../runtime/Epoch.js"
+import type { ActorStoreError } from "../stores/types.js"
+
+const prefix = "~garbage/"
+
+export const markerOf = ({ generation, name }: CollectionHead): Row => ({
+  table: "counters",
+  key: prefix + generation,
+  value: garbageRow.encode(name)
+})
+
+const rowsPerCommit = 1_024
+const generationsPerCommit = 128
+/** With this many generations, a step that would add one waits. */
+const maxBacklog = 1_024
+
+export class Collector {
+  /** The collection of each generation, and the last key that was deleted. */
+  private readonly generations = new Map<string, { readonly name: string; after: string }>()
+  private readonly room = Effect.unsafeMakeLatch(true)
+  private isRunning = false
+
+  /** The partitions of a node take `turns`. */
+  constructor(private readonly epoch: Epoch, private readonly turns: Effect.Semaphore) {
+    for (const [key, value] of epoch.inheritance.notes) {
+      if (key.startsWith(prefix)) this.add({ generation: key.slice(prefix.length), name: garbageRow.decode(value) })
+    }
+  }
+
+  /** Returns the wait of a step that ends a generation, if it has one. */
+  backlog(): Effect.Effect<void> | undefined {
+    return this.generations.size < maxBacklog ? undefined : this.room.await
+  }
+
+  /** Call it when the marker is durable. */
+  add({ generation, name }: Pick<CollectionHead, "generation" | "name">): void {
+    this.generations.set(generation, { name, after: generationPrefix(generation) })
+    if (this.generations.size >= maxBacklog) this.room.unsafeClose()
+    if (!this.isRunning) this.next()
+  }
+
+  private next(): void {
+    const { epoch, generations, turns } = this
+    if (generations.size < maxBacklog) this.room.unsafeOpen()
+    this.isRunning = generations.size > 0 && epoch.status === "serving"
+    if (this.isRunning) {
+      epoch.env.tasks.soon(() => epoch.env.reads.insist(epoch, turns.withPermits(1)(this.page), () => this.next()))
+    }
+  }
+
+  private readonly page: Effect.Effect<void, ActorStoreError> = Effect.gen(this, function*() {
+    const { epoch, epoch: { env: { settings, store }, partition }, generations } = this
+    const first = [...generations].slice(0, generationsPerCommit)
+    const limit = Math.ceil(rowsPerCommit / first.length)
+    const pages = yield* store.scan(first.map(([generation, { after }]) => (
+      { table: "actors", partition, after, before: generationPrefix(generation) + beyondAll, limit }
+    )))
+    const writes: Array<Row> = []
+    let room = settings.maxStepBytes / 4
+    const remove = (table: Row["table"], key: string): void => {
+      room -= overheadBytes + key.length
+      writes.push(removal(table, key))
+    }
+    for (const [i, [generation, position]] of first.entries()) {
+      const { hasMore, rows } = pages[i]!
+      for (const [key, value] of rows) {
+        if (room < 0) break
+        remove("actors", position.after = key)
+        const reminders = position.name === reminderNames ? readable(() => reminderNameRow.decode(value)) : []
+        for (const reminder of reminders) remove("reminders", reminder)
+      }
+      if (room < 0) break
+      generations.delete(generation)
+      if (hasMore) generations.set(generation, position)
+      else remove("counters", prefix + generation)
+    }
+    yield* epoch.commit({ writes })
+  })
+}

@@ -1,0 +1,52 @@
+/**
+ * The rows of collections that a node has used lately. It has two halves. A used row moves into the young one, and the old
+ * one is dropped when the young one is full.
+ */
+import type { Epoch } from "../runtime/Epoch.js"
+
+/** The bytes of a row, or null if it does not exist. */
+export type Stored = Uint8Array | null
+
+/** The memory of a row beside its key and its bytes. */
+export const rowOverheadBytes = 300
+
+/** Another owner may have changed a row between two epochs. */
+const nameOf = ({ epoch, partition }: Epoch, key: string): string => `${partition}/${epoch}${key}`
+
+const weightOf = (name: string, value: Stored | undefined): number =>
+  value === undefined ? 0 : rowOverheadBytes + name.length + (value?.length ?? 0)
+
+export class RowCache {
+  private young = { rows: new Map<string, Stored>(), bytes: 0 }
+  private old = { rows: new Map<string, Stored>(), bytes: 0 }
+
+  constructor(private readonly maxBytes: number) {}
+
+  get bytes(): number {
+    return this.young.bytes + this.old.bytes
+  }
+
+  get(epoch: Epoch, key: string): Stored | undefined {
+    const name = nameOf(epoch, key)
+    const recent = this.young.rows.get(name)
+    if (recent !== undefined) return recent
+    const earlier = this.old.rows.get(name)
+    if (earlier !== undefined) this.set(epoch, key, earlier)
+    return earlier
+  }
+
+  set(epoch: Epoch, key: string, value: Stored): void {
+    const name = nameOf(epoch, key)
+    const weight = weightOf(name, value)
+    for (const half of [this.young, this.old]) {
+      half.bytes -= weightOf(name, half.rows.get(name))
+      half.rows.delete(name)
+    }
+    if (weight > this.maxBytes / 2) return
+    if (this.young.bytes + weight > this.maxBytes / 2) {
+      ;[this.old, this.young] = [this.young, { rows: new Map(), bytes: 0 }]
+    }
+    this.young.bytes += weight
+    this.young.rows.set(name, value && new Uint8Array(value)) // it may be a part of a larger buffer
+  }
+}

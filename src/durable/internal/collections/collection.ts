@@ -1,0 +1,44 @@
+/** A collection, as a handler uses it. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { intervalOf } from "../rows/sortKeys.js"
+import type { Changes } from "./Changes.js"
+import type { Collection } from "./types.js"
+
+/** `current` returns the changes of the running step, and throws outside of it. */
+export const collectionOf = (name: string, current: () => Changes): Collection<unknown, unknown> => {
+  /** A read that outlasts its step may have seen the rows of later ones. */
+  const reading = <A>(read: (changes: Changes) => Effect.Effect<A>): Effect.Effect<A> =>
+    Effect.suspend(() => Effect.map(read(current()), (result) => current() && result))
+  return {
+    get: (key) =>
+      reading((changes) => {
+        const codec = changes.codecOf(name)
+        const sortKey = codec.sortKeyOf(key)
+        return Effect.map(
+          changes.of(name).get(sortKey),
+          (row) => row === null ? Option.none() : Option.some(codec.read(sortKey, row)[1])
+        )
+      }),
+    set: (key, value) => {
+      const changes = current()
+      const draft = changes.of(name)
+      const { bytes, change, sortKey } = changes.codecOf(name).write(draft.before.generation, [key, value])
+      draft.update(sortKey, bytes, change)
+      changes.checkSize()
+    },
+    remove: (key) => {
+      const changes = current()
+      const codec = changes.codecOf(name)
+      const sortKey = codec.sortKeyOf(key)
+      changes.of(name).update(sortKey, 0, (present) => codec.remove(sortKey, present))
+      changes.checkSize()
+    },
+    clear: () => current().clear(name),
+    size: reading((changes) => Effect.map(changes.of(name).load(), () => changes.of(name).head.size)),
+    range: (options = {}) =>
+      reading((changes) =>
+        changes.of(name).range(intervalOf(options), (key, row) => changes.codecOf(name).read(key, row))
+      )
+  }
+}

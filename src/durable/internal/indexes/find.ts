@@ -1,0 +1,228 @@
+/**
+ * A query of an index. It merges the entries of all partitions, and reads the states of their actors from the store. Before
+ * the first page and after each one it checks that the index has been complete all the time.
+ */
+import * as Chunk from "effect/Chunk"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { Buffer } from "node:buffer"
+import * as Durations from "../../../time/Durations.js"
+import type { Range } from "../collections/types.js"
+import { QueryRefused, textOf } from "../errors.js"
+import { readable } from "../rows/listings.js"
+import { actorRow, buildRow } from "../rows/records.js"
+import { part, unescaped } from "../rows/rowKeys.js"
+import { behind, contains, type Interval, intervalOf, orderOf } from "../rows/sortKeys.js"
+import type { Environment } from "../runtime/Environment.js"
+import { nextCount } from "../runtime/Reads.js"
+import { nameOf } from "../runtime/Waits.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import type { ActorStoreError, RowKey } from "../stores/types.js"
+import { buildKey } from "./derived.js"
+import type { Index } from "./Index.js"
+
+/**
+ * An actor that a query has found. A query with its `cursor` continues behind it.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface Found<out S> {
+  readonly id: string
+  readonly state: S
+  readonly cursor: string
+}
+
+export type Options<K> = Range<K> & { readonly cursor?: string | undefined }
+
+type Work<A> = Effect.Effect<A, ActorStoreError | QueryRefused>
+type Values = ReadonlyArray<Uint8Array | undefined>
+
+/** The entries of one partition that were read and not used, and the interval of those that were not read. */
+interface Source {
+  readonly partition: number
+  keys: ReadonlyArray<string>
+  rest: Interval | undefined
+}
+
+/** A query waits about two seconds for a build, so that a new or small index needs no retry. */
+const pausesMillis = [10, 20, 50, 100, 200, 400, 400, 400, 400]
+/** The entries that one read asks for, in all partitions together. */
+const entriesPerRead = 2_048
+
+class Query {
+  private readonly buildKeys: ReadonlyArray<RowKey>
+  private sources: ReadonlyArray<Source> = []
+  /** The epochs in which the partitions have completed the index. */
+  private builds = ""
+  private left: number
+  private count = 64
+
+  constructor(
+    private readonly env: Environment,
+    private readonly type: ActorType,
+    private readonly index: Index,
+    private readonly interval: Interval
+  ) {
+    const key = buildKey(type.name)
+    this.buildKeys = Array.from(
+      { length: env.store.partitions },
+      (_, partition) => ({ table: "counters", partition, key })
+    )
+    this.left = interval.limit
+  }
+
+  private refuse(reason: QueryRefused["reason"], text: string): Effect.Effect<never, QueryRefused> {
+    return Effect.fail(
+      new QueryRefused({ reason, detail: `the index ${this.index.name} of ${this.type.name} ${text}` })
+    )
+  }
+
+  private buildsIn(values: Values): Effect.Effect<string, QueryRefused> {
+    const { fingerprint } = this.index
+    const rows = values.map((value) => readable(() => value && buildRow.decode(value))[0])
+    const epochs = rows.map((row) => row?.complete.find(([other]) => other === fingerprint)?.[1])
+    const open = rows.filter((_, i) => epochs[i] === undefined)
+    if (open.length === 0) return Effect.succeed(epochs.join())
+    const obstacle = open.find((row) => row?.obstacle !== undefined)?.obstacle
+    const cause = !this.env.membership.isUpgraded
+      ? "No host has started, or the store keeps the format of Synod 0.3.0 for ten minutes after its last host"
+      : open.some((row) => row?.wanted.includes(fingerprint) !== true)
+      ? "Some hosts do not have it as this node does. If they only compile its function differently, give it a `version`"
+      : obstacle === undefined
+      ? "Try again later"
+      : `It waits for ${obstacle}`
+    return this.refuse("Building", `is complete in ${rows.length - open.length} of ${rows.length} partitions. ${cause}`)
+  }
+
+  private awaitBuilds(attempt: number): Work<string> {
+    const { store, tasks } = this.env
+    const read = Effect.flatMap(store.coordinate([], []), () => store.get(this.buildKeys))
+    const builds = Effect.flatMap(read, (values) => this.buildsIn(values))
+    // a build needs no time of a TestClock
+    if (attempt >= (tasks.isOnTestClock ? 1_000 : pausesMillis.length)) return builds
+    const pause = tasks.isOnTestClock ? tasks.nextTurn : Durations.sleep(pausesMillis[attempt]!)
+    return Effect.catchTag(builds, "QueryRefused", () => Effect.flatMap(pause, () => this.awaitBuilds(attempt + 1)))
+  }
+
+  begin(cursor: string | undefined): Work<void> {
+    const { index: { fingerprint, prefix }, interval } = this
+    let rest = interval
+    if (cursor !== undefined) {
+      const text = Buffer.from(String(cursor), "base64url").toString("latin1")
+      const key = prefix + text.slice(fingerprint.length, -1)
+      if (this.cursorOf(key) !== cursor || !/^[ -~]{1,1024}$/.test(key) || !contains(interval, key)) {
+        return this.refuse("InvalidCursor", "has changed, or the cursor is not one of this query. Begin without it")
+      }
+      rest = behind(interval, key)
+    }
+    this.sources = this.buildKeys.map(({ partition }) => ({ partition, keys: [], rest }))
+    return Effect.map(this.awaitBuilds(0), (builds) => void (this.builds = builds))
+  }
+
+  /** The line feed shows that it was not cut. */
+  private cursorOf(key: string): string {
+    const { fingerprint, prefix } = this.index
+    return Buffer.from(`${fingerprint}${key.slice(prefix.length)}\n`, "latin1").toString("base64url")
+  }
+
+  /** Reads further entries of the partitions that have few left. */
+  private refill(): Work<void> {
+    const { left, sources } = this
+    const limit = Math.min(left, 6 + Math.ceil(Math.min(2 * left, entriesPerRead) / sources.length))
+    const low = sources.filter(({ keys, rest }) => rest !== undefined && keys.length < limit / 2)
+    if (low.length === 0) return Effect.void
+    const ranges = low.map(({ partition, rest }) => ({ ...rest!, table: "actors", partition, limit } as const))
+    return Effect.map(this.env.store.scan(ranges), (pages) =>
+      pages.forEach(({ hasMore, rows }, i) => {
+        const source = low[i]!
+        source.keys = [...source.keys, ...rows.map(([key]) => key)]
+        source.rest = hasMore ? behind(source.rest!, source.keys.at(-1)!) : undefined
+      }))
+  }
+
+  /** Takes the next entries, as far as no unread one can come before them. */
+  private take(): ReadonlyArray<readonly [partition: number, key: string]> {
+    const order = orderOf(this.interval)
+    const taken: Array<readonly [number, string]> = []
+    while (taken.length < Math.min(this.left, this.count)) {
+      let first: Source | undefined
+      for (const source of this.sources) {
+        if (source.keys.length > 0 && (first === undefined || order(source.keys[0]!, first.keys[0]!) < 0)) {
+          first = source
+        }
+      }
+      if (first === undefined) break
+      taken.push([first.partition, first.keys[0]!])
+      first.keys = first.keys.slice(1)
+      if (first.keys.length === 0 && first.rest !== undefined) break
+    }
+    return taken
+  }
+
+  /** An actor may have changed since its entry was read. It counts if it still matches. */
+  private found(key: string, value: Uint8Array): Work<ReadonlyArray<Found<unknown>>> {
+    const { env: { formats }, index, interval, type } = this
+    const name = nameOf(type.name, unescaped(key.slice(key.lastIndexOf("/") + 1)))
+    const read = Effect.suspend(() => {
+      const { entries = [], id, state: stored } = actorRow.decode(value)
+      if (stored === undefined) return Effect.succeed([])
+      return Effect.flatMap(formats.fetch(type, stored), (format) => {
+        const state = type.read("state", stored, format, id)
+        const entry = index.entryOf(state)
+        if (entry !== entries.find((one) => one.startsWith(index.prefix))) {
+          return this.refuse(
+            "Outdated",
+            `gives another value for ${name} than the stored one. Let it depend only on the state, and give it a new \`version\``
+          )
+        }
+        return Effect.succeed(
+          entry !== undefined && contains(interval, entry) ? [{ id, state, cursor: this.cursorOf(key) }] : []
+        )
+      })
+    })
+    return Effect.catchAllDefect(
+      read,
+      (error) => this.refuse("Unreadable", `has ${name}, which cannot be read: ${textOf(error)}`)
+    )
+  }
+
+  /** Returns the next results, or none at the end. */
+  readonly next: Work<Option.Option<ReadonlyArray<Found<unknown>>>> = Effect.gen(this, function*() {
+    const { env: { scheduler, store, tasks }, sources, type } = this
+    if (this.left === 0 || sources.every(({ keys, rest }) => keys.length === 0 && rest === undefined)) {
+      return Option.none()
+    }
+    if (!scheduler.hasTime()) yield* tasks.nextTurn
+    yield* this.refill()
+    const entries = this.take()
+    const keys = entries.map(([partition, key]): RowKey => (
+      { table: "actors", partition, key: part(type.name) + key.slice(key.lastIndexOf("/")) }
+    ))
+    const values = yield* store.get([...keys, ...this.buildKeys])
+    if ((yield* this.buildsIn(values.slice(keys.length))) !== this.builds) {
+      return yield* this.refuse("Building", "was built again during the query. Continue from the last cursor")
+    }
+    const rows = values.slice(0, keys.length)
+    const found = (yield* Effect.forEach(rows, (row, i) => row ? this.found(entries[i]![1], row) : Effect.succeed([])))
+      .flat()
+    this.left -= found.length
+    this.count = nextCount(rows)
+    return Option.some(found)
+  })
+}
+
+export const find = <K>(
+  env: Environment,
+  type: ActorType,
+  name: string,
+  { cursor, ...range }: Options<K>
+): Stream.Stream<Found<unknown>, ActorStoreError | QueryRefused> => {
+  const index = type.indexes.find((one) => one.name === name)
+  if (index === undefined) throw new TypeError(`${type.name} has no index ${JSON.stringify(name)}`)
+  const { after, before, ...rest } = intervalOf(range)
+  const query = new Query(env, type, index, { ...rest, after: index.prefix + after, before: index.prefix + before })
+  const page = Effect.map(query.next, Option.map((found) => [Chunk.unsafeFromArray(found), undefined] as const))
+  return Stream.unwrap(Effect.as(query.begin(cursor), Stream.unfoldChunkEffect(undefined, () => page)))
+}

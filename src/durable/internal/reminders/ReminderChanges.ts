@@ -1,0 +1,161 @@
+/**
+ * What one step does to the reminders of its actor. A reminder is a row whose key has its time. The row of the actor has the
+ * keys of a few by their names, and a collection has those of the others.
+ */
+import { Buffer } from "node:buffer"
+import { hash } from "../../../protocols/durable-actors/Placement.js"
+import type { Changes } from "../collections/Changes.js"
+import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
+import * as records from "../rows/records.js"
+import { identityOfReminder, ordered, part, reminderNames, reminderPrefix, timeOfReminder } from "../rows/rowKeys.js"
+import { type Epoch, removal, type Row } from "../runtime/Epoch.js"
+import { nextTime, skewMillis } from "./schedules.js"
+
+interface Step {
+  readonly item: MailboxItem
+  readonly before: records.ActorRow
+  readonly rows: Array<Row>
+  readonly changes: Changes
+  readonly usesCollections: boolean
+  row: records.ActorRow
+}
+
+const maxInRow = 16
+/** The format of 0.3.0 has no collections. */
+const maxBeforeUpgrade = 1_000
+
+/** The key of a repeated reminder ends with these hashes, so that `onWake` can compare it without a read. */
+const suffixOf = ({ message, repeat }: records.ReminderRow): readonly [ofRepeat: string, ofMessage: string] => {
+  if (repeat === undefined || message === undefined) return ["", ""]
+  const times = repeat._tag === "Every" ? repeat.millis : Object.entries(repeat).sort().join()
+  const content = message.format + message.tag + Buffer.from(message.bytes).toString("latin1")
+  return [`=${hash(String(times)).toString(36)}=`, hash(content).toString(36)]
+}
+
+export class ReminderChanges {
+  /** The repeated reminders that `onWake` has given another message, by their former keys. */
+  renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
+  /** The latest time of day at which it has scheduled a reminder without a fixed date. */
+  scheduledAt = -Infinity
+  /** The keys that names in the collection had before the step. */
+  private readonly earlier = new Map<string, string | undefined>()
+
+  constructor(private readonly epoch: Epoch, private readonly step: Step) {}
+
+  /**
+   * Gives a name the key that `change` returns for its present one. That may happen after the handler has ended, unless the
+   * present key is `known`.
+   */
+  private update(
+    name: string,
+    bytes: number,
+    change: (key: string | undefined) => string | undefined,
+    known?: string
+  ): void {
+    const { epoch, step, step: { row: { reminders } } } = this
+    const replace = (key: string | undefined) => {
+      const next = change(key)
+      if (key !== undefined && next !== key) step.rows.push(removal("reminders", key))
+      return next
+    }
+    const inRow = reminders.find(([other]) => other === name)?.[1]
+    const hasRoom = !epoch.isUpgraded ||
+      (reminders.length < maxInRow && !(step.usesCollections && step.changes.has(reminderNames)))
+    if (inRow === undefined && !hasRoom && name.startsWith(":")) {
+      const { decode, encode } = records.reminderNameRow
+      step.changes.of(reminderNames).update(part(name), bytes, (row) => {
+        const key = row === null ? undefined : decode(row)
+        if (!this.earlier.has(name)) this.earlier.set(name, key)
+        const next = replace(key)
+        return next === undefined ? null : encode(next)
+      }, known === undefined ? undefined : encode(known))
+      return step.changes.checkSize()
+    }
+    const next = replace(inRow)
+    if (next === inRow) return
+    if (inRow === undefined && reminders.length >= maxBeforeUpgrade && !epoch.isUpgraded) {
+      throw new RangeError(
+        `an actor has at most ${maxBeforeUpgrade} reminders while the store has the format of Synod 0.3.0`
+      )
+    }
+    const others = reminders.filter(([other]) => other !== name)
+    step.row = { ...step.row, reminders: next === undefined ? others : [...others, [name, next]] }
+  }
+
+  /** Adds the row of a reminder, and returns its key. */
+  private write(due: number, reminder: records.ReminderRow, identity?: string): string {
+    const { env: { time, unique }, isUpgraded } = this.epoch
+    const { repeat, type } = reminder
+    const middle = identity ?? `${ordered(due)}/${unique()}`
+    const key = isUpgraded ? reminderPrefix(type) + middle + suffixOf(reminder).join("") : middle
+    const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
+    this.scheduledAt = Math.max(this.scheduledAt, row.scheduledAt ?? -Infinity)
+    this.step.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })
+    return key
+  }
+
+  schedule(due: number, row: records.ReminderRow): void {
+    const isWake = this.step.item._tag === "Wake"
+    this.update(
+      row.name,
+      row.message?.bytes.length ?? 0,
+      (key) => isWake ? this.renew(due, row, key) : this.write(due, row)
+    )
+  }
+
+  /** An actor that its reminder wakes would put that reminder off forever, so `onWake` keeps its time. */
+  private renew(due: number, row: records.ReminderRow, present: string | undefined): string {
+    const { name, repeat } = row
+    const earlier = this.step.before.reminders.find(([other]) => other === name)?.[1] ?? this.earlier.get(name)
+    if (earlier === undefined) return this.write(due, row)
+    const [ofRepeat, ofMessage] = suffixOf(row)
+    const time = timeOfReminder(earlier)
+    if (repeat !== undefined && earlier.endsWith(ofRepeat + ofMessage) && present === earlier) return earlier
+    const isSame = repeat !== undefined && (earlier.startsWith("~") ? earlier.includes(ofRepeat) : time <= due)
+    if (!isSame && time > this.epoch.env.time.now()) return this.write(due, row)
+    const key = this.write(time, row, identityOfReminder(earlier))
+    if (key !== earlier) (this.renewed ??= new Map()).set(earlier, { key, row })
+    return key
+  }
+
+  cancel(name: string): void {
+    this.update(name, 0, () => undefined)
+  }
+
+  /** Cancels all reminders but one. Those that the stored collection names are deleted with it, in the background. */
+  cancelAll(except: string | undefined): void {
+    const { step } = this
+    for (const [name] of step.row.reminders) if (name !== except) this.cancel(name)
+    if (!step.usesCollections) return
+    for (const { value } of step.changes.of(reminderNames).edits.values()) {
+      if (value !== null) step.rows.push(removal("reminders", records.reminderNameRow.decode(value)))
+    }
+    step.changes.clear(reminderNames)
+    this.earlier.clear()
+  }
+
+  /** Deletes a row for an operator. */
+  discard(key: string, name: string | undefined): void {
+    this.step.rows.push(removal("reminders", key))
+    if (name !== undefined) this.update(name, 0, (present) => present === key ? undefined : present)
+  }
+
+  /** Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. */
+  fire({ isDue, key }: ReminderItem, row: records.ReminderRow, pauseMillis: number): void {
+    const reminder = { ...row, trace: undefined, pulledFrom: undefined }
+    const { name, repeat } = reminder
+    const now = this.epoch.env.time.now()
+    const due = timeOfReminder(key)
+    const { scheduledAt = now, pulledFrom = { due, scheduledAt } } = row
+    this.update(name, 0, () => {
+      if (isDue) {
+        return repeat && this.write(nextTime(repeat, due <= now + skewMillis ? due : now, now + pauseMillis), reminder)
+      }
+      if (pulledFrom.scheduledAt <= now + skewMillis) {
+        return this.write(pulledFrom.due, { ...reminder, scheduledAt: pulledFrom.scheduledAt })
+      }
+      const next = repeat === undefined ? now + pulledFrom.due - pulledFrom.scheduledAt : nextTime(repeat, now, now)
+      return this.write(next, { ...reminder, scheduledAt: now, pulledFrom })
+    }, key)
+  }
+}
