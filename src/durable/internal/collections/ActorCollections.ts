@@ -37,6 +37,10 @@ export class ActorCollections {
     this.rows = new ActorRows(actor, services.cache)
   }
 
+  private get collector(): Collector {
+    return this.services.collectorOf(this.actor.epoch.partition)
+  }
+
   get hasMoves(): boolean {
     return this.moves.length > 0
   }
@@ -87,8 +91,7 @@ export class ActorCollections {
   prepare(draft: Draft): Effect.Effect<void> | undefined {
     const { changes } = draft
     if (draft.isDeleted) changes.clearAll()
-    const { partition } = this.actor.epoch
-    return changes.load() ?? (changes.discarded.length > 0 ? this.services.collectorOf(partition).backlog() : undefined)
+    return changes.load() ?? (changes.discarded.length > 0 ? this.collector.backlog(this.actor.key) : undefined)
   }
 
   /** Adds the changes to their draft. `replacesState` says that the step stores or deletes the state. */
@@ -113,10 +116,8 @@ export class ActorCollections {
       const after = [...replacesState ? this.onMoved : [], this.rows.add(writes)]
       for (const move of written) move.submit()
       if (replacesState) this.setMoves([])
-      return () => {
-        for (const f of after) f()
-        for (const head of discarded) this.services.collectorOf(this.actor.epoch.partition).add(head)
-      }
+      for (const head of discarded) after.push(this.collector.add(this.actor.key, head))
+      return () => after.forEach((f) => f())
     }
     return { movedBytes: written.reduce((sum, { bytes }) => sum + bytes, 0), submit }
   }

@@ -21,37 +21,49 @@ export const markerOf = ({ generation, name }: CollectionHead): Row => ({
 
 const rowsPerCommit = 1_024
 const generationsPerCommit = 128
-/** With this many generations, a step that would add one waits. */
-const maxBacklog = 1_024
+/** A step that would add a generation waits while its actor, or its partition, has this many. */
+const maxOfActor = 256
+const maxOfPartition = 8_192
 
 export class Collector {
-  /** The collection of each generation, and the last key that was deleted. */
-  private readonly generations = new Map<string, { readonly name: string; after: string }>()
-  private readonly room = Effect.unsafeMakeLatch(true)
+  /** The generations with a durable marker: the actor, the collection, and the last key that was deleted. */
+  private readonly generations = new Map<string, { readonly actor: string; readonly name: string; after: string }>()
+  private readonly counts = new Map<string, number>()
+  private readonly progress = Effect.unsafeMakeLatch(false)
   private isRunning = false
 
   /** The partitions of a node take `turns`. */
   constructor(private readonly epoch: Epoch, private readonly turns: Effect.Semaphore) {
     for (const [key, value] of epoch.inheritance.notes) {
-      if (key.startsWith(prefix)) this.add({ generation: key.slice(prefix.length), name: garbageRow.decode(value) })
+      if (key.startsWith(prefix)) {
+        this.add("", { generation: key.slice(prefix.length), name: garbageRow.decode(value) })()
+      }
     }
   }
 
   /** Returns the wait of a step that ends a generation, if it has one. */
-  backlog(): Effect.Effect<void> | undefined {
-    return this.generations.size < maxBacklog ? undefined : this.room.await
+  backlog(actor: string): Effect.Effect<void> | undefined {
+    const hasRoom = this.generations.size < maxOfPartition && (this.counts.get(actor) ?? 0) < maxOfActor
+    return hasRoom ? undefined : this.progress.await
   }
 
-  /** Call it when the marker is durable. */
-  add({ generation, name }: Pick<CollectionHead, "generation" | "name">): void {
-    this.generations.set(generation, { name, after: generationPrefix(generation) })
-    if (this.generations.size >= maxBacklog) this.room.unsafeClose()
-    if (!this.isRunning) this.next()
+  private count(actor: string, change: 1 | -1): void {
+    const count = (this.counts.get(actor) ?? 0) + change
+    if (count === 0) this.counts.delete(actor)
+    else this.counts.set(actor, count)
+  }
+
+  /** Call the result when the marker is durable. */
+  add(actor: string, { generation, name }: Pick<CollectionHead, "generation" | "name">): () => void {
+    this.count(actor, 1)
+    return () => {
+      this.generations.set(generation, { actor, name, after: generationPrefix(generation) })
+      if (!this.isRunning) this.next()
+    }
   }
 
   private next(): void {
     const { epoch, generations, turns } = this
-    if (generations.size < maxBacklog) this.room.unsafeOpen()
     this.isRunning = generations.size > 0 && epoch.status === "serving"
     if (this.isRunning) {
       epoch.env.tasks.soon(() => epoch.env.reads.insist(epoch, turns.withPermits(1)(this.page), () => this.next()))
@@ -82,8 +94,12 @@ export class Collector {
       if (room < 0) break
       generations.delete(generation)
       if (hasMore) generations.set(generation, position)
-      else remove("counters", prefix + generation)
+      else {
+        remove("counters", prefix + generation)
+        this.count(position.actor, -1)
+      }
     }
     yield* epoch.commit({ writes })
+    yield* this.progress.release
   })
 }

@@ -1,0 +1,156 @@
+import { Effect, Option } from "effect"
+import { DurableActors } from "synod"
+import { describe, expect } from "vitest"
+import { outcomeOf, range, story, together } from "../durable-actors/stage.js"
+import { all } from "../durable-actors/worker.js"
+import { booksOf, Ring, run, shelf, step } from "./shelf.js"
+
+const Shelf = shelf()
+
+const fill = (id, count, text = "book") =>
+  Effect.forEach(
+    range(count / 100),
+    (page) => step(Shelf, id, ({ books }) => range(100).forEach((i) => books.set(100 * page + i, text)))
+  )
+
+/** Counts the rows of collections that are read, and the bytes that are written. */
+const meter = () => {
+  const seen = { rows: 0, bytes: 0 }
+  const count = (keys) => seen.rows += keys.filter((key) => key.startsWith("%r/")).length
+  const wrap = (store) => ({
+    ...store,
+    get: (keys) => Effect.tap(store.get(keys), () => Effect.sync(() => count(keys.map(({ key }) => key)))),
+    scan: (ranges) =>
+      Effect.tap(
+        store.scan(ranges),
+        (pages) => Effect.sync(() => count(pages.flatMap(({ rows }) => rows.map(([key]) => key))))
+      ),
+    commit: (batches) => {
+      for (const { key, value } of batches.flatMap(({ writes }) => writes)) {
+        seen.bytes += key.length + (value?.length ?? 0)
+      }
+      return store.commit(batches)
+    }
+  })
+  const cost = (effect) =>
+    Effect.suspend(() => (Object.assign(seen, { rows: 0, bytes: 0 }), Effect.map(effect, () => ({ ...seen }))))
+  return { wrap, cost }
+}
+
+const rowsIn = (keys) => Effect.map(keys("actors"), (found) => found.filter((key) => key.startsWith("%r/")).length)
+
+describe("a step costs what it touches", () => {
+  const { cost, wrap } = meter()
+
+  story("a wake reads no row, a row is read once, and an append reads none", function*({ host }) {
+    const first = yield* host("a", [Shelf])
+    yield* first.run(fill("x", 2_000))
+    yield* first.stop
+    const node = yield* host("b", [Shelf])
+    const costOf = (body) => cost(node.run(step(Shelf, "x", body)))
+    const change = function*({ books }) {
+      books.set(7, `${Option.getOrThrow(yield* books.get(7))}!`)
+    }
+    expect(
+      (yield* costOf(function*({ books }) {
+        expect(yield* books.size).toBe(2_000)
+      })).rows
+    ).toBe(0)
+    const once = yield* costOf(change)
+    expect(once.rows).toBe(1)
+    expect(once.bytes).toBeLessThan(300)
+    expect((yield* costOf(change)).rows).toBe(0)
+    expect((yield* costOf(({ books }) => books.set(5_000, "new"))).rows).toBe(0)
+    expect((yield* cost(node.run(booksOf(Shelf, "x", { reverse: true, limit: 3 })))).rows).toBe(3)
+  }, { wrap })
+
+  story("the cache stays within maxAwakeBytes", function*({ host }) {
+    const node = yield* host("a", [Shelf], { maxAwakeBytes: 20_000 })
+    yield* node.run(fill("x", 200))
+    const { rows } = yield* cost(node.run(step(Shelf, "x", function*({ books }) {
+      for (const i of range(200)) yield* books.get(199 - i)
+    })))
+    expect(rows).toBeGreaterThan(160)
+    expect(rows).toBeLessThan(200)
+  }, { wrap })
+
+  for (
+    const [how, end] of Object.entries({
+      clear: ({ books }) => books.clear(),
+      delete: ({ self }) => self.delete()
+    })
+  ) {
+    story(`${how} is one short step, and the next owner finishes the deletion`, function*({ host, keys }) {
+      const first = yield* host("a", [Shelf])
+      yield* first.run(fill("x", 3_000))
+      yield* first.run(step(Shelf, "x", end))
+      yield* first.kill
+      expect(yield* rowsIn(keys)).toBeGreaterThan(1_000)
+      const node = yield* host("b", [Shelf])
+      yield* node.run(step(Shelf, "x", ({ books }) => books.set(1, "again")))
+      yield* Effect.sleep(1_000)
+      expect(yield* node.run(booksOf(Shelf, "x"))).toEqual([[1, "again"]])
+      expect(yield* rowsIn(keys)).toBe(1)
+      expect((yield* keys("counters")).filter((key) => key.startsWith("~garbage"))).toEqual([])
+    })
+  }
+
+  story("an actor that clears without end waits for its own deletions", function*({ host, keys }) {
+    const node = yield* host("a", [Shelf])
+    yield* node.run(together(range(1_000), (i) => step(Shelf, "x", ({ books }) => (books.clear(), books.set(i, "")))))
+    expect(yield* rowsIn(keys)).toBeLessThan(400)
+  })
+
+  story("a full store refuses a new row, and accepts reads, removals and clear", function*({ host }) {
+    const node = yield* host("a", [Shelf])
+    expect(yield* node.run(outcomeOf(fill("x", 2_000, "x".repeat(100))))).toBe("Full")
+    yield* node.run(step(Shelf, "x", ({ books }) => books.remove(0)))
+    expect((yield* node.run(booksOf(Shelf, "x", { limit: 1 })))[0][0]).toBe(1)
+    yield* node.run(step(Shelf, "x", ({ books }) => books.clear()))
+    yield* Effect.sleep(15_000)
+    yield* node.run(fill("x", 200, "x".repeat(100)))
+  }, { maxBytes: 100_000 })
+
+  describe("with many reminders", () => {
+    const remind = (count, when, number = 1) => ({ self }) =>
+      range(count).forEach((i) => self.remind(`r${i}`, when, new Ring({ number })))
+    const rings = step(Shelf, "x", ({ state }) => state.rings)
+
+    story("each can be replaced and cancelled, and fires once", function*({ host, keys }) {
+      const first = yield* host("a", [Shelf])
+      yield* first.run(step(Shelf, "x", remind(1_500, { after: 60_000 })))
+      yield* first.stop
+      const node = yield* host("b", [Shelf], { maxAwakeBytes: 1 })
+      const { bytes, rows } = yield* cost(node.run(step(Shelf, "x", ({ self }) => self.cancel("r1400"))))
+      expect([rows, bytes < 2_000]).toEqual([1, true])
+      yield* node.run(step(Shelf, "x", remind(100, { after: 30_000 }, 10_000)))
+      expect(yield* keys("reminders")).toHaveLength(1_499)
+      yield* Effect.sleep(70_000)
+      expect(yield* node.run(rings)).toBe(1_001_399)
+      expect([yield* keys("reminders"), yield* rowsIn(keys)]).toEqual([[], 0])
+    }, { wrap })
+
+    story("delete ends those so far", function*({ host, keys }) {
+      const node = yield* host("a", [Shelf])
+      yield* node.run(step(Shelf, "x", remind(100, { after: 60_000 })))
+      yield* node.run(step(Shelf, "x", (given) => {
+        remind(50, { after: 60_000 })(given)
+        given.self.delete()
+        remind(30, { after: 60_000 }, 1_000)(given)
+      }))
+      yield* Effect.sleep(1_000)
+      expect(yield* node.run(all(DurableActors.reminders))).toHaveLength(30)
+      yield* Effect.sleep(70_000)
+      expect([yield* node.run(rings), yield* rowsIn(keys)]).toEqual([30_000, 0])
+    })
+
+    story("onWake keeps their times", function*({ host }) {
+      const wake = run(remind(40, { every: 10_000 }))
+      const Waker = shelf({ onWake: () => wake })
+      const node = yield* host("a", [Waker], { sleepAfter: 500, maxAwakeBytes: 1 })
+      const read = node.run(step(Waker, "x", ({ state }) => state.rings))
+      for (const _ of range(11)) yield* Effect.zipRight(read, Effect.sleep(3_000))
+      expect(yield* read).toBe(120)
+    })
+  })
+})
