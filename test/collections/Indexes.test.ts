@@ -11,11 +11,12 @@ const Upper = shelf({ indexes: { city: (info) => info.city.toUpperCase() } })
 const populate = (type, count) => together(range(count), (i) => settle(type, `s${i}`, i < 3 ? "lyon" : "nice"))
 const inLyon = ["s0", "s1", "s2"]
 
-let starts = 0
+const starts = new WeakMap()
+const nextName = (host) => `r${starts.set(host, (starts.get(host) ?? 0) + 1).get(host)}`
 
 /** Runs one release alone, and stops it. */
 const release = (host, type, body) =>
-  Effect.flatMap(host(`r${starts++}`, [type]), (node) => Effect.zipLeft(node.run(body), node.stop))
+  Effect.flatMap(host(nextName(host), [type]), (node) => Effect.zipLeft(node.run(body), node.stop))
 
 describe("an index", () => {
   story("is built for existing actors, without their onWake, and again after a change", function*({ host, keys }) {
