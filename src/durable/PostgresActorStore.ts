@@ -8,7 +8,8 @@
  *
  * Rights: the first start creates the schema, its tables and its routines, which needs `CREATE` on the database. Later
  * starts need `USAGE` on the schema, and `SELECT`, `INSERT`, `UPDATE` and `DELETE` on its tables. An administrator can
- * create them before with `migrate`.
+ * create them before with `migrate`. The first start of a type with the option `sql` creates further tables, which
+ * needs the rights of the owner, or `migrate({ sql: true })`.
  *
  * Connections: the store opens its own, with the configuration of the `PgClient`. Statements run alone, on any of them,
  * also through a proxy that pools transactions. No lock waits for a node, so a paused node blocks nobody.
@@ -45,6 +46,7 @@ import { sessionsOf } from "../postgres/sessions.js"
 import * as Durations from "../time/Durations.js"
 import { checkPartitions } from "./internal/stores/arguments.js"
 import { assertKnown } from "./internal/stores/options.js"
+import { prepareJson } from "./internal/stores/postgres/json.js"
 import { callsOf, failure } from "./internal/stores/postgres/store.js"
 import { prepare } from "./internal/stores/postgres/tables.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
@@ -104,7 +106,12 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
       if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
       const runner = new Runner(yield* sessionsOf(client, Either.getOrUndefined(found)), timeoutMillis)
       const now = yield* Durations.makeStopwatch
-      return { node, network: yield* Network, ...callsOf(runner, { partitions, schema, timeoutMillis, now }) }
+      return {
+        node,
+        network: yield* Network,
+        prepareJson: prepareJson(client.withoutTransforms(), schema),
+        ...callsOf(runner, { partitions, schema, timeoutMillis, now })
+      }
     })
   )
 }
@@ -176,7 +183,7 @@ export const layerConnectConfig = (
 
 /**
  * Creates the tables, or brings them to the version of this release, and does nothing else. For an administrator whose
- * applications must not create tables.
+ * applications must not create tables. `sql: true` adds the tables and views for types with the option `sql`.
  *
  * @example
  * ```ts
@@ -192,16 +199,20 @@ export const layerConnectConfig = (
  * @category effects
  */
 export const migrate = (
-  options: Pick<Options, "partitions" | "schema"> = {}
+  options: Pick<Options, "partitions" | "schema"> & { readonly sql?: boolean | undefined } = {}
 ): Effect.Effect<void, ActorStoreError, PgClient> => {
-  const { partitions, schema } = checked(options)
-  return Effect.flatMap(PgClient, (client) => Effect.asVoid(prepare(client.withoutTransforms(), schema, partitions)))
+  const { partitions, schema } = checked(options, "sql")
+  return Effect.gen(function*() {
+    const client = (yield* PgClient).withoutTransforms()
+    yield* prepare(client, schema, partitions)
+    if (options.sql === true) yield* prepareJson(client, schema)
+  })
 }
 
 const service = "postgres actor store"
 
-const checked = (options: Pick<Options, "partitions" | "schema">) => {
-  assertKnown(service, options, ["node", "partitions", "schema", "timeout"])
+const checked = (options: Pick<Options, "partitions" | "schema">, ...others: ReadonlyArray<string>) => {
+  assertKnown(service, options, ["node", "partitions", "schema", "timeout", ...others])
   const { partitions, schema = "synod_actors" } = options
   const refusal = checkPartitions(partitions)
   if (refusal !== undefined) throw new RangeError(`${service}: ${refusal.detail}`)

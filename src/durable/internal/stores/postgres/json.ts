@@ -1,0 +1,270 @@
+/**
+ * States and collections as `jsonb`, for types with the option `sql`.
+ *
+ * The runtime wraps their rows in an envelope: the byte 3, a length of 4 bytes, that much JSON, and the private bytes.
+ * Triggers on `actors` copy the JSON to two tables, in the same commit. Users add indexes and constraints to these
+ * tables, so any row can be refused. The owner would repeat such a commit forever. So the refusal goes to a third
+ * table, and the commit succeeds.
+ *
+ * These objects have their own version, because a node of 0.3.0 does not start with a store of another version.
+ *
+ * @internal
+ */
+import type { SqlClient } from "@effect/sql/SqlClient"
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import * as Schema from "../../../../postgres/schema.js"
+import { codeOf, identifier, quoted, reasonOf } from "../../../../postgres/sql.js"
+import { ActorStoreError } from "../types.js"
+import { failure } from "./store.js"
+
+/** Creates what is missing, and copies the rows that are older than the triggers. Continues an interrupted attempt. */
+export const prepareJson = (sql: SqlClient, name: string): Effect.Effect<void, ActorStoreError> =>
+  Effect.gen(function*() {
+    const schema = identifier(name)
+    yield* bounded(Schema.prepare(sql, layoutOf(name)))
+    while ((yield* bounded(sql.unsafe(`SELECT 1 FROM ${schema}.json_backfill`))).length > 0) {
+      yield* bounded(sql.unsafe(`CALL ${schema}.backfill_json()`))
+    }
+  }).pipe(Effect.catchTags({
+    Refusal: ({ detail }) => new ActorStoreError({ detail: `PostgreSQL, the option sql: ${detail}` }),
+    SqlError: explained
+  }))
+
+const bounded = <A, E>(request: Effect.Effect<A, E>): Effect.Effect<A, ActorStoreError | E> =>
+  Effect.timeoutFail(request, {
+    duration: "30 seconds",
+    onTimeout: () => new ActorStoreError({ detail: "PostgreSQL, the option sql: no answer within 30 seconds" })
+  })
+
+const explained = (error: SqlError): ActorStoreError =>
+  codeOf(error) !== "42501" ? failure(error) : new ActorStoreError({
+    detail: `PostgreSQL, the option sql: ${reasonOf(error)}; ` +
+      "let the owner of the tables run PostgresActorStore.migrate({ sql: true })"
+  })
+
+/** Commits queue behind a request for a lock. Autovacuum gives way after one second. */
+const lockTimeout = "SET LOCAL lock_timeout = '2s'"
+
+const layoutOf = (name: string): Schema.Layout => {
+  const schema = identifier(name)
+  return {
+    schema: name,
+    version: `${schema}.json_version`,
+    tables: [`${schema}.actors`],
+    migrations: [[
+      lockTimeout,
+      ...tables(schema),
+      `CREATE TYPE ${schema}.json_change AS (partition int, row_key text COLLATE "C", utf8 bytea)`,
+      parse(schema),
+      write(schema),
+      copy(schema),
+      trigger(schema),
+      backfill(schema),
+      ...views(schema),
+      `REVOKE ALL ON FUNCTION ${schema}.on_actors_changed FROM PUBLIC`,
+      `GRANT SELECT ON ${schema}.json_version, ${schema}.json_backfill TO PUBLIC` // all that a later start reads
+    ]]
+  }
+}
+
+/** Two ids can look equal in JSON, and an id can be too long for a B-tree. So each table has the key of `actors`. */
+const tables = (schema: string): ReadonlyArray<string> => [
+  ...Object.entries({
+    json_states: "generations text[], state jsonb",
+    json_rows: "collection text, generation text, key jsonb, value jsonb",
+    json_errors: "collection text, key jsonb, error text, is_stale boolean"
+  }).map(([table, columns]) =>
+    `CREATE TABLE ${schema}.${table} (
+      partition int, row_key text COLLATE "C", type text, id text, ${columns}, PRIMARY KEY (partition, row_key)
+    ) WITH (fillfactor = 80, vacuum_truncate = false, autovacuum_vacuum_scale_factor = 0.05)`
+  ),
+  `CREATE INDEX ON ${schema}.json_states (type)`,
+  `CREATE INDEX ON ${schema}.json_states USING hash (id)`,
+  `CREATE INDEX ON ${schema}.json_rows (generation, partition)`,
+  `CREATE TABLE ${schema}.json_backfill (partition int PRIMARY KEY, after text COLLATE "C" NOT NULL)`,
+  `INSERT INTO ${schema}.json_backfill VALUES (-1, '')`
+]
+
+/** Expressions over the column `value`, which fail for no bytes. A slice does not read the rest of a large value. */
+const hasEnvelope = "substring(value FOR 1) = decode('03', 'hex')"
+const utf8 =
+  "substring(value FROM 6 FOR ('x' || encode(substring(value FROM 2 FOR 4), 'hex'))::bit(32)::int & 1073741823)"
+
+const isOfCollection = "starts_with(c.row_key, '%r/')"
+
+const plpgsql = (head: string, body: string): string => `CREATE ${head} LANGUAGE plpgsql AS ${quoted(body)}`
+
+const parse = (schema: string): string =>
+  plpgsql(
+    `FUNCTION ${schema}.json_or_null(utf8 bytea) RETURNS jsonb STABLE`,
+    `BEGIN RETURN convert_from(utf8, 'UTF8')::jsonb;
+    EXCEPTION WHEN data_exception OR program_limit_exceeded THEN RETURN NULL;
+    END`
+  )
+
+/** A change without JSON deletes. Subqueries, unlike joins, look up each key also in a table that was empty. */
+const write = (schema: string): string => {
+  const stored = (table: string) => `${schema}.${table} WHERE partition = c.partition AND row_key = c.row_key`
+  const remove = (table: string, condition: string) =>
+    `DELETE FROM ${schema}.${table} WHERE ctid = ANY(ARRAY(
+      SELECT (SELECT ctid FROM ${stored(table)}) FROM unnest(changes) AS c WHERE ${condition}
+    ));`
+  const update = (table: string, condition: string, own: Record<string, string>) => {
+    const columns = { type: "doc->>'type'", id: "doc->>'id'", ...own }
+    const names = (prefix: string) => Object.keys(columns).map((name) => prefix + name).join(", ")
+    return `IF EXISTS (SELECT FROM unnest(changes) AS c WHERE ${condition}) THEN
+      ${remove(table, `${condition} AND utf8 IS NULL`)}
+      INSERT INTO ${schema}.${table} (partition, row_key, ${names("")})
+      SELECT * FROM (
+        SELECT partition, row_key, ${Object.values(columns).join(", ")} FROM (
+          SELECT partition, row_key, convert_from(utf8, 'UTF8')::jsonb AS doc FROM unnest(changes) AS c
+          WHERE ${condition} AND utf8 IS NOT NULL OFFSET 0
+        ) AS parsed OFFSET 0
+      ) AS c(partition, row_key, ${names("")})
+      WHERE (SELECT (${names("")}) IS DISTINCT FROM (${names("c.")}) FROM ${stored(table)}) IS NOT FALSE
+      ON CONFLICT (partition, row_key) DO UPDATE SET (${names("")}) = (${names("excluded.")});
+    END IF;`
+  }
+  const states = update("json_states", `NOT ${isOfCollection}`, {
+    generations: "ARRAY(SELECT jsonb_array_elements_text(doc->'generations'))",
+    state: "doc->'state'"
+  })
+  const rows = update("json_rows", isOfCollection, {
+    collection: "doc->>'collection'",
+    generation: "doc->>'generation'",
+    key: "doc->'key'",
+    value: "doc->'value'"
+  })
+  // Returns the reason if it has refused all changes. An error that passes fails the commit, which is repeated.
+  return plpgsql(
+    `FUNCTION ${schema}.write_json(changes ${schema}.json_change[]) RETURNS text`,
+    `BEGIN ${states} ${rows} ${remove("json_errors", "true")}
+      RETURN NULL;
+    EXCEPTION
+      WHEN transaction_rollback OR lock_not_available OR insufficient_resources THEN RAISE;
+      WHEN OTHERS OR assert_failure THEN RETURN left(SQLERRM, 1000);
+    END`
+  )
+}
+
+/**
+ * All changes share one subtransaction, and halving finds those that are refused. Such a row is written without its
+ * last field, which is the state or the value. If that fails it is deleted. If that fails too, the views hide it.
+ */
+const copy = (schema: string): string =>
+  plpgsql(
+    `FUNCTION ${schema}.copy_json(changes ${schema}.json_change[]) RETURNS void`,
+    `DECLARE
+      reason text := ${schema}.write_json(changes);
+      half int := cardinality(changes) / 2;
+      c ${schema}.json_change; field bytea; head jsonb; is_kept boolean := false;
+    BEGIN
+      IF reason IS NULL THEN RETURN; END IF;
+      IF half > 0 THEN
+        PERFORM ${schema}.copy_json(changes[:half]), ${schema}.copy_json(changes[half + 1:]);
+        RETURN;
+      END IF;
+      c := changes[1];
+      field := CASE WHEN ${isOfCollection} THEN ',"value":'::bytea ELSE ',"state":' END;
+      c.utf8 := substring(c.utf8 FROM 0 FOR position(field IN c.utf8)) || '}'::bytea;
+      head := ${schema}.json_or_null(c.utf8);
+      IF ${schema}.write_json(ARRAY[c]) IS NOT NULL THEN
+        c.utf8 := NULL;
+        is_kept := ${schema}.write_json(ARRAY[c]) IS NOT NULL;
+      END IF;
+      DELETE FROM ${schema}.json_errors WHERE partition = c.partition AND row_key = c.row_key;
+      INSERT INTO ${schema}.json_errors
+      VALUES (c.partition, c.row_key, head->>'type', head->>'id', head->>'collection', head->'key', reason, is_kept);
+    END`
+  )
+
+/**
+ * It has the rights of its owner, because running nodes have none on the new tables. A deferred constraint would fail
+ * at the commit, where nothing catches it.
+ */
+const trigger = (schema: string): string => {
+  const keys = (rows: string) => `SELECT partition, key FROM ${rows} WHERE ${hasEnvelope}`
+  const written = `ARRAY(SELECT (partition, key, ${utf8})::${schema}.json_change FROM new_rows WHERE ${hasEnvelope})`
+  const gone = (query: string) => `ARRAY(SELECT (partition, key, NULL)::${schema}.json_change FROM (${query}) AS gone)`
+  return plpgsql(
+    `FUNCTION ${schema}.on_actors_changed() RETURNS trigger SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+      SET enable_seqscan = off SET jit = off`,
+    `DECLARE changes ${schema}.json_change[];
+    BEGIN
+      CASE TG_OP
+        WHEN 'INSERT' THEN changes := ${written};
+        WHEN 'UPDATE' THEN changes := ${gone(`${keys("old_rows")} EXCEPT ${keys("new_rows")}`)} || ${written};
+        WHEN 'DELETE' THEN changes := ${gone(keys("old_rows"))};
+      END CASE;
+      IF cardinality(changes) > 0 THEN
+        SET CONSTRAINTS ALL IMMEDIATE;
+        PERFORM ${schema}.copy_json(changes);
+      END IF;
+      RETURN NULL;
+    END`
+  )
+}
+
+/**
+ * The first call creates the triggers. Each later one copies a page under the lock of its partition, and the last one
+ * deletes the cursor. A procedure commits before it answers, so a paused node keeps no lock that a commit needs.
+ */
+const backfill = (schema: string): string => {
+  const [before, after] = ["OLD TABLE old_rows", "NEW TABLE new_rows"]
+  const triggers = Object.entries({ insert: after, update: `${before} ${after}`, delete: before }).map((
+    [event, rows]
+  ) =>
+    `CREATE TRIGGER json_${event} AFTER ${event} ON ${schema}.actors REFERENCING ${rows}
+      FOR EACH STATEMENT EXECUTE FUNCTION ${schema}.on_actors_changed();`
+  )
+  return plpgsql(
+    `PROCEDURE ${schema}.backfill_json()`,
+    `DECLARE number int; first_key text; last_key text; changes ${schema}.json_change[];
+    BEGIN
+      COMMIT;
+      SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+      ${lockTimeout}; SET LOCAL enable_sort = off; SET LOCAL enable_seqscan = off; SET LOCAL jit = off;
+      SET CONSTRAINTS ALL IMMEDIATE;
+      SELECT partition, after INTO number, first_key FROM ${schema}.json_backfill FOR UPDATE;
+      IF number = -1 THEN ${triggers.join("\n")} END IF;
+      PERFORM FROM ${schema}.partitions WHERE partition = number FOR NO KEY UPDATE;
+      SELECT max(key), array_agg((partition, key, ${utf8})::${schema}.json_change) FILTER (WHERE ${hasEnvelope})
+      INTO last_key, changes FROM (
+        SELECT *, sum(octet_length(value)) OVER (ORDER BY key) - octet_length(value) AS spent FROM ${schema}.actors
+        WHERE partition = number AND key > first_key ORDER BY key LIMIT 1000
+      ) AS page WHERE spent < 1048576;
+      IF changes IS NOT NULL THEN PERFORM ${schema}.copy_json(changes); END IF;
+      IF last_key IS NULL THEN SELECT min(partition) INTO number FROM ${schema}.actors WHERE partition > number; END IF;
+      IF number IS NULL THEN DELETE FROM ${schema}.json_backfill;
+      ELSE UPDATE ${schema}.json_backfill SET partition = number, after = coalesce(last_key, '');
+      END IF;
+      COMMIT;
+    END`
+  )
+}
+
+/** A row of a collection counts while its actor lists its generation. Each partition reports whether it is complete. */
+const views = (schema: string): ReadonlyArray<string> => {
+  const isCurrent = (row: string) =>
+    `NOT EXISTS (SELECT FROM ${schema}.json_errors AS e
+      WHERE e.is_stale AND e.partition = ${row}.partition AND e.row_key = ${row}.row_key)`
+  return [
+    `CREATE VIEW ${schema}.actor_states AS
+      SELECT type, id, state FROM ${schema}.json_states AS s WHERE ${isCurrent("s")}`,
+    `CREATE VIEW ${schema}.actor_rows AS
+      SELECT s.type, s.id, r.collection, r.key, r.value FROM ${schema}.json_states AS s JOIN ${schema}.json_rows AS r
+        ON r.partition = s.partition AND r.generation = ANY(s.generations) AND r.type = s.type AND r.id = s.id
+      WHERE ${isCurrent("s")} AND ${isCurrent("r")}`,
+    `CREATE VIEW ${schema}.actor_errors AS
+      SELECT type, id, collection, key, error, partition, row_key FROM ${schema}.json_errors`,
+    `CREATE VIEW ${schema}.actor_types AS
+      SELECT doc->>'type' AS type,
+        count(*) FILTER (WHERE doc->'isComplete' = 'true') = (SELECT count(*) FROM ${schema}.partitions)
+          AND NOT EXISTS (SELECT FROM ${schema}.json_backfill) AS is_complete
+      FROM ${schema}.counters, ${schema}.json_or_null(${utf8}) AS doc
+      WHERE partition = ANY(ARRAY(SELECT partition FROM ${schema}.partitions))
+        AND key > '~derived/' AND key < '~derived0' AND ${hasEnvelope}
+      GROUP BY key, 1`
+  ]
+}
