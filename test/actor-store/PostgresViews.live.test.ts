@@ -1,0 +1,146 @@
+/** What SQL sees of running actors with the option `sql`. */
+import { PgClient } from "@effect/sql-pg/PgClient"
+import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import { Effect, Layer, Schedule, Schema, Stream } from "effect"
+import { isDeepStrictEqual } from "node:util"
+import { Actor, ActorArchive, DurableActor, DurableActors, Network } from "synod"
+import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
+import { client } from "../services/shared-log/postgres.js"
+import { quiet } from "../services/support.js"
+
+class Hold
+  extends Actor.Request("Hold", { payload: { seat: Schema.Int, buyer: Schema.String }, success: Schema.Void })
+{}
+class Clear extends Actor.Request("Clear", { payload: {}, success: Schema.Void }) {}
+class Close extends Actor.Request("Close", { payload: {}, success: Schema.Void }) {}
+
+const showOf = (sql: boolean) =>
+  DurableActor.make("Show", {
+    messages: [Hold, Clear, Close],
+    state: Schema.Struct({ last: Schema.String }),
+    initial: () => ({ last: "" }),
+    collections: { seats: DurableActor.map(Schema.Int, Schema.String) },
+    sql
+  })
+
+const timing = { handoverTimeout: 20, lostAfter: "2 seconds" } as const
+
+const host = (sql: boolean) =>
+  DurableActors.layer([
+    showOf(sql).on((self) => ({
+      Hold: (_, { buyer, seat }) => {
+        self.collections.seats.set(seat, buyer)
+        return Actor.reply(undefined, { last: buyer })
+      },
+      Clear: (state) => {
+        self.collections.seats.clear()
+        return Actor.reply(undefined, state)
+      },
+      Close: (state) => {
+        self.delete()
+        return Actor.reply(undefined, state)
+      }
+    }))
+  ], timing)
+
+const Show = showOf(true)
+const ask = (id: string, message: Clear | Close | Hold) =>
+  Effect.flatMap(DurableActor.ref(Show, id), (show) => DurableActor.ask(show, message))
+const hold = (id: string, seat: number, buyer: string) => ask(id, new Hold({ seat, buyer }))
+
+const query = (text: string) =>
+  Effect.flatMap(PgClient, (sql) => Effect.map(sql.unsafe(text), (rows) => rows.map(Object.values)))
+
+/** The states, and then the seats. */
+const seen = (schema: string) =>
+  Effect.zipWith(
+    query(`SELECT id, state FROM ${schema}.actor_states ORDER BY 1`),
+    query(`SELECT id, key, value FROM ${schema}.actor_rows ORDER BY 1, 2`),
+    (states, seats) => [...states, ...seats]
+  )
+
+/** The views may not exist yet. */
+const until = (text: string, rows: unknown) =>
+  Effect.repeat(Effect.orElseSucceed(query(text), () => undefined), {
+    until: (found) => isDeepStrictEqual(found, rows),
+    schedule: Schedule.spaced(20)
+  })
+
+const complete = (schema: string) => until(`TABLE ${schema}.actor_types`, [["Show", true]])
+
+describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false }, () => {
+  let server: Server
+  beforeAll(async () => void (server = await start()))
+  afterAll(() => server?.stop())
+
+  const store = (schema: string) =>
+    PostgresActorStore.layer({ node: "a", schema, partitions: 2 }).pipe(
+      Layer.provide(Network.layerMemory()),
+      Layer.provideMerge(client(server))
+    )
+  const on = (schema: string, sql: boolean) => Effect.provide(Layer.provideMerge(host(sql), store(schema)))
+  const ann = [["a", { last: "ann" }], ["a", 1, "ann"]]
+
+  it.live("shows each answered step", () =>
+    Effect.gen(function*() {
+      yield* complete("steps")
+      yield* hold("a", 1, "ann")
+      expect(yield* seen("steps")).toEqual(ann)
+      yield* ask("a", new Clear())
+      expect(yield* seen("steps")).toEqual([ann[0]])
+      yield* hold("a", 2, "\0\ud800\\u0000😀")
+      const shown = "\ufffd\ufffd\\u0000😀"
+      expect(yield* seen("steps")).toEqual([["a", { last: shown }], ["a", 2, shown]])
+      yield* ask("a", new Close())
+      expect(yield* seen("steps")).toEqual([])
+      yield* until("TABLE steps.json_rows", [])
+    }).pipe(on("steps", true), quiet))
+
+  it.live("keeps the seats of a refused state, and names a refused seat", () =>
+    Effect.gen(function*() {
+      yield* complete("rules")
+      yield* query("CREATE INDEX ON rules.json_states ((state::int))")
+      yield* query("CREATE INDEX ON rules.json_rows ((value::int)) WHERE key = '2'")
+      yield* Effect.all([hold("a", 1, "ann"), hold("a", 2, "bob")])
+      expect(yield* seen("rules")).toEqual([["a", null], ["a", 1, "ann"], ["a", 2, null]])
+      expect(yield* query("SELECT id, key FROM rules.actor_errors ORDER BY 2")).toEqual([["a", 2], ["a", null]])
+    }).pipe(on("rules", true), quiet))
+
+  it.live("is turned on for existing actors, and off again", () =>
+    quiet(Effect.gen(function*() {
+      yield* on("later", false)(hold("a", 1, "ann"))
+      expect(yield* on("later", true)(Effect.zipRight(complete("later"), seen("later")))).toEqual(ann)
+      yield* on("later", false)(
+        Effect.forEach(["json_states", "json_rows", "actor_types"], (name) => until(`TABLE later.${name}`, []))
+      )
+    })))
+
+  it.live("follows a changed Schema without a step", () =>
+    quiet(Effect.gen(function*() {
+      yield* on("changed", true)(Effect.zipRight(complete("changed"), hold("a", 1, "ann")))
+      const next = DurableActor.make("Show", {
+        messages: [],
+        state: Schema.Struct({ buyer: Schema.String }),
+        initial: () => ({ buyer: "" }),
+        collections: { seats: DurableActor.map(Schema.Int, Schema.String) },
+        renamed: { last: "buyer" },
+        removed: ["Hold", "Clear", "Close"],
+        sql: true
+      }).on(() => ({}))
+      const rows = yield* until("SELECT state FROM changed.actor_states", [[{ buyer: "ann" }]]).pipe(
+        Effect.zipRight(complete("changed")),
+        Effect.zipRight(seen("changed")),
+        Effect.provide(Layer.provideMerge(DurableActors.layer([next], timing), store("changed")))
+      )
+      expect(rows).toEqual([["a", { buyer: "ann" }], ann[1]])
+    })))
+
+  it.live("shows an imported archive", () =>
+    quiet(Effect.gen(function*() {
+      yield* on("source", true)(Effect.zipRight(complete("source"), hold("a", 1, "ann")))
+      const archive = yield* Effect.provide(Stream.runCollect(ActorArchive.exportStream), store("source"))
+      yield* Effect.provide(ActorArchive.importStream(Stream.fromIterable(archive)), store("target"))
+      expect(yield* on("target", true)(Effect.zipRight(complete("target"), seen("target")))).toEqual(ann)
+    })))
+})
