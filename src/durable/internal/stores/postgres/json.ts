@@ -13,6 +13,8 @@
 import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
 import * as Schema from "../../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../../postgres/sql.js"
 import { ActorStoreError } from "../types.js"
@@ -22,7 +24,8 @@ import { failure } from "./store.js"
 export const prepareJson = (sql: SqlClient, name: string): Effect.Effect<void, ActorStoreError> =>
   Effect.gen(function*() {
     const schema = identifier(name)
-    yield* bounded(Schema.prepare(sql, layoutOf(name)))
+    // the store has logged the warnings about the server, and a host repeats this call
+    yield* bounded(Logger.withMinimumLogLevel(Schema.prepare(sql, layoutOf(name)), LogLevel.Error))
     while ((yield* bounded(sql.unsafe(`SELECT 1 FROM ${schema}.json_backfill`))).length > 0) {
       yield* bounded(sql.unsafe(`CALL ${schema}.backfill_json()`))
     }
