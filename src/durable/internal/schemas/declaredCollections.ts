@@ -45,7 +45,7 @@ export const collectionsProblem = (declared: Declared): string | undefined => {
   }
   for (const [name, schemas] of Object.entries(collections)) {
     if (!/^\p{L}[\p{L}\p{N}_-]{0,63}$/u.test(name)) {
-      return `the name of a collection has a letter and up to 63 letters, digits, _ or -, got ${JSON.stringify(name)}`
+      return `the name of a collection is a word of up to 64 characters without a dot, got ${JSON.stringify(name)}`
     }
     if (!Schema.isSchema(schemas?.key) || !Schema.isSchema(schemas.value)) {
       return `the collection ${name} must be DurableActor.map(key, value), with two Schemas`
