@@ -29,7 +29,14 @@ import * as Schema from "effect/Schema"
 import type { Edition } from "../codec/description/editions.js"
 import { edition } from "../edition/Schemas.js"
 import { InvalidDescription } from "../network/SchemaChange.js"
-import { type Difference, differencesOf, editionWarnings, type Level } from "./internal/deploys/verdicts.js"
+import {
+  type Difference,
+  differencesOf,
+  editionWarnings,
+  type Indexes,
+  indexNotes,
+  type Level
+} from "./internal/deploys/verdicts.js"
 import { textOf } from "./internal/errors.js"
 import { typeOf } from "./internal/schemas/ActorType.js"
 import { type Chain, editsPart, sideOf } from "./internal/schemas/manifests.js"
@@ -71,7 +78,13 @@ const Stage = Schema.Struct({
 const Stored = Schema.Struct({
   synod: Schema.Literal("actors/1"),
   effect: Schema.Literal(3, 4),
-  types: Schema.Array(Schema.Struct({ name: Schema.String, stages: Schema.NonEmptyArray(Stage) }))
+  types: Schema.Array(
+    Schema.Struct({
+      name: Schema.String,
+      stages: Schema.NonEmptyArray(Stage),
+      indexes: Schema.optional(Schema.Array(Schema.Tuple(Schema.String, Schema.String)))
+    })
+  )
 })
 
 /**
@@ -85,6 +98,7 @@ export const describe = (types: ReadonlyArray<Type<never>>): Description => ({
   effect: edition,
   types: types.toSorted((a, b) => a.name < b.name ? -1 : 1).map(({ declared, name }) => ({
     name,
+    ...declared.indexes && { indexes: typeOf(declared).indexes.map((index) => [index.name, index.fingerprint]) },
     stages: typeOf(declared).chain.map(({ messageVersion, parts, version }) => ({
       version,
       messageVersion,
@@ -95,7 +109,12 @@ export const describe = (types: ReadonlyArray<Type<never>>): Description => ({
 
 type Release = ReadonlyArray<Type<never>> | Description | string
 
-const chainsOf = (release: Release): readonly [ReadonlyMap<string, Chain>, Edition] => {
+interface Described {
+  readonly chain: Chain
+  readonly indexes: Indexes
+}
+
+const chainsOf = (release: Release): readonly [ReadonlyMap<string, Described>, Edition] => {
   const read = () => {
     const json: unknown = typeof release === "string"
       ? JSON.parse(release.replace(/^\uFEFF/, ""))
@@ -105,14 +124,14 @@ const chainsOf = (release: Release): readonly [ReadonlyMap<string, Chain>, Editi
     if (!Schema.is(Stored)(json)) {
       throw new TypeError("expected an array of types, or the result of ActorChange.describe")
     }
-    const chains = new Map(json.types.map(({ name, stages }) => {
+    const chains = new Map(json.types.map(({ indexes, name, stages }) => {
       const chain = stages.map(({ parts, ...versions }) => ({
         ...versions,
         type: name,
         parts: parts.map(({ is, part }) => [part, JSON.stringify(is)] as const)
       }))
       for (const stage of chain) for (const [part] of stage.parts) if (part !== editsPart) sideOf(stage, part)
-      return [name, chain] as const
+      return [name, { chain, indexes: new Map(indexes) }] as const
     }))
     return [chains, json.effect] as const
   }
@@ -133,7 +152,12 @@ export const check = (before: Release, after: Release): Verdict => {
   const differences = [...new Set([...earlier.keys(), ...later.keys()])]
     .flatMap((name) => {
       const [old, next] = [earlier.get(name), later.get(name)]
-      return [...differencesOf(name, old, next), ...old && next ? editionWarnings([old[0]!, from], [next[0]!, to]) : []]
+      const found = differencesOf(name, old?.chain, next?.chain)
+      return old === undefined || next === undefined ? found : [
+        ...found,
+        ...indexNotes(name, old.indexes, next.indexes),
+        ...editionWarnings([old.chain[0]!, from], [next.chain[0]!, to])
+      ]
     })
     .sort((a, b) => levels.indexOf(a.verdict) - levels.indexOf(b.verdict))
   return { _tag: differences[0]?.verdict ?? "Safe", differences }

@@ -11,8 +11,7 @@ import { readable } from "../rows/listings.js"
 import { collectionRow, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
 import { nameOf } from "../runtime/Waits.js"
-import { type Entry, entryOf } from "../schemas/ActorType.js"
-import { jsonIn } from "../schemas/manifests.js"
+import { type Entry, entryOf, rowName } from "../schemas/ActorType.js"
 import type { Subject } from "../steps/Draft.js"
 import type { ActorStoreError } from "../stores/types.js"
 import type { Stored } from "./RowCache.js"
@@ -74,11 +73,9 @@ export class RowCodec {
       const [own, map] = type.check("collection", this.name, given)
       return { map, own, carried: carriers.load(stored, own.bytes) }
     } catch (error) {
-      const [key = ""] = readable(() => {
-        const json = jsonIn((format ?? type).manifest, "collection", stored)!
-        return `${JSON.stringify(entryOf(JSON.parse(json))[0])} `
+      throw new TypeError(`${rowName((format ?? type).manifest, stored)} cannot be read: ${textOf(error)}`, {
+        cause: error
       })
-      throw new TypeError(`the row ${key}of ${this.name} cannot be read: ${textOf(error)}`, { cause: error })
     }
   }
 

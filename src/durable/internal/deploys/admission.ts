@@ -1,12 +1,13 @@
 /**
  * Decides whether a release may host actors, and records it. Only stored values bind it. It reads them only if its Schemas
- * may refuse one that the hosts before it accept, so a usual start reads no actor.
+ * may refuse one that the hosts before it accept, so a usual start reads no actor and no row.
  *
  * | a release that | is refused if |
  * |---|---|
  * | has started last, and alone | never |
- * | is new | it cannot read a state or a stored message that a running host or the last one can |
- * | has served before, or brings a migration | it cannot read most states of a type |
+ * | is new | it cannot read a state, a row or a stored message that a running host or the last one can |
+ * | has served before, or brings a migration | it cannot read most states of a type, or most rows of a collection |
+ * | has keys of another type in a collection | a row or a running host has the former ones |
  * | has dropped a line of `renamed` | a stored value needs it |
  */
 import * as Effect from "effect/Effect"
@@ -15,13 +16,13 @@ import { isUnsafe } from "../../../codec/translation/differences.js"
 import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { IncompatibleActor, textOf } from "../errors.js"
-import { rowsOf, statesOf, storedMessages } from "../rows/listings.js"
+import { contentsOf, type Owned, rowsOf, statesOf, storedMessages } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { hashed, part, unescaped } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
 import { hostsIn } from "../runtime/Membership.js"
 import { nameOf as actorName } from "../runtime/Waits.js"
-import type { ActorType } from "../schemas/ActorType.js"
+import { type ActorType, rowName } from "../schemas/ActorType.js"
 import { rowOfFormat, rowOfRank } from "../schemas/Formats.js"
 import {
   ageOf,
@@ -29,48 +30,77 @@ import {
   type Chain,
   editsOf,
   findingsBetween,
+  hasGap,
+  hasRemoved,
+  isState,
   kindOf,
   nameOf,
   partOf,
   prefixOf,
-  readerIn
+  readerIn,
+  sideOf,
+  stateKindOf,
+  statePartsOf,
+  tagIn
 } from "../schemas/manifests.js"
+import { gapAdvice, keyAdvice, refusesKeys } from "../schemas/rowChanges.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { lostRenames, valuesOf } from "./lostRenames.js"
 import type { Release } from "./Releases.js"
 
 type Failure = ActorStoreError | IncompatibleActor
 
-/** The number of states of each partition that a rollback looks at. */
+/** The number of states of each partition, and of rows of each collection, that a rollback looks at. */
 const sampleSize = 256
 
-/** Returns what may keep a chain from reading the states of a format. */
-const obstaclesOf = (chain: Chain, written: records.Manifest): ReadonlyArray<string> => {
+const lacks = ([own]: Chain, part: string): boolean => own !== undefined && sideOf(own, part) === undefined
+
+/** Returns what may keep a chain from reading the states of a format, or its rows of a collection. */
+const obstaclesOf = (chain: Chain, written: records.Manifest, part: string): ReadonlyArray<string> => {
+  if (lacks([written], part) || lacks(chain, part)) return []
   const reader = readerIn(chain, "state", written)
-  return reader === undefined
+  return reader === undefined || hasGap(chain, written, part)
     ? ["version"]
-    : findingsBetween(written, reader, "state").filter(isUnsafe).map((one) => `${one.path} ${one.before} ${one.after}`)
+    : findingsBetween(written, reader, part).filter(isUnsafe).map((one) => `${one.path} ${one.before} ${one.after}`)
 }
 
-const migrationOf = ({ declared: { migration } }: ActorType): string => hashed(String(migration?.state))
+/** Whether the keys of a collection have another type in a format. `get` would miss such a row without an error. */
+const hasOtherKeys = ({ manifest }: ActorType, written: records.Manifest, part: string): boolean =>
+  findingsBetween(written, manifest, part).some((one) => one.change === "refused" && refusesKeys(part, one))
+
+const pluralOf = (part: string): string => part === "state" ? "states" : `rows of ${tagIn(part)}`
+
+const migrationOf = ({ declared: { migration } }: ActorType): string =>
+  hashed([String(migration?.state), ...Object.entries({ ...migration?.collections, ...migration?.rows })].join())
 
 const versionAdvice = (type: ActorType, written: records.Manifest): string =>
   ageOf("state", written, type.manifest) === "later"
     ? `Deploy a release with version ${written.version} or a later one.`
     : `Declare a \`migration\` from version ${written.version}, and keep it until DurableActors.migrate has finished.`
 
-/** Says what to write so that a type reads the states of a format, beyond what its `problem` says. */
-const adviceFor = (type: ActorType, written: records.Manifest, problem: string): ReadonlyArray<string> => {
-  const reader = readerIn(type.chain, "state", written)
+/** Says what to write so that a type reads the states or rows of a format, beyond what its `problem` says. */
+const adviceFor = (
+  type: ActorType,
+  written: records.Manifest,
+  part: string,
+  problem: string
+): ReadonlyArray<string> => {
+  const [reader, tag] = [readerIn(type.chain, "state", written), tagIn(part)]
   if (reader === undefined) return [versionAdvice(type, written)]
-  const findings = findingsBetween(written, reader, "state")
+  if (hasGap(type.chain, written, part)) return [gapAdvice(tag)]
+  const findings = findingsBetween(written, reader, part)
+  const texts = findings.filter(isUnsafe).map((one) => adviceOn(one, findings, prefixOf(part)))
   return [
-    ...new Set(
-      findings.filter(isUnsafe).map((one) => adviceOn(one, findings)).filter((text) => !problem.includes(text))
-    ),
-    reader === type.manifest
-      ? "Let the Schema accept the stored values, or raise `version` and declare a `migration`."
-      : "Correct `migration`: its `from` must accept the stored values, and its result must fit the state."
+    ...new Set(texts.filter((text) => !problem.includes(text))),
+    findings.some((one) => refusesKeys(part, one))
+      ? keyAdvice
+      : reader === type.manifest
+      ? `Let the Schema accept the stored values, or raise \`version\` and declare a \`migration${
+        tag && `.rows.${tag}`
+      }\`.`
+      : `Correct \`migration\`: its \`from\` must accept the stored values, and its result must fit ${
+        tag || "the state"
+      }.`
   ]
 }
 
@@ -88,16 +118,20 @@ const rowOfStart = (type: ActorType, last: records.Served | undefined, isAlone: 
 class Admission {
   constructor(private readonly env: Environment, private readonly type: ActorType) {}
 
-  /** Returns the Schemas that wrote a state, and why the type cannot read it. */
-  private attempt({ id, state }: { readonly id: string; readonly state: records.Value }) {
+  /** Returns the Schemas that wrote a state or a row, and why the type cannot read it. */
+  private attempt({ id, state }: Owned) {
     const { env: { formats }, type } = this
     return Effect.map(formats.fetch(type, state), (format) => {
       const written = (format ?? type).manifest
       try {
-        if (format !== undefined) type.read("state", state, format, id)
+        if (format !== undefined) type.read(stateKindOf(state), state, format, id)
+        for (const [name, entries] of state.tag === "" ? type.movedRows(state, format, id) : []) {
+          type.check("collection", name, new Map(entries.slice(0, sampleSize)))
+        }
         return { written, problem: undefined }
       } catch (error) {
-        return { written, problem: `${actorName(type.name, id)} cannot be read: ${textOf(error).replace(/\.$/, "")}.` }
+        const subject = actorName(type.name, id) + (state.tag && `: ${rowName(written, state)}`)
+        return { written, problem: `${subject} cannot be read: ${textOf(error).replace(/\.$/, "")}.` }
       }
     })
   }
@@ -107,26 +141,35 @@ class Admission {
   }
 
   /** Fails at the first value that the release would lose for its callers. */
-  private admitNew(others: ReadonlyArray<Chain>, formats: ReadonlyArray<records.Manifest>) {
+  private admitNew(others: ReadonlyArray<Chain>, formats: ReadonlyArray<records.Manifest>, part: string) {
     const { env, type, type: { chain, name } } = this
-    const store = env.reads.patient
     const isWorse = (written: records.Manifest, obstacle: string) =>
-      others.some((other) => !obstaclesOf(other, written).some((one) => one === obstacle || one === "version"))
-    const suspects = formats.filter((written) => obstaclesOf(chain, written).some((one) => isWorse(written, one)))
-    const states = Stream.runForEach(
-      statesOf(store, name),
-      (actor) =>
-        Effect.flatMap(this.attempt(actor), ({ problem, written }) => {
-          return problem !== undefined && others.some((other) => canRead(other, "state", written, actor.state))
-            ? this.refuse([problem, ...adviceFor(type, written, problem)])
-            : Effect.void
-        })
+      others.some((other) => !obstaclesOf(other, written, part).some((one) => one === obstacle || one === "version"))
+    const suspects = new Set(
+      formats.filter((written) => obstaclesOf(chain, written, part).some((one) => isWorse(written, one))).map(nameOf)
     )
-    if (suspects.length === 0) return Effect.void
+    if (suspects.size === 0) return Effect.void
+    const values = Stream.runForEach(
+      Stream.filter(contentsOf(env.reads.patient, name, tagIn(part)), ({ state }) => suspects.has(state.format)),
+      (one) =>
+        Effect.flatMap(this.attempt(one), ({ problem, written }) =>
+          // a collection that returns finds the rows that were kept under its name
+          problem !== undefined &&
+            others.some((other) => lacks(other, part) || canRead(other, kindOf(part), written, one.state))
+            ? this.refuse([problem, ...adviceFor(type, written, part, problem)])
+            : Effect.void)
+    )
     return Effect.zipRight(
-      Effect.logInfo(`durable actors: the node checks the stored states of ${name} against its Schemas`),
-      states
+      Effect.logInfo(`durable actors: the node checks the stored ${pluralOf(part)} of ${name} against its Schemas`),
+      values
     )
+  }
+
+  /** A running host may store its first row after this check. */
+  private admitKeys(running: ReadonlyArray<Chain>, part: string): Effect.Effect<void, Failure> {
+    return running.some(([other]) => other !== undefined && hasOtherKeys(this.type, other, part))
+      ? this.refuse([`A running host has keys of another type in ${tagIn(part)}.`, keyAdvice])
+      : Effect.void
   }
 
   /** A message that has only lost its class or a field becomes a dead letter, and refuses no start. */
@@ -166,11 +209,14 @@ class Admission {
   }
 
   /** An actor that has not been written since the removal of a field still has its value. */
-  private warnOfReuse(last: Chain): void {
+  private warnOfReuse([last]: Chain, part: string): void {
     const { env: { tasks }, type: { manifest, name } } = this
-    const removed = last[0] === undefined ? [] : editsOf(last[0], "state").removed ?? []
-    for (const { before, fields, path } of removed.length === 0 ? [] : findingsBetween(last[0]!, manifest, "state")) {
-      if (before !== "nothing" || !removed.includes(fields!.join("."))) continue
+    if (last === undefined) return
+    const { removed = [] } = editsOf(last, part)
+    const paths = (removed.length === 0 ? [] : findingsBetween(last, manifest, part))
+      .filter(({ before, fields }) => before === "nothing" && removed.includes(fields!.join(".")))
+      .map(({ path }) => path)
+    for (const path of hasRemoved(last, tagIn(part)) ? [tagIn(part)] : paths) {
       tasks.log(
         `${name} has ${path} again. Unless DurableActors.migrate has run since its removal, some actors have its former value`
       )
@@ -183,13 +229,13 @@ class Admission {
   ): Effect.Effect<void, Failure> {
     const { env: { reads }, type: { chain, name } } = this
     const lines = new Map(formats.map((written) => [nameOf(written), lostRenames(chain, others, formats, written)]))
-    const kinds = new Set([...lines.values()].flatMap((parts) => [...parts.keys()].map(kindOf)))
+    const parts = [...lines.values()].flatMap((ofFormat) => [...ofFormat.keys()])
     return Effect.forEach(
-      kinds,
-      (kind) =>
-        Stream.runForEach(valuesOf(reads.patient, name, kind), ([{ format, tag }, subject]) => {
-          const line = lines.get(format)?.get(partOf(kind, tag))
-          const until = kind === "state" || kind === "message"
+      new Set(parts.map((part) => isState(part) ? part : kindOf(part))),
+      (source) =>
+        Stream.runForEach(valuesOf(reads.patient, name, source), ([{ format, tag }, subject]) => {
+          const line = lines.get(format)?.get(partOf(kindOf(source), tag))
+          const until = isState(source) || source === "message"
             ? "until DurableActors.migrate has finished"
             : "while such values are kept"
           return line === undefined
@@ -232,20 +278,24 @@ class Admission {
   }
 
   /** A few unreadable actors must not keep a team from going back. It also tries a new migration. */
-  private admitMost(): Effect.Effect<void, Failure> {
+  private admitMost(part: string, isMigration: boolean): Effect.Effect<void, Failure> {
     const { env: { reads, tasks }, type } = this
-    const sample = Stream.mapEffect(statesOf(reads.patient, type.name, sampleSize), (actor) => this.attempt(actor))
-    return Effect.flatMap(Stream.runCollect(sample), (all) => {
+    const sampleOf = (tag: string) => contentsOf(reads.patient, type.name, tag, sampleSize)
+    return Effect.gen(this, function*() {
+      const all = yield* Stream.runCollect(Stream.mapEffect(sampleOf(tagIn(part)), (one) => this.attempt(one)))
       const unreadable = [...all].filter(({ problem }) => problem !== undefined)
-      const [first] = unreadable
-      if (first === undefined) return Effect.void
-      const count = `Of ${all.length} states that were read, ${unreadable.length} cannot be used.`
-      const text = [count, first.problem!, ...adviceFor(type, first.written, first.problem!)]
-      return 2 * unreadable.length > all.length
-        ? this.refuse(text)
-        : Effect.sync(() =>
-          tasks.log(`this release refuses some actors of ${type.name}, and keeps their data. ${text.join(" ")}`)
-        )
+      const misplaced = unreadable.find(({ written }) => hasOtherKeys(type, written, part))
+      const first = misplaced ?? unreadable[0]
+      if (first === undefined) return
+      const count = `Of ${all.length} ${pluralOf(part)} that were read, ${unreadable.length} cannot be used.`
+      const text = [count, first.problem!, ...adviceFor(type, first.written, part, first.problem!)]
+      // most rows of a collection that is hardly used are still few
+      const actors = isMigration || part === "state" ? 0 : yield* Stream.runCount(Stream.take(sampleOf(""), sampleSize))
+      if (misplaced !== undefined || 2 * unreadable.length > Math.max(all.length, actors)) {
+        return yield* this.refuse(text)
+      }
+      const what = part === "state" ? "actors" : "rows"
+      tasks.log(`this release refuses some ${what} of ${type.name}, and keeps their data. ${text.join(" ")}`)
     })
   }
 
@@ -267,15 +317,19 @@ class Admission {
 
       const others: Array<Chain> = [yield* manifestsOf(last?.formats ?? names.slice(-1))]
       for (const release of running) others.push(release.get(type.name)?.chain ?? [])
+      const parts = statePartsOf(type.manifest).toReversed() // the state comes first
       if (!hasServed) {
-        yield* this.admitNew(others, stored)
+        for (const part of parts) yield* this.admitNew(others, stored, part)
         yield* this.admitMessages(others, stored)
-        this.warnOfReuse(others[0]!)
+        for (const part of parts) this.warnOfReuse(others[0]!, part)
       }
       const isMigration = type.chain.length > 1 &&
         others.some((other) => (other[0]?.version ?? Infinity) < type.manifest.version)
-      if (isMigration || (hasServed && stored.some((written) => obstaclesOf(type.chain, written).length > 0))) {
-        yield* this.admitMost()
+      for (const part of parts) {
+        if (isMigration || (hasServed && stored.some((written) => obstaclesOf(type.chain, written, part).length > 0))) {
+          yield* this.admitMost(part, isMigration)
+        }
+        yield* this.admitKeys(others.slice(1), part)
       }
       yield* this.admitRenames(others, stored)
       yield* this.admitVersion(starts)

@@ -1,7 +1,7 @@
 /** Finds the lines of `renamed` that a release has dropped too early. A field would get its default, and hide its value. */
 import * as Stream from "effect/Stream"
 import { isUndeclared, namesIn } from "../../../codec/translation/edits.js"
-import { readable, rowsOf, statesOf, storedMessages } from "../rows/listings.js"
+import { contentsOf, readable, rowsOf, storedMessages } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { part as escaped } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
@@ -10,11 +10,12 @@ import {
   editsOf,
   editsPart,
   findingsBetween,
-  type Kind,
+  isState,
   kindOf,
   prefixOf,
   readerIn,
-  sideOf
+  sideOf,
+  tagIn
 } from "../schemas/manifests.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
 
@@ -55,20 +56,27 @@ export const lostRenames = (
   written: records.Manifest
 ): ReadonlyMap<string, string> =>
   new Map(written.parts.flatMap(([part]) => {
-    const line = part === editsPart ? undefined : lineFor(chain, history, written, part)
+    const isUnread = part === editsPart || (isState(part) && sideOf(chain[0]!, part) === undefined)
+    const line = isUnread ? undefined : lineFor(chain, history, written, part)
     const isKnown = (other: Chain) =>
       other[0] !== undefined && sideOf(other[0], part) !== undefined &&
       lineFor(other, history, written, part) === undefined
     return line !== undefined && others.some(isKnown) ? [[part, line] as const] : []
   }))
 
-/** Lists the stored values of one kind, and says what each is. The keys of all types share a table. */
+/** Lists the stored values of one kind or one collection, and says what each is. The keys of all types share a table. */
 export const valuesOf = (
   store: ActorStoreService,
   type: string,
-  kind: Kind
+  part: string
 ): Stream.Stream<readonly [records.Value, string], ActorStoreError> => {
-  if (kind === "state") return Stream.map(statesOf(store, type), ({ id, state }) => [state, nameOf(type, id)])
+  const [kind, tag] = [kindOf(part), tagIn(part)]
+  if (isState(part)) {
+    return Stream.map(
+      contentsOf(store, type, tag),
+      ({ id, state }) => [state, (tag && `A row of ${tag} of `) + nameOf(type, id)]
+    )
+  }
   if (kind === "message") {
     return Stream.map(
       storedMessages(store),

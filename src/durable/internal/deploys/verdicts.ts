@@ -11,13 +11,17 @@ import {
   editsOf,
   editsPart,
   findingsBetween,
+  hasGap,
   hasRemoved,
+  isState,
   type Kind,
   kindOf,
   prefixOf,
   readerIn,
-  sideOf
+  sideOf,
+  tagIn
 } from "../schemas/manifests.js"
+import { gapAdvice, keyAdvice, refusesKeys } from "../schemas/rowChanges.js"
 
 /**
  * - `Safe`: you can deploy the release, and go back.
@@ -86,9 +90,10 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
         `${one.path} was declared as removed, and what has not been written since still has its former value. ` +
           "Take another name, or run DurableActors.migrate and deploy a release without that line first."
       )
-    } else if (isUnsafe(one)) add("NeedsMigration", one, `${text} ${remedies[kind]}`)
-    else if (isUndeclared(one) && (kind === "state" || kind === "message")) add("NeedsMigration", one, text)
-    else if (one.change === "skipped" && kind === "state") {
+    } else if (refusesKeys(part, one)) add("NeedsMigration", one, `${text} ${keyAdvice}`)
+    else if (isUnsafe(one)) add("NeedsMigration", one, `${text} ${remedies[kind]}`)
+    else if (isUndeclared(one) && (isState(kind) || kind === "message")) add("NeedsMigration", one, text)
+    else if (one.change === "skipped" && isState(kind)) {
       add("OneWay", one, `${one.path} is declared as removed: each write deletes its value.`)
     } else if (one.change !== "widened") add("Safe", one, differenceOf(one).message)
   }
@@ -104,7 +109,7 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
         : consequences[kind]
       const what = one.before === "nothing" || one.before === "optional" ? "be missing" : `be ${one.before}`
       add(verdict, one, `${subject} can ${what}, which the earlier release does not accept. ${consequence}`)
-    } else if (one.change === "skipped" && kind === "state" && one.path.includes("[]")) {
+    } else if (one.change === "skipped" && isState(kind) && one.path.includes("[]", prefix.length)) {
       add(
         "Safe",
         one,
@@ -120,7 +125,7 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
   }
   for (const [former, present] of Object.entries(known)) {
     if (Object.hasOwn(editsOf(after, part).renamed ?? {}, former)) continue
-    const isKept = kind !== "state" && kind !== "message"
+    const isKept = !isState(kind) && kind !== "message"
     const advice = isKept ? "Stored events and answers keep their names, so keep the line." : afterMigrate
     note(
       isKept ? "NeedsMigration" : "Safe",
@@ -136,12 +141,40 @@ const afterMigrate =
 const partsOf = ({ parts }: Manifest): ReadonlyArray<string> =>
   parts.map(([name]) => name).filter((name) => name !== editsPart)
 
+const compareCollection = (before: Manifest, chain: Chain, part: string, note: Note): void => {
+  const [after, name, reader] = [chain[0]!, tagIn(part), readerIn(chain, "collection", before)]
+  const add = (verdict: Level, text: string) => note(verdict, name, `The collection ${name} ${text}`)
+  if (sideOf(before, part) === undefined && hasRemoved(before, name)) {
+    add(
+      "NeedsMigration",
+      "was declared as removed, and actors may still have its former rows. " +
+        "Take another name, or run DurableActors.migrate and deploy a release without that line first."
+    )
+  } else if (sideOf(before, part) === undefined) {
+    add("Safe", "is new. The earlier release keeps its rows, and cannot delete an actor that has some.")
+  } else if (hasGap(chain, before, part)) note("NeedsMigration", name, gapAdvice(name))
+  else if (sideOf(after, part) !== undefined) {
+    if (reader !== undefined) comparePart(before, reader, part, note)
+  } else if (chain.some((stage) => hasRemoved(stage, name))) {
+    add("OneWay", "is declared as removed: DurableActors.migrate deletes its rows.")
+  } else {
+    add(
+      "NeedsMigration",
+      "is gone. Its rows stay, and their actors cannot be deleted. A collection cannot get another name. " +
+        `Keep it, or write \`removed: [${JSON.stringify(name)}]\` to delete its rows for good.`
+    )
+  }
+}
+
 const compareParts = (before: Manifest, chain: Chain, note: Note): void => {
   const after = chain[0]!
+  for (const part of new Set([before, after].flatMap(partsOf))) {
+    if (kindOf(part) === "collection") compareCollection(before, chain, part, note)
+  }
   for (const part of partsOf(before)) {
-    const [kind, tag] = [kindOf(part), part.slice(part.indexOf(" ") + 1)]
+    const [kind, tag] = [kindOf(part), tagIn(part)]
     const reader = readerIn(chain, kind, before)
-    if (reader === undefined) continue
+    if (reader === undefined || kind === "collection") continue
     if (sideOf(reader, part) !== undefined) comparePart(before, reader, part, note)
     else if (kind === "message") {
       const line = `\`removed: [${JSON.stringify(tag)}]\``
@@ -199,6 +232,19 @@ export const differencesOf = (
   }
   return [...found.values()]
 }
+
+/** The fingerprints of the indexes of a type, by their names. */
+export type Indexes = ReadonlyMap<string, string>
+
+export const indexNotes = (type: string, before: Indexes, after: Indexes): ReadonlyArray<Difference> =>
+  [...new Set([...before.keys(), ...after.keys()])].filter((name) => before.get(name) !== after.get(name)).map(
+    (name) => {
+      const text = after.has(name)
+        ? `${before.has(name) ? "has changed" : "is new"}: its queries are refused until all hosts have built it`
+        : "is gone: the queries of the earlier release are refused"
+      return { type, path: "", verdict: "Safe", message: `${type}: The index ${name} ${text}.` }
+    }
+  )
 
 /** Returns what may behave differently because the releases run on different editions of Effect. */
 export const editionWarnings = (

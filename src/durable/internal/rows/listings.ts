@@ -7,7 +7,8 @@ import * as Stream from "effect/Stream"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../stores/types.js"
 import * as records from "./records.js"
-import { endOf, part } from "./rowKeys.js"
+import { endOf, generationPrefix, part } from "./rowKeys.js"
+import { beyondAll } from "./sortKeys.js"
 
 export type Row = readonly [partition: number, key: string, value: Uint8Array]
 
@@ -63,7 +64,13 @@ export const readable = <A>(decode: () => A | undefined): ReadonlyArray<A> => {
   return value === undefined ? [] : [value]
 }
 
-export const stateIn = (value: Uint8Array): ReadonlyArray<{ readonly id: string; readonly state: records.Value }> =>
+/** The state of an actor, or with a tag a row of that collection. */
+export interface Owned {
+  readonly id: string
+  readonly state: records.Value
+}
+
+export const stateIn = (value: Uint8Array): ReadonlyArray<Owned> =>
   readable(() => {
     const { id, state } = records.actorRow.decode(value)
     return state && { id, state }
@@ -71,6 +78,49 @@ export const stateIn = (value: Uint8Array): ReadonlyArray<{ readonly id: string;
 
 export const statesOf = (store: ActorStoreService, type: string, sample?: number) =>
   Stream.mapConcat(rowsOf(store, "actors", part(type), sample), ([, , value]) => stateIn(value))
+
+/** The number of rows that one actor adds to a sample. */
+const sampledRows = 32
+
+/** Lists the states of a type, or with a `tag` the rows of that collection. A `sample` has at most that many rows in all. */
+export const contentsOf = (
+  store: ActorStoreService,
+  type: string,
+  tag: string,
+  sample?: number
+): Stream.Stream<Owned, ActorStoreError> => {
+  if (tag === "") return statesOf(store, type, sample)
+  const limit = sample === undefined ? 256 : sampledRows
+  const owners = Stream.mapConcat(
+    rowsOf(store, "actors", part(type), sample),
+    ([partition, , value]) =>
+      readable(() => {
+        const { collections, id } = records.actorRow.decode(value)
+        const head = collections?.find(({ name }) => name === tag)
+        return head && { id, partition, prefix: generationPrefix(head.generation) }
+      })
+  )
+  const rows = Stream.flatMap(
+    owners,
+    ({ id, partition, prefix }) =>
+      Stream.paginateChunkEffect(
+        prefix,
+        (after) =>
+          Effect.map(
+            store.scan([{ table: "actors", partition, after, before: prefix + beyondAll, limit }]),
+            ([page]) => {
+              const found = page!.rows.flatMap(([, row]) => readable(() => records.collectionRow.decode(row)))
+              return [
+                Chunk.unsafeFromArray(found.map(({ bytes, format }): Owned => ({ id, state: { format, tag, bytes } }))),
+                page!.hasMore && sample === undefined ? Option.some(page!.rows.at(-1)![0]) : Option.none()
+              ] as const
+            }
+          )
+      ),
+    { concurrency: sample === undefined ? 16 : 1 }
+  )
+  return sample === undefined ? rows : Stream.take(rows, sample)
+}
 
 /** A message in the store, and the actor for which it waits. */
 export interface Addressed {

@@ -17,6 +17,7 @@ import { encodedBy, tagOf, untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
 import { Index } from "../indexes/Index.js"
+import { readable } from "../rows/listings.js"
 import { type Manifest, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
 import { assertKnown } from "../stores/options.js"
@@ -39,6 +40,7 @@ import {
   sideOf,
   stateKindOf
 } from "./manifests.js"
+import { rowsProblem } from "./rowChanges.js"
 
 /** Other Schemas of the same type. `isEarlier` says that hosts have run them before those of this node. */
 export interface Format {
@@ -63,6 +65,13 @@ export type Entry = readonly [key: unknown, value: unknown]
 
 /** A row is a map with one entry. */
 export const entryOf = (map: unknown): Entry => [...map as Iterable<Entry>][0]!
+
+/** Names a row for people, with its key if its bytes show that. */
+export const rowName = (written: Manifest, row: Value): string => {
+  const json = jsonIn(written, "collection", row)
+  const [key = ""] = readable(() => json && `${JSON.stringify(entryOf(JSON.parse(json))[0])} `)
+  return `the row ${key}of ${row.tag}`
+}
 
 const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
 
@@ -176,6 +185,11 @@ export class ActorType {
     this.manifest = { type: name, version, messageVersion, parts }
     this.format = nameOf(this.manifest)
     this.chain = [this.manifest, ...this.earlier?.chain ?? []]
+    for (const tag of this.codecs.collection.keys()) {
+      const reason = this.earlier &&
+        rowsProblem(this.earlier.manifest, this.manifest, tag, migration?.rows?.[tag] !== undefined)
+      if (reason !== undefined) this.refuse(reason)
+    }
   }
 
   /** Whether these are its format, and those from which it migrates. */

@@ -19,8 +19,12 @@ export const partOf = (kind: Kind, tag: string): string => tag === "" ? kind : `
 
 export const kindOf = (part: string): Kind => part.split(" ", 1)[0] as Kind // a part begins with its kind
 
+export const tagIn = (part: string): string => part.slice(kindOf(part).length + 1)
+
 /** Whether a kind or a part belongs to what an actor is: its state or a collection. */
 export const isState = (part: string): boolean => part === "state" || kindOf(part) === "collection"
+
+export const statePartsOf = ({ parts }: Manifest): ReadonlyArray<string> => parts.map(([part]) => part).filter(isState)
 
 /** Returns the kind of a state, or of a row of a collection. */
 export const stateKindOf = ({ tag }: Pick<Value, "tag">): Kind => tag === "" ? "state" : "collection"
@@ -44,7 +48,7 @@ export const hasRemoved = (manifest: Manifest, tag: string): boolean =>
 
 /** Returns what precedes the paths of a part in `removed` and `renamed`. */
 export const prefixOf = (part: string): string => {
-  const [kind, tag] = [kindOf(part), part.slice(part.indexOf(" ") + 1)]
+  const [kind, tag] = [kindOf(part), tagIn(part)]
   return kind === "state"
     ? ""
     : kind === "event"
@@ -94,6 +98,10 @@ export const readerIn = (chain: Chain, kind: Kind, written: Manifest): Manifest 
   return reader !== undefined && ageOf(kind, written, reader) === "same" ? reader : undefined
 }
 
+/** Whether a chain has a collection, and a migration that the rows of another release must pass lacks it. */
+export const hasGap = (chain: Chain, written: Manifest, part: string): boolean =>
+  chain.findIndex((stage) => stage.version >= written.version && sideOf(stage, part) === undefined) > 0
+
 const relations = new WeakMap<Manifest, WeakMap<Manifest, Map<string, Relation | undefined>>>()
 
 /** A message never loses a part. Returns undefined if a release lacks the Schema. */
@@ -103,9 +111,11 @@ const relationOf = (written: Manifest, reader: Manifest, part: string): Relation
     return from && to && relateSides(from, to, { isDry: true, lossless: part.startsWith("message") })
   })
 
+/** The paths within a row begin with the name of its collection. */
 export const findingsBetween = (written: Manifest, reader: Manifest, part: string): ReadonlyArray<Finding> => {
   const relation = relationOf(written, reader, part)
-  return relation === undefined ? [] : findingsOf(relation)
+  const findings = relation === undefined ? [] : findingsOf(relation)
+  return kindOf(part) === "collection" ? findings.map((one) => ({ ...one, path: tagIn(part) + one.path })) : findings
 }
 
 /** Returns the path of the part of a value that a reader does not accept. Only its code knows more reasons. */
