@@ -30,7 +30,7 @@ export interface Write {
 }
 
 export class RowCodec {
-  /** What the rows carry that were read, by their sort keys. The values that the handler has got refer to it. */
+  /** What the rows carry that were read or written, by their sort keys. The values that the handler has got refer to it. */
   private readonly carried = new Map<string, Carried>()
   /** One of each format, for a value that gets another key. */
   private readonly sources = new Map<string, Carried>()
@@ -133,11 +133,21 @@ export class RowCodec {
     }
     const change = (present: Stored): Uint8Array => {
       const replaced = this.release(sortKey, present)
-      const carried = replaced?.carried.into(given, own)
-      if (replaced !== undefined) this.keep(replaced.stored, carried!.lost)
+      let carried = replaced?.carried.into(given, own)
+      // one copy has all that the row carries, so repeated writes add no further ones
+      const wasKept = replaced !== undefined && collectionRow.decode(present!).keptBy === type.format
+      const lost = wasKept ? [] : carried?.lost ?? []
+      if (replaced !== undefined) this.keep(replaced.stored, lost)
       let value = carried?.addTo(own) ?? own
-      for (const source of this.sources.values()) if (value === own) value = source.emptied.into(given, own).addTo(own)
-      return value === own ? plain : collectionRow.encode({ format: value.format, bytes: value.bytes, json })
+      const keptBy = value !== own && (wasKept || lost.length > 0) ? type.format : undefined
+      for (const source of this.sources.values()) {
+        if (value !== own) break
+        carried = source.emptied.into(given, own)
+        value = carried.addTo(own)
+      }
+      if (value === own) return plain
+      this.carried.set(sortKey, carried!.storedAs(value)!)
+      return collectionRow.encode({ format: value.format, bytes: value.bytes, json, keptBy })
     }
     return { sortKey, bytes: plain.length, change }
   }

@@ -128,8 +128,8 @@ export class Carriers {
           reader === type ? "this one" : "`migration.from`"
         } does not know. Its values are kept. ` +
           (isReused
-            ? `${finding.path} is declared as removed, but a later release has it again.`
-            : adviceOn(finding, findings, prefixOf(part)))
+            ? `${tag}${finding.path} is declared as removed, but a later release has it again.`
+            : tag + adviceOn(finding, findings, prefixOf(part)))
       )
     }
     return unknown.length === 0 && !findings.some(isMerge)

@@ -174,8 +174,14 @@ export const actorRow = withJson<typeof ActorRow.Type>(twoLayouts(
   (row: ActorRow) => row.kept !== undefined || row.collections !== undefined || row.entries !== undefined
 ))
 
-/** A row of `actors`, under `%r/generation/sort key`: a map with one entry of a collection. */
-export const collectionRow = withJson(layoutOf(Struct({ format: Text, bytes: Bytes }), 2))
+const rowFields = { format: Text, bytes: Bytes }
+const CollectionRow = Struct({ ...rowFields, keptBy: optional(Text) })
+
+/** A row of `actors`, under `%r/generation/sort key`: a map with one entry of a collection. `keptBy` is as for an actor. */
+export const collectionRow = withJson(layoutsOf<typeof CollectionRow.Type>(
+  { 2: lazy(Struct(rowFields)), 4: lazy(CollectionRow) },
+  ({ keptBy }) => keptBy === undefined ? 2 : 4
+))
 
 /** A row of `actors`, under `%r/generation/name`: the key of a reminder. */
 export const reminderNameRow = layoutOf(Text, 2)
