@@ -59,7 +59,8 @@ export const lostRenames = (
     const isUnread = part === editsPart || (isState(part) && sideOf(chain[0]!, part) === undefined)
     const line = isUnread ? undefined : lineFor(chain, history, written, part)
     const isKnown = (other: Chain) =>
-      other[0] !== undefined && sideOf(other[0], part) !== undefined &&
+      // a release without a collection keeps its rows, and has not looked at them
+      other[0] !== undefined && (isState(part) || sideOf(other[0], part) !== undefined) &&
       lineFor(other, history, written, part) === undefined
     return line !== undefined && others.some(isKnown) ? [[part, line] as const] : []
   }))
