@@ -45,6 +45,10 @@ export class ActorCollections {
     return this.moves.length > 0
   }
 
+  get movedBytes(): number {
+    return this.moves.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
   /** Takes the rows that migrations move out of a stored state. Throws if it cannot. */
   start({ collections = [], state }: ActorRow): void {
     const { actor, actor: { epoch: { env: { formats, tasks } }, id, type } } = this

@@ -13,13 +13,15 @@ interface Returned {
   readonly bytes: Uint8Array
   /** Whether the handler has returned the very value that it got. */
   readonly isPresent: boolean
+  /** The size of the rows that a migration has moved out of the state. They are stored with it. */
+  readonly movedBytes: number
 }
 
 /**
  * A handler that returns a new object has written it. A number, a string or `Option.none()` has no identity, so its message decides: only a
  * request that has an answer, no fields and no key is taken for a read.
  */
-const isWrite = ({ epoch, type }: Subject, { bytes, isPresent, item, state }: Returned): boolean => {
+const isWrite = ({ epoch, type }: Subject, { bytes, isPresent, item, movedBytes, state }: Returned): boolean => {
   if (!isPresent) return true
   const isShared = () =>
     bytes.length <= 2 && type.read("state", { format: type.format, tag: "", bytes }, undefined) === state
@@ -31,7 +33,8 @@ const isWrite = ({ epoch, type }: Subject, { bytes, isPresent, item, state }: Re
   if (!isQuery) return true
   // it may be a read, which must neither need room nor take the actor from the hosts of an earlier version
   const { capacity, releases } = epoch.env
-  return item.message.bytes.length > 0 && !capacity.isScarce && (type.chain.length === 1 || !releases.hasEarlier(type))
+  return item.message.bytes.length > 0 && capacity.canSpare(movedBytes) &&
+    (type.chain.length === 1 || !releases.hasEarlier(type))
 }
 
 /** `stored` has another format than that of the type. */
@@ -44,7 +47,7 @@ export const mustStore = (subject: Subject, stored: Value | undefined, returned:
   // a host of an earlier version could no longer read the actor
   if (isMigrated && releases.hasEarlier(type)) return false
   if (isWrite(subject, returned)) return true
-  if (capacity.isScarce || isMigrated) return !capacity.isScarce
+  if (capacity.isScarce || isMigrated) return capacity.canSpare(returned.movedBytes)
   // a default beside an unknown field may stand for that field under a new name
   const findings = type.findings("state", "", format)
   return !releases.hasOther(type) && findings.some(({ change }) => change === "filled") && !findings.some(isUndeclared)

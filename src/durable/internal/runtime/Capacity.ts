@@ -33,6 +33,8 @@ export class Capacity {
   fill = 0
   /** The bytes that steps may still add. Infinite until the store refuses a batch. */
   private room = Infinity
+  /** What the store had left when it was last asked. */
+  private free = 0
   private refusal = { at: -Infinity, bytes: 0 }
   private readonly refusedSends = new Map<string, number>()
   private polled = { at: -Infinity, commits: -1 }
@@ -52,6 +54,11 @@ export class Capacity {
 
   get isScarce(): boolean {
     return this.isTight || this.fill >= 0.9
+  }
+
+  /** Whether the store has room to spare for a write that can wait. */
+  canSpare(bytes: number): boolean {
+    return !this.isScarce && 2 * bytes <= this.free
   }
 
   /** Takes room for a step, or gives it back if `bytes` is negative. Returns false if there is not enough. */
@@ -101,6 +108,7 @@ export class Capacity {
   private observe(usage: Usage | undefined): void {
     const now = this.tasks.now()
     const fill = this.fill = usage === undefined ? 0 : usage.bytes / usage.maxBytes
+    this.free = usage === undefined ? Infinity : usage.maxBytes - usage.bytes
     const age = now - this.refusal.at
     // a store may measure its size again only when it refuses a batch
     if (age >= (usage === undefined ? 1 : 4) * this.holdMillis) this.reopen()

@@ -60,7 +60,11 @@ export class State {
   }
 
   /** Checks the state that a handler has returned. Throws if it does not satisfy its Schema. */
-  changeTo(returned: unknown, { before: { state: present }, isDeleted, item, ownChanges }: Draft): Change {
+  changeTo(
+    returned: unknown,
+    { before: { state: present }, isDeleted, item, ownChanges }: Draft,
+    movedBytes: number
+  ): Change {
     const { bytes, subject, subject: { epoch, id, type } } = this
     if (isDeleted) return { next: type.check("state", "", type.declared.initial(id)) }
     // the handler may have changed the state in place
@@ -71,7 +75,8 @@ export class State {
     const isDue = (next !== undefined && !isSame(next[0].bytes, bytes)) ||
       // its rows are a part of the state
       (ownChanges?.hasWrites === true && (present === undefined || !epoch.env.carriers.isCurrent(type, present))) ||
-      (present?.format !== type.format && mustStore(subject, present, { item, state: returned, isPresent, bytes }))
+      (present?.format !== type.format &&
+        mustStore(subject, present, { item, state: returned, isPresent, bytes, movedBytes }))
     if (isDue) return { next, stored: this.storing(next?.[0] ?? this.own, carried) }
     if (next === undefined || carried === undefined || !epoch.env.carriers.isCurrent(type, present!)) return { next }
     // equal elements may have changed their places, and their carried fields with them

@@ -285,7 +285,8 @@ export class Steps implements Subject {
     const outcome = isReply && isWanted && type.has("success", tag)
       ? records.outcome.encode({ _tag: "Success", value: type.write("success", tag, returned.value) })
       : done()
-    return { outcome, change: this.state.changeTo(isReply ? returned.next : returned, draft) }
+    const movedBytes = this.ownCollections?.movedBytes ?? 0
+    return { outcome, change: this.state.changeTo(isReply ? returned.next : returned, draft, movedBytes) }
   }
 
   /** Submits a step, unless it exceeds a limit. */
