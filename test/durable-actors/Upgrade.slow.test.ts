@@ -252,3 +252,48 @@ it.sim(
     expect(yield* addUnder(counter(released.exports, {}))).toBe(3)
   })
 )
+
+it.sim(
+  "rows and indexes wait while a host of 0.3.0 runs, and then include its actors",
+  { seeds: 1 },
+  Effect.gen(function*() {
+    const { at, deploy, keys, stop } = yield* begin()
+    const counter = ({ Actor, ActorStore, DurableActor, DurableActors }, options) => {
+      class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+      class Note extends Actor.Request("Note", { success: Schema.Int }) {}
+      const Counter = DurableActor.make("Counter", {
+        messages: [Add, Note],
+        state: Schema.Int,
+        initial: () => 0,
+        ...options
+      })
+        .on((self) => ({
+          Add: (n) => Actor.reply(n + 1, n + 1),
+          Note: (n) => (self.collections?.notes.set(n, n), Actor.reply(self.collections ? 1 : 0, n))
+        }))
+      const askAll = (message) =>
+        together(range(8), (id) => Effect.flatMap(DurableActor.ref(Counter, `${id}`), DurableActor.ask(message)))
+      return {
+        host: (node) =>
+          Layer.provide(DurableActors.layer([Counter]), ActorStore.layerRemote({ node, replicas: ["store"] })),
+        add: () => askAll(new Add()),
+        note: () => askAll(new Note()),
+        find: () => effect.Stream.runCount(DurableActors.find(Counter, "n", { equals: 2 }))
+      }
+    }
+    const collections = { notes: present.DurableActor.map(Schema.Int, Schema.Int) }
+    const newRows = Effect.map(keys("actors"), (all) => all.filter((key) => key.startsWith("%")))
+    yield* deploy("a", counter(released.exports, {}))
+    yield* at("a", "add")
+    yield* deploy("b", counter(present, { collections, indexes: { n: (n) => n } }))
+    expect(yield* Effect.delay(at("b", "add"), 3_000)).toEqual(Array(8).fill(2))
+    const noting = yield* Effect.fork(at("b", "note"))
+    expect((yield* Effect.flip(at("b", "find"))).reason).toBe("Building")
+    expect([noting.unsafePoll(), yield* newRows]).toEqual([null, []])
+    yield* stop("a")
+    const written = (yield* Fiber.join(noting)).reduce((a, b) => a + b)
+    expect(yield* Effect.delay(at("b", "find"), 2_000)).toBe(8)
+    expect(yield* newRows).toHaveLength(8 + written)
+    expect(yield* keys("members")).toContain("#format")
+  })
+)

@@ -9,6 +9,7 @@ import * as records from "../rows/records.js"
 import { unescaped } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import type { Environment } from "../runtime/Environment.js"
+import { tooEarly } from "../runtime/Membership.js"
 import type { Blocked } from "./Origin.js"
 
 type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
@@ -189,7 +190,9 @@ export class Caller {
     for (const waiting of this.waiting.values()) {
       const { deadline, unknown } = waiting
       const { epoch, owner } = driver.state.routes[waiting.partition]!
-      if (unknown !== undefined && deadline > now && epoch > unknown.epoch) this.renew(waiting)
+      // the actor keeps its owner when the last host of 0.3.0 goes
+      const isDue = unknown?.detail === tooEarly && this.env.membership.canUpgrade
+      if (unknown !== undefined && deadline > now && (isDue || epoch > unknown.epoch)) this.renew(waiting)
       if (deadline > now && this.needsStamp(waiting)) {
         driver.request({ _tag: "Abandon", partition: waiting.partition, sequence: waiting.sequence })
         this.renew(waiting)

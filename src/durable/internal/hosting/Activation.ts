@@ -21,6 +21,7 @@ import * as records from "../rows/records.js"
 import { reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
+import { tooEarly } from "../runtime/Membership.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -61,7 +62,6 @@ export interface ActorServices extends StepServices {
 
 /** A send becomes a dead letter if its actor has found its own outbox full for this long. That ends a deadlock. */
 const outboxPatienceMillis = 60_000
-const tooEarly = "collections cannot be written while a host of Synod 0.3.0 runs; upgrade all hosts"
 const wakeRetryMillis = 5_000
 const markedAtOnce = 32
 /** A repeated reminder that was quarantined leaves out its times for this long. */

@@ -61,6 +61,8 @@ const soonForgotten = ({ forgotten, sessions }: Owned<V>): number => {
   return latest
 }
 
+export const tooEarly = "collections cannot be written while a host of Synod 0.3.0 runs; upgrade all hosts"
+
 export class Membership {
   /** Whether the store has the row `#format`, or a partition with the mark. */
   isUpgraded = false
@@ -83,9 +85,13 @@ export class Membership {
     private readonly observer: Observer
   ) {}
 
+  get canUpgrade(): boolean {
+    return this.isUpgraded || this.upgradeAt < Infinity
+  }
+
   /** Ends the time in which a deploy can go back to 0.3.0. Returns false while such a host runs. */
   upgrade(): boolean {
-    return this.isUpgraded ||= this.upgradeAt < Infinity
+    return this.isUpgraded = this.canUpgrade
   }
 
   /** Whether a conversion of any type has been requested. */
