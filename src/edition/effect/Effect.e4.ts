@@ -225,6 +225,7 @@ export const disconnect = <A, E, R>(self: Plain<A, E, R>): Plain<A, E, R> =>
 export class Latch {
   readonly open: Plain<void> = Base.sync(() => this.unsafeOpen())
   readonly close: Plain<void> = Base.sync(() => this.unsafeClose())
+  readonly release: Plain<void> = Base.suspend(() => Base.asVoid(this.latch.release))
   readonly await: Plain<void>
   private readonly latch: PlainLatch.Latch
 
