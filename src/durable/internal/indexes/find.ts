@@ -12,7 +12,7 @@ import type { Range } from "../collections/types.js"
 import { QueryRefused, textOf } from "../errors.js"
 import { readable } from "../rows/listings.js"
 import { actorRow, buildRow } from "../rows/records.js"
-import { part, unescaped } from "../rows/rowKeys.js"
+import { hashed, part, unescaped } from "../rows/rowKeys.js"
 import { behind, contains, type Interval, intervalOf, orderOf } from "../rows/sortKeys.js"
 import type { Environment } from "../runtime/Environment.js"
 import { nextCount } from "../runtime/Reads.js"
@@ -50,6 +50,7 @@ interface Source {
 const pausesMillis = [10, 20, 50, 100, 200, 400, 400, 400, 400]
 /** The entries that one read asks for, in all partitions together. */
 const entriesPerRead = 2_048
+const checksumLength = 8
 
 class Query {
   private readonly buildKeys: ReadonlyArray<RowKey>
@@ -107,11 +108,11 @@ class Query {
   }
 
   begin(cursor: string | undefined): Work<void> {
-    const { index: { fingerprint, prefix }, interval } = this
+    const { index: { prefix }, interval } = this
     let rest = interval
     if (cursor !== undefined) {
       const text = Buffer.from(String(cursor), "base64url").toString("latin1")
-      const key = prefix + text.slice(fingerprint.length, -1)
+      const key = prefix + text.slice(checksumLength)
       if (this.cursorOf(key) !== cursor || !/^[ -~]{1,1024}$/.test(key) || !contains(interval, key)) {
         return this.refuse("InvalidCursor", "has changed, or the cursor is not one of this query. Begin without it")
       }
@@ -121,10 +122,11 @@ class Query {
     return Effect.map(this.awaitBuilds(0), (builds) => void (this.builds = builds))
   }
 
-  /** The line feed shows that it was not cut. */
+  /** The checksum shows that it is of this index, and undamaged. */
   private cursorOf(key: string): string {
     const { fingerprint, prefix } = this.index
-    return Buffer.from(`${fingerprint}${key.slice(prefix.length)}\n`, "latin1").toString("base64url")
+    const checksum = hashed(fingerprint + key).slice(0, checksumLength)
+    return Buffer.from(checksum + key.slice(prefix.length), "latin1").toString("base64url")
   }
 
   /** Reads further entries of the partitions that have few left. */
