@@ -15,6 +15,7 @@ const renamed = {
   "Fiber.RuntimeFiber": "Fiber.Fiber",
   "Runtime.Runtime": "Context.Context",
   "Schema.Schema": "Schema.Codec",
+  "Schema.Schema.Any": "Schema.Top",
   "Scope.CloseableScope": "Scope.Closeable",
   "Stream.Stream.Success": "Stream.Success"
 }

@@ -39,10 +39,11 @@ import * as inspection from "./internal/calls/inspection.js"
 import type {
   CollectionSchema,
   CollectionSchemas,
+  FirstRows,
   Index,
-  IndexValues,
+  IndexValue,
   Key,
-  RowOf
+  RowConversions
 } from "./internal/collections/types.js"
 import type { EventsLost, Refused, StepFailed } from "./internal/errors.js"
 import { DurableActors } from "./internal/node.js"
@@ -75,17 +76,9 @@ type Migration<S0, M0, C0, S, M, C> = {
   readonly from: Type<never, S0> & { readonly _All?: M0; readonly _Collections?: C0 }
   readonly state: (state: NoInfer<S0>, id: string) => NoInfer<S>
   /** Returns the first rows of new collections from the earlier state. */
-  readonly collections?: NoInfer<{ readonly [Name in keyof C]?: (state: S0, id: string) => Iterable<RowOf<C[Name]>> }>
+  readonly collections?: NoInfer<FirstRows<S0, C>>
   /** Converts the values of collections that both versions have. By default their Schemas translate them. */
-  readonly rows?: NoInfer<
-    {
-      readonly [Name in keyof C & keyof C0]?: (
-        value: RowOf<C0[Name]>[1],
-        key: RowOf<C0[Name]>[0],
-        id: string
-      ) => RowOf<C[Name]>[1]
-    }
-  >
+  readonly rows?: NoInfer<RowConversions<C0, C>>
   /** Converts messages, reminders and jobs. By default their Schemas translate them. */
   readonly message?: (message: M0) => NoInfer<M>
 }
@@ -116,7 +109,7 @@ export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tag
   readonly on: <const H extends Handlers<S, All>, const J extends JobHandlers<Job, All>>(
     handlers: H | ((self: SelfWith<All, Event, Job, C>) => H),
     ...jobs: [Job] extends [never] ? [] : [jobs: J]
-  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>, Indexes>
+  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>, Indexes, C>
 }
 
 /**
@@ -219,7 +212,7 @@ export const make = <
   Of<Classes> | Of<Private>,
   Of<Jobs>,
   C,
-  unknown extends I ? unknown : IndexValues<I>
+  unknown extends I ? unknown : { readonly [Name in keyof I]: IndexValue<I[Name]> }
 > => {
   // the runtime passes each function the values of its Schemas; the type system cannot express this
   const declared = { ...options, name } as unknown as Declared

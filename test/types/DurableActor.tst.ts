@@ -5,8 +5,9 @@ import type * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import type * as Stream from "effect/Stream"
 import * as Actor from "synod/actor/Actor"
-import type { ActorStore } from "synod/durable/ActorStore"
+import type { ActorStore, ActorStoreError } from "synod/durable/ActorStore"
 import * as DurableActor from "synod/durable/DurableActor"
 import * as DurableActors from "synod/durable/DurableActors"
 import { expect, test } from "tstyche"
@@ -90,4 +91,137 @@ test("self runs only the declared jobs, with or without a name", () => {
 test("a job of a list can be run by forEach, as in 0.3.0", () => {
   const self = {} as DurableActor.Self<Add, never, Mail>
   expect([new Mail({ text: "" })].forEach).type.toBeCallableWith(self.run)
+})
+
+class Taken extends Schema.TaggedError<Taken>()("Taken", {}) {}
+class Hold extends Actor.Request("Hold", {
+  payload: { number: Schema.Int, buyer: Schema.String },
+  success: Schema.Void,
+  failure: Taken
+}) {}
+const Info = Schema.Struct({ city: Schema.String, price: Schema.Int })
+const Seat = Schema.Struct({ buyer: Schema.String })
+const initial = () => ({ city: "", price: 0 })
+const show = { messages: [Hidden], state: Info, initial } as const
+
+const Show = DurableActor.make("Show", {
+  messages: [Hold],
+  state: Info,
+  initial,
+  collections: { seats: DurableActor.map(Schema.Int, Seat) },
+  indexes: { city: (info) => info.city }
+}).on((self) => ({
+  Hold: (info, { buyer, number }) =>
+    Effect.gen(function*() {
+      const { seats } = self.collections
+      if (Option.isSome(yield* seats.get(number))) return yield* new Taken()
+      seats.set(number, { buyer })
+      return Actor.reply(undefined, info)
+    })
+}))
+
+test("a type with collections and indexes can be written with public names", () => {
+  type Collections = { seats: DurableActor.CollectionSchema<number, typeof Seat.Type> }
+  expect(Show).type.toBe<
+    DurableActor.Behavior<Hold, typeof Info.Type, never, never, { readonly city: string }, Collections>
+  >()
+  expect(Show).type.toBeAssignableTo<DurableActor.Behavior<Hold, typeof Info.Type>>()
+})
+
+test("a collection has the keys and the values of its Schemas", () => {
+  const collections = {
+    seats: DurableActor.map(Schema.NumberFromString, Seat),
+    sales: DurableActor.map(Schema.Tuple(Schema.String, Schema.DateTimeUtc), Schema.Int),
+    codes: DurableActor.map(Schema.String.pipe(Schema.brand("Code")), Schema.Date)
+  }
+  DurableActor.make("Show", { ...show, collections }).on((self) => {
+    const { codes, sales, seats } = self.collections
+    expect<keyof typeof self.collections>().type.toBe<"seats" | "sales" | "codes">()
+    expect(seats).type.toBe<DurableActor.Collection<number, typeof Seat.Type>>()
+    expect(seats.get(1)).type.toBe<Effect.Effect<Option.Option<typeof Seat.Type>>>()
+    expect(seats.get).type.not.toBeCallableWith("1")
+    expect(seats.set).type.not.toBeCallableWith(1, { buyer: 1 })
+    expect(seats.range).type.not.toBeCallableWith({ prefix: 1 })
+    expect(seats.range).type.not.toBeCallableWith({ start: 1 })
+    expect(sales.range).type.toBeCallableWith({ prefix: ["ann"], from: ["a"], before: undefined })
+    expect(sales.range).type.not.toBeCallableWith({ prefix: [1] })
+    expect(sales.range).type.not.toBeCallableWith({ equals: ["ann"] })
+    expect(codes.range).type.toBeCallableWith({ prefix: "a" })
+    expect(codes.remove).type.not.toBeCallableWith("a")
+    return { Hidden: (info) => info }
+  })
+  DurableActor.make("Show", show).on((self) => {
+    expect(self.collections).type.not.toHaveProperty("seats")
+    return { Hidden: (info) => info }
+  })
+  expect(DurableActor.map).type.not.toBeCallableWith(Seat, Seat)
+  expect(DurableActor.map).type.not.toBeCallableWith(Schema.NullOr(Schema.Int), Seat)
+  expect(DurableActor.make).type.not.toBeCallableWith("Show", { ...show, collections: { seats: Seat } })
+})
+
+test("a query takes the names and the values of the indexes", () => {
+  const { find } = DurableActors
+  expect(find(Show, "city", { equals: "Lyon" })).type.toBe<
+    Stream.Stream<
+      DurableActors.Found<typeof Info.Type>,
+      ActorStoreError | DurableActors.QueryRefused,
+      DurableActors.DurableActors
+    >
+  >()
+  const Indexed = DurableActor.make("Show", {
+    ...show,
+    indexes: {
+      pair: (info) => [info.city, info.price],
+      paid: (info) => info.price > 0 ? info.price : undefined,
+      named: (info) => info.city === "" ? Option.none() : Option.some(info.city),
+      tier: { version: 2, value: (info) => info.price > 9 ? "high" : "low" }
+    }
+  })
+  expect(find).type.toBeCallableWith(Indexed, "pair", { prefix: ["Lyon"], to: ["Lyon", 9] })
+  const pair = ["Lyon", 9] as const
+  expect(find).type.toBeCallableWith(Indexed, "pair", { equals: pair })
+  expect(find).type.not.toBeCallableWith(Indexed, "pair", { equals: [9, "Lyon"] })
+  expect(find).type.toBeCallableWith(Indexed, "paid", { from: 1, cursor: undefined })
+  expect(find).type.not.toBeCallableWith(Indexed, "paid", { equals: undefined })
+  expect(find).type.toBeCallableWith(Indexed, "named", { equals: "Lyon" })
+  expect(find).type.not.toBeCallableWith(Indexed, "named", { equals: Option.some("Lyon") })
+  expect(find).type.toBeCallableWith(Indexed, "tier", { equals: "high" })
+  expect(find).type.not.toBeCallableWith(Indexed, "tier", { equals: "middle" })
+  expect(find).type.not.toBeCallableWith(Show, "city", { equals: 1 })
+  expect(find).type.not.toBeCallableWith(Show, "price")
+  expect(find).type.not.toBeCallableWith(Plain, "city")
+  expect(DurableActor.make).type.not.toBeCallableWith("Show", { ...show, indexes: { whole: initial } })
+  expect(DurableActor.make).type.not.toBeCallableWith("Show", { ...show, indexes: { city: { value: () => 1 } } })
+})
+
+test("a migration fills new collections from the old state, and converts the rows of old ones", () => {
+  const from = DurableActor.make("Show", { ...show, collections: { seats: DurableActor.map(Schema.Int, Seat) } })
+  const collections = {
+    seats: DurableActor.map(Schema.Int, Schema.String),
+    prices: DurableActor.map(Schema.String, Schema.Int)
+  }
+  const next = { ...show, version: 2, collections }
+  DurableActor.make("Show", {
+    ...next,
+    migration: {
+      from,
+      state: (info) => info,
+      collections: { prices: (info) => [info].map(({ city, price }) => [city, price]) },
+      rows: {
+        seats: (...given) => {
+          expect(given).type.toBe<[value: typeof Seat.Type, key: number, id: string]>()
+          return given[0].buyer
+        }
+      }
+    }
+  })
+  const { make } = DurableActor
+  const same = { from, state: initial }
+  const numbers = () => new Map([[1, 1]])
+  expect(make).type.toBeCallableWith("Show", { ...next, migration: { ...same, rows: { seats: () => "" } } })
+  expect(make).type.not.toBeCallableWith("Show", { ...next, migration: { ...same, rows: { seats: () => 1 } } })
+  expect(make).type.not.toBeCallableWith("Show", { ...next, migration: { ...same, rows: { prices: () => 1 } } })
+  expect(make).type.not.toBeCallableWith("Show", { ...next, migration: { ...same, collections: { prices: numbers } } })
+  expect(make).type.not.toBeCallableWith("Show", { ...next, migration: { ...same, collections: { other: numbers } } })
+  make("Show", { ...next, migration: { from: Show, state: initial, rows: { seats: (seat) => seat.buyer } } })
 })

@@ -46,13 +46,19 @@ export interface Type<in M, out S = unknown, out Event = unknown, out Indexes = 
  * @since 0.3.0
  * @category models
  */
-export interface Behavior<in M, out S = unknown, out Event = unknown, out R = never, out Indexes = unknown>
-  extends Type<M, S, Event, Indexes>
-{
+export interface Behavior<
+  in M,
+  out S = unknown,
+  out Event = unknown,
+  out R = never,
+  out Indexes = unknown,
+  out C = unknown
+> extends Type<M, S, Event, Indexes> {
   /** @internal */
   readonly code: Code
   readonly hasHandlers: true
   readonly _R?: R
+  readonly _Collections?: C
 }
 
 /**

@@ -19,7 +19,7 @@ type Bound<K> = K | Prefix<K> | undefined
  * @category models
  */
 export interface Range<K> {
-  readonly equals?: K
+  readonly equals?: K | (K extends ReadonlyArray<unknown> ? Readonly<K> : never)
   /** The beginning of a string, or the first parts of a tuple. */
   readonly prefix?: Prefix<K> | undefined
   /** `from` and `to` are included. `after` and `before` are not. `from` and `after` are the lower bounds, also in reverse. */
@@ -65,19 +65,28 @@ export interface CollectionSchema<out K, out V> {
 
 export type CollectionSchemas = Readonly<Record<string, CollectionSchema<unknown, unknown>>>
 
-export type RowOf<C> = C extends CollectionSchema<infer K, infer V> ? readonly [key: K, value: V] : never
+type RowOf<C> = C extends CollectionSchema<infer K, infer V> ? readonly [key: K, value: V] : never
 
 export type Collections<C> = { readonly [Name in keyof C]: Collection<RowOf<C[Name]>[0], RowOf<C[Name]>[1]> }
 
-type IndexFunction<S> = (state: S) => Key | Option.Option<Key> | null | undefined
+export type FirstRows<S0, C> = { readonly [Name in keyof C]?: (state: S0, id: string) => Iterable<RowOf<C[Name]>> }
+
+export type RowConversions<C0, C> = {
+  readonly [Name in keyof C & keyof C0]?: (
+    value: RowOf<C0[Name]>[1],
+    key: RowOf<C0[Name]>[0],
+    id: string
+  ) => RowOf<C[Name]>[1]
+}
+
+/** The empty tuple lets the compiler infer a tuple from an array literal. */
+type IndexFunction<S> = (state: S) => Key | readonly [] | Option.Option<Key | readonly []> | null | undefined
 
 export type Index<S> = IndexFunction<S> | { readonly version: number; readonly value: IndexFunction<S> }
 
 type Present<A> = A extends Option.Some<infer K> ? K : A extends Option.None<unknown> ? never : NonNullable<A>
 
-/** The type of the values of each index. */
-export type IndexValues<I> = {
-  readonly [Name in keyof I]: I[Name] extends (state: never) => infer A ? Present<A>
-    : I[Name] extends { readonly value: (state: never) => infer A } ? Present<A>
-    : never
-}
+/** The type of the values of an index. */
+export type IndexValue<I> = I extends (state: never) => infer A ? Present<A>
+  : I extends { readonly value: (state: never) => infer A } ? Present<A>
+  : never
