@@ -62,6 +62,7 @@ const quick = {
     "Supported Timers Placements.live",
   "client": "Arguments",
   "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
+  "collections": "Conformance.slow Declarations",
   "deploys": "ActorChange Additions Fields Migrate Start",
   "durable-actors":
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
@@ -134,7 +135,7 @@ const tarball = once(async () => resolve(values.tarball ?? (await edition("pack"
 /** These tests use the built packages of both editions. */
 const liveTests = async () => {
   await applications()
-  return vitest(...editionTests(true))
+  return vitest(...editionTests(true), "test/collections/Conformance.live.test.ts")
 }
 
 /** The folder of an application for each major version of Effect. */

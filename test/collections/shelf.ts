@@ -1,5 +1,6 @@
 /** An actor with two collections, whose steps are the generators of a test. */
-import { Effect, Schema } from "effect"
+import { Effect } from "effect"
+import * as Schema from "effect/Schema"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { ask } from "../durable-actors/bank.js"
 import { all } from "../durable-actors/worker.js"
