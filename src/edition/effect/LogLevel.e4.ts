@@ -1,3 +1,4 @@
 export * from "effect/LogLevel"
 
+export const Error = "Error"
 export const None = "None"
