@@ -185,7 +185,7 @@ const listed = ({ env }: Node, { declared }: Type<never>): ActorType => {
 export const find = <S, Indexes, Name extends keyof Indexes & string>(
   type: Type<never, S, unknown, Indexes>,
   index: Name,
-  options: queries.Options<NoInfer<Indexes[Name]>> = {}
+  options: NoInfer<queries.Options<Indexes[Name]>> = {}
 ): Stream.Stream<queries.Found<S>, ActorStoreError | QueryRefused, DurableActors> =>
   // they were decoded with the Schema of this type
   Stream.flatMap(DurableActors, (node) =>
