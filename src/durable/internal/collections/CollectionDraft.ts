@@ -23,6 +23,13 @@ export interface Edit {
 /** Returns what must be read before a row can be used, if anything. */
 export type Prepare = (row: Uint8Array) => Effect.Effect<void> | undefined
 
+interface Waiting {
+  readonly bytes: number
+  readonly change: (row: Stored) => Stored
+  /** A later write replaces `change`, but must still find the row removed. */
+  removal: ((row: Stored) => null) | undefined
+}
+
 const maxRangeBytes = 16 * 2 ** 20
 const maxPageRows = 1_000
 
@@ -33,7 +40,7 @@ export class CollectionDraft {
   readonly edits = new Map<string, Edit>()
   /** The size of the writes. */
   bytes = 0
-  private readonly waiting = new Map<string, { readonly bytes: number; readonly change: (row: Stored) => Stored }>()
+  private readonly waiting = new Map<string, Waiting>()
   private readonly prefix: string
   private size: number
   private last: string
@@ -63,15 +70,23 @@ export class CollectionDraft {
     return edit !== undefined ? edit.value : key > this.before.last ? null : this.rows.peek(this.prefix + key)
   }
 
-  /** Replaces a row by the result of `change`, which has about `bytes`. Pass the `present` row if it is known. */
-  update(key: string, bytes: number, change: (row: Stored) => Stored, present = this.peek(key)): void {
+  /** Replaces a row by the result of `write`, which has about `bytes`. Pass the `present` row if it is known. */
+  update(key: string, bytes: number, write: (row: Stored) => Stored, present = this.peek(key)): void {
+    const removal = this.waiting.get(key)?.removal
+    const change = removal === undefined ? write : (row: Stored) => write(removal(row))
     if (present === null || (present !== undefined && this.prepare(present) === undefined)) {
       return this.apply(key, present, change(present))
     }
     this.forget(key)
-    const waiting = { bytes: overheadBytes + key.length + bytes, change }
+    const waiting = { bytes: overheadBytes + key.length + bytes, change, removal }
     this.waiting.set(key, waiting)
     this.bytes += waiting.bytes
+  }
+
+  remove(key: string, removal: (row: Stored) => null): void {
+    this.update(key, 0, removal)
+    const waiting = this.waiting.get(key)
+    if (waiting !== undefined) waiting.removal = removal
   }
 
   private forget(key: string): void {

@@ -31,7 +31,7 @@ export const collectionOf = (name: string, current: () => Changes): Collection<u
       const changes = current()
       const codec = changes.codecOf(name)
       const sortKey = codec.sortKeyOf(key)
-      changes.of(name).update(sortKey, 0, (present) => codec.remove(sortKey, present))
+      changes.of(name).remove(sortKey, (present) => codec.remove(sortKey, present))
       changes.checkSize()
     },
     clear: () => current().clear(name),
