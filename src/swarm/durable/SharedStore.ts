@@ -28,8 +28,9 @@ export class SharedStore {
   readonly cutOff = new Set<string>()
   /** The number of failed calls that will still take effect. */
   lateWrites = 0
+  /** The longest usual delay of a request or a reply. */
+  readonly usualMillis: number
   private memory: ActorStoreService | undefined
-  private readonly usualMillis: number
   private readonly tail: number
   private readonly loss: number
   private readonly pageRows: number
@@ -114,13 +115,17 @@ export class SharedStore {
     this.look((memory) => memory.coordinate([{ table: "schemas", key: "~ballast", value }], []))
   }
 
-  /** Returns the keys of a table, in all partitions. */
   keysOf(table: Table): ReadonlyArray<string> {
+    return this.rowsOf(table).map(([key]) => key)
+  }
+
+  /** Returns the rows of a table, in all partitions. */
+  rowsOf(table: Table): ReadonlyArray<readonly [key: string, value: Uint8Array]> {
     const ranges = Array.from(
       { length: this.stage.setting.partitions },
       (_, partition) => ({ table, partition, after: "", before: undefined, limit: 10_000 })
     )
-    return this.look((memory) => memory.scan(ranges))?.flatMap(({ rows }) => rows.map(([key]) => key)) ?? []
+    return this.look((memory) => memory.scan(ranges))?.flatMap(({ rows }) => rows) ?? []
   }
 
   /** The epoch of each partition. */

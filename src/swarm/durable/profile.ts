@@ -39,6 +39,7 @@ import { Rogues } from "./Rogues.js"
 import { type Cell, nameOf, reminderNames, Script } from "./Script.js"
 import { day, drawSetting, minute, type Setting, type Stage } from "./Setting.js"
 import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
+import { rareEvents as ofShelves, Shelves } from "./shelves/Shelves.js"
 import { maxReceipts, Siege } from "./Siege.js"
 
 export const durable = {
@@ -49,6 +50,7 @@ export const durable = {
     ...ofFaults,
     ...ofJobs,
     ...ofStore,
+    ...ofShelves,
     ...ofRollouts,
     "a job is given up"
   ],
@@ -98,6 +100,7 @@ class Trial {
   private readonly rogues: Rogues
   private readonly scene: Scene
   private readonly siege: Siege
+  private readonly shelves: Shelves | undefined
   private unsubscribe = (): void => {}
 
   constructor(
@@ -123,28 +126,40 @@ class Trial {
     this.cells = new Cells(stageOf("cells"), parts)
     this.scene = { stage: stageOf("scene"), cluster, store, clients, probes: new Probes(stage, parts, clients) }
     this.siege = new Siege(this.scene, rogues)
+    this.shelves = stage.allows("collections")
+      ? new Shelves(stageOf("shelves"), cluster, store, parts.onStep)
+      : undefined
   }
 
   /** The run ends after the first phase with a violation. */
   get phases(): ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> {
-    const { abuse, incident } = this.stage.setting
-    const struck = incident === undefined ? [] : [this.calm(incident), incidents[incident](this.scene), this.settle]
+    const { shelves, stage: { setting: { abuse, incident, tempo } } } = this
+    const beside = (harm: Effect.Effect<void>) => shelves ? together([harm, shelves.load(10, 9 * tempo)]) : harm
+    const settle = shelves ? [shelves.settle, this.settle] : [this.settle]
+    const struck = incident === undefined
+      ? []
+      : [this.calm(incident), beside(incidents[incident](this.scene)), ...settle]
     const besieged = abuse === undefined ? [] : [
       this.calm(abuse),
-      this.siege.begin(abuse),
+      beside(this.siege.begin(abuse)),
       // the sends of a rogue hold no row of the others
       ...abuse === "stuck send" ? [this.rest({ outbox: 1, answers: maxReceipts, counters: 4 })] : [],
       this.siege.end,
-      this.settle
+      ...settle
     ]
     const idle = this.stage.setting.isLong || this.stage.allows("idle store") ? [this.rest({})] : []
-    return [this.start, this.storm, this.settle, ...struck, ...besieged, ...idle, this.judge, this.stop]
+    const start = shelves ? [this.start, shelves.prepare] : [this.start]
+    return [...start, this.storm, ...settle, ...struck, ...besieged, ...idle, this.judge, this.stop]
   }
 
   private readonly start = Effect.suspend(() => {
     const { hosts, options } = this.stage.setting
     return this.cluster.start(this.store, (process) => {
-      const behaviors = [...this.cells.behaviorsOf(process), this.rogues.behaviorOf(process)]
+      const behaviors = [
+        ...this.cells.behaviorsOf(process),
+        this.rogues.behaviorOf(process),
+        ...this.shelves ? [this.shelves.behaviorOf(process.name)] : []
+      ]
       return hosts.includes(process.name)
         ? DurableActors.layer(behaviors, options)
         : DurableActors.layerCaller(behaviors, options)
@@ -157,13 +172,19 @@ class Trial {
   })
 
   private readonly storm = Effect.gen(this, function*() {
-    const { clients, faults, stage: { draws, eventually, now, setting: { isLong, tempo }, tell, used } } = this
+    const { clients, faults, shelves, stage: { draws, eventually, now, setting: { isLong, tempo }, tell, used } } = this
     const duration = tempo * draws.between(15, 30)
     if (isLong) used("days")
     else yield* this.subscribe // each subscriber polls every few seconds
-    const load = yield* Effect.forkScoped(clients.load(draws.size(30, 120), duration))
+    const requests = draws.size(30, 120)
+    const load = yield* Effect.forkScoped(
+      shelves
+        ? together([clients.load(requests >> 1, duration), shelves.load(15 + (requests >> 2), duration)])
+        : clients.load(requests, duration)
+    )
     const tidying = yield* Effect.forkScoped(Effect.forever(Effect.delay(clients.tidy, 5 * tempo)))
     yield* faults.inject(duration)
+    shelves?.unify()
     this.healing.at = now()
     faults.heal()
     tell("the faults have ended")

@@ -5,6 +5,7 @@ import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
 import { isAskOfJob, isDeletion, type Operation } from "../Script.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
+import { shelfRows } from "../shelves/Shelves.js"
 import type { Chains } from "./Chains.js"
 import { eventsOf } from "./effects.js"
 
@@ -42,7 +43,8 @@ export const excess = (
     events: events.reduce((sum, count) => sum + count, 0),
     expiry: keys,
     keys,
-    members: hosts.length + 2,
+    // the request of a migration stays
+    members: hosts.length + 2 + Number(store.keysOf("members").some((key) => key.startsWith("#migrate/Shelf/"))),
     reminders: cells.reduce((sum, [cell, chain]) => {
       const wasDeleted = chain.some(({ operation }) => operation.actions.some(isDeletion))
       return sum + (cell.type === "Sentinel" ? 1 : wasDeleted && !isPurged ? 2 : 0)
@@ -55,7 +57,8 @@ export const excess = (
   const stored = store.keysOf("events").length
   if (stored < kept) return `events has ${stored} rows, and must keep ${kept}`
   for (const table of [...ownedTables, "members"] as const) {
-    const [rows, most] = [store.keysOf(table), (needed[table] ?? 0) + (abuse[table] ?? 0)]
+    const rows = store.keysOf(table).filter((key) => !(stage.allows("collections") && shelfRows.test(key)))
+    const most = (needed[table] ?? 0) + (abuse[table] ?? 0)
     if (rows.length > most) return `${table} has ${rows.length} rows, and needs ${most}: ${rows.slice(0, 5).join(", ")}`
   }
   return undefined
