@@ -17,6 +17,14 @@ export const questions: { readonly [name: string]: Question } = {
   "actor-costs": { suite: "actor", cases: /^(creation|idle|a million|turns)/, layout: "list" },
   "actor-calls": { suite: "actor", layout: "list" },
   "durable-http": { suite: "durable", cases: /in flight$|^one at a time$/ },
+  "rows-http": { suite: "durable", cases: /rows over HTTP$/ },
+  "rows-change": { suite: "durable", cases: /^change one/, layout: "figures" },
+  "rows-heap": {
+    suite: "durable",
+    cases: /million rows$/,
+    figures: ["MB of live heap at the end", "MB of the process at the end"]
+  },
+  "rows-find": { suite: "durable", cases: /^find/ },
   "durable-costs": { suite: "durable", layout: "list" },
   "store-client": { suite: "replicated", cases: /by fibers/ },
   "store-http": { suite: "replicated", cases: /over HTTP/, figures: latency },

@@ -53,3 +53,15 @@ export const treeCpuSeconds = (root: number): number | undefined => {
   }
   return processes.has(root) ? treeTicks(processes, root) / ticksPerSecond : undefined
 }
+
+/** Returns the bytes that a process and its descendants have passed to `write` and its variants. */
+export const writtenBytes = (root: number): number | undefined => {
+  try {
+    const own = Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${root}/io`, "latin1"))?.[1])
+    const children: ReadonlyArray<string> =
+      readFileSync(`/proc/${root}/task/${root}/children`, "latin1").match(/\d+/g) ?? []
+    return children.reduce((sum, child) => sum + (writtenBytes(Number(child)) ?? 0), own)
+  } catch {
+    return undefined
+  }
+}

@@ -44,6 +44,8 @@ export interface Server {
   readonly host: string
   readonly port: number
   readonly username: string
+  /** The id of its first process. */
+  readonly pid: () => number
   /** Kills the server and its children immediately, like a power failure. */
   readonly kill: () => void
   /** Pauses all its processes until `resume`. Its connections stay open. */
@@ -109,8 +111,9 @@ export const start = async (
     stdio: ["pipe", "ignore", "ignore"]
   })
   leash.unref()
+  const pid = (): number => Number(readFileSync(lock, "utf8").split("\n")[0])
   const signal = (name: NodeJS.Signals): void => {
-    const [first] = readFileSync(lock, "utf8").split("\n")
+    const first = pid()
     const children = readFileSync(`/proc/${first}/task/${first}/children`, "utf8").split(" ").filter((id) => id !== "")
     for (const id of [first, ...children]) process.kill(Number(id), name)
   }
@@ -118,6 +121,7 @@ export const start = async (
     host: "127.0.0.1",
     port,
     username: "synod",
+    pid,
     kill: () => {
       signal("SIGKILL")
       rmSync(lock) // the dead process stays visible until its parent has waited for it

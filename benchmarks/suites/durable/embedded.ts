@@ -33,7 +33,7 @@ export const inMemory = async (ids: number): Promise<Started> => {
 }
 
 /** The memory of the process without the files that it maps, which the system can take back. Linux tells it. */
-const ownMegabytes = (): number =>
+export const ownMegabytes = (): number =>
   Number(/^RssAnon:\s+(\d+) kB/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1]) / 1_000
 
 /** Creates `ids` actors, and then asks them in a scattered order. So most requests of a large store wake an actor. */

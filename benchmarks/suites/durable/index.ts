@@ -2,6 +2,7 @@
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { hint, peerVersion } from "./peers.js"
+import { rowGroups } from "./rows/index.js"
 import type { Shape } from "./workload.js"
 
 const ours = (name: string, role: "ours" | "floor", kind: string, nodes: number, shape: Shape): Implementation => ({
@@ -121,6 +122,7 @@ export const durable: Suite = {
     group("three nodes, 1,000 ids, 64 in flight", { ids: 1_000, inFlight: 64 }, 8_000, 3),
     processorTime,
     million,
-    failover
+    failover,
+    ...rowGroups
   ]
 }

@@ -24,8 +24,8 @@ const stopping = (folder: string, processes: ReadonlyArray<{ readonly stop: () =
   rmSync(folder, { recursive: true, force: true })
 }
 
-const worker = `
-export class Counter {
+const counter = `
+export class Actor {
   constructor(state) { this.storage = state.storage }
   async fetch() {
     const count = (await this.storage.get("count") ?? 0) + 1
@@ -33,10 +33,16 @@ export class Counter {
     return new Response(String(count))
   }
 }
-export default { fetch: (request, env) => env.COUNTER.get(env.COUNTER.idFromName(request.url.split("/")[4])).fetch(request) }
+export default { fetch: (request, env) => env.ACTOR.get(env.ACTOR.idFromName(request.url.split("/")[4])).fetch(request) }
 `
 
 export const workerd = async (shape: Shape): Promise<Started> => {
+  const { port, stop } = await startWorkerd(counter)
+  return measured(port, shape, stop)
+}
+
+/** The module `worker` exports the class `Actor`, and gets its namespace as `ACTOR`. */
+export const startWorkerd = async (worker: string) => {
   const folder = temporaryFolder("workerd")
   const [port] = await freePorts(1)
   mkdirSync(join(folder, "data"))
@@ -50,9 +56,9 @@ const config :Workerd.Config = (
     (name = "main", worker = (
       modules = [(name = "worker", esModule = embed "worker.js")],
       compatibilityDate = "2025-01-01",
-      durableObjectNamespaces = [(className = "Counter", uniqueKey = "counter", enableSql = true)],
+      durableObjectNamespaces = [(className = "Actor", uniqueKey = "counter", enableSql = true)],
       durableObjectStorage = (localDisk = "data"),
-      bindings = [(name = "COUNTER", durableObjectNamespace = "Counter")]
+      bindings = [(name = "ACTOR", durableObjectNamespace = "Actor")]
     ))
   ],
   sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")]
@@ -60,7 +66,7 @@ const config :Workerd.Config = (
   )
   const arch = process.arch === "x64" ? "64" : process.arch
   const program = join(modules, "@cloudflare", `workerd-${process.platform}-${arch}`, "bin", "workerd")
-  return measured(port!, shape, stopping(folder, [spawnLeashed(program, ["serve", join(folder, "config.capnp")])]))
+  return { port: port!, stop: stopping(folder, [spawnLeashed(program, ["serve", join(folder, "config.capnp")])]) }
 }
 
 const service = (port: number) => `

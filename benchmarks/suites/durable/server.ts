@@ -1,32 +1,22 @@
 /** A node with counters behind HTTP. The arguments are the kind, its folder, its number, and the ports. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
-import http from "node:http"
 import { Actor, ActorRef, ActorStore, ActorSystem, DurableActors, KeyValue, Network, Raft, Storage } from "synod"
 import { Add, add, Counter } from "./counter.js"
+import { serve } from "./serve.js"
 
 const [kind, directory, index, ...ports] = process.argv.slice(2)
 const node = `n${index}`
 const peers = Object.fromEntries(
   ports.slice(ports.length / 2).map((port, i) => [`n${i}`, { host: "127.0.0.1", port: Number(port) }])
 )
+const port = Number(ports[Number(index)])
 
-const serve = <R>(add: (id: string) => Effect.Effect<number, unknown, R>) =>
-  Effect.flatMap(Effect.runtime<R>(), (runtime) => {
-    const fork = Runtime.runFork(runtime)
-    const server = http.createServer((request, response) =>
-      fork(add(request.url!.split("/")[2]!)).addObserver((exit) => {
-        response.statusCode = exit._tag === "Success" ? 200 : 500
-        response.end(String(exit._tag === "Success" ? exit.value : exit.cause))
-      })
-    )
-    server.listen(Number(ports[Number(index)]), "127.0.0.1")
-    return Effect.never
-  })
-
-const durable = Effect.provide(serve(add), Layer.provide(DurableActors.layer([Counter]), ActorStore.layerConsensus))
+const durable = Effect.provide(
+  serve(port, add),
+  Layer.provide(DurableActors.layer([Counter]), ActorStore.layerConsensus)
+)
 
 /** It has no fence, no retries and no removal of duplicates. */
 const byHand = Effect.suspend(() => {
@@ -40,7 +30,7 @@ const byHand = Effect.suspend(() => {
   const names = ["probe", ...Array.from({ length: 1_000 }, (_, i) => String(i))]
   return Effect.zipRight(
     Effect.forEach(names, (id) => Effect.map(spawn(id), (ref) => refs.set(id, ref))),
-    serve((id) => ActorRef.ask(refs.get(id)!, new Add()))
+    serve(port, (id) => ActorRef.ask(refs.get(id)!, new Add()))
   )
 }).pipe(Effect.provide([KeyValue.layer, ActorSystem.layerLocal()]))
 

@@ -9,12 +9,22 @@ export interface Shape {
   readonly initial?: number
   /** The distance between the ids of two requests. Defaults to 1. */
   readonly stride?: number
+  /** Whether each request has a random id instead. */
+  readonly isRandom?: boolean
 }
 
 export const pause = (millis = 200): Promise<void> => new Promise((resolve) => setTimeout(resolve, millis))
 
+/** Returns the generator of Park and Miller. Each implementation gets the same numbers. */
+export const randomBelow = (bound: number): () => number => {
+  let state = 1
+  return () => (state = state * 48_271 % 2_147_483_647) % bound
+}
+
 /** The checksum of a round is the sum by which the counters have risen, according to their answers. */
-export const counting = (add: (id: string) => Promise<number>, { ids, inFlight, initial = 0, stride = 1 }: Shape) => {
+export const counting = (add: (id: string) => Promise<number>, shape: Shape) => {
+  const { ids, inFlight, initial = 0, isRandom = false, stride = 1 } = shape
+  const idOf = isRandom ? randomBelow(ids) : (i: number) => i * stride % ids
   const counts = new Int32Array(ids).fill(initial)
   let sent = 0
   return async (n: number): Promise<Round> => {
@@ -22,7 +32,7 @@ export const counting = (add: (id: string) => Promise<number>, { ids, inFlight, 
     let sum = 0
     const caller = async () => {
       while (sent < end) {
-        const id = sent++ * stride % ids
+        const id = idOf(sent++)
         const rise = Math.max(0, await add(String(id)) - counts[id]!)
         counts[id]! += rise
         sum += rise
