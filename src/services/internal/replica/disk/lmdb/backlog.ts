@@ -31,10 +31,14 @@ export const unchanged = Symbol("unchanged")
 const entriesOf = (group: Group) => group.entries
 const notesOf = (group: Group) => group.notes
 
-/** Returns a copy of the latest change of each key. */
-export const latestOf = <Kind extends "entries" | "notes">(groups: ReadonlyArray<Group>, kind: Kind): Group[Kind] => {
+/** Returns a copy of the latest change of each key that has the prefix. */
+export const latestOf = <Kind extends "entries" | "notes">(
+  groups: ReadonlyArray<Group>,
+  kind: Kind,
+  prefix = ""
+): Group[Kind] => {
   const all = new Map<string, unknown>()
-  for (const group of groups) for (const [key, value] of group[kind]) all.set(key, value)
+  for (const group of groups) group[kind].forEach((value, key) => key.startsWith(prefix) && all.set(key, value))
   return all as Group[Kind] // it has only changes of this kind
 }
 
@@ -71,9 +75,9 @@ export class Backlog {
     return unchanged
   }
 
-  /** Returns a copy of the latest change of each entry. */
-  entries(): Changes<string> {
-    return latestOf([...this.closed, this.open], "entries")
+  /** Returns a copy of the latest change of each entry whose key has the prefix. */
+  entries(prefix?: string): Changes<string> {
+    return latestOf([...this.closed, this.open], "entries", prefix)
   }
 
   notes(): Changes<Uint8Array> {

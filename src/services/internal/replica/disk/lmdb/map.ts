@@ -101,8 +101,13 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     }
   }
 
-  readonly version = (): LmdbVersion =>
-    this.reading(() => new LmdbVersion(this.source, this.trees.root.useReadTransaction(), this.backlog.entries()))
+  readonly version = (): LmdbVersion => this.versionFor("")
+
+  /** It copies only the changes of the keys with the prefix, so it must read no others. */
+  private versionFor(prefix: string | undefined): LmdbVersion {
+    const { backlog, source, trees } = this
+    return this.reading(() => new LmdbVersion(source, trees.root.useReadTransaction(), backlog.entries(prefix)))
+  }
 
   /**
    * A caller may take the first entry and drop the iterator. So the map closes its version after a commit, or when there
@@ -111,7 +116,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private *rows({ after: first, isReversed, prefix }: DirectedRange = {}): Generator<readonly [string, string]> {
     const { lent } = this
     for (let after = first, isEnd = false; !isEnd;) {
-      const version = this.version()
+      const version = this.versionFor(prefix)
       lent.add(version)
       if (lent.size > maxLent) this.takeBack(lent.values().next().value!)
       try {
