@@ -43,3 +43,19 @@ export const cancellable = <A, E = never>(
  */
 export const shielded = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.uninterruptible(Effect.flatten(Effect.flatMap(Effect.forkDaemon(Effect.interruptible(effect)), exitOf)))
+
+/** Like `Effect.async`, but if `begin` itself gives the result, the fiber goes on at once and not in a later task. */
+export const eagerly = <A, E = never>(
+  begin: (resume: (result: Effect.Effect<A, E>) => void) => Effect.Effect<void> | void
+): Effect.Effect<A, E> =>
+  Effect.uninterruptibleMask((restore) => {
+    let known: Effect.Effect<A, E> | undefined
+    let onResult = (result: Effect.Effect<A, E>): void => void (known ??= result)
+    const cancel = begin((result) => onResult(result))
+    if (known !== undefined) return known
+    const wait = Effect.async<A, E>((resume) => {
+      if (known === undefined) onResult = resume
+      else resume(known)
+    })
+    return Effect.onInterrupt(restore(wait), () => cancel ?? Effect.void)
+  })

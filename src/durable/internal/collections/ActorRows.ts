@@ -5,6 +5,7 @@
  * A former owner may read what its successor has written. Nothing follows from that, because the store refuses its step.
  */
 import * as Effect from "effect/Effect"
+import { eagerly } from "../../../edition/Waits.js"
 import { contains, type Interval, orderOf } from "../rows/sortKeys.js"
 import type { Epoch, Row } from "../runtime/Epoch.js"
 import type { Reader } from "../runtime/Reads.js"
@@ -62,9 +63,10 @@ export class ActorRows {
   }
 
   /** Waits for a read of the store. The end of the epoch ends the wait, also of a handler that cannot be interrupted. */
-  private wait<A>(begin: (reader: Reader, onValue: (value: A) => void) => void): Effect.Effect<A> {
+  private wait<A>(begin: (reader: Reader, onValue: (value: A) => void) => void, isShort = false): Effect.Effect<A> {
     const { epoch } = this.actor
-    return Effect.async<A>((resume) => {
+    const waitFor: typeof eagerly = isShort ? eagerly : Effect.async
+    return waitFor<A>((resume) => {
       if (!epoch.isOpen) return resume(Effect.interrupt)
       const reader = { isOpen: true, abort: epoch.abort }
       const close = (): void => {
@@ -110,7 +112,7 @@ export class ActorRows {
           if (--left === 0) end()
         }
       })))
-    })
+    }, keys.length === 1)
   }
 
   /** The bounds of the interval are keys of the store. */

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
 import type { NodeId } from "../../../core/NodeId.js"
+import { eagerly } from "../../../edition/Waits.js"
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import type { Administration, Answered } from "../../../protocols/replication/Types.js"
@@ -104,10 +105,12 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   return {
     propose: (command, options) =>
       Effect.async((resume) => client.propose(command, resume, millisOf(options?.timeout))),
-    read: <A>(f: (state: S, revision: number) => A, options?: BriefOptions) =>
-      Effect.async<A, Unavailable>((resume) =>
+    read: <A>(f: (state: S, revision: number) => A, options?: BriefOptions) => {
+      const waitFor: typeof eagerly = options?.isEager === true ? eagerly : Effect.async
+      return waitFor<A, Unavailable>((resume) =>
         client.reads.read(f, resume, options?.level, millisOf(options?.timeout), options?.isBrief)
-      ),
+      )
+    },
     unsafePropose: (command, onDone, timeoutMillis) => client.propose(command, onDone, timeoutMillis),
     unsafeRead: <A>(
       f: (state: S, revision: number) => A,

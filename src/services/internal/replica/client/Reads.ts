@@ -43,6 +43,8 @@ const maxInflight = 4
  */
 export interface BriefOptions extends ReadOptions {
   readonly isBrief?: boolean
+  /** The fiber does not yield if the local state can answer at once. */
+  readonly isEager?: boolean
 }
 
 /** @internal */
