@@ -172,7 +172,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       yield* commit(show("a", "text"))
       yield* query("DROP INDEX ~.numbers")
       yield* query(
-        "UPDATE ~.actors SET value = value WHERE (partition, key) IN (SELECT partition, row_key FROM ~.actor_errors)"
+        "CALL ~.retry_json()"
       )
       expect([yield* states, yield* errors]).toEqual([[["a", "text"]], []])
     }))

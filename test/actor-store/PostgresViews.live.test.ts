@@ -136,6 +136,44 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
       expect(rows).toEqual([["a", { buyer: "ann" }], ann[1]])
     })))
 
+  it.live("allows a publication of one type, and repeats a deletion that was refused", () =>
+    Effect.gen(function*() {
+      yield* complete("feed")
+      yield* query("CREATE PUBLICATION shows FOR TABLE feed.json_states WHERE (type = 'Show')")
+      yield* Effect.all([hold("a", 1, "bob"), hold("a", 1, "ann")])
+      expect(yield* seen("feed")).toEqual(ann)
+      yield* query("ALTER PUBLICATION shows SET TABLE feed.json_states (id)")
+      yield* ask("a", new Close())
+      expect(yield* query("TABLE feed.actor_types")).toEqual([["Show", false]])
+      yield* Effect.forEach(["DROP PUBLICATION shows", "CALL feed.retry_json()"], query)
+      expect(yield* Effect.forEach(["TABLE feed.json_states", "TABLE feed.actor_types"], query)).toEqual([[], [[
+        "Show",
+        true
+      ]]])
+    }).pipe(on("feed", true), quiet))
+
+  it.live("is not complete until moved rows are stored, and holds no index back", () =>
+    quiet(Effect.gen(function*() {
+      yield* on("moved", true)(Effect.zipRight(complete("moved"), hold("a", 1, "ann")))
+      const seats = DurableActor.map(Schema.Int, Schema.String)
+      const next = DurableActor.make("Show", {
+        messages: [],
+        state: Schema.Int,
+        initial: () => 0,
+        collections: { seats, buyers: seats },
+        indexes: { count: (count) => count },
+        sql: true,
+        version: 2,
+        migration: { from: Show, state: () => 1, collections: { buyers: ({ last }) => [[0, last]] } }
+      }).on(() => ({}))
+      yield* Effect.gen(function*() {
+        expect(yield* Effect.retry(Stream.runCount(DurableActors.find(next, "count")), { times: 5 })).toBe(1)
+        expect(yield* query("TABLE moved.actor_types")).toEqual([["Show", false]])
+        yield* Effect.zipRight(Stream.runDrain(DurableActors.migrate(next)), complete("moved"))
+        expect(yield* seen("moved")).toEqual([["a", 1], ["a", 0, "ann"], ann[1]])
+      }).pipe(Effect.provide(Layer.provideMerge(DurableActors.layer([next], timing), store("moved"))))
+    })))
+
   it.live("shows an imported archive", () =>
     quiet(Effect.gen(function*() {
       yield* on("source", true)(Effect.zipRight(complete("source"), hold("a", 1, "ann")))

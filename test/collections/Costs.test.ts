@@ -15,8 +15,11 @@ const fill = (id, count, text = "book") =>
 
 /** Counts the rows of collections that are read, and the bytes that are written. */
 const meter = () => {
-  const seen = { rows: 0, bytes: 0 }
-  const count = (keys) => seen.rows += keys.filter((key) => key.startsWith("%r/")).length
+  const seen = { rows: 0, bytes: 0, calls: 0 }
+  const count = (keys) => {
+    seen.rows += keys.filter((key) => key.startsWith("%r/")).length
+    seen.calls++
+  }
   const wrap = (store) => ({
     ...store,
     get: (keys) => Effect.tap(store.get(keys), () => Effect.sync(() => count(keys.map(({ key }) => key)))),
@@ -33,7 +36,9 @@ const meter = () => {
     }
   })
   const cost = (effect) =>
-    Effect.suspend(() => (Object.assign(seen, { rows: 0, bytes: 0 }), Effect.map(effect, () => ({ ...seen }))))
+    Effect.suspend(
+      () => (Object.assign(seen, { rows: 0, bytes: 0, calls: 0 }), Effect.map(effect, () => ({ ...seen })))
+    )
   return { wrap, cost }
 }
 
@@ -62,6 +67,21 @@ describe("a step costs what it touches", () => {
     expect((yield* costOf(change)).rows).toBe(0)
     expect((yield* costOf(({ books }) => books.set(5_000, "new"))).rows).toBe(0)
     expect((yield* cost(node.run(booksOf(Shelf, "x", { reverse: true, limit: 3 })))).rows).toBe(3)
+  }, { wrap })
+
+  story("a step that empties a queue reads each row a few times", function*({ host }) {
+    const node = yield* host("a", [Shelf])
+    yield* node.run(fill("x", 300))
+    const { rows } = yield* cost(node.run(step(Shelf, "x", function*({ books }) {
+      for (const i of range(200)) {
+        const [[key]] = yield* books.range({ limit: 1, reverse: i % 2 === 1 })
+        expect(key).toBe(i % 2 === 1 ? 299 - (i >> 1) : i >> 1)
+        books.remove(key)
+      }
+      books.set(3, "back")
+      expect(yield* books.range({ limit: 2 })).toEqual([[3, "back"], [100, "book"]])
+    })))
+    expect(rows).toBeLessThan(2_000)
   }, { wrap })
 
   story("the cache stays within maxAwakeBytes", function*({ host }) {
@@ -129,6 +149,44 @@ describe("a step costs what it touches", () => {
       expect(yield* node.run(rings)).toBe(1_001_399)
       expect([yield* keys("reminders"), yield* rowsIn(keys)]).toEqual([[], 0])
     }, { wrap })
+
+    story("the next owner reads their names together", function*({ host }) {
+      const first = yield* host("a", [Shelf])
+      yield* first.run(step(Shelf, "x", remind(500, { after: 10_000 })))
+      yield* first.stop
+      const node = yield* host("b", [Shelf])
+      expect((yield* cost(Effect.sleep(15_000))).calls).toBeLessThan(50)
+      expect(yield* node.run(rings)).toBe(500)
+    }, { wrap })
+
+    story("a call does not wait for all that are due", function*({ host }) {
+      const node = yield* host("a", [Shelf])
+      const slow = run(function*() {
+        yield* Effect.sleep(100)
+      })
+      yield* node.run(
+        step(Shelf, "x", ({ self }) => range(500).forEach((i) => self.remind(`r${i}`, { after: 1 }, slow)))
+      )
+      yield* Effect.sleep(2_000)
+      expect(yield* node.run(outcomeOf(rings))).toBe(0)
+    })
+
+    story("those of a deleted actor do not wake it", function*({ host, keys }) {
+      const Waker = shelf({ onWake: () => new Ring({ number: 1 }) })
+      const first = yield* host("a", [Waker])
+      yield* first.run(step(Waker, "x", remind(30, { after: 1_000 })))
+      yield* first.run(step(Waker, "x", ({ self }) => self.delete()))
+      yield* first.kill
+      expect(yield* keys("reminders")).toHaveLength(14)
+      const node = yield* host("b", [Waker])
+      yield* Effect.sleep(20_000)
+      expect(yield* node.run(all(DurableActors.ids(Waker)))).toEqual([])
+    }, {
+      wrap: (store) => ({
+        ...store,
+        scan: (ranges) => Effect.delay(store.scan(ranges), ranges[0]?.table === "actors" ? 3_000 : 0)
+      })
+    })
 
     story("delete ends those so far", function*({ host, keys }) {
       const node = yield* host("a", [Shelf])

@@ -407,3 +407,20 @@ describe("an array that moves into a collection", () => {
     expect(yield* read(stage, Done)).toEqual([])
   }, { maxBytes: 50_000 })
 })
+
+describe("going back deletes no values of a later release", () => {
+  story("if that has used a removed name again", function*(stage) {
+    const [Removed, Again] = [shelf({ collections: {}, removed: ["books"] }), shelf()]
+    yield* under(stage, Removed, settle(Removed, "ann", "lyon"))
+    yield* under(stage, Again, step(Again, "ann", ({ books }) => books.set(1, "one")))
+    yield* under(stage, Removed, all(DurableActors.migrate(Removed)))
+    expect(yield* under(stage, Again, booksOf(Again, "ann"))).toEqual([[1, "one"]])
+  })
+
+  story("if a hotfix that has never run removes their row", function*(stage) {
+    const Later = release({ n: Int, tag: optional(Text) })
+    yield* under(stage, Later, step(Later, "ann", ({ books }) => books.set(1, { n: 1, tag: "rare" })))
+    yield* under(stage, First, step(First, "ann", ({ books }) => books.remove(1)))
+    expect((yield* under(stage, Later, all(DurableActors.keptStates(Later))))[0]?.json).toMatch(/rare/)
+  })
+})

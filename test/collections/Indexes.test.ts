@@ -1,6 +1,7 @@
-import { Effect, Stream } from "effect"
+import { Effect, Schema, Stream } from "effect"
 import { DurableActors } from "synod"
 import { describe, expect } from "vitest"
+import { Int, optional, under, withDefault } from "../deploys/cart.js"
 import { outcomeOf, range, story, together } from "../durable-actors/stage.js"
 import { found, idsOf, settle, shelf, step } from "./shelf.js"
 
@@ -61,15 +62,77 @@ describe("an index", () => {
   })
 
   story("names the actor for which its function fails, and is completed when that has changed", function*({ host }) {
-    yield* release(host, Plain, Effect.zipRight(populate(Plain, 5), settle(Plain, "long", "x".repeat(800))))
-    const node = yield* host("a", [ByCity])
-    expect((yield* node.run(Effect.flip(found(ByCity, "city")))).message).toMatch(
-      /Shelf "long".*802 bytes, and the maximum is 700/
-    )
-    expect(yield* node.run(step(ByCity, "long", ({ state }) => state.city))).toHaveLength(800)
-    yield* node.run(settle(ByCity, "long", "lyon"))
+    const Decoded = shelf({ indexes: { city: (info) => decodeURI(info.city) } })
+    yield* release(host, Plain, Effect.zipRight(populate(Plain, 5), settle(Plain, "odd", "%")))
+    const node = yield* host("a", [Decoded])
+    expect((yield* node.run(Effect.flip(found(Decoded, "city")))).message).toMatch(/Shelf "odd".*URI malformed/)
+    expect(yield* node.run(step(Decoded, "odd", ({ state }) => state.city))).toBe("%")
+    yield* node.run(settle(Decoded, "odd", "lyon"))
     yield* Effect.sleep(5_000)
-    expect(yield* node.run(idsOf(ByCity, "city", { equals: "lyon" }))).toEqual(["long", ...inLyon])
+    expect(yield* node.run(idsOf(Decoded, "city", { equals: "lyon" }))).toEqual(["odd", ...inLyon])
+  })
+
+  story("finds the long values that are older than it, and lets their actors work", function*({ host }) {
+    const long = "ж".repeat(300)
+    yield* release(host, Plain, together(["a", "b", "c"], (id) => settle(Plain, id, long + id)))
+    const node = yield* host("a", [ByCity])
+    yield* node.run(step(ByCity, "b", (given) => void (given.state = { ...given.state, rings: 1 })))
+    const queries = [{ equals: `${long}b` }, { after: `${long}a`, limit: 1 }, { before: `${long}c` }, { prefix: "ж" }]
+    const results = yield* node.run(Effect.forEach(queries, (query) => idsOf(ByCity, "city", query)))
+    expect(results.map((ids) => ids.join(""))).toEqual(["b", "b", "ab", "abc"])
+  })
+
+  story("follows a new default, also for few actors", function*(stage) {
+    const [Before, After] = [optional(Int), withDefault(0)].map((tier) =>
+      shelf({ state: Schema.Struct({ tier }), initial: () => ({ tier: 1 }), indexes: { tier: (info) => info.tier } })
+    )
+    yield* under(
+      stage,
+      Before,
+      together(
+        range(120),
+        (i) => step(Before, `${1_000 + i}`, (given) => void (given.state = i < 119 ? { tier: 2 } : {}))
+      )
+    )
+    expect(yield* under(stage, After, Effect.delay(idsOf(After, "tier", { equals: 0 }), 1_000))).toEqual(["1119"])
+  })
+
+  const canary = (state) =>
+    shelf({ indexes: { city: (info) => info.city }, version: 2, migration: { from: ByCity, state } })
+
+  story("answers beside a canary whose migration leaves its values, and after the rollback", function*({ host }) {
+    const Next = canary((info) => info)
+    const node = yield* host("a", [ByCity])
+    yield* node.run(populate(ByCity, 40))
+    const next = yield* host("b", [Next])
+    yield* Effect.sleep(3_000)
+    yield* next.run(together(range(20), (i) => settle(Next, `s${20 + i}`, "metz")))
+    expect(yield* next.run(idsOf(Next, "city", { equals: "metz" }))).toHaveLength(20)
+    yield* next.stop
+    expect(yield* node.run(idsOf(ByCity, "city", { equals: "lyon" }))).toEqual(inLyon)
+    expect(yield* node.run(outcomeOf(idsOf(ByCity, "city", { equals: "metz" })))).toBe("Unreadable")
+  })
+
+  story("refuses queries beside a canary whose migration changes its values", function*({ host }) {
+    const Next = canary((info) => ({ ...info, city: info.city.toUpperCase() }))
+    const node = yield* host("a", [ByCity])
+    yield* node.run(populate(ByCity, 40))
+    const next = yield* host("b", [Next])
+    yield* Effect.sleep(3_000)
+    expect((yield* node.run(Effect.flip(found(ByCity, "city", { equals: "nice" })))).message).toMatch(
+      /Finish the deploy/
+    )
+    yield* node.stop
+    expect(yield* next.run(idsOf(Next, "city", { equals: "LYON" }))).toEqual(inLyon)
+  })
+
+  story("follows a corrected migration", function*(stage) {
+    const [Wrong, Right] = [(info) => info, (info) => ({ ...info, city: info.city.toLowerCase() })].map((state) =>
+      shelf({ indexes: { city: (info) => info.city }, version: 2, migration: { from: Plain, state } })
+    )
+    yield* under(stage, Plain, together(range(120), (i) => settle(Plain, `${1_000 + i}`, i < 119 ? "nice" : "LYON")))
+    yield* under(stage, Wrong, found(Wrong, "city"))
+    expect(yield* under(stage, Right, Effect.delay(idsOf(Right, "city", { equals: "lyon" }), 1_000))).toEqual(["1119"])
   })
 
   story("notices a change that the source of its function does not show", function*({ caller, host, logged }) {
@@ -78,7 +141,9 @@ describe("an index", () => {
     yield* first.run(populate(Two, 20))
     expect(yield* (yield* caller("c", [Three])).run(outcomeOf(found(Three, "city")))).toBe("Outdated")
     yield* first.stop
-    expect(yield* release(host, Three, Effect.delay(idsOf(Three, "city", { equals: "lyo" }), 100))).toEqual(inLyon)
+    expect(yield* release(host, Three, Effect.delay(outcomeOf(idsOf(Three, "city", { equals: "lyo" })), 100))).toBe(
+      "Outdated"
+    )
     expect(logged(/gives other values than those in the store/)).toHaveLength(1)
   })
 

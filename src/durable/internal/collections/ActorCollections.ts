@@ -1,7 +1,7 @@
 /** The collections of an actor that is awake. It opens the changes of each step, and follows them to the store. */
 import * as Effect from "effect/Effect"
 import { type ActorRow, reminderNameRow } from "../rows/records.js"
-import { generationPrefix, part, reminderNames } from "../rows/rowKeys.js"
+import { generationPrefix, part } from "../rows/rowKeys.js"
 import { removal, type Row } from "../runtime/Epoch.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Draft, Subject } from "../steps/Draft.js"
@@ -10,6 +10,7 @@ import { Changes } from "./Changes.js"
 import { type Collector, markerOf } from "./Collector.js"
 import { Move } from "./Move.js"
 import { type RowCache, rowOverheadBytes } from "./RowCache.js"
+import { isRemoved, undeclaredIn } from "./undeclared.js"
 
 export interface CollectionServices {
   readonly cache: RowCache
@@ -26,7 +27,7 @@ export interface Plan {
 }
 
 export class ActorCollections {
-  private readonly rows: ActorRows
+  readonly rows: ActorRows
   private moves: ReadonlyArray<Move> = []
   private onMoved: ReadonlyArray<() => void> = []
 
@@ -52,8 +53,7 @@ export class ActorCollections {
   /** Takes the rows that migrations move out of a stored state. Throws if it cannot. */
   start({ collections = [], state }: ActorRow): void {
     const { actor, actor: { epoch: { env: { formats, tasks } }, id, type } } = this
-    for (const { name } of collections) {
-      if (name === reminderNames || !type.isForeign(name)) continue
+    for (const { name } of undeclaredIn(type, collections).filter((head) => !isRemoved(formats, type, head))) {
       tasks.warn(
         `collection ${type.name} ${name}`,
         `another release has stored the collection ${name} of ${
@@ -83,10 +83,16 @@ export class ActorCollections {
     return new Changes(this.actor, this.rows, [...collections, ...this.moves.map(({ head }) => head)])
   }
 
-  /** Reads the key of a reminder whose name is not in the row of the actor. */
-  keyOfReminder(generation: string, name: string): Effect.Effect<string | undefined> {
+  /** Reads the key of a reminder whose name is not in the row of the actor. The `next` names share a call of the store. */
+  keyOfReminder(
+    generation: string,
+    name: string,
+    next: () => ReadonlyArray<string>
+  ): Effect.Effect<string | undefined> {
+    const keyOf = (one: string) => generationPrefix(generation) + part(one)
+    const names = this.rows.peek(keyOf(name)) === undefined ? [name, ...next()] : [name]
     return Effect.map(
-      this.rows.read([generationPrefix(generation) + part(name)]),
+      this.rows.read(names.map(keyOf)),
       ([row]) => row ? reminderNameRow.decode(row) : undefined
     )
   }

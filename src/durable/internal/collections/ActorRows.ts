@@ -37,6 +37,7 @@ export class ActorRows {
   private readonly pending = new Map<string, Row>()
   /** Counts the steps with writes. A read that a step has left behind may end after later ones. */
   private version = 0
+  private stalledMillis = 0
 
   constructor(
     private readonly actor: { readonly epoch: Epoch; readonly isOpen: boolean },
@@ -68,6 +69,8 @@ export class ActorRows {
     const waitFor: typeof eagerly = isShort ? eagerly : Effect.async
     return waitFor<A>((resume) => {
       if (!epoch.isOpen) return resume(Effect.interrupt)
+      const { reads, reads: { failures }, tasks } = epoch.env
+      const beganAt = tasks.now()
       const reader = { isOpen: true, abort: epoch.abort }
       const close = (): void => {
         reader.isOpen = false
@@ -83,8 +86,18 @@ export class ActorRows {
         close()
         resume(Effect.succeed(value))
       })
-      return Effect.sync(close)
+      return Effect.sync(() => {
+        close()
+        this.stalledMillis = reads.failures > failures ? Infinity : tasks.now() - beganAt
+      })
     })
+  }
+
+  /** Returns for how long the last interrupted read had waited, and forgets that. It is infinite if the store had failed. */
+  takeStall(): number {
+    const millis = this.stalledMillis
+    this.stalledMillis = 0
+    return millis
   }
 
   /** Repeats a call of the store until it succeeds. */

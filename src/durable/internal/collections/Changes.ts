@@ -7,12 +7,16 @@ import type { Subject } from "../steps/Draft.js"
 import type { ActorRows } from "./ActorRows.js"
 import { CollectionDraft } from "./CollectionDraft.js"
 import { type Loss, RowCodec } from "./RowCodec.js"
+import { isRemoved, undeclaredIn } from "./undeclared.js"
+
+const maxKeptBytes = 16 * 2 ** 20
 
 export class Changes {
   /** The collections whose rows are to be deleted in the background. */
   readonly discarded: Array<CollectionHead> = []
   /** The rows that are kept aside. */
   readonly losses: Array<Loss> = []
+  keptBytes = 0
   readonly drafts = new Map<string, CollectionDraft>()
   private readonly codecs = new Map<string, RowCodec>()
 
@@ -34,13 +38,20 @@ export class Changes {
   }
 
   codecOf(name: string): RowCodec {
-    return cached(this.codecs, name, () => new RowCodec(this.subject, name, (loss) => this.losses.push(loss)))
+    return cached(this.codecs, name, () => new RowCodec(this.subject, name, (loss) => this.keep(loss)))
+  }
+
+  private keep(loss: Loss): void {
+    if ((this.keptBytes += loss.value.bytes.length) > maxKeptBytes) {
+      throw new RangeError("the step would keep more than 16 MiB of rows of another release aside; write fewer at once")
+    }
+    this.losses.push(loss)
   }
 
   of(name: string): CollectionDraft {
     return cached(this.drafts, name, () => {
       const head = this.heads.find((one) => one.name === name) ??
-        { name, generation: this.subject.epoch.unique(), size: 0, last: "" }
+        { name, generation: this.subject.epoch.unique(), size: 0, last: "", format: this.subject.type.format }
       return new CollectionDraft(head, this.rows, (row) => {
         const read = name === reminderNames ? undefined : this.codecOf(name).prepare(row)
         return read && this.rows.insist(read)
@@ -69,16 +80,16 @@ export class Changes {
 
   /** Clears the collections of a deleted actor. Throws if the handler cannot have known what it deletes. */
   clearAll(): void {
-    const { type } = this.subject
+    const { epoch, type } = this.subject
+    const foreign = undeclaredIn(type, this.heads).find((head) => !isRemoved(epoch.env.formats, type, head))?.name
+    if (foreign !== undefined) {
+      throw new Error(
+        `the actor cannot be deleted, because another release has stored rows in its collection ${foreign}. ` +
+          `Declare that collection, or write \`removed: [${JSON.stringify(foreign)}]\` in a new release`
+      )
+    }
     for (const name of new Set([...this.heads.map((head) => head.name), ...this.drafts.keys()])) {
-      if (name === reminderNames) continue
-      if (type.isForeign(name)) {
-        throw new Error(
-          `the actor cannot be deleted, because another release has stored rows in its collection ${name}. ` +
-            `Declare that collection, or write \`removed: [${JSON.stringify(name)}]\``
-        )
-      }
-      this.clear(name)
+      if (name !== reminderNames) this.clear(name)
     }
   }
 
@@ -91,7 +102,10 @@ export class Changes {
   /** The collections that have rows after the step. Those that it has not changed keep their objects. */
   get result(): ReadonlyArray<CollectionHead> {
     const heads = new Map(this.heads.map((head) => [head.name, head]))
-    for (const [name, { head }] of this.drafts) heads.set(name, head)
+    const { format } = this.subject.type
+    for (const [name, { hasWrites, head }] of this.drafts) {
+      heads.set(name, hasWrites && head.format !== format ? { ...head, format } : head)
+    }
     return [...heads.values()].filter(({ size }) => size > 0)
   }
 }

@@ -9,7 +9,7 @@ import { Buffer } from "node:buffer"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import type { CollectionHead } from "../rows/records.js"
 import { generationPrefix } from "../rows/rowKeys.js"
-import { behind, type Interval } from "../rows/sortKeys.js"
+import { behind, type Interval, maxSortKeyLength } from "../rows/sortKeys.js"
 import { nextCount } from "../runtime/Reads.js"
 import { type ActorRows, overlaid } from "./ActorRows.js"
 import { rowOverheadBytes, type Stored } from "./RowCache.js"
@@ -41,6 +41,10 @@ export class CollectionDraft {
   /** The size of the writes. */
   bytes = 0
   private readonly waiting = new Map<string, Waiting>()
+  /** The writes that are no removals. */
+  private readonly written = new Map<string, Uint8Array>()
+  /** For the start of a range, the key up to which the step has replaced all stored rows. A queue is emptied like that. */
+  private readonly replacedUpTo = new Map<string, string>()
   private readonly prefix: string
   private size: number
   private last: string
@@ -101,6 +105,8 @@ export class CollectionDraft {
     this.edits.set(this.prefix + key, { value, replacedBytes: earlier?.replacedBytes ?? present?.length ?? 0 })
     this.bytes += (value?.length ?? 0) + (earlier === undefined ? overheadBytes + key.length : -(present?.length ?? 0))
     this.size += Number(value !== null) - Number(present !== null)
+    if (value === null) this.written.delete(this.prefix + key)
+    else this.written.set(this.prefix + key, value)
     if (key > this.last) this.last = key
   }
 
@@ -145,16 +151,22 @@ export class CollectionDraft {
     return Effect.gen(this, function*() {
       const { before: head, edits, prefix } = this
       const found: Array<A> = []
-      let rest = { ...interval, after: prefix + interval.after, before: prefix + interval.before }
-      let bytes = 0
+      // no stored key is as long, so the rest of a bound decides nothing
+      const boundOf = (text: string) => prefix + text.slice(0, maxSortKeyLength + 1)
+      let rest = { ...interval, after: boundOf(interval.after), before: boundOf(interval.before) }
+      const start = interval.isReversed ? `<${interval.before}` : `>${interval.after}`
+      let [bytes, isReplaced] = [0, true]
       yield* this.load()
       // rows that were removed a moment ago may fill a page, so each further one is larger
       for (let spare = 1; found.length < interval.limit; spare *= 8) {
         const wanted = interval.limit - found.length
-        const stored = interval.after >= head.last
+        const skipped = spare === 1 ? this.replacedUpTo.get(start) : undefined
+        const unread = skipped === undefined ? rest : behind(rest, skipped)
+        const stored = interval.after >= head.last || unread.after >= unread.before
           ? { rows: [], end: undefined }
-          : yield* this.rows.scan({ ...rest, limit: Math.min(wanted + spare - 1, maxPageRows) })
-        const slice = overlaid(rest, stored, Array.from(edits, ([key, { value }]) => [key, value] as const))
+          : yield* this.rows.scan({ ...unread, limit: Math.min(wanted + spare - 1, maxPageRows) })
+        for (const [key] of stored.rows) if ((isReplaced &&= edits.has(key))) this.replacedUpTo.set(start, key)
+        const slice = overlaid(rest, { ...stored, rows: stored.rows.filter(([key]) => !edits.has(key)) }, this.written)
         const rows = slice.rows.slice(0, wanted)
         yield* this.prepareAll(rows.map(([, row]) => row))
         for (const [key, row] of rows) {

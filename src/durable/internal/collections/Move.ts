@@ -29,7 +29,7 @@ export class Move {
       if (sortKey > last) last = sortKey
       return { table: "actors", key: generationPrefix(generation) + sortKey, value: change(null) }
     })
-    this.head = { name, generation, size: entries.length, last }
+    this.head = { name, generation, size: entries.length, last, format: subject.type.format }
     this.bytes = this.rows.reduce((sum, row) => sum + bytesOf(row), 0)
   }
 

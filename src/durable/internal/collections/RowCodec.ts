@@ -152,11 +152,10 @@ export class RowCodec {
     return { sortKey, bytes: plain.length, change }
   }
 
-  /** Keeps a removed row aside if it has fields of a release that may return. */
+  /** Keeps a removed row aside if it has fields that this release does not know. */
   remove(sortKey: string, present: Stored): null {
-    const { epoch: { env: { formats } }, type } = this.subject
     const replaced = this.release(sortKey, present)
-    if (replaced !== undefined && formats.of(type, replaced.stored)?.hasBranches === true) {
+    if (replaced !== undefined) {
       this.keep(replaced.stored, replaced.carried.paths)
     }
     return null

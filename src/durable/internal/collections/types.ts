@@ -9,8 +9,10 @@ export type Key = string | number | boolean | Date | DateTime.DateTime | Readonl
 
 type Prefix<K> = K extends string ? string : K extends ReadonlyArray<unknown> ? Readonly<Partial<K>> : never
 
-/** A tuple sorts after its first parts alone. */
-type Bound<K> = K | Prefix<K> | undefined
+/** A tuple sorts after its first parts alone. As `to` or `after` they would surprise, so these take a whole one. */
+type Whole<K> = K | (K extends string ? string : K extends ReadonlyArray<unknown> ? Readonly<K> : never) | undefined
+
+type Bound<K> = Whole<K> | Prefix<K>
 
 /**
  * Selects the keys that satisfy all given bounds.
@@ -24,8 +26,8 @@ export interface Range<K> {
   readonly prefix?: Prefix<K> | undefined
   /** `from` and `to` are included. `after` and `before` are not. `from` and `after` are the lower bounds, also in reverse. */
   readonly from?: Bound<K>
-  readonly to?: Bound<K>
-  readonly after?: Bound<K>
+  readonly to?: Whole<K>
+  readonly after?: Whole<K>
   readonly before?: Bound<K>
   /** Whether the greatest key comes first. Defaults to false. */
   readonly reverse?: boolean | undefined

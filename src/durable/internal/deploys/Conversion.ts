@@ -5,13 +5,14 @@
 import * as Effect from "effect/Effect"
 import { isUndeclared } from "../../../codec/translation/edits.js"
 import * as Durations from "../../../time/Durations.js"
+import { isRemoved, undeclaredIn } from "../collections/undeclared.js"
 import { textOf } from "../errors.js"
 import type { TaskItem } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import type { RowLocks } from "../keys/RowLocks.js"
 import { type Addressed, messageIn, messageInBody, readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
-import { part, reminderNames } from "../rows/rowKeys.js"
+import { part } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import type { Row } from "../runtime/Epoch.js"
 import { nameOf } from "../runtime/Waits.js"
@@ -101,10 +102,8 @@ export class Conversion {
 
   /** Returns the collections of an actor that this release has removed. */
   private removedFrom({ collections = [] }: records.ActorRow): ReadonlyArray<string> {
-    const { type } = this
-    return collections.map(({ name }) => name).filter((name) =>
-      name !== reminderNames && !type.has("collection", name) && !type.isForeign(name)
-    )
+    const { site: { epoch: { env: { formats } } }, type } = this
+    return undeclaredIn(type, collections).filter((head) => isRemoved(formats, type, head)).map(({ name }) => name)
   }
 
   /** Converts the next actors with their collections. Returns the key behind which further ones lie. */

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../time/Durations.js"
 import { RowCodec } from "../collections/RowCodec.js"
+import { undeclaredIn } from "../collections/undeclared.js"
 import { textOf } from "../errors.js"
 import type { TaskItem } from "../hosting/MailboxItem.js"
 import { type ActorRow, actorRow, type CollectionHead } from "../rows/records.js"
@@ -38,14 +39,15 @@ export class Pass {
     after: string,
     limit = pageRows
   ): Work<{ readonly rows: ReadonlyArray<ActorRow>; readonly end: string | undefined }> {
-    const { site: { epoch: { env: { carriers, reads }, partition } }, type, type: { name } } = this
+    const { site: { epoch: { env: { carriers, formats, reads }, partition } }, type, type: { name } } = this
     return Effect.gen(this, function*() {
       // the least key of an actor follows this bound, and belongs to the empty id
       const range = { after: after || `${part(name)}.${"~".repeat(300)}`, before: endOf(part(name)) }
       const [page] = yield* reads.patient.scan([{ table: "actors", partition, limit, ...range }])
       const rows = page!.rows.filter(([key]) => key.startsWith(actorKey(name, "")))
         .flatMap(([key, value]) => this.attempt(`the row ${key}`, () => actorRow.decode(value)) ?? [])
-      for (const { state } of rows) {
+      for (const { collections, state } of rows) {
+        for (const head of undeclaredIn(type, collections)) yield* formats.fetch(type, head)
         if (state !== undefined && !carriers.has(type, state)) yield* carriers.prepare(type, state)
       }
       return { rows, end: page!.hasMore ? page!.rows.at(-1)![0] : undefined }

@@ -15,6 +15,7 @@ import { Restarts } from "../../../actor/internal/Restarts.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Durations from "../../../time/Durations.js"
 import { runIdOf } from "../calls/Origin.js"
+import { undeclaredIn } from "../collections/undeclared.js"
 import { invariant, textOf } from "../errors.js"
 import { Subscribers } from "../events/Subscribers.js"
 import * as records from "../rows/records.js"
@@ -64,6 +65,8 @@ export interface ActorServices extends StepServices {
 const outboxPatienceMillis = 60_000
 const wakeRetryMillis = 5_000
 const markedAtOnce = 32
+/** The names of this many waiting reminders are read together, if the cache has room for them. */
+const namesAtOnce = 255
 /** A repeated reminder that was quarantined leaves out its times for this long. */
 const quarantineMillis = 86_400_000
 /** A handler that holds the event loop for longer is logged. */
@@ -214,19 +217,23 @@ export class Activation implements Actor, Runnable {
     if (item !== undefined && this.isAdmitted(item)) this.handle(item, now)
   }
 
+  /** Returns the read of the next Schemas that this node lacks for a row. */
+  private schemasFor({ collections, state }: records.ActorRow): Effect.Effect<unknown, unknown> | undefined {
+    const { epoch: { env: { carriers, formats } }, type } = this
+    if (state !== undefined && !carriers.has(type, state)) return carriers.prepare(type, state)
+    const head = collections && undeclaredIn(type, collections).find((one) => !formats.has(type, one))
+    return head && formats.fetch(type, head)
+  }
+
   private start(): void {
     const { epoch, stored, type } = this
-    const { carriers, reads, types } = epoch.env
+    const { reads, types } = epoch.env
     try {
       const row = stored === undefined ? this.steps.row : records.actorRow.decode(stored)
-      const { state } = row
-      if (state !== undefined && types.has(type.name) && !carriers.has(type, state)) {
+      const schemas = types.has(type.name) ? this.schemasFor(row) : undefined
+      if (schemas !== undefined) {
         this.become("Loading", () => `the wake of ${this.name}`)
-        return reads.insist(
-          epoch,
-          carriers.prepare(type, state),
-          () => this.status === "Loading" && this.become("Loaded")
-        )
+        return reads.insist(epoch, schemas, () => this.status === "Loading" && this.become("Loaded"))
       }
       this.steps.setRow(row, stored?.length ?? 0)
       this.hasRow = true
@@ -273,7 +280,8 @@ export class Activation implements Actor, Runnable {
 
   offer(item: MailboxItem): void {
     const { epoch, mailbox, services: { backlogged, quarantine } } = this
-    if (item.message !== undefined) this.call()
+    // a reminder that was deleted with its actor wakes nobody
+    if (item.message !== undefined && item._tag !== "Reminder") this.call()
     if (!mailbox.offer(item)) return
     if (quarantine.hasSuspects(epoch)) this.screen(item)
     if (
@@ -351,7 +359,10 @@ export class Activation implements Actor, Runnable {
     else if (item._tag === "Send" && !capacity.hasRoomForSend(() => callIdOf(item.delivery.call))) {
       this.decline(item, "Full", fullDetail)
     } else if (item._tag === "Reminder" && !this.isCurrent(item)) return false
-    else if (this.steps.isAhead) this.waitFor(item, (resume) => void epoch.step({ onCommitted: resume }), again)
+    else if (message !== undefined && !this.isCalled) {
+      again()
+      this.call()
+    } else if (this.steps.isAhead) this.waitFor(item, (resume) => void epoch.step({ onCommitted: resume }), again)
     else if (item._tag === "Task" && item.load !== undefined) this.loadFor(item, item.load)
     else if (message === undefined) this.follow(item, this.steps.pass(item), (result) => this.settle(item, result))
     else if (!formats.has(type, message)) {
@@ -396,8 +407,10 @@ export class Activation implements Actor, Runnable {
     if (row.reminders.some(([, key]) => key === item.key)) return true
     const head = row.collections?.find(({ name }) => name === reminderNames)
     if (head !== undefined && item.named?.ticket !== ticket) {
+      const count = Math.min(namesAtOnce, epoch.env.settings.maxAwakeBytes / 4_096)
+      const next = () => this.mailbox.peek(count).flatMap((other) => other._tag === "Reminder" ? [other.row.name] : [])
       const read = Effect.map(
-        steps.collections.keyOfReminder(head.generation, item.row.name),
+        steps.collections.keyOfReminder(head.generation, item.row.name, next),
         (key) => item.named = { key, ticket }
       )
       this.waitFor(
@@ -515,6 +528,11 @@ export class Activation implements Actor, Runnable {
       case "TooEarly":
         this.epoch.env.tasks.warn("too early", tooEarly)
         return item._tag === "Wake" ? this.giveUp(item, tooEarly) : this.decline(item, "Unknown", tooEarly)
+      case "Stalled": {
+        const detail = `the store has not given ${this.name} its rows in time (stepTimeout)`
+        this.epoch.env.tasks.warn("stalled", detail)
+        return item._tag === "Wake" ? this.giveUp(item, detail) : this.decline(item, "Overloaded", detail)
+      }
       case "OutboxFull":
         return this.postpone(item, result)
       case "Unheard":

@@ -8,7 +8,7 @@ import type { Refusal } from "../rows/records.js"
 import type { Environment } from "../runtime/Environment.js"
 import type { Delivery, Epoch } from "../runtime/Epoch.js"
 import { secondsOf } from "../runtime/Waits.js"
-import { callIdOf, type CallItem, type MailboxItem } from "./MailboxItem.js"
+import { callIdOf, type CallItem, type MailboxItem, type ReminderItem } from "./MailboxItem.js"
 
 export interface Owner {
   readonly name: string
@@ -30,12 +30,17 @@ const costLifetimeMillis = 1_000
 /** Maximum size of the reminders in a mailbox. Further ones wait in the store. */
 const maxReminderBytes = 2 ** 20
 
+/** This many reminders may wait before a call, or as many as there are other messages. Further ones wait aside. */
+const minReminders = 16
+
 export class Mailbox {
   /** The number of waiting calls. */
   calls = 0
   private readonly items = new Ring<MailboxItem>()
   /** The expected duration of all waiting items. */
   private millis = 0
+  private readonly aside = new Ring<ReminderItem>()
+  private reminders = 0
   private reminderBytes = 0
   private recordedAt = 0
   /** The expected and the last duration of the steps of each tag. */
@@ -95,6 +100,11 @@ export class Mailbox {
     else if (item._tag === "Call" && this.isLate(item, item.arrivedAt + this.millis)) {
       const timeout = secondsOf(item.deadline - item.arrivedAt)
       this.refuse(item, `${this.owner.name} cannot answer within ${timeout}: ${this.length} messages wait for it`)
+    } else if (item._tag === "Reminder") {
+      this.aside.push(item)
+      this.reminderBytes += item.bytes
+      this.admitReminders()
+      return true
     } else {
       if (item._tag === "Call" && item.blocked !== undefined) {
         ;(this.blocking ??= new Map()).set(callIdOf(item.delivery.call), item)
@@ -106,16 +116,27 @@ export class Mailbox {
     return false
   }
 
+  private admitReminders(): void {
+    while (this.aside.length > 0 && this.reminders < Math.max(minReminders, this.length - this.reminders)) {
+      const item = this.aside.shift()!
+      this.reminderBytes -= item.bytes
+      this.items.push(this.count(item, 1))
+    }
+  }
+
   private count(item: MailboxItem, sign: 1 | -1): MailboxItem {
     this.millis = this.length === 0 && sign < 0 ? 0 : Math.max(0, this.millis + sign * this.costOf(item))
     if (item._tag === "Call") this.calls += sign
-    else if (item._tag === "Reminder") this.reminderBytes += sign * item.bytes
+    else if (item._tag === "Reminder") {
+      this.reminders += sign
+      this.reminderBytes += sign * item.bytes
+    }
     return item
   }
 
   /** Returns the next items. */
   peek(count: number): ReadonlyArray<MailboxItem> {
-    return this.items.toArray().slice(0, count)
+    return [...this.items.toArray(), ...this.aside.toArray()].slice(0, count)
   }
 
   /** Puts an item back, so that it is the next. */
@@ -126,6 +147,7 @@ export class Mailbox {
   /** Removes the first item. Returns undefined if it was refused. */
   take(now: number): MailboxItem | undefined {
     const item = this.count(this.items.shift()!, -1)
+    this.admitReminders()
     // a tell that is tried again has begun, so it ends with a step or as a dead letter
     if (item._tag !== "Call" || item.crashes !== undefined || !this.isLate(item, now)) return item
     this.refuseLate(item, now)

@@ -2,12 +2,12 @@
 import * as Option from "effect/Option"
 import type { Index as Declared } from "../collections/types.js"
 import { hashed, part } from "../rows/rowKeys.js"
-import { sortKeyOf } from "../rows/sortKeys.js"
+import { beyondAll, type Interval, maxSortKeyLength, orderedText } from "../rows/sortKeys.js"
 
 const tokens = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`|\.?[\w$]+|\S/g
 
 /** Returns the source of a function without what a compiler usually changes: spaces, quotes and the name of the parameter. */
-const sourceOf = (f: unknown): string => {
+export const sourceOf = (f: unknown): string => {
   const [, parameter, body = String(f)] = /^\(?\s*([\w$]+)\s*\)?\s*=>(.*)$/s.exec(String(f)) ?? []
   return Array.from(
     body.match(tokens) ?? [],
@@ -23,20 +23,20 @@ export class Index {
   private readonly compute: (state: unknown) => unknown
 
   constructor(
-    type: { readonly name: string; readonly version: number },
+    type: string,
     readonly name: string,
     declared: Declared<unknown>
   ) {
     const isPlain = typeof declared === "function"
     this.compute = isPlain ? declared : declared.value
-    this.prefix = `%i/${hashed(`${part(type.name)}/${name}`).slice(0, 8)}/`
+    this.prefix = `%i/${hashed(`${part(type)}/${name}`).slice(0, 8)}/`
     this.fingerprint = hashed(
-      JSON.stringify([type.name, type.version, name, isPlain ? sourceOf(declared) : declared.version])
+      JSON.stringify([type, name, isPlain ? sourceOf(declared) : declared.version])
     )
   }
 
-  /** Returns undefined if the index leaves the actor out. Throws if the function does, or returns no key. */
-  entryOf(state: unknown): string | undefined {
+  /** Returns the sort key of a state, or undefined if the index leaves the actor out. Throws if the function does, or returns no key. */
+  keyOf(state: unknown): string | undefined {
     let result: unknown
     try {
       result = this.compute(state)
@@ -46,6 +46,25 @@ export class Index {
     const value = Option.isOption(result) ? Option.getOrUndefined(result) : result
     return value === undefined || value === null
       ? undefined
-      : this.prefix + sortKeyOf(value, `the value of the index ${this.name}`)
+      : orderedText(value, `the value of the index ${this.name}`)
+  }
+
+  /** A value may be older than its index, and exceed the limit. Its entry is cut. */
+  entryOf(key: string | undefined): string | undefined {
+    return key && this.prefix + key.slice(0, maxSortKeyLength)
+  }
+
+  /** Throws if a step has given the index a value that is too long. */
+  check(key: string | undefined, before: () => unknown): void {
+    if (key === undefined || key.length <= maxSortKeyLength || key === this.keyOf(before())) return
+    throw new RangeError(
+      `the value of the index ${this.name} takes ${key.length} bytes, and the maximum is ${maxSortKeyLength}`
+    )
+  }
+
+  /** Returns the rows among which those of an interval of sort keys are. */
+  rowsOf({ after, before, ...rest }: Interval): Interval {
+    const cut = (text: string) => this.prefix + text.slice(0, maxSortKeyLength - 1)
+    return { ...rest, after: cut(after), before: cut(before) + (before.length < maxSortKeyLength ? "" : beyondAll) }
   }
 }

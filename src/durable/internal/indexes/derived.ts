@@ -1,15 +1,22 @@
 /** What the row of an actor has beside its state, and follows from it: its entries in the indexes, and its JSON. */
 import { documentOf, keepsJson } from "../rows/json.js"
-import type { ActorRow } from "../rows/records.js"
+import type { ActorRow, BuildRow } from "../rows/records.js"
 import { hashed, part, reminderNames } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { isState } from "../schemas/manifests.js"
+import { cached, editsPart, isState } from "../schemas/manifests.js"
+import type { Declared } from "../types.js"
+import { sourceOf } from "./Index.js"
 
 export type Derived = Pick<ActorRow, "entries" | "json">
 
-export const entriesOf = (type: ActorType, state: unknown): Derived["entries"] => {
-  const entries = type.indexes.flatMap((index) => index.entryOf(state) ?? [])
+/** In a step, `before` returns the state that it has found. */
+export const entriesOf = (type: ActorType, state: unknown, before?: () => unknown): Derived["entries"] => {
+  const entries = type.indexes.flatMap((index) => {
+    const key = index.keyOf(state)
+    if (before !== undefined) index.check(key, before)
+    return index.entryOf(key) ?? []
+  })
   return entries.length === 0 ? undefined : entries
 }
 
@@ -17,9 +24,10 @@ export const derivedOf = (
   env: Environment,
   type: ActorType,
   { collections = [], id }: ActorRow,
-  state: unknown
+  state: unknown,
+  before?: () => unknown
 ): Derived => {
-  const entries = entriesOf(type, state)
+  const entries = entriesOf(type, state, before)
   if (!keepsJson(env, type)) return { entries }
   const generations = collections.filter(({ name }) => name !== reminderNames && type.has("collection", name))
     .map(({ generation }) => generation)
@@ -34,9 +42,41 @@ export const buildKey = (type: string): string => `~derived/${part(type)}`
 
 export const isOfJson = (fingerprint: string): boolean => fingerprint.startsWith("sql ")
 
+const migrationsOf = ({ migration }: Declared): ReadonlyArray<string> =>
+  migration === undefined ? [] : [
+    ...[migration.state, ...Object.values({ ...migration.collections, ...migration.rows })].map(sourceOf),
+    ...migrationsOf(migration.from.declared)
+  ]
+
+/** Returns a name of all that decides what this release reads from the stored bytes of some parts. */
+const readingOf = ({ chain, declared }: ActorType, isRead: (part: string) => boolean): string => {
+  const stages = chain.map((
+    { parts, version }
+  ) => [version, parts.filter(([part]) => part === editsPart || isRead(part))])
+  return hashed(JSON.stringify([stages, migrationsOf(declared)]))
+}
+
+/**
+ * A default or a migration may give an actor other entries. So a pass checks them when this fingerprint changes. A query waits
+ * for that pass after a new version, or when it has found a difference.
+ */
+export const statesFingerprint = (type: ActorType): string =>
+  cached(ofStates, type, () => `states ${readingOf(type, (part) => part === "state")}`)
+
+const ofStates = new WeakMap<ActorType, string>()
+
+export const isOfVersion = (fingerprint: string): boolean => fingerprint.startsWith("version ")
+
+/** Returns the epoch since which a partition has had something for all its actors. */
+export const completeSince = (row: BuildRow | undefined, fingerprint: string | undefined): number | undefined =>
+  row?.complete.find(([other]) => other === fingerprint)?.[1]
+
 /** Returns the fingerprints of all that the steps of this node derive. */
 export const fingerprintsOf = (env: Environment, type: ActorType): ReadonlyArray<string> => {
-  const { parts, version } = type.manifest
-  const json = () => `sql ${hashed(JSON.stringify([version, parts.filter(([name]) => isState(name))]))}`
-  return [...type.indexes.map(({ fingerprint }) => fingerprint), ...keepsJson(env, type) ? [json()] : []]
+  const fingerprints = type.indexes.map(({ fingerprint }) => fingerprint)
+  if (fingerprints.length > 0) fingerprints.push(statesFingerprint(type), `version ${type.manifest.version}`)
+  return keepsJson(env, type) ? [...fingerprints, `sql ${readingOf(type, isState)}`] : fingerprints
 }
+
+export const outdatedText =
+  "gives other values than those in the store. Let it depend only on the state, and give it a new `version`"

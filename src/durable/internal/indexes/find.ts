@@ -19,7 +19,7 @@ import { nextCount } from "../runtime/Reads.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { ActorStoreError, RowKey } from "../stores/types.js"
-import { buildKey } from "./derived.js"
+import { buildKey, completeSince, isOfVersion, outdatedText, statesFingerprint } from "./derived.js"
 import type { Index } from "./Index.js"
 
 /**
@@ -34,7 +34,7 @@ export interface Found<out S> {
   readonly cursor: string
 }
 
-export type Options<K> = Range<K> & { readonly cursor?: string | undefined }
+export type Options<K> = Range<K> & { readonly cursor?: string | null | undefined }
 
 type Work<A> = Effect.Effect<A, ActorStoreError | QueryRefused>
 type Values = ReadonlyArray<Uint8Array | undefined>
@@ -57,6 +57,8 @@ class Query {
   private sources: ReadonlyArray<Source> = []
   /** The epochs in which the partitions have completed the index. */
   private builds = ""
+  /** Whether a pass runs, which corrects the entries that differ. */
+  private isInPass = false
   private left: number
   private count = 64
 
@@ -83,7 +85,13 @@ class Query {
   private buildsIn(values: Values): Effect.Effect<string, QueryRefused> {
     const { fingerprint } = this.index
     const rows = values.map((value) => readable(() => value && buildRow.decode(value))[0])
-    const epochs = rows.map((row) => row?.complete.find(([other]) => other === fingerprint)?.[1])
+    if (rows.some((row) => row?.outdated.includes(fingerprint))) return this.refuse("Outdated", outdatedText)
+    // entries that depend on the Schemas must all follow those of this node
+    const states = rows.some((row) => row?.corrected.includes(fingerprint)) ? statesFingerprint(this.type) : undefined
+    const epochs = rows.map((row) =>
+      completeSince(row, states ?? row?.wanted.find(isOfVersion)) && completeSince(row, fingerprint)
+    )
+    this.isInPass = rows.some((row) => row?.after !== undefined && row.obstacle === undefined)
     const open = rows.filter((_, i) => epochs[i] === undefined)
     if (open.length === 0) return Effect.succeed(epochs.join())
     const obstacle = open.find((row) => row?.obstacle !== undefined)?.obstacle
@@ -91,6 +99,8 @@ class Query {
       ? "No host has started, or the store keeps the format of Synod 0.3.0 for ten minutes after its last host"
       : open.some((row) => row?.wanted.includes(fingerprint) !== true)
       ? "Some hosts do not have it as this node does. If they only compile its function differently, give it a `version`"
+      : states !== undefined && open.some((row) => !row!.wanted.includes(states))
+      ? "Its values depend on Schemas or a migration that differ among the nodes. Finish the deploy"
       : obstacle === undefined
       ? "Try again later"
       : `It waits for ${obstacle}`
@@ -108,7 +118,8 @@ class Query {
   }
 
   begin(cursor: string | undefined): Work<void> {
-    const { index: { prefix }, interval } = this
+    const { prefix } = this.index
+    const interval = this.index.rowsOf(this.interval)
     let rest = interval
     if (cursor !== undefined) {
       const text = Buffer.from(String(cursor), "base64url").toString("latin1")
@@ -172,15 +183,16 @@ class Query {
       if (stored === undefined) return Effect.succeed([])
       return Effect.flatMap(formats.fetch(type, stored), (format) => {
         const state = type.read("state", stored, format, id)
-        const entry = index.entryOf(state)
-        if (entry !== entries.find((one) => one.startsWith(index.prefix))) {
+        const present = index.keyOf(state)
+        if (index.entryOf(present) !== entries.find((one) => one.startsWith(index.prefix))) {
+          if (this.isInPass) return this.refuse("Building", "is being corrected for other Schemas. Try again later")
           return this.refuse(
             "Outdated",
             `gives another value for ${name} than the stored one. Let it depend only on the state, and give it a new \`version\``
           )
         }
         return Effect.succeed(
-          entry !== undefined && contains(interval, entry) ? [{ id, state, cursor: this.cursorOf(key) }] : []
+          present !== undefined && contains(interval, present) ? [{ id, state, cursor: this.cursorOf(key) }] : []
         )
       })
     })
@@ -223,8 +235,7 @@ export const find = <K>(
 ): Stream.Stream<Found<unknown>, ActorStoreError | QueryRefused> => {
   const index = type.indexes.find((one) => one.name === name)
   if (index === undefined) throw new TypeError(`${type.name} has no index ${JSON.stringify(name)}`)
-  const { after, before, ...rest } = intervalOf(range)
-  const query = new Query(env, type, index, { ...rest, after: index.prefix + after, before: index.prefix + before })
+  const query = new Query(env, type, index, intervalOf(range))
   const page = Effect.map(query.next, Option.map((found) => [Chunk.unsafeFromArray(found), undefined] as const))
-  return Stream.unwrap(Effect.as(query.begin(cursor), Stream.unfoldChunkEffect(undefined, () => page)))
+  return Stream.unwrap(Effect.as(query.begin(cursor ?? undefined), Stream.unfoldChunkEffect(undefined, () => page)))
 }

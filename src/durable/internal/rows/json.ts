@@ -19,6 +19,9 @@ export const keepsJson = ({ store }: Environment, { declared }: ActorType): bool
 /** `JSON.stringify` escapes a surrogate only if it stands alone. */
 const escapes = /\\(?:\\|u0000|ud[89a-f][\da-f]{2})/g
 
-/** Returns JSON that `jsonb` accepts: NUL and lone surrogates become U+FFFD. */
+/** Returns JSON that `jsonb` accepts: NUL and lone surrogates become U+FFFD. Numbers that are not finite become strings. */
 export const documentOf = (fields: object): string =>
-  jsonText(fields).replace(escapes, (escape) => escape === "\\\\" ? escape : "\uFFFD")
+  JSON.stringify(
+    fields,
+    (key, value: unknown) => typeof value === "number" && !Number.isFinite(value) ? String(value) : replacer(key, value)
+  ).replace(escapes, (escape) => escape === "\\\\" ? escape : "\uFFFD")

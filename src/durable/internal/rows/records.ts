@@ -141,8 +141,8 @@ export const outcome = twoLayouts(
   (one) => one._tag === "Refused" && (one.reason === "Deadlock" || one.reason === "Unknown")
 )
 
-/** A collection that has rows. None has a sort key above `last`. */
-const CollectionHead = Struct({ name: Text, generation: Text, size: Num, last: Text })
+/** A collection that has rows. None has a sort key above `last`. The release with `format` has written it last. */
+const CollectionHead = Struct({ name: Text, generation: Text, size: Num, last: Text, format: Text })
 export type CollectionHead = typeof CollectionHead.Type
 
 const actorFields = {
@@ -201,6 +201,9 @@ const BuildRow = Struct({
   complete: List(Schema.Tuple(Text, Num)),
   after: UndefinedOr(Text),
   includesRows: Flag,
+  /** The indexes that have got other entries under the present Schemas, and those whose function has changed unnoticed. */
+  corrected: List(Text),
+  outdated: List(Text),
   obstacle: UndefinedOr(Text)
 })
 export type BuildRow = typeof BuildRow.Type

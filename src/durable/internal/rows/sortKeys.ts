@@ -26,10 +26,11 @@ const escaped = (unit: string): string => {
     : `~${String.fromCharCode(48 + (code >> 12), 48 + (code >> 6 & 63), 48 + (code & 63))}`
 }
 
-const textOf = (key: unknown, what: string): string => {
+/** Returns the sort key, whatever its length. `what` names the key in errors. Throws for a key that has no order. */
+export const orderedText = (key: unknown, what: string): string => {
   if (typeof key === "string") return `s${key.replace(/[^"-}]/g, escaped)} `
   if (typeof key === "boolean") return key ? "b1 " : "b0 "
-  if (Array.isArray(key)) return `t${Array.from(key, (part) => textOf(part, what)).join("")} `
+  if (Array.isArray(key)) return `t${Array.from(key, (part) => orderedText(part, what)).join("")} `
   const time = key instanceof Date ? key.getTime() : DateTime.isDateTime(key) ? DateTime.toEpochMillis(key) : undefined
   const number = time ?? key
   if (typeof number === "number" && !Number.isNaN(number)) {
@@ -39,9 +40,9 @@ const textOf = (key: unknown, what: string): string => {
   throw new TypeError(`${what} must be a string, a number, a boolean, a date or a tuple of them, got ${found}`)
 }
 
-/** `what` names the key in errors. Throws for a key that has no order, or is too long. */
+/** Like `orderedText`, and throws for a key that is too long. */
 export const sortKeyOf = (key: unknown, what: string): string => {
-  const text = textOf(key, what)
+  const text = orderedText(key, what)
   if (text.length <= maxSortKeyLength) return text
   throw new RangeError(`${what} takes ${text.length} bytes, and the maximum is ${maxSortKeyLength}`)
 }
@@ -83,8 +84,7 @@ export const intervalOf = (options: { readonly limit?: unknown; readonly reverse
     if (name === "prefix" && typeof key !== "string" && !Array.isArray(key)) {
       throw new TypeError("prefix must be a string, or the first parts of a tuple")
     }
-    // no stored key is as long, so the rest decides nothing
-    const [low, high] = boundsOf[name]!(textOf(key, name).slice(0, maxSortKeyLength + 2))
+    const [low, high] = boundsOf[name]!(orderedText(key, name))
     if (low > after) after = low
     if (high < before) before = high
   }

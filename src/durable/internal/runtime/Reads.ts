@@ -55,6 +55,8 @@ export const nextCount = (rows: ReadonlyArray<Uint8Array | null | undefined>): n
 
 export class Reads {
   private readonly waiting = new Ring<Read>()
+  /** The number of failed calls of the store so far. */
+  failures = 0
   private calls = 0
   private isFailing = false
   private isScheduled = false
@@ -78,6 +80,7 @@ export class Reads {
   }
 
   report(cause: Cause.Cause<unknown>): void {
+    this.failures++
     this.tasks.warn("store", `${textOf(cause)}. The node tries again`)
   }
 

@@ -162,7 +162,7 @@ export class ActorType {
     const problem = collectionsProblem(declared)
     if (problem !== undefined) this.refuse(problem)
     this.indexes = Object.entries(declared.indexes ?? {}).sort(([a], [b]) => a < b ? -1 : 1).map((one) =>
-      new Index({ name, version }, ...one)
+      new Index(name, ...one)
     )
     this.schemas.set("", state)
     for (const [tag, { key, value }] of Object.entries(declared.collections ?? {})) {
@@ -248,11 +248,6 @@ export class ActorType {
 
   has(kind: Kind, tag: string): boolean {
     return this.codecs[kind].has(tag)
-  }
-
-  /** Whether this release neither has a collection, nor has removed it. */
-  isForeign(collection: string): boolean {
-    return !this.has("collection", collection) && !this.chain.some((stage) => hasRemoved(stage, collection))
   }
 
   /** Returns a state or a row in the encoded form of its Schema, or as its bytes describe it if it has no such form. */

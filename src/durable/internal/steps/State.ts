@@ -111,7 +111,8 @@ export class State {
       ? item.rewrites !== undefined
       : draft.row !== draft.before && ownChanges?.hasWrites === true
     if (epoch.isUpgraded && (stored !== undefined || (isRenewed && present !== undefined))) {
-      draft.derive(derivedOf(epoch.env, type, draft.row, next === undefined ? this.value : next[1]))
+      const before = () => type.read("state", this.own, undefined)
+      draft.derive(derivedOf(epoch.env, type, draft.row, next === undefined ? this.value : next[1], before))
     }
     const lost = stored?.carried?.lost
     if (lost === undefined || lost.length === 0) return draft.complete(stored?.value ?? present)

@@ -50,6 +50,8 @@ export type Result =
   | { readonly _tag: "Succeeded" | "Failed" }
   | { readonly _tag: "StoreFull"; readonly bytes: number }
   | { readonly _tag: "Crashed"; readonly cause: Cause.Cause<unknown> }
+  /** It has timed out because the store did not give it its rows. */
+  | { readonly _tag: "Stalled" }
   /** It writes a collection while a host of 0.3.0 runs. */
   | { readonly _tag: "TooEarly" }
   /** A declared failure that nobody receives. */
@@ -220,6 +222,9 @@ export class Steps implements Subject {
     // a concurrent operator adds the interruptions of its other fibers to a failure
     const failure = Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
     this.undo()
+    const stalledMillis = this.ownCollections?.rows.takeStall() ?? 0
+    const isStalled = 2 * stalledMillis >= (this.type.stepTimeout ?? this.epoch.env.settings.stepTimeout)
+    if (isStalled && Option.getOrUndefined(failure) instanceof TimedOut) return { _tag: "Stalled" }
     if (Option.isNone(failure) || failure.value instanceof TimedOut) return { _tag: "Crashed", cause }
     let value: records.Value
     try {
@@ -331,11 +336,12 @@ export class Steps implements Subject {
       after.push(() => spentKeys.add(origin, item._tag === "Call" ? Math.max(0, item.deadline - tasks.now()) : 0))
     }
     if (rows.length + sends.length > 0) {
-      this.unconfirmedBytes += bytes
-      epoch.unconfirmedBytes += bytes
+      const total = bytes + (plan?.movedBytes ?? 0) + (draft.ownChanges?.keptBytes ?? 0)
+      this.unconfirmedBytes += total
+      epoch.unconfirmedBytes += total
       after.push(() => {
-        this.unconfirmedBytes -= bytes
-        epoch.unconfirmedBytes -= bytes
+        this.unconfirmedBytes -= total
+        epoch.unconfirmedBytes -= total
       })
     }
     counters.steps++

@@ -64,6 +64,7 @@ const layoutOf = (name: string): Schema.Layout => {
       copy(schema),
       trigger(schema),
       backfill(schema),
+      retry(schema),
       ...views(schema),
       `REVOKE ALL ON FUNCTION ${schema}.on_actors_changed FROM PUBLIC`,
       `GRANT SELECT ON ${schema}.json_version, ${schema}.json_backfill TO PUBLIC` // all that a later start reads
@@ -82,6 +83,8 @@ const tables = (schema: string): ReadonlyArray<string> => [
       partition int, row_key text COLLATE "C", type text, id text, ${columns}, PRIMARY KEY (partition, row_key)
     ) WITH (fillfactor = 80, vacuum_truncate = false, autovacuum_vacuum_scale_factor = 0.05)`
   ),
+  // a publication can then filter by any column, and its deletions name their actors
+  ...["json_states", "json_rows"].map((table) => `ALTER TABLE ${schema}.${table} REPLICA IDENTITY FULL`),
   `CREATE INDEX ON ${schema}.json_states (type)`,
   `CREATE INDEX ON ${schema}.json_states USING hash (id)`,
   `CREATE INDEX ON ${schema}.json_rows (generation, partition)`,
@@ -142,11 +145,14 @@ const write = (schema: string): string => {
   // Returns the reason if it has refused all changes. An error that passes fails the commit, which is repeated.
   return plpgsql(
     `FUNCTION ${schema}.write_json(changes ${schema}.json_change[]) RETURNS text`,
-    `BEGIN ${states} ${rows} ${remove("json_errors", "true")}
+    `DECLARE detail text;
+    BEGIN ${states} ${rows} ${remove("json_errors", "true")}
       RETURN NULL;
     EXCEPTION
       WHEN transaction_rollback OR lock_not_available OR insufficient_resources THEN RAISE;
-      WHEN OTHERS OR assert_failure THEN RETURN left(SQLERRM, 1000);
+      WHEN OTHERS OR assert_failure THEN
+        GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;
+        RETURN left(concat_ws('. ', SQLERRM, nullif(detail, '')), 1000);
     END`
   )
 }
@@ -247,6 +253,24 @@ const backfill = (schema: string): string => {
   )
 }
 
+/** Copies the refused rows again, and repeats the refused deletions. It locks one partition for one row at a time. */
+const retry = (schema: string): string =>
+  plpgsql(
+    `PROCEDURE ${schema}.retry_json()`,
+    `DECLARE e record;
+    BEGIN
+      FOR e IN SELECT partition, row_key FROM ${schema}.json_errors LOOP
+        COMMIT;
+        ${lockTimeout}; SET CONSTRAINTS ALL IMMEDIATE;
+        PERFORM FROM ${schema}.partitions WHERE partition = e.partition FOR NO KEY UPDATE;
+        PERFORM ${schema}.copy_json(ARRAY[(e.partition, e.row_key, (
+          SELECT ${utf8} FROM ${schema}.actors WHERE partition = e.partition AND key = e.row_key AND ${hasEnvelope}
+        ))::${schema}.json_change]);
+      END LOOP;
+      COMMIT;
+    END`
+  )
+
 /** A row of a collection counts while its actor lists its generation. Each partition reports whether it is complete. */
 const views = (schema: string): ReadonlyArray<string> => {
   const isCurrent = (row: string) =>
@@ -264,7 +288,9 @@ const views = (schema: string): ReadonlyArray<string> => {
     `CREATE VIEW ${schema}.actor_types AS
       SELECT doc->>'type' AS type,
         count(*) FILTER (WHERE doc->'isComplete' = 'true') = (SELECT count(*) FROM ${schema}.partitions)
-          AND NOT EXISTS (SELECT FROM ${schema}.json_backfill) AS is_complete
+          AND count(DISTINCT doc->'schemas') <= 1 AND NOT EXISTS (SELECT FROM ${schema}.json_backfill)
+          AND NOT bool_or(EXISTS (SELECT FROM ${schema}.json_errors AS e WHERE e.type = doc->>'type' OR e.type IS NULL))
+          AS is_complete
       FROM ${schema}.counters, ${schema}.json_or_null(${utf8}) AS doc
       WHERE partition = ANY(ARRAY(SELECT partition FROM ${schema}.partitions))
         AND key > '~derived/' AND key < '~derived0' AND ${hasEnvelope}
