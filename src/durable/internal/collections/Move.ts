@@ -8,7 +8,7 @@ import type { CollectionHead } from "../rows/records.js"
 import { generationPrefix } from "../rows/rowKeys.js"
 import type { Row } from "../runtime/Epoch.js"
 import type { Entry } from "../schemas/ActorType.js"
-import type { Subject } from "../steps/Draft.js"
+import type { Subject } from "../steps/Subject.js"
 import { markerOf } from "./Collector.js"
 import { RowCodec } from "./RowCodec.js"
 

@@ -12,7 +12,7 @@ import { collectionRow, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import { type Entry, entryOf, rowName } from "../schemas/ActorType.js"
-import type { Subject } from "../steps/Draft.js"
+import type { Subject } from "../steps/Subject.js"
 import type { ActorStoreError } from "../stores/types.js"
 import type { Stored } from "./RowCache.js"
 

@@ -5,7 +5,7 @@
 import { isUndeclared } from "../../../codec/translation/edits.js"
 import type { MailboxItem } from "../hosting/MailboxItem.js"
 import type { Value } from "../rows/records.js"
-import type { Subject } from "../steps/Draft.js"
+import type { Subject } from "../steps/Subject.js"
 
 interface Returned {
   readonly item: MailboxItem

@@ -8,7 +8,7 @@ import { textOf } from "../errors.js"
 import * as records from "../rows/records.js"
 import { endOf, eventKey } from "../rows/rowKeys.js"
 import type { Delivery } from "../runtime/Epoch.js"
-import type { Subject } from "../steps/Draft.js"
+import type { Subject } from "../steps/Subject.js"
 import type { Page } from "../stores/types.js"
 
 export const pollMillis = 5_000

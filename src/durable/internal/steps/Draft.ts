@@ -12,19 +12,12 @@ import { scheduleOf } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
 import { entryKey, eventKey, hashed, keptKey, part, timeOfReminder } from "../rows/rowKeys.js"
 import { assertListed } from "../runtime/Environment.js"
-import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
+import { removal, type Row, type Send } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import { maxNameLength } from "../settings.js"
 import { assertKnown } from "../stores/options.js"
 import type { Type, When } from "../types.js"
-
-/** The actor of a step. */
-export interface Subject {
-  readonly epoch: Epoch
-  readonly type: ActorType
-  readonly id: string
-  readonly key: string
-}
+import type { Subject } from "./Subject.js"
 
 /**
  * The reminder `purge/n` removes the events of a deleted actor up to the number n. Version 0.3.0 wrote it without a number.

@@ -6,7 +6,8 @@ import { mustStore } from "../deploys/unchangedStates.js"
 import { derivedOf } from "../indexes/derived.js"
 import type { Value } from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
-import type { Draft, Subject } from "./Draft.js"
+import type { Draft } from "./Draft.js"
+import type { Subject } from "./Subject.js"
 
 /** What a step makes of the state. */
 export interface Change {

@@ -25,11 +25,12 @@ import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Code, Handlers } from "../types.js"
 import { detached, detachedEffect } from "./asyncContext.js"
-import { Draft, type Subject } from "./Draft.js"
+import { Draft } from "./Draft.js"
 import { chargeOfJob, chargeOfSend, type Outbox } from "./Outbox.js"
 import { Resources } from "./Resources.js"
 import { selfOf } from "./self.js"
 import { type Change, State } from "./State.js"
+import type { Subject } from "./Subject.js"
 import { isAbandoned, TimedOut } from "./timeouts.js"
 
 /** What the steps of a node share. */

@@ -8,7 +8,8 @@ import { collectionOf } from "../collections/collection.js"
 import type { CollectionSchemas } from "../collections/types.js"
 import type { SelfWith } from "../types.js"
 import { currentOwner } from "./asyncContext.js"
-import type { Draft, Subject } from "./Draft.js"
+import type { Draft } from "./Draft.js"
+import type { Subject } from "./Subject.js"
 
 /** While a step waits, the fibers, promises and timers of earlier steps may run. */
 const isInside = (draft: Draft): boolean => {
