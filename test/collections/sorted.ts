@@ -5,7 +5,7 @@ const kinds = ["boolean", "object", "number", "string"]
 const rankOf = (key) => Array.isArray(key) ? kinds.length : kinds.indexOf(typeof key)
 const plain = (key) => DateTime.isDateTime(key) ? DateTime.toEpochMillis(key) : key.valueOf()
 
-export const compare = (a, b) => {
+const compare = (a, b) => {
   if (rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b)
   if (!Array.isArray(a)) return Number(plain(a) > plain(b)) - Number(plain(a) < plain(b))
   return a.slice(0, b.length).map((part, i) => compare(part, b[i])).find(Boolean) ?? a.length - b.length
