@@ -188,3 +188,12 @@ it.effect("plain code updates the metrics that the fiber reads", () =>
     })
     expect((yield* Metric.value(gauge)).value).toBe(7)
   }))
+
+it.live("a concurrent flatMap keeps the values of all its streams", () =>
+  Effect.gen(function*() {
+    const late = (value: number) => Stream.fromEffect(Effect.delay(Effect.succeed(value), 1))
+    for (const concurrency of [1, 2]) {
+      const values = yield* Stream.runCollect(Stream.flatMap(Stream.make(1, 2, 3), late, { concurrency }))
+      expect([...values].toSorted()).toEqual([1, 2, 3])
+    }
+  }))

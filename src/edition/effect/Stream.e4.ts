@@ -112,21 +112,23 @@ export const repeatEffectOption = <A, E, R>(pull: Effect.Effect<A, Option.Option
 /** In Effect 3 each Effect is also a Stream of one value. */
 type Source<A, E, R> = Plain<A, E, R> | Effect.Effect<A, E, R>
 
+type FlatMapOptions = { readonly switch: true } | { readonly concurrency: number }
+
 export const flatMap: {
   <A, B, E2, R2>(
     f: (value: A) => Plain<B, E2, R2>,
-    options?: { readonly switch: true }
+    options?: FlatMapOptions
   ): <E, R>(self: Source<A, E, R>) => Plain<B, E | E2, R | R2>
   <A, E, R, B, E2, R2>(
     self: Source<A, E, R>,
     f: (value: A) => Plain<B, E2, R2>,
-    options?: { readonly switch: true }
+    options?: FlatMapOptions
   ): Plain<B, E | E2, R | R2>
 } = dual(
   (args) => Base.isStream(args[0]) || Effect.isEffect(args[0]),
-  (self: Source<unknown, unknown, unknown>, f: (value: unknown) => Any, options?: object) => {
+  (self: Source<unknown, unknown, unknown>, f: (value: unknown) => Any, options?: FlatMapOptions) => {
     const stream = Base.isStream(self) ? self : Base.fromEffect(self)
-    return options === undefined ? Base.flatMap(stream, f) : Base.switchMap(stream, f)
+    return options !== undefined && "switch" in options ? Base.switchMap(stream, f) : Base.flatMap(stream, f, options)
   }
 )
 
