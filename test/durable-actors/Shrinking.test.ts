@@ -52,7 +52,8 @@ describe("the keys of users", () => {
       expect(((yield* size) - before) / 500 - done().length).toBeLessThanOrEqual(100)
       expect((yield* Effect.delay(size, 10_000)) - before).toBeLessThan(200)
     },
-    { maxBytes: 2 ** 30 }
+    // the number of its partition counts for each row, and the order of the keys shapes the index
+    { maxBytes: 2 ** 30, partitions: 64, seeds: 2 }
   )
 
   story("last for keyLifetime across restarts, and a shorter one applies to them", function*({ host, keys }) {

@@ -63,7 +63,6 @@ const [never, always] = [-1e15, 8.64e15]
 /** The outcome in the row of a key whose message has become a dead letter. */
 const deadLettered = () => records.outcome.encode({ _tag: "Absent" })
 const nothing = new Uint8Array(0)
-const present = Uint8Array.of(2)
 
 export class Keys {
   private readonly byAge: Cursor
@@ -182,7 +181,7 @@ export class Keys {
       }
       return [
         { table: "keys", key: hash, value: records.keyRow.encode(row) },
-        { table: "expiry", key: boundOfSecond(second) + hash, value: present }
+        { table: "expiry", key: boundOfSecond(second) + hash, value: nothing }
       ]
     }
     return {
@@ -202,7 +201,7 @@ export class Keys {
     const { epoch } = this
     for (const hash of hashes) {
       this.locks.hold({ table: "keys", name: hash, keys: () => [hash] }, ([value], release) => {
-        const second = value?.[0] === present[0] ? records.keyRow.decode(value!).second : undefined
+        const second = value?.[0] === 2 ? records.keyRow.decode(value!).second : undefined
         if (second === undefined) return release()
         const expiry = boundOfSecond(second) + hash
         epoch.step({ writes: [removal("keys", hash), removal("expiry", expiry)], onCommitted: release })

@@ -279,14 +279,16 @@ export interface KeyRow {
   readonly outcome: Uint8Array
 }
 
+/** A row leaves out this outcome. It has no value, so its row needs the room for a format. */
+const done = () => outcome.encode({ _tag: "Done" })
+
 const keyCodec: Codec.Codec<KeyRow> = {
   encode: ({ digest, format, outcome, second }, writer) => {
     writer.u8(digest.length | (format === undefined ? 0 : 64) | (second === undefined ? 0 : 128))
     writer.raw(digest)
     if (format !== undefined) writer.raw(Buffer.from(format, "base64url"))
     if (second !== undefined) writer.varint(second)
-
-    writer.raw(outcome)
+    if (format === undefined || Buffer.compare(outcome, done()) !== 0) writer.raw(outcome)
   },
   decode: (reader) => {
     const head = reader.u8()
@@ -294,7 +296,7 @@ const keyCodec: Codec.Codec<KeyRow> = {
       digest: reader.raw(head & 63),
       format: head & 64 ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
       second: head & 128 ? reader.varint() : undefined,
-      outcome: reader.raw(reader.remaining)
+      outcome: reader.remaining === 0 ? done() : reader.raw(reader.remaining)
     }
   }
 }
