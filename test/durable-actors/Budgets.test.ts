@@ -164,7 +164,7 @@ story("reminders that are declined again and again do not starve the later ones"
   isBroken = true
   yield* Effect.sleep(25_000)
   expect(hasFired).toBe(true)
-}, { partitions: 1 })
+}, { partitions: 1, allowsDefect: (defect) => defect instanceof SyntaxError })
 
 story("a reminder that finds no room in the outbox does not block the calls of its actor", function*({ host }) {
   const Shop = puppet("Shop", {

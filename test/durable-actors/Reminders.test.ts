@@ -48,6 +48,24 @@ story("a single reminder that onWake sets fires when it wakes its actor", functi
   expect(fired).toBe(1)
 })
 
+describe("an onWake that throws is a defect of a stored actor", () => {
+  for (const waker of ["a call", "a reminder"]) {
+    const defects = []
+    story(`that ${waker} wakes`, function*({ host }) {
+      let isBroken = false
+      const Shop = puppet("Shop", {
+        plan: (self) => self.remind("r", { after: 5_000 }, message("pass"))
+      }, { onWake: () => isBroken ? JSON.parse("{") : message("pass") })
+      const a = yield* host("a", [Shop], { sleepAfter: 100 })
+      yield* Effect.zipRight(a.run(call(Shop, "x", "plan")), Effect.sleep(3_000))
+      expect(defects).toEqual([])
+      isBroken = true
+      yield* waker === "a call" ? a.run(Effect.flip(call(Shop, "x", "pass", { timeout: 500 }))) : Effect.sleep(3_000)
+      expect(defects.splice(0)).toEqual([expect.any(SyntaxError)])
+    }, { allowsDefect: (defect) => defects.push(defect) > 0 })
+  }
+})
+
 story("a singleton that cannot start tries again by itself", function*({ host }) {
   let [attempts, wakes] = [0, 0]
   const onWake = () => ++attempts < 3 ? JSON.parse("{") : message("wake")

@@ -78,9 +78,9 @@ export const metric = (node, name) =>
 export const logInto = (lines) => Logger.add(Logger.make(({ message }) => void lines.push([message].flat().join(" "))))
 
 /** A store in memory for all nodes. A commit takes 2 ms. `wrap` changes the store that a node sees. */
-const stage = ({ crashes = false, wrap = (store) => store, ...settings }) =>
+const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) => store, ...settings }) =>
   Effect.gen(function*() {
-    const cluster = yield* Nodes.make({ allowsDefect: () => crashes })
+    const cluster = yield* Nodes.make({ allowsDefect })
     const store = yield* makeMemory({ node: NodeId.make("store"), network: {}, partitions: 4, ...settings })
     const log = []
     let spent = 0
@@ -116,6 +116,6 @@ export const keysOf = (store, table) =>
     (rows) => rows.flat().map(([key]) => key)
   )
 
-/** Runs a generator with a stage. `crashes` allows handlers to die, and further options are those of the store. */
+/** Runs a generator with a stage. `crashes` allows all defects, and `allowsDefect` some. Other options are for the store. */
 export const story = (name, body, { maxTurns, seeds = 1, ...options } = {}) =>
   it.sim(name, { seeds, maxTurns }, Effect.flatMap(stage(options), (given) => Effect.gen(() => body(given))))

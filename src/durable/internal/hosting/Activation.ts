@@ -239,10 +239,10 @@ export class Activation implements Actor, Runnable {
       this.hasRow = true
       if (!types.has(type.name)) throw new TypeError("its type is not in DurableActors.layer")
       this.steps.start()
-      if (this.isCalled) this.offerWake()
     } catch (error) {
       this.fail(error, stored === undefined && types.has(type.name) ? Cause.die(error) : Cause.empty)
     }
+    if (this.isCalled && this.problem === undefined) this.offerWake()
     this.stored = undefined
     this.become("Idle")
     for (const [delivery, after] of this.earlyPolls?.splice(0) ?? []) this.poll(delivery, after)
@@ -253,20 +253,20 @@ export class Activation implements Actor, Runnable {
     if (this.isCalled) return
     this.isCalled = true
     if (this.status === "Loading" || this.status === "Loaded" || this.problem !== undefined) return
-    try {
-      this.offerWake()
-    } catch (error) {
-      this.fail(error, Cause.die(error))
-    }
+    this.offerWake()
     this.epoch.env.scheduler.add(this)
   }
 
   private offerWake(): void {
     const { epoch, services: { quarantine }, type } = this
-    const wake = type.declared.onWake?.()
-    if (wake === undefined) return
-    const message = type.write("message", wake._tag, wake)
-    this.mailbox.retry({ _tag: "Wake", name: epoch.env.unique(), message, isEarly: quarantine.isEarly(epoch) })
+    try {
+      const wake = type.declared.onWake?.()
+      if (wake === undefined) return
+      const message = type.write("message", wake._tag, wake)
+      this.mailbox.retry({ _tag: "Wake", name: epoch.env.unique(), message, isEarly: quarantine.isEarly(epoch) })
+    } catch (error) {
+      this.fail(error, Cause.die(error))
+    }
   }
 
   private fail(error: unknown, cause: Cause.Cause<unknown>): void {
