@@ -6,7 +6,7 @@ import { build } from "esbuild"
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import { gzipSync } from "node:zlib"
+import { brotliCompressSync } from "node:zlib"
 import { root } from "./manifest.mjs"
 
 const threads = [
@@ -27,12 +27,12 @@ const swagger = "internal/httpApiSwagger.js"
 /** Writes a module with the same exports, which reads them from a compressed file. */
 const writeSwagger = async (folder) => {
   const texts = await import(pathToFileURL(join(root, "node_modules", "@effect", "platform", "dist", "esm", swagger)))
-  writeFileSync(join(folder, "internal", "httpApiSwagger.json.gz"), gzipSync(JSON.stringify({ ...texts })))
+  writeFileSync(join(folder, "internal", "httpApiSwagger.json.br"), brotliCompressSync(JSON.stringify({ ...texts })))
   const lines = [
     `import { readFileSync } from "node:fs"`,
-    `import { gunzipSync } from "node:zlib"`,
-    `const file = new URL("./httpApiSwagger.json.gz", import.meta.url)`,
-    `export const { ${Object.keys(texts).join(", ")} } = JSON.parse(gunzipSync(readFileSync(file)))`
+    `import { brotliDecompressSync } from "node:zlib"`,
+    `const file = new URL("./httpApiSwagger.json.br", import.meta.url)`,
+    `export const { ${Object.keys(texts).join(", ")} } = JSON.parse(brotliDecompressSync(readFileSync(file)))`
   ]
   writeFileSync(join(folder, swagger), `${lines.join("\n")}\n`)
 }

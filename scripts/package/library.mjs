@@ -6,6 +6,7 @@ import { transform } from "esbuild"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
 import { rollup } from "rollup"
+import { columnIn, compact } from "./compact.mjs"
 import { checkFile, checkOf, withCheck } from "./editionCheck.mjs"
 import { root } from "./manifest.mjs"
 
@@ -72,16 +73,23 @@ const plugin = (home) => ({
       sourcemap: true,
       sourcesContent: false
     })
-    write(home, `modules/${nameOf(home, id)}.js`, code)
+    write(home, `modules/${nameOf(home, id)}.js`, compact(code))
     return { code, map }
   },
   renderChunk: (code) => ({ code: withFastNamespaces(code), map: null })
 })
 
 /** Keeps of a source map what names the file and the line in a stack trace. The columns would take four times as much. */
-const byLines = ({ file, mappings, sources, version }) => {
+const byLines = ({ file, mappings, sources, version }, code, compacted) => {
+  const [before, after] = [code.split("\n"), compacted.split("\n")]
   const beginsLine = (segment, at, all) => at === 0 || segment[1] !== all[at - 1][1] || segment[2] !== all[at - 1][2]
-  const lines = decode(mappings).map((segments) => segments.filter(beginsLine).map((segment) => segment.slice(0, 4)))
+  const lines = decode(mappings).map((segments, at) =>
+    after[at] === ""
+      ? []
+      : segments.filter(beginsLine).map((
+        [column, ...origin]
+      ) => [columnIn(after[at], before[at], column), ...origin.slice(0, 3)])
+  )
   return { version, file, sources, names: [], mappings: encode(lines) }
 }
 
@@ -113,11 +121,12 @@ export const writeLibrary = async (home, modules, major) => {
   write(home, checkFile, checkOf(major))
   for (const { code, fileName, map } of chunks) {
     const checked = withCheck(code, fileName)
+    const compacted = compact(checked)
     // a file that only passes names on is in no stack trace
-    if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(home, fileName, checked)
+    if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(home, fileName, compacted)
     else {
-      write(home, fileName, `${checked}//# sourceMappingURL=${map.file}.map\n`)
-      write(home, `${fileName}.map`, JSON.stringify(byLines(map)))
+      write(home, fileName, `${compacted}//# sourceMappingURL=${map.file}.map\n`)
+      write(home, `${fileName}.map`, JSON.stringify(byLines(map, checked, compacted)))
     }
   }
   const imports = new Set(chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports]))
