@@ -1,0 +1,123 @@
+/**
+ * What an operator learns of durable actors. Each value is plain JSON. A value of the application is JSON text, or null if
+ * it cannot be shown. Times are milliseconds since 1970.
+ */
+import * as Schema from "effect/Schema"
+
+const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, String: Text, Struct } = Schema
+const Json = NullOr(Text)
+const actor = { type: Text, id: Text }
+
+/** `cursor` continues the list, and is null at its end. */
+const pageOf = <A, I>(item: Schema.Schema<A, I>) => Struct({ items: List(item), cursor: NullOr(Text) })
+
+const firstOf = <A, I>(item: Schema.Schema<A, I>) => Struct({ items: List(item), isComplete: Flag })
+
+/** `counts[i]` durations were above the earlier bounds, and at most `bounds[i]` seconds. The last count has no bound. */
+const Histogram = Struct({ bounds: List(Num), counts: List(Num), sum: Num })
+export type Histogram = typeof Histogram.Type
+
+/** What a node knows of its own work. Counters and histograms begin at its start. */
+export const HostReport = Struct({
+  /** The seconds since its start, on the monotonic clock. */
+  uptime: Num,
+  /** Its gauges and counters. */
+  figures: Schema.Record({ key: Text, value: Num }),
+  stepSeconds: Histogram,
+  callSeconds: Histogram,
+  busiest: List(Struct({ ...actor, stepsPerSecond: Num })),
+  stuck: List(Struct({ ...actor, reason: Text, seconds: Num, mailbox: Num })),
+  paused: List(Struct(actor))
+})
+export type HostReport = typeof HostReport.Type
+
+export const Overview = Struct({
+  /** The node that has answered. */
+  node: Text,
+  /** Why the store has not answered. The rest is then what the node has last known. */
+  problem: NullOr(Text),
+  /** Whether jobs and reminders are paused after a restore. */
+  isPaused: Flag,
+  partitions: List(Struct({ owner: NullOr(Text), epoch: Num })),
+  /** A host that owns no partition, or that has a `problem`, has no report. */
+  hosts: List(Struct({
+    node: Text,
+    release: Text,
+    takesActors: Flag,
+    partitions: Num,
+    report: NullOr(HostReport),
+    problem: NullOr(Text)
+  })),
+  types: List(Struct({ name: Text, version: Num, messages: List(Text), collections: List(Text), indexes: List(Text) }))
+})
+export type Overview = typeof Overview.Type
+
+const Source = Literal("ask", "tell", "send", "reminder", "wake", "operator", "runtime")
+
+/** One attempt to handle a message. */
+const Step = Struct({
+  time: Num,
+  source: Source,
+  tag: Text,
+  seconds: Num,
+  outcome: Literal("succeeded", "failed", "crashed", "refused"),
+  detail: NullOr(Text)
+})
+export type Step = typeof Step.Type
+
+/** What only the owner knows of an actor. */
+export const Activity = Struct({
+  status: Literal("asleep", "loading", "idle", "running", "waiting"),
+  /** Why the owner cannot run the actor. */
+  problem: NullOr(Text),
+  /** The present step, or what the actor waits for. */
+  step: NullOr(Struct({ id: Text, description: Text, seconds: Num })),
+  mailbox: Struct({ length: Num, first: List(Struct({ source: Source, tag: Text })) }),
+  jobs: List(Struct({ key: Text, status: Text, failures: Num, lastError: NullOr(Text) })),
+  /** The latest comes first. The owner has them in memory only. */
+  recentSteps: List(Step)
+})
+export type Activity = typeof Activity.Type
+
+/** `key` names a stored message for `discard` and `retry`. */
+const stored = { key: Text, tag: Text, json: Json }
+
+const DeadLetter = Struct({ ...stored, ...actor, time: Num, cause: Text, count: Num })
+export const DeadLetterPage = pageOf(DeadLetter)
+export type DeadLetterPage = typeof DeadLetterPage.Type
+
+export const Description = Struct({
+  ...actor,
+  partition: Num,
+  owner: NullOr(Text),
+  /** Whether the store has a row of the actor. */
+  isStored: Flag,
+  isPaused: Flag,
+  /** Null if the owner has not answered. */
+  activity: NullOr(Activity),
+  /** Why a part is missing. */
+  problems: List(Text),
+  state: Json,
+  /** It changes with the stored state. `setState` requires it. */
+  revision: Text,
+  collections: List(Struct({ name: Text, size: Num })),
+  /** Its unfinished sends with their receivers, and those to it with their senders. */
+  sends: firstOf(Struct({ ...stored, ...actor })),
+  incoming: firstOf(Struct({ ...stored, ...actor })),
+  jobs: firstOf(Struct(stored)),
+  reminders: firstOf(Struct({ ...stored, name: Text, due: Num, repeats: Flag })),
+  /** The latest comes first. */
+  events: firstOf(Struct({ number: Num, json: Json })),
+  deadLetters: firstOf(DeadLetter)
+})
+export type Description = typeof Description.Type
+
+export const ActorPage = pageOf(Struct({ id: Text, state: Json }))
+export type ActorPage = typeof ActorPage.Type
+
+export const RowPage = pageOf(Struct({ key: Json, value: Json }))
+export type RowPage = typeof RowPage.Type
+
+/** The answer to a message, or its declared failure. */
+export const Answer = Struct({ outcome: Literal("succeeded", "failed"), json: Json })
+export type Answer = typeof Answer.Type
