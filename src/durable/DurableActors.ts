@@ -6,13 +6,16 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import type { Description } from "../contract/actors/data.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
+import type { Ref } from "./DurableActor.js"
 import * as inspection from "./internal/calls/inspection.js"
 import * as deploys from "./internal/deploys/operations.js"
-import type { IncompatibleActor, QueryRefused, Refused } from "./internal/errors.js"
+import type { IncompatibleActor, OperationRefused, QueryRefused, Refused } from "./internal/errors.js"
 import * as queries from "./internal/indexes/find.js"
 import { DurableActors, make, type Node } from "./internal/node.js"
+import { operatorOf } from "./internal/operations/operator.js"
 import { assertListed, type Environment } from "./internal/runtime/Environment.js"
 import { type ActorType, typeOf } from "./internal/schemas/ActorType.js"
 import { type Options, settingsOf } from "./internal/settings.js"
@@ -22,7 +25,9 @@ import type { Behavior, Type } from "./internal/types.js"
 /** @since 0.3.0 */
 export { IncompatibleActor } from "./internal/errors.js"
 /** @since 0.4.0 */
-export { QueryRefused } from "./internal/errors.js"
+export type { Description } from "../contract/actors/data.js"
+/** @since 0.4.0 */
+export { OperationRefused, QueryRefused } from "./internal/errors.js"
 /** @since 0.4.0 */
 export type { Found } from "./internal/indexes/find.js"
 /** @since 0.3.0 */
@@ -141,7 +146,7 @@ export const resend = (key: string): Effect.Effect<boolean, Refused | OutcomeUnk
   Effect.flatMap(DurableActors, (node) => inspection.removeDeadLetter(node, key, true))
 
 /**
- * Deletes the dead letter, the waiting message or the kept state with this `key`. Returns false for an unknown key. A send
+ * Deletes the dead letter, the send, job or reminder, or the kept state with this `key`. Returns false for an unknown key. A send
  * leaves the store when the earlier sends of its sender to that actor have.
  *
  * @since 0.3.0
@@ -255,3 +260,56 @@ export const migrationStatus = (
   type: Type<never>
 ): Effect.Effect<deploys.MigrationStatus, ActorStoreError, DurableActors> =>
   Effect.flatMap(DurableActors, (node) => deploys.migrationStatus(node, listed(node, type), false))
+
+const operator = Effect.map(DurableActors, (node) => operatorOf(node, "the application"))
+
+type Change<A> = Effect.Effect<A, OperationRefused | Refused | OutcomeUnknown | ActorStoreError, DurableActors>
+
+/**
+ * Shows what an actor does, and all that waits for it or of it. It wakes nobody, and also answers while the actor is stuck.
+ * Each list has at most 50 items. Their keys are those of `discard`.
+ *
+ * @since 0.4.0
+ * @category operations
+ */
+export const describe = (
+  ref: Ref<never>
+): Effect.Effect<Description, OperationRefused | ActorStoreError, DurableActors> =>
+  Effect.flatMap(operator, (one) => one.describe(ref))
+
+/**
+ * Ends the running step of an actor, which commits nothing. An ask fails, and any other message becomes a dead letter.
+ * Returns false if no step runs.
+ *
+ * @since 0.4.0
+ * @category operations
+ */
+export const interrupt = (ref: Ref<never>): Change<boolean> => Effect.flatMap(operator, (one) => one.interrupt(ref))
+
+/**
+ * Lets an actor begin no step and no job until `resume`, at any host. Calls are refused, and stored messages wait. Returns
+ * false if it was paused before.
+ *
+ * @since 0.4.0
+ * @category operations
+ */
+export const pause = (ref: Ref<never>): Change<boolean> => Effect.flatMap(operator, (one) => one.pause(ref))
+
+/**
+ * Ends the pause of an actor. With `"store"` it starts the jobs and reminders that a restore has paused. Returns false if there
+ * was no such pause.
+ *
+ * @since 0.4.0
+ * @category operations
+ */
+export const resume = (target: Ref<never> | "store"): Change<boolean> =>
+  Effect.flatMap(operator, (one) => target === "store" ? one.resumeStore() : one.resume(target))
+
+/**
+ * Erases an actor with its collections, reminders, jobs, events and dead letters. It refuses one that has unfinished sends.
+ * After another failure the actor may stay paused: repeat the call.
+ *
+ * @since 0.4.0
+ * @category operations
+ */
+export const purge = (ref: Ref<never>): Change<void> => Effect.flatMap(operator, (one) => one.purge(ref))

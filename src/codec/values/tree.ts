@@ -1,6 +1,6 @@
 /** Encoded values as trees, for code that has only their description. */
 import { Buffer } from "node:buffer"
-import { Reader, type Writer } from "../bytes.js"
+import type { Reader, Writer } from "../bytes.js"
 import { type Described, type Field, isComposed, type Shape, type Struct, valueOf } from "../description/shape.js"
 import { bare } from "../description/typeNames.js"
 import * as dynamic from "../schema/dynamicCodec.js"
@@ -21,7 +21,7 @@ export type Layout = "whole" | "own"
 const fieldsOf = ({ carried = 0, fields }: Struct<Described>, layout: Layout): ReadonlyArray<Field<Described>> =>
   layout === "whole" ? fields : fields.slice(0, fields.length - carried)
 
-const leafOf = (reader: Reader, { decode, shape }: Described): unknown => {
+export const leafOf = (reader: Reader, { decode, shape }: Described): unknown => {
   switch (shape.kind) {
     case "string":
     case "number":
@@ -132,42 +132,5 @@ export const hasCarried = ({ fields, shape }: Tree): boolean =>
 /** Returns the keys and the values of a map or a record. */
 export const pairsOf = <A>(parts: ReadonlyArray<A>): ReadonlyArray<readonly [A, A]> =>
   Array.from({ length: parts.length / 2 }, (_, i) => [parts[2 * i]!, parts[2 * i + 1]!])
-
-const plainOf = ({ fields, head, parts, shape }: Tree): unknown => {
-  const values = parts.map(plainOf)
-  switch (shape.kind) {
-    case "padded":
-    case "encoded":
-    case "union":
-      return values[0]
-    case "option":
-      return values.length === 0 ? { _tag: "None" } : { _tag: "Some", value: values[0] }
-    case "either":
-      return head[0] === 0 ? { _tag: "Left", left: values[0] } : { _tag: "Right", right: values[0] }
-    case "map":
-      return pairsOf(values)
-    case "set":
-    case "tuple":
-      return values
-    case "struct":
-      return Object.fromEntries([
-        ...shape.fields.map(({ name }, i) => [name, fields[i] && plainOf(fields[i])]),
-        ...pairsOf(values).map(([key, value]) => [String(key), value])
-      ])
-    default:
-      return leafOf(new Reader(head), { shape })
-  }
-}
-
-const replacer = (_: string, value: unknown): unknown =>
-  typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value))
-    ? String(value)
-    : value instanceof Uint8Array
-    ? [...value]
-    : value
-
-/** Returns a value as JSON text, for people. Throws `CodecError` for a part whose codec was written by hand. */
-export const jsonOf = (node: Described, bytes: Uint8Array): string =>
-  JSON.stringify(plainOf(parse(node, new Reader(new Uint8Array(bytes)), "whole", () => false)), replacer) ?? "null"
 
 export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1")

@@ -10,7 +10,8 @@ export const refusals = [
   "TooLarge",
   "KeyReused",
   "Unsupported",
-  "Deadlock"
+  "Deadlock",
+  "Paused"
 ] as const
 
 /**
@@ -24,6 +25,7 @@ export const refusals = [
  * - `KeyReused`: the key belongs to another message, or to an earlier `tell` that has become a dead letter.
  * - `Unsupported`: the owner cannot read the state, or no owner could read the message before the deadline.
  * - `Deadlock`: the actor waits, directly or through others, for the step that has made this call.
+ * - `Paused`: an operator has paused the actor.
  *
  * @since 0.3.0
  * @category errors
@@ -103,6 +105,25 @@ export class QueryRefused extends Data.TaggedError("QueryRefused")<{
   }
 }
 
+/**
+ * The call of an operator has changed nothing.
+ *
+ * - `NotFound`: this node has no such type, message, collection or index.
+ * - `Invalid`: an argument has no meaning, or does not satisfy its Schema.
+ * - `Conflict`: the actor is not as the call requires.
+ *
+ * @since 0.4.0
+ * @category errors
+ */
+export class OperationRefused extends Data.TaggedError("OperationRefused")<{
+  readonly reason: "NotFound" | "Invalid" | "Conflict"
+  readonly detail: string
+}> {
+  override get message(): string {
+    return this.detail
+  }
+}
+
 export const unfinishedImport =
   "an import into the store is not complete. If it has failed, stop the hosts and run it again"
 
@@ -116,6 +137,9 @@ export const textOf = (error: unknown): string => {
     return "an error that cannot be printed"
   }
 }
+
+/** Like `textOf`, for a text that stays in memory. A slice would keep the whole. */
+export const briefOf = (error: unknown): string => Array.from(textOf(error).slice(0, 300)).join("")
 
 const chainOf = (error: unknown, seen: Set<unknown>): string => {
   if (typeof error !== "object" || error === null) return String(error)

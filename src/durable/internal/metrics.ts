@@ -30,6 +30,7 @@ const counters = {
   reminders: counter("reminders", "Reminders that became due."),
   jobFailures: counter("job_failures", "Attempts of jobs that failed."),
   jobsGivenUp: counter("jobs_given_up", "Jobs that got no further attempt."),
+  failedCalls: counter("failed_calls", "Calls of the node that were refused, or whose outcome is unknown."),
   wakes: counter("wakes", "Actors that were loaded."),
   overloads: counter("overloads", "Calls that were refused because of a full mailbox or of their deadline.")
 }

@@ -6,6 +6,7 @@ import * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
+import type { HostReport } from "../../contract/actors/data.js"
 import * as Fibers from "../../edition/Fibers.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
 import { isImporter } from "../../protocols/durable-actors/Imports.js"
@@ -48,6 +49,8 @@ export interface Node {
   readonly caller: Caller
   /** @internal */
   readonly figures: () => Figures
+  /** @internal */
+  readonly report: () => HostReport
   /** Waits until the node has recorded its Schemas in the store, and each partition has had an owner. */
   readonly ready: Effect.Effect<void, IncompatibleActor>
 }
@@ -76,13 +79,13 @@ class Parts implements Node, Listener {
   private isSettled = false
   private beatAt = 0
   private sweptAt = 0
-  private readonly report: (figures: Figures) => void
+  private readonly export: (figures: Figures) => void
 
   constructor(readonly env: Environment, readonly readiness: Deferred.Deferred<void, IncompatibleActor>) {
     this.caller = new Caller(env)
-    this.hosting = new Hosting(env, this.caller)
+    this.hosting = new Hosting(env, this.caller, this.figures)
     this.ready = Deferred.await(readiness)
-    this.report = reporter(env.store.node)
+    this.export = reporter(env.store.node)
     env.time.onSetBack = () => this.hosting.pullBackReminders()
     env.scheduler.setPaused(true)
   }
@@ -107,6 +110,8 @@ class Parts implements Node, Listener {
       storeSilence: driver.link.silence
     }
   }
+
+  readonly report = (): HostReport => this.hosting.operations.report()
 
   readonly onSend: Listener["onSend"] = (call) => this.caller.onSend(call)
   readonly onRepeat: Listener["onRepeat"] = (call) => this.hosting.onRepeat(call)
@@ -178,7 +183,7 @@ class Parts implements Node, Listener {
     const isBeat = now - this.beatAt >= beatMillis - ticker.interval / 2
     if (isBeat) this.beat(now)
     const due = hosting.tick()
-    if (isBeat) this.report(this.figures())
+    if (isBeat) this.export(this.figures())
     if (caller.size > 0 || driver.isBusy || !time.isSettled) return undefined
     // nobody else watches the heartbeats of a store that one node has for itself
     const isUnwatched = isBeat && store.isExclusive === true && membership.isAlone && !capacity.isTight &&
@@ -287,6 +292,7 @@ export const make = (
         return parts.caller
       },
       figures: () => parts.figures(),
+      report: () => parts.report(),
       ready: Effect.suspend(() => parts.ready)
     }
     const references = yield* Effect.mapInputContext(
@@ -333,7 +339,8 @@ export const make = (
         wakes: 0,
         overloads: 0,
         jobFailures: 0,
-        jobsGivenUp: 0
+        jobsGivenUp: 0,
+        failedCalls: 0
       },
       unique: () => `${driver.state.session}.${(serial++).toString(36)}`
     }

@@ -22,6 +22,8 @@ export interface Options {
   readonly handoverTimeout?: Duration.DurationInput | undefined
   /** A handler that takes longer is interrupted, and counts as crashed. A type can override it. Defaults to no limit. */
   readonly stepTimeout?: Duration.DurationInput | undefined
+  /** An attempt of a job that takes longer is interrupted, and fails. `jobOptions` can override it. Defaults to no limit. */
+  readonly jobTimeout?: Duration.DurationInput | undefined
   /** A step, a job, a send or a stop that takes longer is logged. Defaults to 30 seconds. */
   readonly warnAfter?: Duration.DurationInput | undefined
   /** A stored message becomes a dead letter when no host has known it for this time. By default it waits. */
@@ -63,6 +65,7 @@ const durations = {
   sleepAfter: 60_000,
   handoverTimeout: 2_000,
   stepTimeout: Infinity,
+  jobTimeout: Infinity,
   warnAfter: 30_000,
   deadLetterUnknownAfter: Infinity,
   sessionLifetime: 300_000
@@ -104,6 +107,7 @@ const equalLimits = [
   "keyLifetime",
   "lostAfter",
   "stepTimeout",
+  "jobTimeout",
   "deadLetterUnknownAfter",
   "mailboxCapacity",
   "outboxCapacity",

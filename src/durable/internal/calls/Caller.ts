@@ -5,6 +5,7 @@ import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { Refused, unfinishedImport } from "../errors.js"
+import { Histogram } from "../operations/Histogram.js"
 import * as records from "../rows/records.js"
 import { unescaped } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
@@ -29,6 +30,7 @@ interface Waiting {
   readonly partition: number
   readonly body: Uint8Array
   sequence: number
+  readonly beganAt: number
   readonly deadline: number
   readonly resume: (result: Result) => void
   /** Whether it has left, so that it may have been executed. */
@@ -43,7 +45,7 @@ interface Waiting {
   caughtUpAt: number
 }
 
-/** Returns the detail of an outcome that tells its caller to wait. Only such refusals have layout 2. */
+/** Returns the detail of an outcome that tells its caller to wait. Such a refusal has layout 2. */
 const unknownIn = (bytes: Uint8Array): string | undefined => {
   const outcome = bytes[0] === 2 ? records.outcome.decode(bytes) : undefined
   return outcome?._tag === "Refused" && outcome.reason === "Unknown" ? outcome.detail : undefined
@@ -52,6 +54,7 @@ const unknownIn = (bytes: Uint8Array): string | undefined => {
 export class Caller {
   /** Why the node makes no calls. */
   problem: Refused | undefined = undefined
+  readonly durations = new Histogram()
   private readonly waiting = new Map<number, Waiting>()
   private readonly counts = new Map<string, number>()
   private onIdle: (() => void) | undefined = undefined
@@ -70,16 +73,19 @@ export class Caller {
   call({ blocked, body, callee, partition, timeout }: OutgoingCall): Result {
     return Effect.async((resume) => {
       const { driver, membership, settings: { maxCalls }, tasks } = this.env
-      if (this.problem !== undefined) return resume(Effect.fail(this.problem))
+      if (this.problem !== undefined) return resume(this.failure(callee, this.problem))
       if (this.waiting.size >= maxCalls) {
-        return resume(Effect.fail(new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })))
+        return resume(
+          this.failure(callee, new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` }))
+        )
       }
       const count = callee === undefined ? 0 : this.counts.get(callee) ?? 0
       if (count >= 8 * (maxCalls - this.waiting.size)) {
         const detail = `${count} of ${this.waiting.size} calls wait for ${unescaped(callee!)} (maxCalls)`
-        return resume(Effect.fail(new Refused({ reason: "Overloaded", detail })))
+        return resume(this.failure(callee, new Refused({ reason: "Overloaded", detail })))
       }
       if (callee !== undefined) this.counts.set(callee, count + 1)
+      const beganAt = tasks.now()
       const sequence = nextSequence(driver.state, partition)
       const waiting: Waiting = {
         partition,
@@ -87,7 +93,8 @@ export class Caller {
         body,
         sequence,
         blocked,
-        deadline: tasks.now() + timeout,
+        beganAt,
+        deadline: beganAt + timeout,
         resume,
         isSent: false,
         caughtUpAt: membership.caughtUpAt
@@ -97,6 +104,12 @@ export class Caller {
       driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
       return Effect.sync(() => this.abandon(waiting))
     })
+  }
+
+  /** Only messages count: the polls of subscribers and the calls of operators have no callee. */
+  private failure(callee: string | undefined, error: Refused | OutcomeUnknown): Result {
+    if (callee !== undefined) this.env.counters.failedCalls++
+    return Effect.fail(error)
   }
 
   /** Repeats a call at once if other steps wait for it than its last attempt has named. */
@@ -109,6 +122,7 @@ export class Caller {
     const isThere = this.waiting.delete(this.keyOf(waiting))
     const { callee } = waiting
     if (isThere && callee !== undefined) {
+      this.durations.add(this.env.tasks.now() - waiting.beganAt)
       const count = this.counts.get(callee)! - 1
       if (count === 0) this.counts.delete(callee)
       else this.counts.set(callee, count)
@@ -150,15 +164,16 @@ export class Caller {
     }
     this.remove(waiting)
     if (answer.status === "Forgotten") {
-      return waiting.resume(Effect.fail(new OutcomeUnknown({ reason: "SessionExpired" })))
+      return waiting.resume(this.failure(waiting.callee, new OutcomeUnknown({ reason: "SessionExpired" })))
     }
     if (answer.status === "Full") {
-      return waiting.resume(Effect.fail(new Refused({ reason: "Full", detail: fullDetail })))
+      return waiting.resume(this.failure(waiting.callee, new Refused({ reason: "Full", detail: fullDetail })))
     }
     waiting.resume(Effect.suspend(() => {
       const outcome = records.outcome.decode(answer.outcome!)
       return outcome._tag === "Refused"
-        ? Effect.fail(
+        ? this.failure(
+          waiting.callee,
           new Refused({ reason: outcome.reason === "Unknown" ? "Unsupported" : outcome.reason, detail: outcome.detail })
         )
         : Effect.succeed(outcome)
@@ -201,7 +216,7 @@ export class Caller {
       this.abandon(waiting)
       if (unknown !== undefined) {
         const detail = `${unknown.detail}. No host that can read it has taken over in time`
-        waiting.resume(Effect.fail(new Refused({ reason: "Unsupported", detail })))
+        waiting.resume(this.failure(waiting.callee, new Refused({ reason: "Unsupported", detail })))
         continue
       }
       const detail = owner === ""
@@ -209,7 +224,8 @@ export class Caller {
         : isImporter(owner)
         ? unfinishedImport
         : `${owner.slice(owner.indexOf(":") + 1)} owns the actor, and cannot be reached`
-      waiting.resume(Effect.fail(
+      waiting.resume(this.failure(
+        waiting.callee,
         waiting.isSent
           ? new OutcomeUnknown({ reason: problem === undefined ? "Deadline" : "Stopped" })
           : problem ?? new Refused({ reason: "Unreachable", detail })

@@ -72,7 +72,7 @@ const messageOf = (
 }
 
 /** One row that cannot be decoded does not end a listing. */
-const decodeOr = <A>({ decode }: records.Layout<A>, value: Uint8Array, other: (cause: string) => A): A => {
+export const decodeOr = <A>({ decode }: records.Layout<A>, value: Uint8Array, other: (cause: string) => A): A => {
   try {
     return decode(value)
   } catch (error) {
@@ -121,7 +121,7 @@ export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> 
     )
   )
 
-const unreadableDeadLetter = (cause: string): records.DeadLetterRow => ({
+export const unreadableDeadLetter = (cause: string): records.DeadLetterRow => ({
   type: "",
   id: "",
   message: noMessage,

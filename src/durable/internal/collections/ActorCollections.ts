@@ -101,7 +101,7 @@ export class ActorCollections {
   /** Returns what a step must wait for before `complete`, if anything. Throws if the step cannot be taken. */
   prepare(draft: Draft): Effect.Effect<void> | undefined {
     const { changes } = draft
-    if (draft.isDeleted) changes.clearAll()
+    if (draft.isDeleted) changes.clearAll(draft.isErased)
     return changes.load() ?? (changes.discarded.length > 0 ? this.collector.backlog(this.actor.key) : undefined)
   }
 

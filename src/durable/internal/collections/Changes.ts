@@ -79,10 +79,10 @@ export class Changes {
   }
 
   /** Clears the collections of a deleted actor. Throws if the handler cannot have known what it deletes. */
-  clearAll(): void {
+  clearAll(includesForeign: boolean): void {
     const { epoch, type } = this.subject
     const foreign = undeclaredIn(type, this.heads).find((head) => !isRemoved(epoch.env.formats, type, head))?.name
-    if (foreign !== undefined) {
+    if (foreign !== undefined && !includesForeign) {
       throw new Error(
         `the actor cannot be deleted, because another release has stored rows in its collection ${foreign}. ` +
           `Declare that collection, or write \`removed: [${JSON.stringify(foreign)}]\` in a new release`

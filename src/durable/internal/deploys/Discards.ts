@@ -1,6 +1,7 @@
 /** Deletes a waiting message or a kept state for an operator, at the owner of its actor. */
 import * as Effect from "effect/Effect"
 import * as Sessions from "../../../protocols/durable-actors/Sessions.js"
+import type { Activation } from "../hosting/Activation.js"
 import type { TaskItem } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import { readable } from "../rows/listings.js"
@@ -9,6 +10,8 @@ import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
 
 /** A row of `counters` with this prefix says that a send is discarded when its turn comes. */
 const prefix = "~discard/"
+
+const receiptOf = ({ call }: Delivery): string => Sessions.receiptKey(call.session, call.sequence)
 
 export class Discards {
   private readonly marks: Set<string>
@@ -22,9 +25,13 @@ export class Discards {
     this.marks = new Set([...epoch.inheritance.notes.keys()].filter((key) => key.startsWith(prefix)))
   }
 
-  discard(delivery: Delivery, { id, key, kind, type }: records.BodyOf<"Discard">): void {
+  discard(delivery: Delivery, { id, key, kind, type }: records.BodyOf<"Discard">, actor: Activation | undefined): void {
     const { epoch, jobs } = this
-    if (kind === "send") return this.mark(delivery, key)
+    if (kind === "send") {
+      const [item] = actor?.mailbox.extract((one) => one._tag === "Send" && receiptOf(one.delivery) === key) ?? []
+      if (item !== undefined) actor!.decline(item, "Overloaded", "it is discarded")
+      return this.mark(delivery, key)
+    }
     const task = { _tag: "Task", message: undefined, delivery } as const
     if (kind === "state") return this.offer(type, id, { ...task, edit: (draft) => draft.discardKept(key) })
     if (kind === "reminder") {
@@ -58,8 +65,9 @@ export class Discards {
       (known !== undefined && Sessions.hasEnded(known, Number(sequence)))
     ) {
       epoch.answer(delivery, { _tag: "Absent" })
-    } else if (entry !== undefined) epoch.decline(delivery, "Overloaded", "the send is in the mailbox of its actor")
-    else {
+    } else if (entry !== undefined) {
+      epoch.decline(delivery, "Overloaded", "the step of the send has begun; interrupt it")
+    } else {
       this.marks.add(key)
       epoch.step({ delivery, writes: [{ table: "counters", key, value: records.markRow.encode({}) }] })
     }
@@ -68,7 +76,7 @@ export class Discards {
   /** Returns whether a send has a mark. It then needs no actor. */
   skips(delivery: Delivery): boolean {
     const { epoch, marks } = this
-    const key = marks.size === 0 ? "" : prefix + Sessions.receiptKey(delivery.call.session, delivery.call.sequence)
+    const key = marks.size === 0 ? "" : prefix + receiptOf(delivery)
     if (!marks.has(key)) return false
     if (epoch.isNext(delivery)) {
       marks.delete(key)

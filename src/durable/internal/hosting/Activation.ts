@@ -18,6 +18,7 @@ import { runIdOf } from "../calls/Origin.js"
 import { undeclaredIn } from "../collections/undeclared.js"
 import { invariant, textOf } from "../errors.js"
 import { Subscribers } from "../events/Subscribers.js"
+import type { History } from "../operations/History.js"
 import * as records from "../rows/records.js"
 import { reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
@@ -57,6 +58,7 @@ const successors: Readonly<Record<Status, ReadonlyArray<Status>>> = {
 /** What the actors of a node share. */
 export interface ActorServices extends StepServices {
   readonly quarantine: Quarantine
+  readonly history: History
   /** The actors that have waiting calls. */
   readonly backlogged: Set<Activation>
 }
@@ -71,6 +73,8 @@ const namesAtOnce = 255
 const quarantineMillis = 86_400_000
 /** A handler that holds the event loop for longer is logged. */
 const blockingMillis = 1_000
+/** Operators see an actor as stuck after this time in one step. */
+export const stuckMillis = 3_000
 
 export class Activation implements Actor, Runnable {
   readonly epoch: Epoch
@@ -93,14 +97,16 @@ export class Activation implements Actor, Runnable {
   private isCalled = false
   /** Ends the wait of a stop for a handler. */
   private onLeftBehind: (() => void) | undefined = undefined
-  private status: Status = "Loading"
+  status: Status = "Loading"
   private readonly steps: Steps
   /** The stored row while the status is `Loaded`, and the polls that have come before it. */
   private stored: Uint8Array | undefined = undefined
   private earlyPolls: Array<readonly [Delivery, number | undefined]> | undefined = undefined
   /** The fiber and the wait of the present status. */
   private fiber: AnyFiber | undefined = undefined
-  private wait: Wait | undefined = undefined
+  wait: Wait | undefined = undefined
+  /** Ends the present status for an operator, if the user's code decides how long it lasts. */
+  interrupt: ((cause: string) => void) | undefined = undefined
   private wakeTimer: AnyFiber | undefined = undefined
 
   constructor(subject: Subject, code: Code, private readonly services: ActorServices) {
@@ -110,7 +116,10 @@ export class Activation implements Actor, Runnable {
     this.key = subject.key
     this.steps = new Steps(this, code, services)
     this.mailbox = new Mailbox(this.epoch.env, this)
-    this.wait = this.epoch.env.waits.begin("step", () => `the wake of ${this.name}`)
+    this.wait = this.epoch.env.waits.begin(
+      "step",
+      () => `the wake of ${this.name}${this.predecessor === undefined ? "" : ", behind its last stop,"}`
+    )
   }
 
   get name(): string {
@@ -128,6 +137,10 @@ export class Activation implements Actor, Runnable {
   get isReady(): boolean {
     return this.epoch.status === "serving" &&
       (this.status === "Idle" ? this.mailbox.length > 0 : this.status === "Loaded")
+  }
+
+  get isPaused(): boolean {
+    return this.epoch.pauses.has(this.key)
   }
 
   get isRunning(): boolean {
@@ -176,7 +189,7 @@ export class Activation implements Actor, Runnable {
     invariant(successors[this.status].includes(status), `an activation cannot become ${status} from ${this.status}`)
     waits.end(this.wait)
     this.status = status
-    this.fiber = undefined
+    this.fiber = this.interrupt = undefined
     this.wait = describe && waits.begin("step", describe)
     scheduler.add(this)
   }
@@ -250,7 +263,7 @@ export class Activation implements Actor, Runnable {
 
   /** Lets `onWake` run before the first message. The runtime also loads an actor for its own work, which is no wake. */
   call(): void {
-    if (this.isCalled) return
+    if (this.isCalled || this.isPaused) return
     this.isCalled = true
     if (this.status === "Loading" || this.status === "Loaded" || this.problem !== undefined) return
     this.offerWake()
@@ -280,6 +293,8 @@ export class Activation implements Actor, Runnable {
 
   offer(item: MailboxItem): void {
     const { epoch, mailbox, services: { backlogged, quarantine } } = this
+    if (item.message !== undefined && this.isPaused) return this.hold(item)
+    if (item._tag === "Task" && item.delivery !== undefined) return this.offerFirst(item)
     // a reminder that was deleted with its actor wakes nobody
     if (item.message !== undefined && item._tag !== "Reminder") this.call()
     if (!mailbox.offer(item)) return
@@ -294,6 +309,22 @@ export class Activation implements Actor, Runnable {
     }
     if (mailbox.calls > 0 && (mailbox.length > 1 || !this.isReady)) backlogged.add(this)
     epoch.env.scheduler.add(this)
+  }
+
+  /** An operator waits only for the running step. */
+  private offerFirst(item: TaskItem): void {
+    const { epoch: { env: { scheduler, tasks } }, wait } = this
+    if (wait !== undefined && this.interrupt !== undefined && tasks.now() - wait.since >= stuckMillis) {
+      return this.decline(item, "Overloaded", `${wait.describe()} has not ended; interrupt it first`)
+    }
+    this.mailbox.retry(item)
+    scheduler.add(this)
+  }
+
+  /** Refuses a message of a paused actor. A stored one comes again, and `onWake` runs after the pause. */
+  hold(item: MailboxItem): void {
+    if (item._tag === "Wake") this.isCalled = false
+    this.decline(item, "Paused", `an operator has paused ${this.name}`)
   }
 
   /** A subscriber needs only the row, so it does not wait behind the mailbox. */
@@ -354,7 +385,8 @@ export class Activation implements Actor, Runnable {
     const needsState = item._tag === "Task"
       ? item.rewrites !== undefined
       : message !== undefined && types.has(type.name)
-    if (problem !== undefined && (needsState || !this.hasRow)) this.decline(item, this.refusal, problem)
+    if (message !== undefined && this.isPaused) this.hold(item)
+    else if (problem !== undefined && (needsState || !this.hasRow)) this.decline(item, this.refusal, problem)
     else if (delivery !== undefined && !epoch.isNext(delivery)) this.decline(item, "Overloaded", "it came too early")
     else if (item._tag === "Send" && !capacity.hasRoomForSend(() => callIdOf(item.delivery.call))) {
       this.decline(item, "Full", fullDetail)
@@ -364,11 +396,17 @@ export class Activation implements Actor, Runnable {
       this.call()
     } else if (this.steps.isAhead) this.waitFor(item, (resume) => void epoch.step({ onCommitted: resume }), again)
     else if (item._tag === "Task" && item.load !== undefined) this.loadFor(item, item.load)
-    else if (message === undefined) this.follow(item, this.steps.pass(item), (result) => this.settle(item, result))
+    else if (message === undefined) this.pass(item)
     else if (!formats.has(type, message)) {
       this.waitFor(item, (resume) => reads.insist(epoch, formats.fetch(type, message), resume), again)
     } else return this.isCleared(item)
     return false
+  }
+
+  private pass(item: MailboxItem): void {
+    const detail = item._tag === "Task" ? item.conflict?.(this.steps.row) : undefined
+    if (detail !== undefined) this.epoch.reply(deliveryOf(item)!, { _tag: "Conflict", detail })
+    else this.follow(item, this.steps.pass(item), (result) => this.settle(item, result))
   }
 
   private loadFor(item: TaskItem, load: NonNullable<TaskItem["load"]>): void {
@@ -439,7 +477,12 @@ export class Activation implements Actor, Runnable {
     return {
       millis,
       option: "stepTimeout",
-      describe: () => `the step of ${item.message?.tag ?? "a task"} at ${this.name}`
+      describe: () => `the step of ${item.message?.tag ?? "a task"} at ${this.name}`,
+      onWait: (expire) =>
+        this.interrupt = (cause) => {
+          item.isInterrupted = true
+          expire(cause)
+        }
     }
   }
 
@@ -478,7 +521,7 @@ export class Activation implements Actor, Runnable {
     if (begun._tag === "Running") {
       const resources = begun.isHandler ? steps.resources : undefined
       this.follow(item, begun, (result, isLeft) => {
-        this.mailbox.record(item, tasks.now() - beganAt)
+        this.record(item, result, beganAt, tasks.now())
         const cleanUp = result._tag === "Succeeded" ? undefined : resources?.discard(isLeft)
         if (result._tag === "Succeeded" && item._tag === "Wake") resources?.keepForWake()
         if (cleanUp === undefined) return this.settle(item, result)
@@ -490,13 +533,18 @@ export class Activation implements Actor, Runnable {
       })
     } else this.settle(item, begun)
     const millis = tasks.now() - beganAt
-    if (begun._tag !== "Running") this.mailbox.record(item, millis)
+    if (begun._tag !== "Running") this.record(item, begun, beganAt, beganAt + millis)
     if (millis >= Math.min(blockingMillis, settings.warnAfter)) {
       tasks.warn(
         `blocking ${type.name}`,
         `the step of ${tag} at ${this.name} has blocked its process for ${secondsOf(millis)}`
       )
     }
+  }
+
+  private record(item: MailboxItem, result: Result, beganAt: number, now: number): void {
+    this.mailbox.record(item, now - beganAt)
+    this.services.history.record(this, item, result, now - beganAt, now)
   }
 
   /** Returns undefined for a message that this node cannot read. */
@@ -572,6 +620,7 @@ export class Activation implements Actor, Runnable {
       })
     }
     if (item.message === undefined) return this.decline(item, "Unsupported", textOf(cause))
+    if (item.isInterrupted === true) return this.giveUp(item, textOf(cause))
     const crashes = item.crashes = (item.crashes ?? 0) + 1
     const delay = Effect.suspend(() =>
       crashes <= supervision.intensity && supervision.decide(cause) === "restart"
@@ -584,6 +633,8 @@ export class Activation implements Actor, Runnable {
         isRetried = exit._tag === "Success" && exit.value
         resume()
       }), () => isRetried ? this.mailbox.retry(item) : this.giveUp(item, textOf(cause)))
+    const { fiber } = this
+    if (fiber !== undefined) this.interrupt = () => interrupt(fiber)
   }
 
   /** Lets the mailbox continue. The message becomes a dead letter, except that of `onWake`, which returns later. */

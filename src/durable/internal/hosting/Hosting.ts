@@ -12,6 +12,9 @@ import { Jobs } from "../jobs/Jobs.js"
 import { Keys, type Reservation } from "../keys/Keys.js"
 import { RowLocks } from "../keys/RowLocks.js"
 import { SpentKeys } from "../keys/SpentKeys.js"
+import type { Figures } from "../metrics.js"
+import { History } from "../operations/History.js"
+import { Operations } from "../operations/Operations.js"
 import { Reminders } from "../reminders/Reminders.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
@@ -50,6 +53,8 @@ const singletonRetryMillis = 5_000
 
 export class Hosting implements ActorServices, Observer {
   readonly cache: RowCache
+  readonly history: History
+  readonly operations: Operations
   readonly jobs: Jobs
   readonly outbox: Outbox
   readonly quarantine: Quarantine
@@ -61,14 +66,23 @@ export class Hosting implements ActorServices, Observer {
   private awakeBytes = 0
   private retriedAt = 0
   private readonly polled = new Set<Activation>()
-  private readonly stops: Stops
+  readonly stops: Stops
   private readonly conversions: Conversions
   private readonly reminders: DueRows
   private readonly expiry: DueRows
   private readonly collectorTurns = Effect.unsafeMakeSemaphore(2)
   private readonly buildTurns = new Map<string, Effect.Semaphore>()
 
-  constructor(private readonly env: Environment, caller: Caller) {
+  constructor(private readonly env: Environment, caller: Caller, figures: () => Figures) {
+    this.history = new History(
+      env,
+      (key) => this.partitions.get(partitionOf(key, env.store.partitions))?.actors.get(key)?.wait !== undefined
+    )
+    this.operations = new Operations(
+      env,
+      this,
+      () => ({ figures: figures(), callSeconds: caller.durations.snapshot() })
+    )
     this.cache = new RowCache(Math.min(env.settings.maxAwakeBytes / 2, 2 ** 30))
     this.outbox = new Outbox(env)
     this.quarantine = new Quarantine(env)
@@ -147,7 +161,7 @@ export class Hosting implements ActorServices, Observer {
   }
 
   /** Returns undefined if this node hands the partition over. An actor of a type that it lacks only ends stored messages. */
-  private wake(number: number, name: string, id: string): Activation | undefined {
+  wake(number: number, name: string, id: string): Activation | undefined {
     const { counters, settings, tasks, types, unknown } = this.env
     const { actors, epoch } = this.partitions.get(number)!
     if (epoch.status !== "serving") return undefined
@@ -190,7 +204,10 @@ export class Hosting implements ActorServices, Observer {
     }
     if (body._tag === "Remove") return removeDeadLetter({ epoch, locks, services: this }, delivery, body)
     if (body._tag === "Forget") return keys.forget(body.rows, delivery)
-    if (body._tag === "Discard") return discards.discard(delivery, body)
+    if (body._tag === "Discard") {
+      return discards.discard(delivery, body, partition.actors.get(actorKey(body.type, body.id)))
+    }
+    if (body._tag === "Operate") return this.operations.perform(partition, delivery, body)
     const { store, tasks, types, unknown } = this.env
     const isSend = isDurable(delivery.call.session)
     if (isSend && discards.skips(delivery)) return
@@ -261,7 +278,7 @@ export class Hosting implements ActorServices, Observer {
     if (wasDraining) this.env.driver.hurry()
   }
 
-  private stop(actor: Activation): void {
+  stop(actor: Activation): void {
     this.partitions.get(actor.epoch.partition)!.actors.delete(actor.key)
     this.awake.delete(actor)
     this.polled.delete(actor)

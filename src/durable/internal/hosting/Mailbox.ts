@@ -139,6 +139,17 @@ export class Mailbox {
     return [...this.items.toArray(), ...this.aside.toArray()].slice(0, count)
   }
 
+  /** Removes the items that match, and returns them. */
+  extract(matches: (item: MailboxItem) => boolean): ReadonlyArray<MailboxItem> {
+    const [found, aside] = [new Array<MailboxItem>(), new Array<ReminderItem>()]
+    this.items.retain((item) => !matches(item) || !found.push(item))
+    this.aside.retain((item) => !matches(item) || !aside.push(item))
+    for (const item of found) this.count(item, -1)
+    for (const { bytes } of aside) this.reminderBytes -= bytes
+    this.admitReminders()
+    return [...found, ...aside]
+  }
+
   /** Puts an item back, so that it is the next. */
   retry(item: MailboxItem): void {
     this.items.unshift(this.count(item, 1))

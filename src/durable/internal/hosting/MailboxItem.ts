@@ -13,6 +13,8 @@ import type { Suspect } from "./Quarantine.js"
 interface Attempts {
   crashes?: number
   restarts?: Restarts
+  /** An operator has interrupted it, so it is not tried again. */
+  isInterrupted?: boolean
 
   /** Whether it may have been there when the last owner was lost, and has not been marked yet. */
   isEarly?: boolean
@@ -70,6 +72,8 @@ interface Editable {
   readonly changes: Changes
   readonly reminders: { discard(key: string, name: string | undefined): void }
   discardKept(key: string): void
+  keepAside(state: records.Value, fields: ReadonlyArray<string>): void
+  erase(): void
 }
 
 /** A step of the runtime, for an operator. It also runs at an actor whose state cannot be read. */
@@ -81,6 +85,10 @@ export interface TaskItem extends Attempts {
   load?: ((row: records.ActorRow) => Effect.Effect<void, unknown>) | undefined
   /** Whether the step renews what is derived from the state, or also stores the state in the format of this release. */
   readonly rewrites?: "derived" | "state"
+  /** Returns why the step must not be taken on this row. It requires a `delivery`. */
+  readonly conflict?: (row: records.ActorRow) => string | undefined
+  /** Replaces the state. */
+  readonly state?: { readonly value: unknown }
   readonly edit: (draft: Editable) => void
   /** Called when its step is durable, or with the reason for which it has none. */
   readonly onEnd?: (problem?: string) => void

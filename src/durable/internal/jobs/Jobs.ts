@@ -10,7 +10,7 @@ import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
 import { Origin } from "../calls/Origin.js"
-import { textOf } from "../errors.js"
+import { briefOf, textOf } from "../errors.js"
 import { type Quarantine, quarantined, type Suspect } from "../hosting/Quarantine.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import * as records from "../rows/records.js"
@@ -29,7 +29,10 @@ export interface Job extends Attempted, Placed {
   /** The key of its row. */
   readonly key: string
   /** `waiting` is for its commit, a delay or the quarantine. `queued` is for a place. */
-  status: "waiting" | "queued" | "running" | "removed"
+  status: "waiting" | "queued" | "paused" | "running" | "removed"
+  isDelayed?: boolean
+  startedAt?: number
+  lastError?: string
   fiber: AnyFiber | undefined
   /** Whether it was there when the last owner was lost. */
   readonly isEarly: boolean
@@ -210,7 +213,26 @@ export class Jobs implements Runnable {
 
   private offerAfter(job: Job, millis: number): void {
     this.delayed.add(job.epoch)
-    this.after(job, Durations.sleep(Math.max(0, millis)), () => this.offer(job))
+    job.isDelayed = true
+    this.after(job, Durations.sleep(Math.max(0, millis)), () => {
+      job.isDelayed = false
+      this.offer(job)
+    })
+  }
+
+  /** Ends the delay before the next attempt. Returns false if the job has none. */
+  hurry({ fiber, isDelayed }: Job): boolean {
+    if (isDelayed === true && fiber !== undefined) interrupt(fiber)
+    return isDelayed === true
+  }
+
+  /** Continues the jobs whose pause has ended. */
+  resume(epoch: Epoch): void {
+    for (const job of this.all(epoch)) {
+      if (job.status !== "paused" || epoch.pauses.holdsJobsOf(job.actorKey)) continue
+      job.status = "waiting"
+      this.offer(job)
+    }
   }
 
   private offer(job: Job): void {
@@ -238,6 +260,11 @@ export class Jobs implements Runnable {
     const begin = (): void => {
       const { epoch, suspect } = job
       if (job.status !== "waiting" || epoch.status !== "serving") return release()
+      if (epoch.pauses.holdsJobsOf(job.actorKey)) {
+        job.status = "paused"
+        this.services.quarantine.clear(suspect)
+        return release()
+      }
       const verdict = suspect === undefined
         ? "run"
         : this.services.quarantine.admit(suspect, "job", subjectOf(job), begin)
@@ -252,12 +279,17 @@ export class Jobs implements Runnable {
 
   private start(job: Job, release: () => void): void {
     const { epoch, options, row } = job
-    const { tasks, ticker, waits } = this.env
+    const { settings, tasks, ticker, waits } = this.env
     const origin = new Origin(epoch, job.actorKey, () => ({ name: row.key }))
     const subject = () => subjectOf(job)
     const wait = waits.begin("job", subject)
-    const timeout = { millis: Duration.toMillis(options?.timeout ?? Infinity), option: "timeout", describe: subject }
+    const timeout = {
+      millis: Duration.toMillis(options?.timeout ?? settings.jobTimeout),
+      option: options?.timeout === undefined ? "jobTimeout" : "timeout",
+      describe: subject
+    }
     job.status = "running"
+    job.startedAt = wait.since
     ticker.rouse()
     const handler = Effect.ensuring(this.continuations.pace(attempt(job, origin)), Effect.sync(() => waits.end(wait)))
     let isPreempted = false
@@ -280,6 +312,7 @@ export class Jobs implements Runnable {
       if (exit._tag === "Success") return this.end(job, { sends: exit.value, origin, release })
       if (isPreempted) return this.offer(job)
       const error = Cause.squash(exit.cause)
+      job.lastError = briefOf(exit.cause)
       if (error instanceof Unreadable) {
         if (error.isLost) return this.giveUp(job, error.message)
         tasks.warn(`job ${job.className}`, `${subject()} waits: ${error.message}`)

@@ -9,6 +9,7 @@ import type { Epoch } from "../runtime/Epoch.js"
 import { skewMillis } from "./schedules.js"
 
 const retryMillis = 60_000
+const never = -1e15
 
 export class Reminders {
   private readonly cursors = new Map<string, Cursor>()
@@ -52,7 +53,7 @@ export class Reminders {
       group: prefix,
       start: prefix,
       end: prefix === "" ? endOfTimes : endOf(prefix.slice(0, -1)),
-      now: () => epoch.env.time.now(),
+      now: () => epoch.pauses.holdsAll ? never : epoch.env.time.now(),
       timeOf: timeOfReminder,
       boundOf: (time) => prefix + ordered(time),
       onDue: ([key, value], onEnd) => {

@@ -107,7 +107,15 @@ const LaterBody = Union(
   /** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
   TaggedStruct("Forget", { rows: List(Text) }),
   /** Deletes a waiting message or a kept state. The `key` of a send is its session and its number. */
-  TaggedStruct("Discard", { ...actor, kind: Schema.Literal("send", "job", "reminder", "state"), key: Text })
+  TaggedStruct("Discard", { ...actor, kind: Schema.Literal("send", "job", "reminder", "state"), key: Text }),
+  /** A call of the operator `by`. `target` names a step, a revision or a job. */
+  TaggedStruct("Operate", {
+    ...actor,
+    action: Schema.Literal("report", "describe", "interrupt", "pause", "resume", "resumeAll", "retry", "set", "purge"),
+    by: Text,
+    target: Text,
+    state: UndefinedOr(Value)
+  })
 )
 export type Body = Exclude<typeof Body.Type, { readonly _tag: "Message" }> | typeof LaterBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
@@ -115,7 +123,7 @@ export const body: Layout<Body> = twoLayouts(
   Body,
   LaterBody,
   (one) =>
-    one._tag === "Forget" || one._tag === "Discard" ||
+    one._tag === "Forget" || one._tag === "Discard" || one._tag === "Operate" ||
     (one._tag === "Message" && one.key !== undefined && hasAny("stable", "minLifetime")(one.key))
 )
 
@@ -131,14 +139,21 @@ const Outcome = Union(
   TaggedStruct("Lost", { first: Num, last: Num }),
   TaggedStruct("Absent", {})
 )
-/** After `Unknown` the caller waits for the next owner, which may run another release. */
-const LaterRefusal = TaggedStruct("Refused", { reason: Schema.Literal("Deadlock", "Unknown"), detail: Text })
-export type Outcome = typeof Outcome.Type | typeof LaterRefusal.Type
+const LaterOutcome = Union(
+  /** After `Unknown` the caller waits for the next owner, which may run another release. */
+  TaggedStruct("Refused", { reason: Schema.Literal("Deadlock", "Unknown", "Paused"), detail: Text }),
+  TaggedStruct("Report", { json: Text }),
+  TaggedStruct("Conflict", { detail: Text })
+)
+export type Outcome = typeof Outcome.Type | typeof LaterOutcome.Type
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
 export const outcome = twoLayouts(
   Outcome,
-  LaterRefusal,
-  (one) => one._tag === "Refused" && (one.reason === "Deadlock" || one.reason === "Unknown")
+  LaterOutcome,
+  (one) =>
+    one._tag === "Refused"
+      ? !refusals.some((reason) => reason === one.reason)
+      : one._tag === "Report" || one._tag === "Conflict"
 )
 
 /** A collection that has rows. None has a sort key above `last`. The release with `format` has written it last. */
@@ -383,7 +398,10 @@ const Served = Struct({ number: Num, formats: List(Text), isAlone: Flag, migrati
 export type Served = typeof Served.Type
 export const servedRow = layoutOf(Served, 2)
 
-/** A row `~discard/session/number` of `counters`. */
+/** A row `~paused/type/id` of `counters`. */
+export const pauseRow = layoutOf(Struct(actor), 2)
+
+/** A row `~discard/session/number` or `~paused` of `counters`. */
 export const markRow = layoutOf(Struct({}), 2)
 
 /** A row `~migration/type` of `counters`: the conversion for a `request` continues in a `table`, `after` a key. */

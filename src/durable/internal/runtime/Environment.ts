@@ -26,6 +26,7 @@ export interface Counters {
   overloads: number
   jobFailures: number
   jobsGivenUp: number
+  failedCalls: number
 }
 
 export interface Environment {

@@ -8,6 +8,7 @@ import { overheadBytes, type Table, type Write } from "../../../protocols/durabl
 import { isNext } from "../../../protocols/durable-actors/Sessions.js"
 import type * as Protocol from "../../../protocols/durable-actors/Types.js"
 import { invariant, textOf } from "../errors.js"
+import { Pauses } from "../operations/Pauses.js"
 import * as records from "../rows/records.js"
 import { actorKey, ordered, partitionOf } from "../rows/rowKeys.js"
 import type { Environment } from "./Environment.js"
@@ -61,6 +62,7 @@ export class Epoch {
   /** The bytes of the steps of actors that are not durable yet. */
   unconfirmedBytes = 0
   readonly openedAt: number
+  readonly pauses: Pauses
   /** The latest time of day that an owner has stored. It is lowered when the reminders have been pulled back. */
   latestTime: number
   /** Called when the epoch closes. */
@@ -82,6 +84,7 @@ export class Epoch {
     const value = inheritance.notes.get(clockKey)
     const clock = value && records.clockRow.decode(value)
     this.openedAt = env.tasks.now()
+    this.pauses = new Pauses(inheritance.notes)
     this.latestTime = clock?.time ?? -Infinity
     this.isMarked = clock !== undefined
     if (clock === undefined) return
@@ -169,9 +172,13 @@ export class Epoch {
 
   decline(delivery: Delivery, given: records.Refusal, detail: string): void {
     // a caller of 0.3.0 sends no timeout, and cannot wait
-    const reason = given === "Unknown" && delivery.call.timeout === undefined ? "Unsupported" : given
-    const outcome = records.outcome.encode({ _tag: "Refused", reason, detail } as records.Outcome) // it is one of two
-    this.env.driver.request({ _tag: "Decline", delivery, outcome })
+    const isLater = (given === "Unknown" || given === "Paused") && delivery.call.timeout === undefined
+    this.reply(delivery, { _tag: "Refused", reason: isLater ? "Unsupported" : given, detail } as records.Outcome) // it is one of two
+  }
+
+  /** Answers at once, without a step. */
+  reply(delivery: Delivery, outcome: records.Outcome): void {
+    this.env.driver.request({ _tag: "Decline", delivery, outcome: records.outcome.encode(outcome) })
   }
 
   confirm(ticket: number): void {

@@ -264,7 +264,7 @@ export class ActorType {
     return bare(sideOfCodec(this.codec(kind, tag)).plain).base.shape.kind === "constant"
   }
 
-  private codec(kind: Kind, tag: string): Codec.Codec<unknown> {
+  codec(kind: Kind, tag: string): Codec.Codec<unknown> {
     const codec = this.codecs[kind].get(tag)
     if (codec !== undefined) return codec
     const what = kind === "event"

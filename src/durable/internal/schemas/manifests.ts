@@ -6,7 +6,7 @@ import { readSide } from "../../../codec/description/description.js"
 import type { Edits } from "../../../codec/translation/edits.js"
 import { type Finding, findingsOf, Refusal, type Relation } from "../../../codec/translation/relation.js"
 import { type EditedSide, relateSides } from "../../../codec/translation/sides.js"
-import { jsonOf } from "../../../codec/values/tree.js"
+import { jsonOf } from "../../../codec/values/json.js"
 import { type Manifest, manifest as layout, type Value } from "../rows/records.js"
 
 /** What a value is. With the tag of a message or the name of a collection it names a Schema. */

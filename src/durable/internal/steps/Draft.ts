@@ -42,6 +42,7 @@ export class Draft {
   /** The escaped names of the earlier jobs that end with this step. */
   readonly cancelledJobs: Array<string> = []
   isDeleted = false
+  isErased = false
   isDeadLetter = false
   /** Set when the handler has returned an Effect. */
   origin: Origin | undefined = undefined
@@ -144,6 +145,15 @@ export class Draft {
     const first = this.row.reminders.find(([name]) => name.startsWith(`${purge}/`))
     this.isDeleted = true
     this.reminders.cancelAll(first?.[0])
+  }
+
+  /** Removes some events. If none is left, it deletes the actor with the numbers of its events. */
+  erase(): void {
+    this.purge(this.row.lastEvent)
+    if (this.row.firstEvent <= this.row.lastEvent) return
+    this.isDeleted = this.isErased = true
+    this.row = { ...this.row, firstEvent: 1, lastEvent: 0 }
+    this.reminders.cancelAll(undefined)
   }
 
   /** Deletes the kept states of a deleted actor, unless its release does not know what they have. `fields` are kept too. */

@@ -148,13 +148,17 @@ export class Steps implements Subject {
 
   /** Takes a step without a handler. */
   pass(item: MailboxItem): Result | Running {
-    const isConverted = item._tag === "Task" && item.rewrites === "state"
-    return this.load(
-      () => this.open(item),
-      isConverted ? this.state.converted(this.row.state) : unchanged,
-      done(),
-      () => {}
-    )
+    let draft: Draft
+    let change = unchanged
+    try {
+      draft = this.open(item)
+      if (item._tag === "Task" && (item.state !== undefined || draft.isDeleted)) {
+        change = this.state.changeTo(item.state?.value, draft, this.ownCollections?.movedBytes ?? 0)
+      } else if (item._tag === "Task" && item.rewrites === "state") change = this.state.converted(this.row.state)
+    } catch (error) {
+      return crashed(error)
+    }
+    return this.load(draft, change, done(), () => {})
   }
 
   /** Calls the handler of a message. */
@@ -250,7 +254,7 @@ export class Steps implements Subject {
       this.undo()
       return crashed(error)
     }
-    return this.load(() => draft, checked.change, checked.outcome, () => this.undo())
+    return this.load(draft, checked.change, checked.outcome, () => this.undo())
   }
 
   private collectionsFor(draft: Draft): ActorCollections | undefined {
@@ -259,15 +263,13 @@ export class Steps implements Subject {
   }
 
   /** Reads the rows that a step replaces, and then submits it. `undo` runs if it is not submitted. */
-  private load(open: () => Draft, change: Change, outcome: Uint8Array, undo: () => void): Result | Running {
+  private load(draft: Draft, change: Change, outcome: Uint8Array, undo: () => void): Result | Running {
     const ended = (result: Result): Result => {
       if (result !== succeeded) undo()
       return result
     }
-    let draft: Draft
     let effect: Effect.Effect<void> | undefined
     try {
-      draft = open()
       effect = this.collectionsFor(draft)?.prepare(draft)
     } catch (error) {
       return ended(crashed(error))
@@ -275,7 +277,7 @@ export class Steps implements Subject {
     if (effect === undefined) return ended(this.submit(() => draft, change, outcome))
     const end: Running["end"] = (exit) =>
       exit._tag === "Success"
-        ? this.load(() => draft, change, outcome, undo)
+        ? this.load(draft, change, outcome, undo)
         : ended({ _tag: "Crashed", cause: exit.cause })
     return { _tag: "Running", isHandler: false, effect: this.pace(effect), end }
   }

@@ -22,6 +22,8 @@ export interface Timeout {
   /** The name of the option that has set it. */
   readonly option: string
   readonly describe: () => string
+  /** Gets a function that ends the handler before its time, with this cause. */
+  readonly onWait?: (expire: (cause: string) => void) => void
 }
 
 /** Maximum time that a handler gets to end after its interruption. */
@@ -36,12 +38,13 @@ const maxAbandoned = 1_000
 export const runWithin = <A>(
   epoch: Epoch,
   handler: Effect.Effect<A, unknown>,
-  { describe, millis, option }: Timeout,
+  { describe, millis, onWait, option }: Timeout,
   onExit: (exit: Exit.Exit<A, unknown>) => void
 ): AnyFiber | undefined => {
   const { tasks, waits } = epoch.env
+  let cause: string | undefined
   const timedOut = (isAbandoned: boolean) =>
-    Exit.fail(new TimedOut({ message: `it has taken more than ${millis} ms (${option})`, isAbandoned }))
+    Exit.fail(new TimedOut({ message: cause ?? `it has taken more than ${millis} ms (${option})`, isAbandoned }))
   let status: "running" | "late" | "ended" = "running"
   let timer: AnyFiber | undefined
   const fiber = epoch.run(handler, (exit) => {
@@ -58,15 +61,18 @@ export const runWithin = <A>(
     const wait = waits.begin("stop", () => `${describe()}, which was left behind,`)
     fiber.addObserver(() => waits.end(wait))
     tasks.abandon(fiber)
-    tasks.warn(`abandoned ${option}`, `${describe()} ignores its interruption (${option}), and is left behind`)
+    tasks.warn(`abandoned ${option}`, `${describe()} ignores its interruption (${cause ?? option}), and is left behind`)
     onExit(timedOut(true))
   }
-  const expire = (): void => {
+  const expire = (early?: string): void => {
     if (status !== "running") return
     status = "late"
+    cause = early
+    if (early !== undefined && timer !== undefined) interrupt(timer)
     timer = epoch.run(Durations.sleep(Math.min(millis, maxGraceMillis)), abandon)
     interrupt(fiber)
   }
-  if (millis < Infinity) timer = epoch.run(Durations.sleep(millis), expire)
+  if (millis < Infinity) timer = epoch.run(Durations.sleep(millis), () => expire())
+  onWait?.(expire)
   return fiber
 }

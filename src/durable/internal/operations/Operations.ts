@@ -1,0 +1,201 @@
+/** The calls of operators at the owner of a partition. They are calls of the protocol, and pass the mailboxes. */
+import { Buffer } from "node:buffer"
+import type { HostReport } from "../../../contract/actors/data.js"
+import type { Activation } from "../hosting/Activation.js"
+import type { TaskItem } from "../hosting/MailboxItem.js"
+import type { Stops } from "../hosting/Stops.js"
+import { readable } from "../rows/listings.js"
+import type * as records from "../rows/records.js"
+import { actorKey } from "../rows/rowKeys.js"
+import type { Environment } from "../runtime/Environment.js"
+import { type Delivery, removal } from "../runtime/Epoch.js"
+import { nameOf } from "../runtime/Waits.js"
+import { maxPauses, pauseKey } from "./Pauses.js"
+import { activityOf, type Partition, type Sources, stepOf, stuckOf } from "./reports.js"
+import { listLength, revisionOf } from "./values.js"
+
+interface Host extends Sources {
+  readonly stops: Stops
+  wake(partition: number, type: string, id: string): Activation | undefined
+  stop(actor: Activation): void
+}
+
+interface Call extends Partition, records.BodyOf<"Operate"> {
+  readonly delivery: Delivery
+  readonly key: string
+  readonly name: string
+}
+
+const conflict = ({ delivery, epoch }: Call, detail: string): void =>
+  epoch.reply(delivery, { _tag: "Conflict", detail })
+
+const answer = ({ delivery, epoch }: Call, hasChanged: boolean): void =>
+  epoch.answer(delivery, { _tag: hasChanged ? "Done" : "Absent" })
+
+export class Operations {
+  constructor(
+    private readonly env: Environment,
+    private readonly host: Host,
+    private readonly ofNode: () => Pick<HostReport, "callSeconds" | "figures">
+  ) {}
+
+  report(limit = listLength): HostReport {
+    const { history, partitions } = this.host
+    return {
+      ...this.ofNode(),
+      uptime: this.env.tasks.now() / 1_000,
+      stepSeconds: history.durations.snapshot(),
+      busiest: history.busiest().slice(0, limit / 5),
+      stuck: stuckOf(this.host).slice(0, limit),
+      paused: [...partitions.values()].flatMap(({ epoch }) => [...epoch.pauses.actors.values()]).slice(0, limit)
+    }
+  }
+
+  perform({ actors, epoch }: Partition, delivery: Delivery, body: records.BodyOf<"Operate">): void {
+    const { id, type } = body
+    const call: Call = { ...body, actors, epoch, delivery, key: actorKey(type, id), name: nameOf(type, id) }
+    switch (body.action) {
+      case "report":
+        return this.show(call, (limit) => this.report(limit))
+      case "describe":
+        return this.show(call, (limit) => activityOf(this.host, call, call.key, limit))
+      default:
+        return this[body.action](call)
+    }
+  }
+
+  /** Shortens the lists of a report until it fits into a message. */
+  private show(call: Call, report: (limit: number) => object, limit = listLength): void {
+    const json = JSON.stringify(report(limit))
+    if (Buffer.byteLength(json) <= this.env.settings.maxStepBytes) {
+      call.epoch.reply(call.delivery, { _tag: "Report", json })
+    } else if (limit > 0) this.show(call, report, Math.floor(limit / 2))
+    else conflict(call, "the report exceeds maxStepBytes")
+  }
+
+  private note({ action, by, id, key, type }: Call): void {
+    const time = this.env.tasks.now()
+    this.host.history.add(
+      { key, id, type: { name: type } },
+      { time, source: "operator", tag: action, seconds: 0, outcome: "succeeded", detail: `by ${by}` }
+    )
+  }
+
+  private interrupt(call: Call): void {
+    const { actors, by, key, target } = call
+    const actor = actors.get(key)
+    const step = actor && stepOf(actor)
+    if (target !== "" && step?.id !== target) return answer(call, false)
+    if (actor?.interrupt !== undefined) actor.interrupt(`it was interrupted by ${by}`)
+    else if (!this.host.stops.leave(key)) {
+      return step
+        ? conflict(call, `${step.description} runs no handler, and waits for the store or the quarantine`)
+        : answer(call, false)
+    }
+    this.note(call)
+    answer(call, true)
+  }
+
+  private pause(call: Call): void {
+    const { actors, delivery, epoch, key } = call
+    if (epoch.pauses.has(key)) return answer(call, false)
+    if (epoch.pauses.actors.size >= maxPauses) {
+      return conflict(call, `${maxPauses} actors of the partition ${epoch.partition} are paused; resume one`)
+    }
+    if (!this.env.membership.upgrade()) {
+      return conflict(call, "a host of Synod 0.3.0 would ignore a pause; upgrade all hosts")
+    }
+    epoch.step({ delivery, writes: [epoch.pauses.set(call, true)], onCommitted: () => this.note(call) })
+    const actor = actors.get(key)
+    for (const item of actor?.mailbox.extract(({ message }) => message !== undefined) ?? []) actor!.hold(item)
+  }
+
+  private resume(call: Call): void {
+    const { delivery, epoch, key, target } = call
+    if (!epoch.pauses.has(key)) return answer(call, false)
+    const onCommitted = (): void => {
+      if (target !== "purge") this.note(call)
+      this.host.jobs.resume(epoch)
+    }
+    epoch.step({ delivery, writes: [epoch.pauses.set(call, false)], onCommitted })
+  }
+
+  private resumeAll(call: Call): void {
+    const { delivery, epoch } = call
+    if (!epoch.pauses.holdsAll) return answer(call, false)
+    const onCommitted = (): void => {
+      epoch.pauses.holdsAll = false
+      this.host.jobs.resume(epoch)
+      this.env.ticker.rouse()
+    }
+    epoch.step({ delivery, writes: [removal("counters", pauseKey)], onCommitted })
+  }
+
+  private retry(call: Call): void {
+    const { jobs } = this.host
+    const job = jobs.all(call.epoch).find(({ key }) => key === call.target)
+    if (job === undefined || jobs.hurry(job)) answer(call, job !== undefined)
+    else conflict(call, `the job is ${job.status}, and has no delay to end`)
+  }
+
+  /** During a handover there is no actor, and the caller turns to the next owner. */
+  private offer(call: Call, task: (actor: Activation) => Omit<TaskItem, "_tag" | "message">): void {
+    const { delivery, epoch, id, type } = call
+    if (!this.env.types.has(type)) {
+      return conflict(call, `${this.env.store.node} has no type ${type}; finish the deploy`)
+    }
+    const actor = this.host.wake(epoch.partition, type, id)
+    actor?.offer({ _tag: "Task", message: undefined, delivery, ...task(actor) })
+  }
+
+  private set(call: Call): void {
+    const { name, state, target } = call
+    const type = this.env.types.get(call.type)?.type
+    if (state === undefined || type?.format !== state.format) {
+      return conflict(call, `${this.env.store.node} owns ${name}, and has other Schemas; finish the deploy`)
+    }
+    const [value] = readable(() => ({ value: type.read("state", state, undefined) }))
+    if (value === undefined) {
+      return conflict(call, `${this.env.store.node} owns ${name}, and has a filter that refuses this state`)
+    }
+    this.offer(call, (actor) => ({
+      state: value,
+      conflict: (row) =>
+        revisionOf(row.state) === target
+          ? undefined
+          : `the state of ${name} has changed; pause the actor, and read it again`,
+      // a state that this release cannot read may have more than the operator has seen
+      edit: (draft) =>
+        void (actor.problem !== undefined && draft.row.state && draft.keepAside(draft.row.state, ["state"])),
+      onEnd: (problem) => problem === undefined && this.note(call)
+    }))
+  }
+
+  /** One round of a purge. The caller repeats it until the actor has no row. */
+  private purge(call: Call): void {
+    const { epoch, key, name } = call
+    const { history, jobs } = this.host
+    this.offer(call, (actor) => ({
+      conflict: () =>
+        !actor.isPaused
+          ? `${name} was resumed during its purge; repeat the purge`
+          : epoch.owned?.backlog.has(key) === true
+          ? `${name} has unfinished sends; wait for them, or discard them`
+          : undefined,
+      edit: (draft) => {
+        for (const job of jobs.countOf(key) === 0 ? [] : jobs.all(epoch)) {
+          if (job.actorKey === key) epoch.step({ writes: jobs.removalOf(job), onCommitted: jobs.cancel(job) })
+        }
+        // the numbers of its events begin again
+        actor.subscribers?.expire(Infinity)
+        actor.subscribers = undefined
+        draft.erase()
+      },
+      onEnd: (problem) => {
+        if (problem !== undefined) return
+        history.forget(key)
+        if (actor.canSleep) this.host.stop(actor)
+      }
+    }))
+  }
+}

@@ -1,0 +1,46 @@
+/** What operators have paused in a partition. Each pause is a row of `counters`, so the next owner has it before its first step. */
+import type { Write } from "../../../protocols/durable-actors/Rows.js"
+import { pauseRow } from "../rows/records.js"
+import { actorKey } from "../rows/rowKeys.js"
+
+/** A restore can write this row. It holds all jobs and reminders of its partition. */
+export const pauseKey = "~paused"
+
+export const pauseKeyOf = (actorKey: string): string => `${pauseKey}/${actorKey}`
+
+/** Maximum number of paused actors in a partition. */
+export const maxPauses = 1_000
+
+export interface Address {
+  readonly type: string
+  readonly id: string
+}
+
+export class Pauses {
+  holdsAll: boolean
+  readonly actors = new Map<string, Address>()
+
+  constructor(notes: ReadonlyMap<string, Uint8Array>) {
+    const prefix = pauseKeyOf("")
+    this.holdsAll = notes.has(pauseKey)
+    for (const [key, value] of notes) {
+      if (key.startsWith(prefix)) this.actors.set(key.slice(prefix.length), pauseRow.decode(value))
+    }
+  }
+
+  has(actorKey: string): boolean {
+    return this.actors.size > 0 && this.actors.has(actorKey)
+  }
+
+  holdsJobsOf(actorKey: string): boolean {
+    return this.holdsAll || this.has(actorKey)
+  }
+
+  /** Returns the write that makes the change durable. */
+  set({ id, type }: Address, isPaused: boolean): Write<Uint8Array> {
+    const key = actorKey(type, id)
+    if (isPaused) this.actors.set(key, { type, id })
+    else this.actors.delete(key)
+    return { table: "counters", key: pauseKeyOf(key), value: isPaused ? pauseRow.encode({ type, id }) : undefined }
+  }
+}

@@ -1,0 +1,162 @@
+/** All that the store and its owner have of one actor. */
+import * as Effect from "effect/Effect"
+import type { Activity, Description } from "../../../contract/actors/data.js"
+import { isHost } from "../../../protocols/durable-actors/Imports.js"
+import type { Table } from "../../../protocols/durable-actors/Rows.js"
+import { nodeOf } from "../../../protocols/durable-actors/Types.js"
+import type { Node } from "../node.js"
+import { messageIn, readable, type Row } from "../rows/listings.js"
+import * as records from "../rows/records.js"
+import { actorKey, generationPrefix, partitionOf, reminderNames, timeOfReminder, unescaped } from "../rows/rowKeys.js"
+import type { Environment } from "../runtime/Environment.js"
+import { afterAllKeys, type Range } from "../stores/types.js"
+import * as owners from "./owners.js"
+import { allPartitions, deadLetterIn } from "./pages.js"
+import { type Address, pauseKeyOf } from "./Pauses.js"
+import { listLength, presentJson, revisionOf, storedJson, typeNamed } from "./values.js"
+
+/** Sends, jobs and dead letters are not ordered by their actors. A description looks at this many of each. */
+const maxSearchedRows = 50_000
+
+export const rangeOf = (table: Table, partition: number, prefix = "", limit = 256): Range => ({
+  table,
+  partition,
+  after: prefix,
+  before: prefix + afterAllKeys,
+  limit
+})
+
+/** Returns the first rows that match. */
+const search = ({ store, tasks }: Environment, first: ReadonlyArray<Range>, matches: (value: Uint8Array) => boolean) =>
+  Effect.gen(function*() {
+    const rows: Array<Row> = []
+    let [ranges, searched] = [first, 0]
+    while (ranges.length > 0 && searched < maxSearchedRows && rows.length <= listLength) {
+      if (searched > 0) yield* tasks.nextTurn
+      const pages = yield* store.scan(ranges)
+      for (const page of pages) searched += page.rows.length
+      ranges = ranges.flatMap((range, i) => {
+        const page = pages[i]!
+
+        for (const [key, value] of page.rows) {
+          if (readable(() => matches(value))[0]) rows.push([range.partition, key, value])
+        }
+        return page.hasMore ? [{ ...range, after: page.rows.at(-1)![0] }] : []
+      })
+    }
+    return { rows: rows.slice(0, listLength), isComplete: ranges.length === 0 && rows.length <= listLength }
+  })
+
+const listOf = <A, E>(
+  { isComplete, rows }: { readonly rows: ReadonlyArray<Row>; readonly isComplete: boolean },
+  itemOf: (row: Row) => Effect.Effect<A, E>
+) => Effect.map(Effect.forEach(rows, itemOf), (items) => ({ items, isComplete }))
+
+/** Adds what all stored messages have to the `fields` of one. */
+const storedIn = <A>(env: Environment, kind: "send" | "job" | "reminder", [partition, key, value]: Row, fields: A) => {
+  const message = messageIn(kind, value)[0]?.message
+  return Effect.map(
+    message === undefined ? Effect.succeed(null) : storedJson(env, "message", message),
+    (json) => ({ key: `${kind}/${partition}/${key}`, tag: message?.tag ?? "", json, ...fields })
+  )
+}
+
+/** Lists the sends whose one `end` is an actor, with their other ends. */
+const sendsOf = (env: Environment, ranges: ReadonlyArray<Range>, end: "from" | "to", key: string) =>
+  Effect.gen(function*() {
+    const endOf = (value: Uint8Array, which: "from" | "to"): string => {
+      const row = records.stored.decode(value)
+      return row._tag === "Sent" ? row[which] : ""
+    }
+    return yield* listOf(yield* search(env, ranges, (value) => endOf(value, end) === key), (row) => {
+      const [type = "", id = ""] = endOf(row[2], end === "from" ? "to" : "from").split("/").map(unescaped)
+      return storedIn(env, "send", row, { type, id })
+    })
+  })
+
+const remindersOf = (env: Environment, partition: number, { collections, reminders }: records.ActorRow) =>
+  Effect.gen(function*() {
+    const head = collections?.find(({ name }) => name === reminderNames)
+    const ranges = head === undefined
+      ? []
+      : [rangeOf("actors", partition, generationPrefix(head.generation), listLength + 1)]
+    const named = yield* search(env, ranges, () => true)
+    const all = [
+      ...reminders.flatMap(([name, key]) => name.startsWith(":") ? [key] : []),
+      ...named.rows.flatMap(([, , value]) => readable(() => records.reminderNameRow.decode(value)))
+    ]
+    const keys = all.sort((a, b) => timeOfReminder(a) - timeOfReminder(b)).slice(0, listLength)
+    const values = keys.length === 0
+      ? []
+      : yield* env.store.get(keys.map((key) => ({ table: "reminders", partition, key })))
+    const rows = values.flatMap((value, i): ReadonlyArray<Row> =>
+      value === undefined ? [] : [[partition, keys[i]!, value]]
+    )
+    return yield* listOf({ rows, isComplete: named.isComplete && all.length <= listLength }, (row) => {
+      const [{ name = "", repeat } = {}] = readable(() => records.reminderRow.decode(row[2]))
+      return storedIn(env, "reminder", row, {
+        name: name.slice(1),
+        due: timeOfReminder(row[1]),
+        repeats: repeat !== undefined
+      })
+    })
+  })
+
+const eventsOf = (env: Environment, partition: number, key: string) =>
+  Effect.gen(function*() {
+    const [page] = yield* env.store.scan([{ ...rangeOf("events", partition, `${key}/`, listLength), isReversed: true }])
+    const items = yield* Effect.forEach(page!.rows, ([name, value]) => {
+      const [event] = readable(() => records.eventRow.decode(value))
+      return Effect.map(
+        event === undefined ? Effect.succeed(null) : storedJson(env, "event", event),
+        (json) => ({ number: Number(name.slice(key.length + 1)), json })
+      )
+    })
+    return { items, isComplete: !page!.hasMore }
+  })
+
+export const describe = (node: Node, { id, type: name }: Address) =>
+  Effect.gen(function*() {
+    const { env, env: { store } } = node
+    const type = yield* typeNamed(env, name)
+    const key = actorKey(name, id)
+    const partition = partitionOf(key, store.partitions)
+    const { problem, report } = yield* owners.read<Activity>(node, { action: "describe", type: name, id })
+    const { owner } = (yield* store.coordinate([], [])).partitions[partition]!
+    const [value, pause] = yield* store.get([
+      { table: "actors", partition, key },
+      { table: "counters", partition, key: pauseKeyOf(key) }
+    ])
+    const [row] = readable(() => value && records.actorRow.decode(value))
+    const state = row?.state && (yield* presentJson(env, type, "state", row.state, id))
+    const own = (table: Table, { decode }: Pick<records.Layout<Address>, "decode">) =>
+      search(env, [rangeOf(table, partition)], (bytes) => {
+        const other = decode(bytes)
+        return other.type === name && other.id === id
+      })
+    const outboxes = allPartitions(env).map((source) => rangeOf("outbox", source, `${partition}/`, 64))
+    const description: Description = {
+      type: name,
+      id,
+      partition,
+      owner: isHost(owner) ? nodeOf(owner) : null,
+      isStored: value !== undefined,
+      isPaused: pause !== undefined,
+      activity: report,
+      problems: [
+        problem,
+        value && !row && "its row is damaged, or a later version of Synod has written it",
+        state?.problem && `${store.node} cannot read its state: ${state.problem}`
+      ].filter((one) => typeof one === "string"),
+      state: state?.json ?? null,
+      revision: revisionOf(row?.state),
+      collections: (row?.collections ?? []).flatMap(({ name, size }) => name === reminderNames ? [] : [{ name, size }]),
+      sends: yield* sendsOf(env, [rangeOf("outbox", partition)], "from", key),
+      incoming: yield* sendsOf(env, outboxes, "to", key),
+      jobs: yield* listOf(yield* own("jobs", records.jobRow), (one) => storedIn(env, "job", one, {})),
+      reminders: row === undefined ? { items: [], isComplete: true } : yield* remindersOf(env, partition, row),
+      events: yield* eventsOf(env, partition, key),
+      deadLetters: yield* listOf(yield* own("dead_letters", records.deadLetterRow), (one) => deadLetterIn(env, one))
+    }
+    return description
+  })

@@ -1,0 +1,96 @@
+/** What a host knows of its actors beside the store. Reading it wakes nobody, and waits for nothing. */
+import type { Activity, HostReport } from "../../../contract/actors/data.js"
+import { type Activation, stuckMillis } from "../hosting/Activation.js"
+import type { Job, Jobs } from "../jobs/Jobs.js"
+import type { Epoch } from "../runtime/Epoch.js"
+import { type History, sourceOf } from "./History.js"
+
+export interface Partition {
+  readonly epoch: Epoch
+  readonly actors: ReadonlyMap<string, Activation>
+}
+
+export interface Sources {
+  readonly partitions: ReadonlyMap<number, Partition>
+  readonly history: History
+  readonly jobs: Jobs
+}
+
+const statuses = {
+  Loading: "loading",
+  Loaded: "loading",
+  Idle: "idle",
+  Running: "running",
+  Waiting: "waiting",
+  Stopped: "asleep"
+} as const
+
+/** An actor counts as stuck when one of its jobs has failed this often. */
+const stuckFailures = 3
+
+export const stepOf = ({ epoch, wait }: Activation): Activity["step"] =>
+  wait === undefined ? null : {
+    id: `${epoch.epoch}.${Math.round(1_000 * wait.since).toString(36)}`,
+    description: wait.describe(),
+    seconds: (epoch.env.tasks.now() - wait.since) / 1_000
+  }
+
+export const activityOf = (
+  { history, jobs }: Sources,
+  { actors, epoch }: Partition,
+  key: string,
+  limit: number
+): Activity => {
+  const actor = actors.get(key)
+  const waiting = actor?.mailbox.peek(Infinity) ?? []
+  return {
+    status: statuses[actor?.status ?? "Stopped"],
+    problem: actor?.problem ?? null,
+    step: actor === undefined ? null : stepOf(actor),
+    mailbox: {
+      length: waiting.length,
+      first: waiting.slice(0, limit).map((item) => ({ source: sourceOf(item), tag: item.message?.tag ?? "" }))
+    },
+    // in the order of the store, like the rows beside which they are shown
+    jobs: jobs.all(epoch).filter(({ actorKey }) => actorKey === key).sort((a, b) => a.key < b.key ? -1 : 1).slice(
+      0,
+      limit
+    )
+      .map((job) => ({
+        key: `job/${epoch.partition}/${job.key}`,
+        status: job.isDelayed === true ? "delayed" : job.status,
+        failures: job.failures?.count ?? 0,
+        lastError: job.lastError ?? null
+      })),
+    recentSteps: history.stepsOf(key).slice(0, limit)
+  }
+}
+
+const troubleOf = ({ epoch, failures, lastError, row, startedAt = 0, status }: Job) => {
+  const { settings, tasks } = epoch.env
+  const millis = status === "running" ? tasks.now() - startedAt : 0
+  if (millis >= settings.warnAfter) return { reason: `the job ${row.job.tag} has not ended`, seconds: millis / 1_000 }
+  if (failures === undefined || failures.count < stuckFailures) return undefined
+  const reason = `the job ${row.job.tag} has failed ${failures.count} times${lastError ? `: ${lastError}` : ""}`
+  return { reason, seconds: (failures.lastAt - failures.firstAt) / 1_000 }
+}
+
+/** The oldest come first. */
+export const stuckOf = ({ jobs, partitions }: Sources): HostReport["stuck"] => {
+  const stuck = new Map<string, HostReport["stuck"][number]>()
+  for (const { actors, epoch } of partitions.values()) {
+    const now = epoch.env.tasks.now()
+    for (const job of jobs.all(epoch)) {
+      const trouble = troubleOf(job)
+      if (trouble !== undefined) stuck.set(job.actorKey, { type: job.row.type, id: job.row.id, mailbox: 0, ...trouble })
+    }
+    for (const { id, key, mailbox, problem, type, wait } of actors.values()) {
+      const millis = now - (wait?.since ?? now)
+      const reason = problem ?? (millis >= stuckMillis ? `${wait!.describe()} has not ended` : undefined)
+      if (reason !== undefined) {
+        stuck.set(key, { type: type.name, id, reason, seconds: millis / 1_000, mailbox: mailbox.length })
+      }
+    }
+  }
+  return [...stuck.values()].sort((a, b) => b.seconds - a.seconds)
+}

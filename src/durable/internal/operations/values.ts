@@ -1,0 +1,103 @@
+/** The values of the application as JSON text, in both directions. */
+import * as Effect from "effect/Effect"
+import { isRecord } from "effect/Predicate"
+import { Buffer } from "node:buffer"
+import { sideOf } from "../../../codec/description/composition.js"
+import { bytesOf, survivesJson } from "../../../codec/values/json.js"
+import { OperationRefused, textOf } from "../errors.js"
+import { jsonText } from "../rows/json.js"
+import { readable } from "../rows/listings.js"
+import type { Value } from "../rows/records.js"
+import { hashed } from "../rows/rowKeys.js"
+import type { Environment } from "../runtime/Environment.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { jsonIn, type Kind } from "../schemas/manifests.js"
+import type { ActorStoreError } from "../stores/types.js"
+
+/** Maximum length of each list in a description or a report. */
+export const listLength = 50
+/** A list shows no larger value. */
+export const maxListedBytes = 65_536
+
+export const invalid = (detail: string) => new OperationRefused({ reason: "Invalid", detail })
+
+/** Refuses a name that is not among those of this node. */
+export const oneOf = (
+  what: string,
+  name: string,
+  names: ReadonlyArray<string>
+): Effect.Effect<void, OperationRefused> =>
+  names.includes(name) ? Effect.void : Effect.fail(
+    new OperationRefused({
+      reason: "NotFound",
+      detail: `there is no ${what} ${JSON.stringify(name.slice(0, 200))}; this node has ${names.join(", ") || "none"}`
+    })
+  )
+
+export const typeNamed = ({ types }: Environment, name: string): Effect.Effect<ActorType, OperationRefused> =>
+  Effect.map(oneOf("type", name, [...types.keys()]), () => types.get(name)!.type)
+
+export const revisionOf = (state: Value | undefined): string =>
+  state === undefined
+    ? "none"
+    // a command would take a leading hyphen for an option
+    : `r${hashed(state.format + Buffer.from(state.bytes).toString("latin1"))}`
+
+/** Returns a value of a list as its writer has stored it. */
+export const storedJson = (env: Environment, kind: Kind, value: Value): Effect.Effect<string | null, ActorStoreError> =>
+  value.format === "" || value.bytes.length > maxListedBytes ? Effect.succeed(null) : Effect.catchAllDefect(
+    Effect.map(env.formats.manifestOf(value.format), (manifest) => jsonIn(manifest, kind, value) ?? null),
+    () => Effect.succeed(null)
+  )
+
+/** Returns a stored value in the format of this node, or why it cannot read it. */
+export const converted = (
+  env: Environment,
+  type: ActorType,
+  kind: Kind,
+  value: Value,
+  id: string
+): Effect.Effect<Value | string, ActorStoreError> =>
+  Effect.catchAllDefect(
+    Effect.map(env.formats.fetch(type, value), (format) =>
+      type.write(kind, value.tag, type.read(kind, value, format, id))),
+    (error) =>
+      Effect.succeed(textOf(error))
+  )
+
+/** Returns a value in the format of this node as JSON. */
+export const ownJson = (type: ActorType, kind: Kind, value: Value): string | null =>
+  jsonIn(type.manifest, kind, value) ??
+    readable(() => jsonText(type.encoded(kind, value.tag, type.read(kind, value, undefined))))[0] ?? null
+
+/** Returns a state or a row as a handler would get it, or else as it is stored. */
+export const presentJson = (env: Environment, type: ActorType, kind: Kind, value: Value, id: string) =>
+  Effect.flatMap(
+    converted(env, type, kind, value, id),
+    (own): Effect.Effect<{ json: string | null; problem?: string }, ActorStoreError> =>
+      typeof own === "string"
+        ? Effect.map(storedJson(env, kind, value), (json) => ({ json, problem: own }))
+        : Effect.succeed({ json: ownJson(type, kind, own) })
+  )
+
+export const isExpressible = (type: ActorType, { bytes }: Value): boolean =>
+  readable(() => survivesJson(sideOf(type.codec("state", "")).node, bytes))[0] === true
+
+/** Reads a state or the fields of a message, and checks them with their Schema. */
+export const parsed = (
+  type: ActorType,
+  kind: Kind,
+  tag: string,
+  json: string
+): Effect.Effect<unknown, OperationRefused> =>
+  Effect.try({
+    try: () => {
+      const given: unknown = JSON.parse(json.trim())
+      const { node } = sideOf(type.codec(kind, tag))
+      const bytes = bytesOf(node, kind === "message" && isRecord(given) ? { _tag: tag, ...given } : given, tag || kind)
+      const value = type.read(kind, { format: type.format, tag, bytes }, undefined)
+      type.write(kind, tag, value)
+      return value
+    },
+    catch: (error) => invalid(error instanceof SyntaxError ? `the text is not JSON: ${error.message}` : textOf(error))
+  })

@@ -1,0 +1,199 @@
+import { Effect, Either, Fiber, Option, Schema, Stream } from "effect"
+import { Actor, DurableActor, DurableActors } from "synod"
+import { describe, expect } from "vitest"
+import { ask } from "../durable-actors/bank.js"
+import { call, message, notes, outcomeOf, post, puppet, range, story, work } from "../durable-actors/stage.js"
+import { operatorAt } from "./operator.js"
+
+const x = { type: "Shop", id: "x" }
+
+/** A type whose state is any value. */
+const box = (state, initial, options = {}) => {
+  class Put extends Actor.Request("Put", { payload: { value: state }, success: state }) {}
+  const Shop = DurableActor.make("Shop", { messages: [Put], state, initial: () => initial, ...options })
+    .on({ Put: (before, { value }) => Actor.reply(before, value) })
+  return { Shop, swap: (id, value) => ask(Shop, id, new Put({ value })) }
+}
+
+const edit = (operator, f) =>
+  Effect.flatMap(operator.describe(x), ({ revision, state }) => operator.setState({ ...x, revision, json: f(state) }))
+
+describe("setState", () => {
+  story("is refused after another step, and otherwise changes the state and its indexes for good", function*({ host }) {
+    const Shop = puppet("Shop", {}, { indexes: { first: (all) => all[0] } })
+    const a = yield* host("a", [Shop])
+    const { revision } = yield* operatorAt(a).describe(x)
+    yield* a.run(call(Shop, "x", "note wrong"))
+    expect(yield* outcomeOf(operatorAt(a).setState({ ...x, revision, json: `["stale"]` }))).toBe("Conflict")
+    yield* edit(operatorAt(a), () => `\uFEFF["12"]\r\n`)
+    expect((yield* operatorAt(a).describe(x)).activity.recentSteps[0]).toMatchObject({
+      tag: "set",
+      detail: "by on call"
+    })
+    yield* a.kill
+    const b = yield* host("b", [Shop])
+    expect(yield* b.run(notes(Shop, "x"))).toEqual(["12"])
+    expect((yield* operatorAt(b).find({ ...x, index: "first", equals: "12" })).items).toEqual([{
+      id: "x",
+      state: `["12"]`
+    }])
+  })
+
+  story("changes only what the operator has changed, and names what does not fit", function*({ host }) {
+    const State = Schema.Struct({
+      cents: Schema.Int,
+      big: Schema.BigIntFromSelf,
+      at: Schema.Date,
+      note: Schema.optional(Schema.NullOr(Schema.String)),
+      limit: Schema.Option(Schema.Number),
+      result: Schema.Either({ left: Schema.String, right: Schema.Boolean }),
+      seats: Schema.ReadonlyMap({ key: Schema.Int, value: Schema.ReadonlySet(Schema.String) }),
+      bytes: Schema.Uint8ArrayFromSelf,
+      tags: Schema.Record({ key: Schema.String, value: Schema.Tuple(Schema.String, Schema.Int) }),
+      status: Schema.Union(Schema.TaggedStruct("Open", {}), Schema.TaggedStruct("Paid", { by: Schema.String }))
+    })
+    const value = {
+      cents: 5,
+      big: 2n ** 70n,
+      at: new Date("2030-02-28T10:00:00Z"),
+      note: null,
+      limit: Option.some(Infinity),
+      result: Either.left("no"),
+      seats: new Map([[1, new Set(["a"])]]),
+      bytes: Uint8Array.of(1, 255),
+      tags: { a: ["b", 1] },
+      status: { _tag: "Paid", by: "card" }
+    }
+    const { Shop, swap } = box(State, { ...value, cents: 0 })
+    const a = yield* host("a", [Shop])
+    const operator = operatorAt(a)
+    yield* a.run(swap("x", value))
+    for (
+      const [from, to, cause] of [
+        [`"cents":5`, `"cents":5.5`, /Int|integer/],
+        [`"cents":5`, `"cents":"5"`, /state.cents: expected/],
+        [`"note"`, `"nite"`, /state.nite: the Schema has no such field/],
+        [`"card"`, "7", /state.status.by: expected/],
+        ["02-28", "02-30", /state.at/],
+        ["{", "", /not JSON/]
+      ]
+    ) {
+      expect(yield* Effect.flip(edit(operator, (json) => json.replace(from, to)))).toMatchObject({
+        reason: "Invalid",
+        detail: expect.stringMatching(cause)
+      })
+    }
+    yield* edit(operator, (json) => json.replace(`"cents":5`, `"cents":6`))
+    expect(yield* a.run(swap("x", value))).toEqual({ ...value, cents: 6 })
+  })
+
+  story("refuses a state that JSON would change", function*({ host }) {
+    const { Shop, swap } = box(Schema.Union(Schema.String, Schema.BigIntFromSelf), "")
+    const a = yield* host("a", [Shop])
+    const outcomes = yield* Effect.forEach(
+      [1n, "1"],
+      (value) => Effect.zipRight(a.run(swap("x", value)), outcomeOf(edit(operatorAt(a), (json) => json)))
+    )
+    expect(outcomes.toSorted()).toEqual(["Invalid", undefined])
+  })
+
+  story("repairs a state on which a migration throws, and keeps the old one", function*({ host }) {
+    const before = box(Schema.String, "0")
+    let isBroken = false
+    const state = (text) => isBroken ? JSON.parse(text) : 0
+    const { Shop, swap } = box(Schema.Int, 0, {
+      version: 2,
+      migration: { from: before.Shop, state, message: (one) => one }
+    })
+    const a = yield* host("a", [before.Shop])
+    yield* a.run(before.swap("x", "seven"))
+    yield* a.stop
+    const b = yield* host("b", [Shop])
+    isBroken = true
+    expect(yield* b.run(outcomeOf(swap("x", 1)))).toBe("Unsupported")
+    yield* edit(operatorAt(b), (json) => json === `"seven"` ? "7" : "")
+    expect(yield* b.run(swap("x", 1))).toBe(7)
+    expect([...yield* b.run(Stream.runCollect(DurableActors.keptStates(Shop)))]).toMatchObject([{ json: `"seven"` }])
+  })
+})
+
+describe("a purge", () => {
+  const Shop = puppet("Shop", {
+    fill: (self) => {
+      for (const i of range(250)) self.publish(`event ${i}`)
+      for (const i of range(30)) self.collections.seats.set(i, `seat ${i}`)
+      for (const i of range(30)) self.remind(`r${i}`, { after: "1 day" }, message("note late"))
+      self.run(work("hang"))
+      return "secret"
+    },
+    fail: () => Effect.fail("no"),
+    pay: (self) => self.send(Shop, "y", message("note paid"))
+  }, { collections: { seats: DurableActor.map(Schema.Int, Schema.String) }, indexes: { first: (all) => all[0] } })
+  const purge = Effect.flatMap(DurableActor.ref(Shop, "x"), DurableActors.purge)
+
+  story("leaves no row of its actor, and all of the others", function*({ host, keys }) {
+    const a = yield* host("a", [Shop])
+    const rows = Effect.forEach(["actors", "events", "reminders", "jobs", "dead_letters"], keys)
+    const fill = (id) => a.run(Effect.zipRight(call(Shop, id, "fill"), post(Shop, id, "fail")))
+    yield* fill("x2")
+    const before = yield* rows
+    yield* fill("x")
+    expect((yield* operatorAt(a).describe(x)).reminders.items).toHaveLength(30)
+    const { cursor } = yield* operatorAt(a).rows({ ...x, collection: "seats", limit: 29 })
+    expect(yield* operatorAt(a).rows({ ...x, collection: "seats", cursor })).toEqual({
+      items: [{ key: "29", value: `"seat 29"` }],
+      cursor: null
+    })
+    const events = Stream.flatMap(DurableActor.ref(Shop, "x"), (ref) => DurableActor.events(ref, { after: 250 }))
+    const subscriber = yield* Effect.fork(a.run(outcomeOf(Stream.runHead(events))))
+    yield* Effect.delay(a.run(purge), 100)
+    expect(yield* Effect.delay(rows, 2_000)).toEqual(before)
+    expect(yield* operatorAt(a).describe(x)).toMatchObject({ isPaused: false, activity: { recentSteps: [] } })
+    yield* a.run(call(Shop, "x", "fill"))
+    expect(yield* a.run(notes(Shop, "x"))).toEqual(["secret"])
+    expect(yield* Fiber.join(subscriber)).toBe("EventsLost")
+  }, { partitions: 1 })
+
+  story("refuses an actor whose payment is on its way, and leaves it running", function*({ host }) {
+    const a = yield* host("a", [Shop])
+    yield* operatorAt(a).pause({ ...x, id: "y" })
+    for (const words of ["note kept", "pay"]) yield* a.run(call(Shop, "x", words))
+    expect((yield* Effect.flip(a.run(purge))).message).toMatch(/unfinished sends/)
+    expect(yield* a.run(notes(Shop, "x"))).toEqual(["kept"])
+  })
+})
+
+story("pages list each actor once, and an index takes its values as a person types them", function*({ host }) {
+  const { Shop, swap } = box(Schema.Int, -1, { indexes: { n: (n) => n, day: (n) => ["a", new Date(n * 86_400_000)] } })
+  const a = yield* host("a", [Shop])
+  const operator = operatorAt(a)
+  const ids = ["", "a", "a b", "a/é", ...range(60).map((i) => `n${i}`)]
+  yield* a.run(Effect.forEach(ids, swap))
+  const all = (name, query, cursor?) =>
+    Effect.flatMap(
+      operator[name]({ type: "Shop", limit: 7, cursor, ...query }),
+      (page) =>
+        Effect.map(
+          page.cursor === null ? Effect.succeed([]) : all(name, query, page.cursor),
+          (rest) => [...page.items.map(({ id }) => id), ...rest]
+        )
+    )
+  expect(yield* all("list", {})).toEqual(ids.toSorted())
+  expect(yield* all("list", { prefix: "a" })).toEqual(ids.slice(1, 4))
+  expect(yield* all("list", { prefix: "a " })).toEqual(["a b"])
+  expect(yield* all("find", { index: "n", from: "9" })).toEqual(ids.slice(9))
+  expect(yield* all("find", { index: "day", equals: `["a","1970-01-02"]` })).toEqual(["a"])
+  expect(yield* outcomeOf(all("list", { cursor: "other" }))).toBe("Invalid")
+  expect(yield* outcomeOf(all("list", { type: "Shops" }))).toBe("NotFound")
+})
+
+story("an operator asks with JSON, once for a key", function*({ host }) {
+  const Shop = puppet("Shop", { fail: () => Effect.fail("no") })
+  const a = yield* host("a", [Shop])
+  const send = (tag, script, key?) =>
+    operatorAt(a).ask({ ...x, tag, key, json: JSON.stringify({ script, text: "one" }) })
+  for (const _ of range(2)) expect(yield* send("Ask", "note", "k")).toEqual({ outcome: "succeeded", json: `"one"` })
+  expect(yield* send("Ask", "fail")).toEqual({ outcome: "failed", json: `"no"` })
+  expect(yield* outcomeOf(send("Work", "note"))).toBe("NotFound")
+  expect(yield* a.run(notes(Shop, "x"))).toEqual(["one"])
+})
