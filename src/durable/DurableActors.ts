@@ -13,6 +13,7 @@ import type { Ref } from "./DurableActor.js"
 import * as inspection from "./internal/calls/inspection.js"
 import * as deploys from "./internal/deploys/operations.js"
 import type { IncompatibleActor, OperationRefused, QueryRefused, Refused } from "./internal/errors.js"
+import { type Health, healthOf } from "./internal/hosts/health.js"
 import * as queries from "./internal/indexes/find.js"
 import { DurableActors, make, type Node } from "./internal/node.js"
 import { operatorOf } from "./internal/operations/operator.js"
@@ -94,7 +95,7 @@ export const layerCaller = (
 ): Layer.Layer<DurableActors, NetworkJoinError, ActorStore> => layerOf(types, options, false)
 
 /**
- * Waits until this node has reached the store, and knows an owner for each partition. Use it for a readiness probe.
+ * Waits until this node has reached the store, and knows an owner for each partition. It does not notice later outages: `health` does.
  *
  * @since 0.3.0
  * @category inspection
@@ -103,6 +104,18 @@ export const ready: Effect.Effect<void, IncompatibleActor, DurableActors> = Effe
   DurableActors,
   (node) => node.ready
 )
+
+/** @since 0.4.0 */
+export type { Health } from "./internal/hosts/health.js"
+
+/**
+ * Says whether this node can serve calls now, and why not. It follows the store and the other hosts, and never waits. Use it
+ * for the probes.
+ *
+ * @since 0.4.0
+ * @category inspection
+ */
+export const health: Effect.Effect<Health, never, DurableActors> = Effect.map(DurableActors, healthOf)
 
 /**
  * Lists the ids of the actors of a type that have a stored state or a reminder, in no order. The listings read the store

@@ -152,6 +152,21 @@ describe("a pause", () => {
     expect(wakes).toBe(2)
   }, { partitions: 1, seeds: 3 })
 
+  story("of an actor with many due reminders does not delay those of its neighbours", function*({ host }) {
+    const Shop = shop({
+      many: (self) => range(1_000).forEach((i) => self.remind(`r${i}`, { after: 1_000 }, message("pass")))
+    })
+    const a = yield* host("a", [Shop], { maxRemindersPerSecond: 50 })
+    yield* a.run(call(Shop, "x", "many"))
+    yield* operatorAt(a).pause(x)
+    for (const round of range(5)) {
+      yield* a.run(call(Shop, "y", "remind own"))
+      expect(yield* Effect.delay(a.run(notes(Shop, "y")), 2_500)).toHaveLength(round + 1)
+    }
+    yield* operatorAt(a).resume(x)
+    expect((yield* Effect.delay(operatorAt(a).describe(x), 40_000)).reminders.items).toEqual([])
+  }, { partitions: 1 })
+
   story("answers the calls that wait behind a stuck step", function*({ host }) {
     const Shop = shop()
     const a = yield* host("a", [Shop])

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { isRecord } from "effect/Predicate"
 import { Buffer } from "node:buffer"
 import { sideOf } from "../../../codec/description/composition.js"
+import { bare } from "../../../codec/description/typeNames.js"
 import { bytesOf, survivesJson } from "../../../codec/values/json.js"
 import { OperationRefused, textOf } from "../errors.js"
 import { jsonText } from "../rows/json.js"
@@ -94,7 +95,9 @@ export const parsed = (
     try: () => {
       const given: unknown = JSON.parse(json.trim())
       const { node } = sideOf(type.codec(kind, tag))
-      const bytes = bytesOf(node, kind === "message" && isRecord(given) ? { _tag: tag, ...given } : given, tag || kind)
+      const { shape } = bare(node).base
+      const hasTag = kind === "message" && shape.kind === "struct" && shape.fields.some(({ name }) => name === "_tag")
+      const bytes = bytesOf(node, hasTag && isRecord(given) ? { _tag: tag, ...given } : given, tag || kind)
       const value = type.read(kind, { format: type.format, tag, bytes }, undefined)
       type.write(kind, tag, value)
       return value

@@ -40,19 +40,24 @@ export class Cursor {
   retry: { readonly time: number; readonly at: number } | undefined = undefined
   /** Whether it has read all due rows since the last retry. Otherwise a retry would starve the later rows. */
   isCaughtUp = false
-  readonly unfinished = new Set<string>()
+  /** Whether most rows of its last page were declined at once. It then passes such rows quickly. */
+  isSkipping = false
+  /** The cursor that tries its declined rows again, so that they delay no new one. */
+  second: Cursor | undefined = undefined
+  readonly unfinished: Set<string>
   /** Rows that have ended. A page that is being read may still have them. */
   readonly ended: Array<string> = []
   unfinishedBytes = 0
 
-  constructor(readonly epoch: Epoch, readonly timeline: Timeline) {
+  constructor(readonly epoch: Epoch, readonly timeline: Timeline, readonly first?: Cursor) {
+    this.unfinished = first?.unfinished ?? new Set()
     this.after = timeline.start
   }
 
   /** Whether the store is known to have no row in the range. */
   get isEmpty(): boolean {
-    const { added, due, ended, retry, unfinished } = this
-    return due === Infinity && added === Infinity && retry === undefined && unfinished.size === ended.length
+    const { added, due, ended, second, unfinished } = this
+    return due === Infinity && added === Infinity && second === undefined && unfinished.size === ended.length
   }
 
   /** Takes note of a row that is durable. */
@@ -82,6 +87,7 @@ export class Cursor {
 
 interface Read {
   readonly cursor: Cursor
+  readonly share: number
   readonly ranges: readonly [due: Range, next: Range]
 }
 
@@ -94,8 +100,8 @@ export class DueRows {
   /** `rate` is the maximum number of rows in a second. */
   constructor(private readonly env: Environment, private readonly rate: number) {}
 
-  open(epoch: Epoch, timeline: Timeline): Cursor {
-    const cursor = new Cursor(epoch, timeline)
+  open(epoch: Epoch, timeline: Timeline, first?: Cursor): Cursor {
+    const cursor = new Cursor(epoch, timeline, first)
     this.cursors.add(cursor)
     epoch.onClose.add(() => this.cursors.delete(cursor))
     this.env.ticker.rouse()
@@ -143,9 +149,15 @@ export class DueRows {
         if (limit < 1 && cursor.due > -Infinity) continue
         const { after, epoch: { partition }, timeline: { boundOf, end, now, table } } = cursor
         const bound = boundOf(Math.floor(now()) + 1)
-        const due = { table, partition, after, before: bound, limit: Math.max(1, limit) }
+        const due = {
+          table,
+          partition,
+          after,
+          before: bound,
+          limit: cursor.isSkipping ? maxPageRows : Math.max(1, limit)
+        }
         const next = { table, partition, after: after > bound ? after : bound, before: end, limit: 1 }
-        reads.push({ cursor, ranges: [due, next] })
+        reads.push({ cursor, share: Math.max(1, limit), ranges: [due, next] })
         left -= Math.max(0, limit)
       }
     }
@@ -153,31 +165,40 @@ export class DueRows {
     this.isReading = true
     reader.insist({ isOpen: true }, store.scan(reads.flatMap(({ ranges }) => ranges)), (pages) => {
       this.isReading = false
-      for (const [i, { cursor }] of reads.entries()) {
-        if (cursor.epoch.isOpen) tasks.guard(() => this.take(cursor, pages[2 * i]!, pages[2 * i + 1]!), cursor.epoch)
+      for (const [i, { cursor, share }] of reads.entries()) {
+        if (cursor.epoch.isOpen) {
+          tasks.guard(() => this.take(cursor, share, pages[2 * i]!, pages[2 * i + 1]!), cursor.epoch)
+        }
       }
     })
   }
 
-  private take(cursor: Cursor, due: Page, next: Page): void {
+  private take(cursor: Cursor, share: number, due: Page, next: Page): void {
     const { timeline, unfinished } = cursor
+    let [taken, skipped] = [0, 0]
     for (const row of due.rows) {
       const [key] = row
       cursor.due = timeline.timeOf(key)
-      if (this.budget < 1) return
+      if (this.budget < 1 || taken >= share) return
       cursor.after = key
       if (unfinished.has(key)) continue
-      this.budget--
-      this.begin(cursor, row)
+      if (this.begin(cursor, row) || cursor.first !== undefined) {
+        taken++
+        this.budget--
+      } else skipped++
+      cursor.isSkipping = skipped > taken
     }
     if (due.hasMore) return
     cursor.isCaughtUp = true
     const first = next.rows[0]
-    if (first !== undefined) cursor.due = timeline.timeOf(first[0])
+    if (cursor.first !== undefined) cursor.due = Infinity
+    else if (first !== undefined) cursor.due = timeline.timeOf(first[0])
     else if (!next.hasMore) cursor.due = Infinity
   }
 
-  private begin(cursor: Cursor, row: Page["rows"][number]): void {
+  /** Returns false if the row was declined at once. */
+  private begin(cursor: Cursor, row: Page["rows"][number]): boolean {
+    let isTaken = true
     const { tasks, ticker } = this.env
     const [key] = row
     const weight = weightOf(row)
@@ -187,9 +208,16 @@ export class DueRows {
       cursor.ended.push(key)
       cursor.unfinishedBytes -= weight
       if (isDone) return
-      const time = Math.min(cursor.retry?.time ?? Infinity, cursor.timeline.timeOf(key))
-      cursor.retry = { time, at: cursor.retry?.at ?? tasks.now() + retryMillis }
+      isTaken = false
+      if (!cursor.epoch.isOpen) return
+      const second = cursor.first !== undefined ? cursor : cursor.second ??= Object.assign(
+        this.open(cursor.epoch, cursor.timeline, cursor),
+        { due: Infinity, isCaughtUp: true }
+      )
+      const time = Math.min(second.retry?.time ?? Infinity, cursor.timeline.timeOf(key))
+      second.retry = { time, at: second.retry?.at ?? tasks.now() + retryMillis }
       ticker.rouse()
     })
+    return isTaken
   }
 }
