@@ -204,3 +204,17 @@ describe("a burst of sends beyond outboxCapacity is handled completely", () => {
     })
   }
 })
+
+story("the due reminders of one actor keep their order, and let those of its neighbours pass", function*({ host }) {
+  const fired = []
+  const Shop = puppet("Shop", {
+    many: (self) => range(1_500).forEach((i) => self.remind(`r${i}`, { after: 1_000 + i }, message(`fire ${i}`))),
+    one: (self) => self.remind("own", { after: 3_000 }, message("note own")),
+    fire: (_, text) => void fired.push(Number(text))
+  })
+  const a = yield* host("a", [Shop], { maxRemindersPerSecond: 100 })
+  yield* a.run(Effect.zipRight(call(Shop, "x", "many"), call(Shop, "y", "one")))
+  expect(yield* Effect.delay(a.run(notes(Shop, "y")), 4_000)).toEqual(["own"])
+  yield* Effect.sleep(15_000)
+  expect(fired).toEqual(range(1_500))
+}, { partitions: 1 })

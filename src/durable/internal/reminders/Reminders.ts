@@ -56,6 +56,7 @@ export class Reminders {
       now: () => epoch.pauses.holdsAll ? never : epoch.env.time.now(),
       timeOf: timeOfReminder,
       boundOf: (time) => prefix + ordered(time),
+      ownerOf: ([, value]) => readable(value)?.id,
       onDue: ([key, value], onEnd) => {
         let row: records.ReminderRow
         try {

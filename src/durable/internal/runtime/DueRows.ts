@@ -19,12 +19,16 @@ export interface Timeline {
   readonly timeOf: (key: string) => number
   /** Returns a bound below the keys of this time, and above those of all earlier times. */
   readonly boundOf: (time: number) => string
+  /** Returns whose row it is, if the backlog of one must not delay the others. */
+  readonly ownerOf?: (row: Page["rows"][number]) => string | undefined
   /** Handles a row. It calls `onEnd` when that is durable, or with false if the row must be tried again later. */
   readonly onDue: (row: Page["rows"][number], onEnd: (isDone: boolean) => void) => void
 }
 
 const retryMillis = 5_000
 const maxPageRows = 1_000
+/** A cursor that is behind leaves the further rows of one owner to its second. */
+const maxRowsOfOwner = 128
 /** Maximum memory of the rows of a group that have been read and have not ended. */
 const maxUnfinishedBytes = 32 * 2 ** 20
 const weightOf = ([key, value]: Page["rows"][number]): number => 512 + key.length + value.length
@@ -40,14 +44,17 @@ export class Cursor {
   retry: { readonly time: number; readonly at: number } | undefined = undefined
   /** Whether it has read all due rows since the last retry. Otherwise a retry would starve the later rows. */
   isCaughtUp = false
-  /** Whether most rows of its last page were declined at once. It then passes such rows quickly. */
+  /** Whether most rows of its last page went to the second. It then passes such rows quickly. */
   isSkipping = false
-  /** The cursor that tries its declined rows again, so that they delay no new one. */
+  /** The cursor for declined rows and for the backlogs of owners, so that these delay no other row. */
   second: Cursor | undefined = undefined
   readonly unfinished: Set<string>
   /** Rows that have ended. A page that is being read may still have them. */
   readonly ended: Array<string> = []
   unfinishedBytes = 0
+  /** The rows of each owner since it has last caught up, and the owners whose rows the second takes. */
+  readonly counts = new Map<string, number>()
+  readonly backlogged = new Set<string>()
 
   constructor(readonly epoch: Epoch, readonly timeline: Timeline, readonly first?: Cursor) {
     this.unfinished = first?.unfinished ?? new Set()
@@ -64,6 +71,19 @@ export class Cursor {
   add(key: string): void {
     this.added = Math.min(this.added, this.timeline.timeOf(key))
     this.epoch.env.ticker.rouse()
+  }
+
+  /** Counts a due row, and returns whether it belongs to a backlog. */
+  isOfBacklog(row: Page["rows"][number], isBehind: boolean): boolean {
+    const { backlogged, counts } = this
+    const owner = this.first === undefined && (isBehind || backlogged.size > 0)
+      ? this.timeline.ownerOf?.(row)
+      : undefined
+    if (owner === undefined) return false
+    if (counts.size >= maxPageRows) counts.clear()
+    counts.set(owner, (counts.get(owner) ?? 0) + 1)
+    if (counts.get(owner)! > maxRowsOfOwner && backlogged.size < maxPageRows) backlogged.add(owner)
+    return backlogged.has(owner)
   }
 
   /** Applies what has happened since the last read. Returns the time until a row is due. */
@@ -182,7 +202,10 @@ export class DueRows {
       if (this.budget < 1 || taken >= share) return
       cursor.after = key
       if (unfinished.has(key)) continue
-      if (this.begin(cursor, row) || cursor.first !== undefined) {
+      if (cursor.isOfBacklog(row, due.hasMore)) {
+        this.secondOf(cursor).add(key)
+        skipped++
+      } else if (this.begin(cursor, row) || cursor.first !== undefined) {
         taken++
         this.budget--
       } else skipped++
@@ -190,10 +213,20 @@ export class DueRows {
     }
     if (due.hasMore) return
     cursor.isCaughtUp = true
+    cursor.counts.clear()
+    if (cursor.added === Infinity) cursor.first?.backlogged.clear()
     const first = next.rows[0]
     if (cursor.first !== undefined) cursor.due = Infinity
     else if (first !== undefined) cursor.due = timeline.timeOf(first[0])
     else if (!next.hasMore) cursor.due = Infinity
+  }
+
+  private secondOf(cursor: Cursor): Cursor {
+    if (cursor.first !== undefined) return cursor
+    return cursor.second ??= Object.assign(this.open(cursor.epoch, cursor.timeline, cursor), {
+      due: Infinity,
+      isCaughtUp: true
+    })
   }
 
   /** Returns false if the row was declined at once. */
@@ -210,10 +243,7 @@ export class DueRows {
       if (isDone) return
       isTaken = false
       if (!cursor.epoch.isOpen) return
-      const second = cursor.first !== undefined ? cursor : cursor.second ??= Object.assign(
-        this.open(cursor.epoch, cursor.timeline, cursor),
-        { due: Infinity, isCaughtUp: true }
-      )
+      const second = this.secondOf(cursor)
       const time = Math.min(second.retry?.time ?? Infinity, cursor.timeline.timeOf(key))
       second.retry = { time, at: second.retry?.at ?? tasks.now() + retryMillis }
       ticker.rouse()
