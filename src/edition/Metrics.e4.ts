@@ -22,3 +22,16 @@ export const register = <Out>(metric: Metric.Metric<number, Out>): typeof metric
   metric.valueUnsafe(Context.empty())
   return metric
 }
+
+export const snapshot = () =>
+  Metric.snapshotUnsafe(Fiber.getCurrent()?.context ?? Context.empty()).flatMap((found) => {
+    const state = found.type === "Histogram"
+      ? { type: "histogram", ...found.state } as const
+      : found.type === "Gauge"
+      ? { type: "gauge", value: Number(found.state.value) } as const
+      : found.type === "Counter"
+      ? { type: "counter", value: Number(found.state.count) } as const
+      : undefined
+    const { attributes: labels = {}, description: help = "", id: name } = found
+    return state === undefined ? [] : [{ name, help, labels, state }]
+  })

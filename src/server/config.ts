@@ -11,10 +11,10 @@ import { createPrivateKey, createPublicKey } from "node:crypto"
 import { defaultMaxValueBytes } from "../contract/api.js"
 import type { NodeId } from "../core/NodeId.js"
 import { isNodeId } from "../core/NodeId.js"
+import { repeatsField } from "../http/json.js"
 import { formatAddress, isLoopback, parseAddress } from "../input/address.js"
 import { BadInput } from "../input/BadInput.js"
 import type { Address } from "../network/Network.js"
-import { repeatsField } from "./http/json.js"
 
 /** The algorithms that a node can run. */
 export const algorithms = ["raft", "multi-paxos", "pbft"] as const

@@ -7,8 +7,8 @@ import type { Seen } from "synod/cli/internal/demo/story"
 import { complaint } from "synod/cli/internal/demo/story"
 import { percentile } from "synod/cli/internal/demo/workload"
 import { oneLine } from "synod/cli/Output"
+import { ofEffect, render, single } from "synod/http/prometheus"
 import { makeRecorder } from "synod/lab/consistency/History"
-import { ofEffect, render, single } from "synod/server/monitoring/prometheus"
 
 describe("a failure of the demo", () => {
   const seen = (change: Partial<Seen>, lost: Seen["workload"]["lost"] = []): Seen => ({

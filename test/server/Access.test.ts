@@ -1,8 +1,8 @@
 import { HttpServerRequest } from "@effect/platform"
 import { assert, it } from "@effect/vitest"
 import { Effect, Either, Fiber, Option, TestClock } from "effect"
+import { Tokens } from "synod/http/tokens"
 import { whilePermitted } from "synod/server/security/access"
-import { Tokens } from "synod/server/security/tokens"
 
 it.effect("a claim ends whose client has left before its handler starts", () =>
   Effect.gen(function*() {

@@ -2,8 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Either } from "effect"
 import { certificatesIn } from "synod/core/internal/certificates"
+import { Tokens } from "synod/http/tokens"
 import { parseFile } from "synod/server/config"
-import { Tokens } from "synod/server/security/tokens"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"
 

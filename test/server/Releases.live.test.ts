@@ -1,9 +1,9 @@
 /** Law: leases have owners unless a member of an earlier release belongs to the cluster. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Either, Fiber, TestClock } from "effect"
+import { Tokens } from "synod/http/tokens"
 import { dataFolder } from "synod/server/dataFolder"
 import { follow } from "synod/server/releases"
-import { Tokens } from "synod/server/security/tokens"
 import type { Status } from "synod/services/ReplicatedStateMachine"
 import { makeCluster, temporaryFolder } from "../cli/cluster.js"
 import { quiet } from "../services/support.js"

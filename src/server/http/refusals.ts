@@ -5,8 +5,8 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../contract/api.js"
+import { parseJson } from "../../http/json.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
-import { parseJson } from "./json.js"
 import type { Unreadable } from "./requestBody.js"
 
 export const badRequest = (message: string): Api.BadRequest => new Api.BadRequest({ executed: false, message })

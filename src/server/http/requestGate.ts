@@ -11,8 +11,8 @@ import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import type * as Http from "node:http"
 import { NotExecuted } from "../../contract/api.js"
-import type { Family } from "../monitoring/prometheus.js"
-import type { Answer } from "./answer.js"
+import type { Answer } from "../../http/answer.js"
+import type { Family } from "../../http/prometheus.js"
 
 /** How long streams may take for their last events. */
 const streamMillis = 1_000

@@ -9,19 +9,19 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type * as Http from "node:http"
 import * as Https from "node:https"
-import type * as Net from "node:net"
 import * as Api from "../../contract/api.js"
-import { cannotListen } from "../../input/address.js"
-import { BadInput } from "../../input/BadInput.js"
+import { createServer, listen, maxDescriptors } from "../../http/connections.js"
+import * as Prometheus from "../../http/prometheus.js"
+import type { Certificates } from "../../http/secrets.js"
+import type { Tokens } from "../../http/tokens.js"
+import type { BadInput } from "../../input/BadInput.js"
 import type { Address, NetworkService } from "../../network/Network.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import * as Freshness from "../freshness.js"
 import * as DocsPage from "../monitoring/docsPage.js"
 import { EventLog } from "../monitoring/eventLog.js"
 import { nodeFamilies } from "../monitoring/metrics.js"
-import * as Prometheus from "../monitoring/prometheus.js"
 import * as StatusPage from "../monitoring/statusPage.js"
 import type { Releases } from "../releases.js"
 import type { Removal } from "../removal.js"
@@ -35,9 +35,6 @@ import { guardResults } from "../routes/resultGuard.js"
 import type { Refuse } from "../security/access.js"
 import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
 import { foreignClaims, leaseAccessOf } from "../security/leaseAccess.js"
-import type { Certificates } from "../security/secrets.js"
-import type { Tokens } from "../security/tokens.js"
-import { createServer, maxDescriptors } from "./connections.js"
 import { comparisonOf, failure, maxComparisonBytes, notExecuted } from "./refusals.js"
 import { RequestGate, type Serve } from "./requestGate.js"
 import { exactly } from "./requestTarget.js"
@@ -177,30 +174,6 @@ const behind = (
           )
         })
     })
-  )
-
-/** Closes the server and every connection with the Scope. */
-const listen = (
-  server: Net.Server & Pick<Http.Server, "closeAllConnections">,
-  { host, port }: Address
-): Effect.Effect<Address, BadInput, Scope.Scope> =>
-  Effect.acquireRelease(
-    Effect.async<Address, BadInput>((resume) => {
-      server.once(
-        "error",
-        (error: NodeJS.ErrnoException) =>
-          resume(new BadInput({ message: cannotListen("http", { host, port }, error.code ?? error.message) }))
-      )
-      server.listen({ host, port }, () => {
-        const bound = server.address() as Net.AddressInfo // a listening TCP server has an address
-        resume(Effect.succeed({ host, port: bound.port }))
-      })
-    }),
-    () =>
-      Effect.async<void>((resume) => {
-        server.close(() => resume(Effect.void))
-        server.closeAllConnections()
-      })
   )
 
 /** Every parameter reaches its schema unchanged, and is refused there. A 404 always means an absent key. */

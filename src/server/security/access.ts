@@ -11,12 +11,12 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type * as Http from "node:http"
 import type * as Api from "../../contract/api.js"
-import type { Answer } from "../http/answer.js"
+import type { Answer } from "../../http/answer.js"
+import type { Role, Token, Tokens } from "../../http/tokens.js"
+import { permits } from "../../http/tokens.js"
 import type { RequestGate } from "../http/requestGate.js"
 import { resolve } from "../http/requestTarget.js"
 import { isPage } from "../monitoring/statusPage.js"
-import type { Role, Token, Tokens } from "./tokens.js"
-import { permits } from "./tokens.js"
 
 /** A role for a key, or for all keys with a prefix. */
 export type Need = readonly [role: Role, key: string]

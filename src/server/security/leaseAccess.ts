@@ -7,6 +7,8 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Api from "../../contract/api.js"
+import type { Token, Tokens } from "../../http/tokens.js"
+import { permits } from "../../http/tokens.js"
 import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
 import { isClaim } from "../../services/internal/key-value/claimMarks.js"
@@ -16,8 +18,6 @@ import { LeaseNotFound } from "../../services/KeyValue.js"
 import type { ProposeOptions } from "../../services/ReplicatedStateMachine.js"
 import { failure, notExecuted } from "../http/refusals.js"
 import type { IsForeignClaim, May } from "./access.js"
-import type { Token, Tokens } from "./tokens.js"
-import { permits } from "./tokens.js"
 
 type Headers = Parameters<May>[0]
 

@@ -1,5 +1,4 @@
 /** Limits the memory that the large bodies of all connections take together. */
-import type { MaybeExecuted, NotExecuted } from "../../contract/api.js"
 
 /** A body of at most this size is always accepted. `maxInFlight` limits their number. */
 const smallBytes = 65_536
@@ -30,17 +29,17 @@ export const leaving = new Budget(256 * 1_048_576)
 const unread = "too many large answers wait for their clients"
 
 /** Replaces the answer to a read while `leaving` is used up. */
-export const unreadRefusal: typeof NotExecuted.Encoded = {
+export const unreadRefusal = {
   _tag: "Unavailable",
   executed: false,
   reason: "Overloaded",
   message: `${unread}; nothing was executed`
-}
+} as const
 
 /** Replaces the answer to any other request. */
-export const unreadOutcome: typeof MaybeExecuted.Encoded = {
+export const unreadOutcome = {
   _tag: "OutcomeUnknown",
   executed: "unknown",
   reason: "Overloaded",
   message: `${unread}; the request may have been executed`
-}
+} as const

@@ -9,12 +9,13 @@ import * as Either from "effect/Either"
 import type * as Scope from "effect/Scope"
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { createSecureContext } from "node:tls"
-import type { Mistake } from "../../core/internal/certificates.js"
-import { certificatesIn, mistakeIn } from "../../core/internal/certificates.js"
-import { BadInput } from "../../input/BadInput.js"
-import { readText } from "../../input/files.js"
-import type { TlsOptions } from "../../network/Network.js"
-import type { NodeConfig } from "../config.js"
+import type { Mistake } from "../core/internal/certificates.js"
+import { certificatesIn, mistakeIn } from "../core/internal/certificates.js"
+import * as Clocks from "../edition/Clocks.js"
+import * as Sides from "../edition/Sides.js"
+import { BadInput } from "../input/BadInput.js"
+import { readText } from "../input/files.js"
+import type { TlsOptions } from "../network/Network.js"
 import { Tokens } from "./tokens.js"
 
 /** PEM texts. With `ca`, a client needs a certificate of this authority. */
@@ -35,7 +36,18 @@ export interface Secrets {
 
 const lookMillis = 1_000
 
-type Settings = Pick<NodeConfig, "memberTls" | "tls" | "tokens" | "tokensFile">
+/** Where the secrets are. */
+export interface Settings {
+  /** The file with the tokens of the clients, or its content. */
+  readonly tokensFile?: string | undefined
+  readonly tokens?: string | undefined
+  /** The PEM files for HTTPS. With `clientCaFile`, clients need a certificate. */
+  readonly tls?:
+    | { readonly certFile: string; readonly keyFile: string; readonly clientCaFile?: string | undefined }
+    | undefined
+  /** The PEM files for TLS between the members. */
+  readonly memberTls?: { readonly certFile: string; readonly keyFile: string; readonly caFile: string } | undefined
+}
 
 /** Reads the secrets. */
 export const read = ({ memberTls, tls, tokens, tokensFile }: Settings): Effect.Effect<Secrets, BadInput> =>
@@ -57,15 +69,15 @@ export const read = ({ memberTls, tls, tokens, tokensFile }: Settings): Effect.E
       certificates,
       ofMembers,
       tokensText: text,
-      tokens: text === undefined ? undefined : yield* Either.mapLeft(
-        Tokens.parse(text),
+      tokens: text === undefined ? undefined : yield* Effect.mapError(
+        Sides.toEffect(Tokens.parse(text)),
         (problem) => new BadInput({ message: `${tokens === undefined ? tokensFile : "SYNOD_TOKENS"}: ${problem}` })
       )
     }
   })
 
 const readCertificates = (
-  { certFile, clientCaFile, keyFile }: NonNullable<NodeConfig["tls"]>
+  { certFile, clientCaFile, keyFile }: NonNullable<Settings["tls"]>
 ): Effect.Effect<Certificates, BadInput> =>
   Effect.all({
     cert: readText(certFile),
@@ -74,7 +86,7 @@ const readCertificates = (
   }).pipe(Effect.tap((texts) => refuse({ cert: certFile, key: keyFile, ca: clientCaFile }, mistakeOf(texts))))
 
 const readMemberCertificates = (
-  { caFile, certFile, keyFile }: NonNullable<NodeConfig["memberTls"]>
+  { caFile, certFile, keyFile }: NonNullable<Settings["memberTls"]>
 ): Effect.Effect<TlsOptions, BadInput> =>
   Effect.all({ cert: readText(certFile), key: readText(keyFile), ca: readText(caFile) }).pipe(
     Effect.tap((texts) =>
@@ -86,7 +98,7 @@ const refuse = (files: Certificates, mistake: Mistake | undefined): Effect.Effec
   mistake === undefined ? Effect.void : new BadInput({ message: `${files[mistake.part]}: ${mistake.problem}` })
 
 const mistakeOf = (certificates: Certificates): Mistake | undefined => {
-  const mistake = mistakeIn({ createPrivateKey, X509Certificate }, certificates, Clock.make().unsafeCurrentTimeMillis())
+  const mistake = mistakeIn({ createPrivateKey, X509Certificate }, certificates, Clocks.timeOfDay(Clock.make()))
   if (mistake !== undefined) return mistake
   try {
     createSecureContext(certificates) // OpenSSL has rules of its own, such as the size of a key
@@ -146,12 +158,12 @@ const following = <A>(
 ): Effect.Effect<void, never, Scope.Scope> => {
   let last = JSON.stringify(first)
   const look = Effect.flatMap(Effect.either(content), (found) => {
-    const text = Either.isLeft(found) ? found.left.message : JSON.stringify(found.right)
+    const text = Either.isLeft(found) ? Sides.left(found).message : JSON.stringify(Sides.right(found))
     const isNew = last !== text
     last = text
     if (!isNew) return Effect.void
-    const refusal = Either.isLeft(found) ? undefined : use(found.right)
-    const problem = Either.isLeft(found) ? found.left.message : refusal && `${name}: ${refusal}`
+    const refusal = Either.isLeft(found) ? undefined : use(Sides.right(found))
+    const problem = Either.isLeft(found) ? Sides.left(found).message : refusal && `${name}: ${refusal}`
     return problem === undefined
       ? Effect.logInfo(`${name} was read again`)
       : Effect.logError(`${problem}; the present secrets stay in use`)

@@ -1,11 +1,11 @@
 /** Metrics as text in Prometheus' exposition format 0.0.4. */
-import * as Metric from "effect/Metric"
-import * as MetricState from "effect/MetricState"
-import * as Option from "effect/Option"
-import type { Family, Sample } from "../../services/internal/replica/status/metrics.js"
+import process from "node:process"
+import * as Metrics from "../edition/Metrics.js"
+import { single } from "../services/internal/replica/status/metrics.js"
+import type { Family, Sample } from "../services/internal/replica/status/metrics.js"
 
-export type { Family } from "../../services/internal/replica/status/metrics.js"
-export { single } from "../../services/internal/replica/status/metrics.js"
+export type { Family } from "../services/internal/replica/status/metrics.js"
+export { single } from "../services/internal/replica/status/metrics.js"
 
 /** A distribution: how many values were at most as large as each bound. */
 interface Distribution {
@@ -44,24 +44,33 @@ const distributions = ({ name, samples }: Histogram): string =>
 /** Returns the metrics of Effect whose names begin with a prefix. */
 export const ofEffect = (prefix: string): ReadonlyArray<Family | Histogram> => {
   const families = new Map<string, Family | Histogram>()
-  for (const { metricKey, metricState } of Metric.unsafeSnapshot()) {
-    const { name, tags } = metricKey
+  for (const { help, labels, name, state } of Metrics.snapshot()) {
     if (!name.startsWith(prefix)) continue
-    const help = Option.getOrElse(metricKey.description, () => "")
-    const labels = Object.fromEntries(tags.map(({ key, value }) => [key, value]))
     const known = families.get(name)
-    if (MetricState.isHistogramState(metricState)) {
-      const { buckets, count, sum } = metricState
+    if (state.type === "histogram") {
       const samples = known?.type === "histogram" ? known.samples : []
-      families.set(name, { name, help, type: "histogram", samples: [...samples, { labels, buckets, count, sum }] })
-    } else if (MetricState.isGaugeState(metricState) || MetricState.isCounterState(metricState)) {
-      const value = MetricState.isGaugeState(metricState) ? metricState.value : metricState.count
+      families.set(name, { name, help, type: "histogram", samples: [...samples, { labels, ...state }] })
+    } else {
       const samples = known === undefined || known.type === "histogram" ? [] : known.samples
-      const type = MetricState.isGaugeState(metricState) ? "gauge" : "counter"
-      families.set(name, { name, help, type, samples: [...samples, { labels, value: Number(value) }] })
+      families.set(name, { name, help, type: state.type, samples: [...samples, { labels, value: state.value }] })
     }
   }
   return [...families.values()]
+}
+
+/** Adds the other metrics of Synod, and those of the process. */
+export const withProcess = (own: ReadonlyArray<Family | Histogram>): ReadonlyArray<Family | Histogram> => {
+  const { external, heapUsed, rss } = process.memoryUsage()
+  const cpu = process.cpuUsage()
+  const names = new Set(own.map(({ name }) => name))
+  return [
+    ...own,
+    ...ofEffect("synod_").filter(({ name }) => !names.has(name)),
+    single("gauge", "process_resident_memory_bytes", "Resident memory.", rss),
+    single("gauge", "nodejs_heap_used_bytes", "Heap in use.", heapUsed),
+    single("gauge", "nodejs_external_memory_bytes", "Memory outside of the heap.", external),
+    single("counter", "process_cpu_seconds_total", "CPU time.", (cpu.user + cpu.system) / 1e6)
+  ]
 }
 
 const labels = (given: Sample["labels"] = {}): string => {

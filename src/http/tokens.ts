@@ -3,7 +3,8 @@ import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
-import { repeatsField } from "../http/json.js"
+import * as Sides from "../edition/Sides.js"
+import { repeatsField } from "./json.js"
 
 /** Each role includes those before it. */
 const roles = ["read", "write", "admin"] as const
@@ -14,7 +15,7 @@ export type Role = typeof roles[number]
 const Token = Schema.Struct({
   name: Schema.NonEmptyString,
   token: Schema.String.pipe(
-    Schema.pattern(/^[\x21-\x7e]{16,1024}$/, { message: () => "has 16 to 1024 printable characters, and no spaces" })
+    Schema.pattern(/^[\x21-\x7e]{16,1024}$/)
   ),
   /** Without a prefix, the role holds for all keys. */
   grants: Schema.Array(Schema.Struct({ role: Schema.Literal(...roles), prefix: Schema.optional(Schema.String) }))
@@ -34,7 +35,7 @@ const hashOf = (token: string): string => createHash("sha256").update(token).dig
 const parse = (text: string): Either.Either<ReadonlyMap<string, Token>, string> =>
   Either.flatMap(
     Either.mapLeft(decode(text.replace(/^\ufeff/, "")), (error) => {
-      const [issue] = ParseResult.ArrayFormatter.formatErrorSync(error)
+      const [issue] = ParseResult.ArrayFormatter.formatIssueSync(error.issue)
       const path = issue?.path.join(".") ?? ""
       return path === ""
         ? "is not a JSON array of tokens"
@@ -65,8 +66,8 @@ export class Tokens {
   /** Takes the place of the tokens so far. Returns what is wrong with the text; the tokens then stay. */
   replace(text: string): string | undefined {
     const found = parse(text)
-    if (Either.isLeft(found)) return found.left
-    this.known = found.right
+    if (Either.isLeft(found)) return Sides.left(found)
+    this.known = Sides.right(found)
     for (const listener of this.listeners) listener()
     return undefined
   }

@@ -1,12 +1,10 @@
 /** The response to a request. It reports its end, contains the defects of its route, and counts its unsent bytes. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
 import * as Http from "node:http"
 import process from "node:process"
+import { toStandardError } from "../edition/Loggers.js"
 import { leaving, unreadOutcome, unreadRefusal } from "./budget.js"
-
-const toStandardError = Logger.replace(Logger.defaultLogger, Logger.withConsoleError(Logger.stringLogger))
 
 type Headers = Http.OutgoingHttpHeaders | Array<Http.OutgoingHttpHeader>
 

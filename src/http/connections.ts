@@ -1,12 +1,17 @@
 /** The connections of an HTTP server. Their number is limited, and so is the time that a client may take. */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { readFileSync } from "node:fs"
 import * as Http from "node:http"
 import * as Https from "node:https"
 import type * as Net from "node:net"
 import { performance } from "node:perf_hooks"
-import type { Certificates } from "../security/secrets.js"
+import { cannotListen } from "../input/address.js"
+import { BadInput } from "../input/BadInput.js"
+import type { Address } from "../network/Network.js"
 import { Answer } from "./answer.js"
+import type { Certificates } from "./secrets.js"
 
 // Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason.
 
@@ -227,3 +232,27 @@ export const createServer = (
   server.closeAllConnections = () => connections.forEach(({ tcp }) => tcp.destroy())
   return server
 }
+
+/** Closes the server and every connection with the Scope. */
+export const listen = (
+  server: Net.Server & Pick<Http.Server, "closeAllConnections">,
+  { host, port }: Address
+): Effect.Effect<Address, BadInput, Scope.Scope> =>
+  Effect.acquireRelease(
+    Effect.async<Address, BadInput>((resume) => {
+      server.once(
+        "error",
+        (error: NodeJS.ErrnoException) =>
+          resume(new BadInput({ message: cannotListen("http", { host, port }, error.code ?? error.message) }))
+      )
+      server.listen({ host, port }, () => {
+        const bound = server.address() as Net.AddressInfo // a listening TCP server has an address
+        resume(Effect.succeed({ host, port: bound.port }))
+      })
+    }),
+    () =>
+      Effect.async<void>((resume) => {
+        server.close(() => resume(Effect.void))
+        server.closeAllConnections()
+      })
+  )
