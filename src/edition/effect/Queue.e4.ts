@@ -18,3 +18,5 @@ export const sliding = <A>(capacity: number): Effect.Effect<Queue.Queue<A>> =>
 
 export const dropping = <A>(capacity: number): Effect.Effect<Queue.Queue<A>> =>
   make<A>({ capacity, strategy: "dropping" })
+
+export const bounded = <A>(capacity: number): Effect.Effect<Queue.Queue<A>> => make<A>({ capacity })

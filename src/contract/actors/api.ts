@@ -1,0 +1,104 @@
+/** The routes for the operators of durable actors. The HttpApi, its access rules and the command derive from this table. */
+import * as Schema from "effect/Schema"
+import { ActorPage, Answer, DeadLetterPage, Description, Overview, RowPage } from "./data.js"
+
+const { Array: List, Boolean: Flag, optional, String: Text, Struct } = Schema
+
+/** The status of each error. */
+export const statuses = {
+  BadRequest: 400,
+  Unauthorized: 401,
+  Forbidden: 403,
+  NotFound: 404,
+  MethodNotAllowed: 405,
+  Conflict: 409,
+  TooLarge: 413,
+  StepFailed: 422,
+  InternalError: 500,
+  Unavailable: 503,
+  OutcomeUnknown: 504
+} as const
+
+export interface Failure {
+  readonly _tag: keyof typeof statuses
+  readonly message: string
+}
+
+/** What a request needs: nothing, any valid token, or a role without a prefix. */
+type Need = "nothing" | "token" | "read" | "write" | "admin"
+
+type Any = Schema.Schema.AnyNoContext
+
+/** The input of GET is in the query, and that of POST is a JSON body. A string as `success` is a content type. */
+const route =
+  (method: "GET" | "POST", needs: Need) =>
+  <Fields extends Schema.Struct.Fields, Success extends Any | string>(
+    path: `/${string}`,
+    summary: string,
+    input: Fields,
+    success: Success
+  ) => ({ method, needs, path, summary, input: Struct(input), success })
+
+const probe = route("GET", "nothing")
+const about = route("GET", "token")
+const read = route("GET", "read")
+const write = route("POST", "write")
+const admin = route("POST", "admin")
+
+export const maxPageSize = 1_000
+
+const actor = { type: Text, id: Text }
+const page = {
+  cursor: optional(Text),
+  limit: optional(Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, maxPageSize)))
+}
+const bounds = { equals: optional(Text), prefix: optional(Text), from: optional(Text), to: optional(Text) }
+
+const Probe = Struct({ status: Schema.Literal("ok") })
+const Health = Struct({ isLive: Flag, isReady: Flag, problems: List(Text) })
+const Changed = Struct({ changed: Flag })
+
+export const routes = {
+  live: probe("/healthz", "Fails if only a restart helps the node", {}, Probe),
+  ready: probe("/readyz", "Fails while the node cannot serve calls", {}, Probe),
+  metrics: about("/metrics", "The metrics of this node", {}, "text/plain; version=0.0.4; charset=utf-8"),
+  openApi: about("/openapi.json", "This document", {}, Schema.Unknown),
+  session: read("/api/session", "The name and the rights of the token", {}, Struct({ name: Text, canChange: Flag })),
+  health: read("/api/health", "Why a probe of this node fails", {}, Health),
+  overview: read("/api/overview", "Hosts, partitions and types", {}, Overview),
+  list: read("/api/list", "The stored actors of a type", { type: Text, prefix: optional(Text), ...page }, ActorPage),
+  find: read("/api/find", "Actors by an index", { type: Text, index: Text, ...bounds, ...page }, ActorPage),
+  describe: read("/api/describe", "An actor, and all that it waits for", actor, Description),
+  rows: read("/api/rows", "The rows of a collection", { ...actor, collection: Text, ...page }, RowPage),
+  deadLetters: read("/api/dead-letters", "The dead letters of all actors", page, DeadLetterPage),
+  ask: write("/api/ask", "Sends a message", { ...actor, tag: Text, json: Text, key: optional(Text) }, Answer),
+  setState: write("/api/set-state", "Replaces a state", { ...actor, json: Text, revision: Text }, Changed),
+  purge: write("/api/purge", "Erases all rows of an actor", actor, Changed),
+  interrupt: write("/api/interrupt", "Interrupts the running step", { ...actor, step: optional(Text) }, Changed),
+  pause: write("/api/pause", "Pauses an actor", actor, Changed),
+  resume: write("/api/resume", "Resumes an actor", actor, Changed),
+  resumeStore: write("/api/resume-store", "Starts the jobs and reminders of a restored store", {}, Changed),
+  discard: write("/api/discard", "Deletes a send, a job, a reminder or a dead letter", { key: Text }, Changed),
+  retry: write("/api/retry", "Tries a dead letter or a job again", { key: Text }, Changed),
+  backup: admin(
+    "/api/backup",
+    "An archive of one moment",
+    { stale: optional(Flag), seal: optional(Flag) },
+    "application/octet-stream"
+  ),
+  unseal: admin("/api/unseal", "Lets a sealed store serve again", {}, Changed)
+}
+
+export type Name = keyof typeof routes
+
+export type Input<N extends Name> = typeof routes[N]["input"]["Type"]
+
+/** `Bytes` stands for an answer that is not JSON. */
+export type Output<N extends Name, Bytes = never> = typeof routes[N]["success"] extends { readonly Type: infer A } ? A
+  : Bytes
+
+/** Any of the routes. */
+export interface Route extends Omit<typeof routes[Name], "input" | "success"> {
+  readonly input: Any & { readonly fields: object }
+  readonly success: Any | string
+}

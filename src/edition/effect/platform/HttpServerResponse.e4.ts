@@ -1,0 +1,2 @@
+export * from "effect/http/HttpServerResponse"
+export { jsonUnsafe as unsafeJson } from "effect/http/HttpServerResponse"
