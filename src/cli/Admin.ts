@@ -5,34 +5,21 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import type { CheckFailed } from "./Errors.js"
-import { BadInput } from "./Errors.js"
+import type { BadInput, CheckFailed } from "./Errors.js"
 import { backup } from "./internal/admin/backup.js"
 import { check } from "./internal/admin/check.js"
 import * as Cluster from "./internal/admin/cluster.js"
 import type { Endpoint, Given } from "./internal/admin/connection.js"
 import { connect, connectionOptions } from "./internal/admin/connection.js"
 import { restore } from "./internal/admin/restore.js"
-import * as Command from "./internal/arguments/command.js"
-import type { Chooser } from "./internal/arguments/help.js"
+import { withActions } from "./internal/arguments/actions.js"
 import * as Options from "./internal/arguments/inputs.js"
-import { suggestion } from "./internal/arguments/nearest.js"
 import { choice } from "./internal/arguments/options.js"
 
 type Result = Effect.Effect<void, BadInput | CheckFailed>
 type Argument = Options.Input<string | undefined>
 
-/** The first argument. It is known when the command is made. */
-const word = Options.argument("ACTION")
-
-/** `run` has the options of the action. */
-const command = (argument: Argument, run: Options.Input<(argument: string | undefined) => Result>) =>
-  Command.make(
-    "admin",
-    "Operate a cluster of `synod node` processes",
-    { action: word, argument, run },
-    ({ argument, run }) => run(argument)
-  )
+const about = "Operate a cluster of `synod node` processes"
 
 /** An action with its line in the help. */
 const action = <A>(
@@ -42,7 +29,7 @@ const action = <A>(
   run: (given: A, argument: string | undefined) => Result
 ) => ({
   summary,
-  command: command(argument, options.pipe(Options.map((given) => (argument) => run(given, argument))))
+  run: Options.all({ argument, options }).pipe(Options.map((given) => run(given.options, given.argument)))
 })
 
 const json = Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
@@ -153,33 +140,9 @@ const actions = {
 /** The members in `--peers`, as `synod node` takes them, or their names alone. */
 const namesIn = (peers: string): ReadonlyArray<string> => peers.split(",").map((one) => one.split("=")[0]!)
 
-const names = Object.keys(actions) as ReadonlyArray<keyof typeof actions>
-
-const isAction = (word: string): word is keyof typeof actions => Object.hasOwn(actions, word)
-
-const sentence = (text: string): string => `${text[0]!.toUpperCase()}${text.slice(1)}`
-
-/** The help of the actions. */
-export const chooser: Chooser = {
-  choices: ["Actions", names.map((name) => [name, actions[name].summary])],
-  own: [],
-  about: (word) => isAction(word) ? { summary: sentence(actions[word].summary), lists: [] } : undefined
-}
-
-/** For words without a known action. */
-const unknown = (word: string) => {
-  const message = `admin: unknown action ${JSON.stringify(word)}${suggestion(word, names)}; the actions: ${
-    names.join(", ")
-  }`
-  return command(nothing, Options.none.pipe(Options.map(() => () => new BadInput({ message }))))
-}
-
 /**
- * The command for these words.
+ * The command for the given words, and the help of the actions.
  *
  * @category commands
  */
-export const adminOf = (words: ReadonlyArray<string>) => {
-  const name = words.find((word) => !word.startsWith("-"))
-  return name !== undefined && isAction(name) ? actions[name].command : unknown(name ?? "")
-}
+export const { chooser, commandOf: adminOf } = withActions("admin", about, actions)

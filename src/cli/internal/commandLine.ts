@@ -53,6 +53,8 @@ const commands = {
     words.some((word, at) => word === "bank" && words[at - 1] !== "--history")
       ? { command: (await import("../DemoBank.js")).demoBank }
       : { command: (await import("../Demo.js")).demo },
+  actors: (words: ReadonlyArray<string>) =>
+    import("../Actors.js").then(({ actorsOf, chooser }): Loaded => ({ command: actorsOf(words), chooser })),
   node: () => import("../Node.js").then(({ node }): Loaded => ({ command: node })),
   admin: (words: ReadonlyArray<string>) =>
     import("../Admin.js").then(({ adminOf, chooser }): Loaded => ({ command: adminOf(words), chooser })),
@@ -94,6 +96,7 @@ type Name = keyof typeof commands
 /** What each command does, in the order of the help. */
 const summaries: { readonly [name in Name | "demo bank"]: string } = {
   "demo bank": "run a bank of durable actors through a crash, and audit it",
+  actors: "inspect, repair and back up the durable actors of an application",
   demo: "run a key-value store through a crash and a partition, and check the history",
   node: "run one member of a replicated key-value store",
   admin: "operate a cluster of these members: status, members, backup, restore",

@@ -57,12 +57,23 @@ export interface Endpoint {
 /** Reads the options. Nothing is sent yet. */
 export const connect = (given: Given): Effect.Effect<ReadonlyArray<Endpoint>, BadInput, Scope.Scope> =>
   Effect.gen(function*() {
-    const named = given.endpoint.length > 0 ? given.endpoint : [process.env["SYNOD_ENDPOINTS"] ?? ""]
-    const urls = named.flatMap((text) => text.split(",")).map((text) => text.trim()).filter((text) => text !== "")
-    if (urls.length === 0) {
-      return yield* new BadInput({ message: "--endpoint is missing: give the URL of a member, or set SYNOD_ENDPOINTS" })
-    }
-    const origins = yield* Effect.forEach(urls, originOf)
+    const origins = yield* Effect.forEach(yield* urlsOf(given), originOf)
+    const http = yield* httpOf(given)
+    return yield* Effect.forEach(origins, (url) => Effect.map(clientOf(http, url), (api) => ({ url, api, http })))
+  })
+
+/** Returns at least one endpoint, as it was written. */
+export const urlsOf = (given: Given): Effect.Effect<ReadonlyArray<string>, BadInput> => {
+  const named = given.endpoint.length > 0 ? given.endpoint : [process.env["SYNOD_ENDPOINTS"] ?? ""]
+  const urls = named.flatMap((text) => text.split(",")).map((text) => text.trim()).filter((text) => text !== "")
+  return urls.length === 0
+    ? new BadInput({ message: "--endpoint is missing: give the URL of a member, or set SYNOD_ENDPOINTS" })
+    : Effect.succeed(urls)
+}
+
+/** Returns a client with the certificates. It adds the token to each request that has none. */
+export const httpOf = (given: Given): Effect.Effect<HttpClient.HttpClient, BadInput, Scope.Scope> =>
+  Effect.gen(function*() {
     const token = yield* tokenOf(given.tokenFile)
     const read = (name: Option.Option<string>) => Effect.transposeOption(Option.map(name, readText))
     const [ca, cert, key] = yield* Effect.all([read(given.ca), read(given.cert), read(given.key)])
@@ -77,10 +88,13 @@ export const connect = (given: Given): Effect.Effect<ReadonlyArray<Endpoint>, Ba
     }
     const agent = yield* NodeHttpClient.makeAgent(texts)
     const plain = yield* Effect.provideService(NodeHttpClient.make, NodeHttpClient.HttpAgent, agent)
-    const http = token === undefined
-      ? plain
-      : HttpClient.mapRequest(plain, HttpClientRequest.bearerToken(token))
-    return yield* Effect.forEach(origins, (url) => Effect.map(clientOf(http, url), (api) => ({ url, api, http })))
+    return HttpClient.mapRequest(
+      plain,
+      (request) =>
+        token === undefined || "authorization" in request.headers
+          ? request
+          : HttpClientRequest.bearerToken(request, token)
+    )
   })
 
 const originOf = (text: string): Effect.Effect<string, BadInput> => {

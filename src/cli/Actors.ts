@@ -1,0 +1,33 @@
+/** `synod actors ACTION` operates the durable actors of an application. It needs none of the application's code. */
+import * as Changes from "./internal/actors/changes.js"
+import * as Reads from "./internal/actors/reads.js"
+import { withActions } from "./internal/arguments/actions.js"
+
+const actions = {
+  status: Reads.status,
+  list: Reads.list,
+  find: Reads.find,
+  describe: Reads.describe,
+  rows: Reads.rows,
+  "dead-letters": Reads.deadLetters,
+  ask: Changes.ask,
+  interrupt: Changes.interrupt,
+  pause: Changes.pause,
+  resume: Changes.resume,
+  retry: Changes.retry,
+  discard: Changes.discard,
+  "set-state": Changes.setState,
+  purge: Changes.purge,
+  "resume-store": Changes.resumeStore
+}
+
+/**
+ * The command for the given words, and the help of the actions.
+ *
+ * @category commands
+ */
+export const { chooser, commandOf: actorsOf } = withActions(
+  "actors",
+  "Operate the durable actors of an application",
+  actions
+)

@@ -1,0 +1,100 @@
+/** The actions of `synod actors` that change actors. */
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
+import { readText } from "../../../input/files.js"
+import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
+import * as Options from "../arguments/inputs.js"
+import { actor, flag, maybe, remote } from "./action.js"
+import { nameOf, report, word } from "./text.js"
+
+/** JSON, or where it is: `@FILE`, or `-` for standard input. */
+const jsonOf = (text: string): Effect.Effect<string, BadInput> =>
+  text === "-" || text.startsWith("@") ? readText(text.replace(/^@/, "")) : Effect.succeed(text)
+
+const saying = (json: boolean, changed: string, unchanged = changed) =>
+  Effect.map((answer: { readonly changed: boolean }) => report(json, answer, [answer.changed ? changed : unchanged]))
+
+export const ask = remote("send a message, and print the answer; JSON has its fields, and may be @FILE or -", {
+  ...actor,
+  tag: Options.argument("MESSAGE"),
+  fields: Options.argument("JSON").pipe(Options.withDefault("{}")),
+  key: maybe("idempotency-key", "a message with the same key is executed only once; defaults to a new key")
+}, (api, { fields, id, json, key: given, tag, type }) =>
+  Effect.gen(function*() {
+    const key = given ?? `operator-${(yield* Random.next).toString(36).slice(2)}`
+    const answer = yield* Effect.catchTag(
+      api.call("ask", { type, id, tag, json: yield* jsonOf(fields), key }),
+      "Undecided",
+      ({ message }) => new Undecided({ message: `${message}; repeat it safely with --idempotency-key ${word(key)}` })
+    )
+    report(json, answer, answer.json === null ? [] : [answer.json])
+    if (answer.outcome === "failed") return yield* new CheckFailed({ message: `${word(tag)} has failed` })
+  }))
+
+export const setState = remote("replace the state of an actor; JSON may be @FILE or -", {
+  ...actor,
+  state: Options.argument("JSON"),
+  revision: Options.text("revision").pipe(
+    Options.withDescription("the revision that `describe` has shown; a state that has changed since is not replaced")
+  )
+}, (api, given) =>
+  Effect.flatMap(jsonOf(given.state), (json) => api.call("setState", { ...given, json })).pipe(
+    saying(given.json, `${nameOf(given)} has the new state.`)
+  ))
+
+export const purge = remote(
+  "erase all rows of an actor",
+  { ...actor, yes: flag("yes", "confirm it; a purge cannot be undone") },
+  (api, given) =>
+    given.yes
+      ? api.call("purge", given).pipe(saying(given.json, `${nameOf(given)} is erased.`))
+      : new BadInput({ message: `a purge of ${nameOf(given)} cannot be undone; confirm it with --yes` })
+)
+
+export const interrupt = remote(
+  "interrupt the running step of an actor",
+  { ...actor, step: maybe("step", "only this step, as `describe` names it") },
+  (api, given) =>
+    api.call("interrupt", given).pipe(saying(
+      given.json,
+      `The step of ${nameOf(given)} is interrupted.`,
+      `${nameOf(given)} ${given.step === undefined ? "runs no step" : "does not run that step"}.`
+    ))
+)
+
+export const pause = remote(
+  "stop an actor from handling messages",
+  actor,
+  (api, given) =>
+    api.call("pause", given).pipe(
+      saying(given.json, `${nameOf(given)} is paused.`, `${nameOf(given)} was already paused.`)
+    )
+)
+
+export const resume = remote(
+  "let a paused actor go on",
+  actor,
+  (api, given) =>
+    api.call("resume", given).pipe(saying(given.json, `${nameOf(given)} goes on.`, `${nameOf(given)} was not paused.`))
+)
+
+export const resumeStore = remote(
+  "start the jobs and reminders of a store that was restored as paused",
+  {},
+  (api, { json }) =>
+    api.call("resumeStore", {}).pipe(saying(json, "Jobs and reminders run again.", "The store was not paused."))
+)
+
+const forKeys = (name: "discard" | "retry", summary: string, done: string) =>
+  remote(
+    summary,
+    { keys: Options.argument("KEY").pipe(Options.repeated, Options.atLeastOne) },
+    (api, { json, keys }) =>
+      Effect.forEach(keys, (key) =>
+        Effect.map(api.call(name, { key }), ({ changed }) =>
+          report(json, { key, changed }, [`${key}: ${changed ? done : `nothing to ${name}`}`])), { discard: true })
+  )
+
+export const discard = forKeys("discard", "delete sends, jobs, reminders or dead letters", "discarded")
+
+export const retry = forKeys("retry", "try dead letters or jobs again", "retried")

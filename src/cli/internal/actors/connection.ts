@@ -1,0 +1,156 @@
+/**
+ * How `synod actors` reaches the nodes of an application. A read goes to one node after the other. A change goes to the
+ * next node only if the last one cannot have received it.
+ */
+import type * as HttpClient from "@effect/platform/HttpClient"
+import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
+import type { HttpClientResponse } from "@effect/platform/HttpClientResponse"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { type Input, type Name, type Output, type Route, routes } from "../../../contract/actors/api.js"
+import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
+import { status } from "../../Output.js"
+import { type Failure, type Given, httpOf, reasonOf, urlsOf } from "../admin/connection.js"
+import { safe } from "./text.js"
+
+/** `Undecided` says that a change may have been made. */
+export type Problem = BadInput | CheckFailed | Undecided
+
+export interface Api {
+  readonly call: <N extends Name>(name: N, input: Input<N>) => Effect.Effect<Output<N>, Problem>
+  /** The timeout holds for each piece of the stream. */
+  readonly download: <N extends Name>(
+    name: N,
+    input: Input<N>
+  ) => Effect.Effect<Stream.Stream<Uint8Array, CheckFailed>, Problem, Scope>
+}
+
+interface Endpoint {
+  readonly url: string
+  readonly token: string | null
+}
+
+/** Reads the options. Nothing is sent yet. `timeout` is in seconds. */
+export const connect = (given: Given & { readonly timeout: number }): Effect.Effect<Api, BadInput, Scope> =>
+  Effect.gen(function*() {
+    const endpoints = yield* Effect.forEach(yield* urlsOf(given), endpointOf)
+    const http = yield* httpOf(given)
+    const duration = 1_000 * given.timeout
+    const onTimeout = (): Failure => ({ _tag: "Timeout", message: `no answer within ${given.timeout} s (--timeout)` })
+    const send = <A>(
+      route: Route,
+      input: unknown,
+      read: (response: HttpClientResponse, url: string) => Effect.Effect<A, Failure>,
+      earlier: ReadonlyArray<string> = []
+    ): Effect.Effect<A, Problem> =>
+      Effect.suspend(() => {
+        const endpoint = endpoints[0]!
+        return request(http, endpoint, route, input).pipe(
+          Effect.flatMap((response) => read(response, endpoint.url)),
+          Effect.timeoutFail({ duration, onTimeout }),
+          Effect.raceFirst(showWait(endpoint.url)),
+          Effect.catchAll((error): Effect.Effect<A, Problem> => {
+            const reasons = [...earlier, explain(endpoint.url, error)]
+            const message = reasons.join("; ")
+            if (mistakes.includes(error._tag)) return new BadInput({ message })
+            if (route.method === "POST" && !isUnsent(error)) {
+              return refusals.includes(error._tag)
+                ? new CheckFailed({ message })
+                : new Undecided({ message: `${message}; the request may have been executed` })
+            }
+            if (reasons.length === endpoints.length) return new CheckFailed({ message })
+            endpoints.push(endpoints.shift()!) // later requests also begin with the next one
+            return send(route, input, read, reasons)
+          })
+        )
+      })
+    return {
+      call: (name, input) => {
+        const { success }: Route = routes[name]
+        return send(
+          routes[name],
+          input,
+          (response) =>
+            typeof success === "string" ? response.text : Effect.flatMap(response.json, Schema.decodeUnknown(success))
+        )
+      },
+      download: (name, input) =>
+        send(routes[name], input, (response, url) =>
+          Effect.succeed(response.stream.pipe(
+            Stream.mapError((): Failure => ({
+              _tag: "Cut",
+              message: "the download broke off; see the log of the node"
+            })),
+            Stream.timeoutFail(onTimeout, duration),
+            Stream.mapError((error) => new CheckFailed({ message: explain(url, error) }))
+          )))
+    }
+  })
+
+const mistakes = ["BadRequest", "Unauthorized", "Forbidden", "NotFound", "TooLarge"]
+const refusals = ["Conflict", "StepFailed", "Unavailable", "Foreign"]
+
+/** It takes a prefix, and the address with a token that a node logs. */
+const endpointOf = (text: string): Effect.Effect<Endpoint, BadInput> => {
+  const url = URL.parse(text.includes("://") ? text : `http://${text}`)
+  const token = new URLSearchParams(url?.hash.slice(1)).get("token")
+  return url === null || !/^https?:$/.test(url.protocol) || url.search + url.username + url.password !== "" ||
+      /[^\x21-\x7e]/.test(token ?? "")
+    // the text may hold a secret
+    ? new BadInput({
+      message: "--endpoint takes http://host:port or https://host:port, perhaps with a path and #token=..."
+    })
+    : Effect.succeed({ url: url.origin + url.pathname.replace(/\/+$/, ""), token })
+}
+
+const decodeFailure = Schema.decodeUnknown(Schema.Struct({ _tag: Schema.String, message: Schema.String }))
+
+const request = (
+  http: HttpClient.HttpClient,
+  { token, url }: Endpoint,
+  route: Route,
+  input: unknown
+): Effect.Effect<HttpClientResponse, Failure> =>
+  Effect.gen(function*() {
+    const encoded = yield* Effect.mapError(
+      Schema.encodeUnknown(route.input)(input),
+      ({ message }) => ({ _tag: "BadRequest", message })
+    )
+    const plain = route.method === "GET"
+      ? HttpClientRequest.get(url + route.path, { urlParams: encoded })
+      : HttpClientRequest.bodyUnsafeJson(HttpClientRequest.post(url + route.path), encoded)
+    const response = yield* http.execute(token === null ? plain : HttpClientRequest.bearerToken(plain, token))
+    const { status } = response
+    if (status === 200) return response
+    return yield* Effect.fail(
+      yield* Effect.orElseSucceed(Effect.flatMap(response.json, decodeFailure), () => ({
+        _tag: status < 500 ? "Foreign" : "Gateway",
+        message: `${foreign} (status ${status})`
+      }))
+    )
+  })
+
+const foreign = "the answer is not from the API of durable actors"
+
+const explain = (url: string, error: Failure): string => {
+  const isForeign = error._tag === "ParseError" || error._tag === "ResponseError"
+  return `${url}: ${safe(isForeign ? foreign : error._tag === "Forbidden" ? error.message : reasonOf(error))}`
+}
+
+/** Whether there was no connection. */
+const isUnsent = (error: Failure): boolean => {
+  const cause = error._tag === "RequestError" && "cause" in error ? error.cause : undefined
+  return Predicate.isRecord(cause) && (cause["syscall"] === "connect" || cause["syscall"] === "getaddrinfo" ||
+    /^(ECONNREFUSED|EPROTO)$|CERT|^UNABLE_TO_/.test(String(cause["code"])))
+}
+
+const showWait = (url: string): Effect.Effect<never> =>
+  Effect.suspend(() => {
+    const line = status()
+    let seconds = 0
+    const show = Effect.sync(() => line.show(`waiting for ${url}: ${++seconds} s`))
+    return Effect.ensuring(Effect.forever(Effect.delay(show, 1_000)), Effect.sync(line.done))
+  })

@@ -1,0 +1,130 @@
+/** The actions of `synod actors` that only look. */
+import * as Effect from "effect/Effect"
+import { maxPageSize } from "../../../contract/actors/api.js"
+import { CheckFailed } from "../../Errors.js"
+import * as Output from "../../Output.js"
+import * as Options from "../arguments/inputs.js"
+import { integer } from "../arguments/options.js"
+import { actor, flag, maybe, remote } from "./action.js"
+import type { Problem } from "./connection.js"
+import { type Cell, nameOf, report, safe, table, time, word } from "./text.js"
+import { descriptionLines, overviewLines, problemsOf } from "./views.js"
+
+export const status = remote(
+  "show the hosts, and the stuck and the busiest actors",
+  {},
+  (api, { json }) =>
+    Effect.gen(function*() {
+      const overview = yield* api.call("overview", {})
+      const health = yield* api.call("health", {})
+      const problems = [...new Set([...health.problems, ...problemsOf(overview)])]
+      report(json, { ...overview, problems }, overviewLines(overview, problems))
+      if (problems.length > 0) return yield* new CheckFailed({ message: safe(problems[0]!) })
+    })
+)
+
+export const describe = remote(
+  "show an actor and all that it waits for, without waking it",
+  { ...actor, state: flag("state", "print only the state, as `set-state` takes it") },
+  (api, { id, json, state, type }) =>
+    Effect.gen(function*() {
+      const found = yield* api.call("describe", { type, id })
+      if (!state) return report(json, found, descriptionLines(found))
+      if (found.state !== null) return Output.printLine(safe(found.state))
+      return yield* new CheckFailed({
+        message: safe([`${nameOf(found)} has no state to show`, ...found.problems].join("; "))
+      })
+    })
+)
+
+const paging = {
+  limit: integer("limit", { min: 1, max: 1e9 }).pipe(
+    Options.withDefault(undefined),
+    Options.withDescription("print at most this many; defaults to 100")
+  ),
+  all: flag("all", "print all"),
+  cursor: maybe("cursor", "continue an earlier list")
+}
+
+/** Prints each page when it arrives, so a list of any length takes little memory. JSON has one line for each item. */
+const printPages = <A>(
+  given: Options.Values<typeof paging> & { readonly json: boolean },
+  read: (
+    page: { readonly cursor: string | undefined; readonly limit: number }
+  ) => Effect.Effect<{ readonly items: ReadonlyArray<A>; readonly cursor: string | null }, Problem>,
+  headings: ReadonlyArray<string>,
+  row: (item: A) => ReadonlyArray<Cell>
+): Effect.Effect<void, Problem> =>
+  Effect.gen(function*() {
+    const most = given.limit ?? (given.all ? Infinity : 100)
+    let { cursor } = given
+    let count = 0
+    const noteRest = Effect.sync(() => {
+      if (cursor !== undefined && count > 0) {
+        Output.printNote(`There may be more: give --all, or --cursor ${word(cursor)}`)
+      }
+    })
+    do {
+      const page = yield* Effect.tapError(read({ cursor, limit: Math.min(maxPageSize, most - count) }), () => noteRest)
+      const lines = given.json
+        ? page.items.map((item) => safe(JSON.stringify(item)))
+        : table(headings, page.items.map(row), true).slice(count === 0 ? 0 : 1)
+      if (page.items.length > 0) yield* Output.printAll([`${lines.join("\n")}\n`])
+      count += page.items.length
+      cursor = page.cursor ?? undefined
+    } while (cursor !== undefined && count < most)
+    if (count === 0 && !given.json) Output.printNote("There are none.")
+    yield* noteRest
+  })
+
+export const list = remote(
+  "list the stored actors of a type",
+  { type: actor.type, prefix: maybe("prefix", "only ids that begin with this"), ...paging },
+  (api, given) =>
+    printPages(
+      given,
+      (page) => api.call("list", { ...given, ...page }),
+      ["ID", "STATE"],
+      ({ id, state }) => [word(id), state]
+    )
+)
+
+export const find = remote(
+  "find actors by an index",
+  {
+    type: actor.type,
+    index: Options.argument("INDEX"),
+    equals: maybe("equals", "only this value, as JSON or plain text"),
+    prefix: maybe("prefix", "only values that begin with this"),
+    from: maybe("from", "only values from this one on"),
+    to: maybe("to", "only values up to this one"),
+    ...paging
+  },
+  (api, given) =>
+    printPages(
+      given,
+      (page) => api.call("find", { ...given, ...page }),
+      ["ID", "STATE"],
+      ({ id, state }) => [word(id), state]
+    )
+)
+
+export const rows = remote(
+  "list the rows of a collection of an actor",
+  { ...actor, collection: Options.argument("COLLECTION"), ...paging },
+  (api, given) =>
+    printPages(
+      given,
+      (page) => api.call("rows", { ...given, ...page }),
+      ["KEY", "VALUE"],
+      ({ key, value }) => [key, value]
+    )
+)
+
+export const deadLetters = remote("list the messages and jobs that were given up", paging, (api, given) =>
+  printPages(
+    given,
+    (page) => api.call("deadLetters", page),
+    ["KEY", "TIME", "ACTOR", "MESSAGE", "COUNT", "CAUSE"],
+    (one) => [one.key, time(one.time), nameOf(one), one.tag, one.count, one.cause]
+  ))

@@ -1,0 +1,55 @@
+/**
+ * Text for terminals. Ids, states and errors come from the users of an application, so they must neither fake lines nor
+ * control the terminal. People copy ids and keys into the next command, so a table cuts only its last column.
+ */
+import process from "node:process"
+import { printLine } from "../../Output.js"
+
+/** Escapes control characters and invisible ones. JSON without indentation keeps its meaning. */
+export const safe = (text: string): string =>
+  text.replace(
+    /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu,
+    (found) => found.split("").map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`).join("")
+  )
+
+/** Returns a plain word as it is, and any other text as a JSON string. So two ids never look the same. */
+export const word = (text: string): string =>
+  /^[^\s"\\]+$/.test(text) && safe(text) === text ? text : safe(JSON.stringify(text))
+
+export const nameOf = ({ id, type }: { readonly type: string; readonly id: string }): string =>
+  `${word(type)} ${word(id)}`
+
+export type Cell = string | number | null | undefined
+
+/** Returns aligned lines. With `isCut`, the last column ends at the edge of a terminal. */
+export const table = (
+  headings: ReadonlyArray<string>,
+  rows: ReadonlyArray<ReadonlyArray<Cell>>,
+  isCut = false
+): ReadonlyArray<string> => {
+  const lines = [...headings.length === 0 ? [] : [headings], ...rows].map((row) =>
+    row.map((cell) => safe(String(cell ?? "-")))
+  )
+  const widths = (lines[0] ?? []).map((_, column) =>
+    Math.min(48, Math.max(...lines.map((line) => line[column]!.length)))
+  )
+  const edge = isCut && process.stdout.isTTY ? process.stdout.columns || 80 : Infinity
+  return lines.map((line) => {
+    const first = line.slice(0, -1).map((cell, column) => `${cell.padEnd(widths[column]!)}  `).join("")
+    const [last, room] = [line.at(-1)!, Math.max(20, edge - first.length)]
+    return (first + (last.length > room ? `${last.slice(0, room - 1)}…` : last)).trimEnd()
+  })
+}
+
+/** Prints the value as one line of JSON, or the lines for people. */
+export const report = (isJson: boolean, value: unknown, lines: ReadonlyArray<string>): void => {
+  for (const line of isJson ? [JSON.stringify(value)] : lines) printLine(safe(line))
+}
+
+export const time = (millis: number): string => new Date(millis).toJSON()?.replace(/\.\d+Z$/, "Z") ?? "never"
+
+export const duration = (seconds: number): string => {
+  const units = [[86_400, "d"], [3_600, "h"], [60, "min"], [1, "s"]] as const
+  const [size, unit] = units.find(([size]) => seconds >= size) ?? [0.001, "ms"]
+  return `${Number((seconds / size).toFixed(1))} ${unit}`
+}

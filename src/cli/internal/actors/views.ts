@@ -1,0 +1,128 @@
+/** The reports of `status` and `describe`, as lines for people. */
+import type { Description, Histogram, Overview } from "../../../contract/actors/data.js"
+import { type Cell, duration, nameOf, table, time, word } from "./text.js"
+
+type Lines = ReadonlyArray<string>
+
+/** An empty section is left out. */
+const section = <A>(
+  title: string,
+  list: ReadonlyArray<A> | { readonly items: ReadonlyArray<A>; readonly isComplete: boolean },
+  headings: ReadonlyArray<string>,
+  row: (item: A) => ReadonlyArray<Cell>
+): Lines => {
+  const { isComplete, items } = "items" in list ? list : { items: list, isComplete: true }
+  if (items.length === 0) return isComplete ? [] : ["", `${title}: not all could be read`]
+  return [
+    "",
+    isComplete ? title : `${title} (incomplete)`,
+    ...table(headings, items.map(row)).map((line) => `  ${line}`)
+  ]
+}
+
+/** Returns the bound of the bucket that has the 99th percentile. */
+const p99 = ({ bounds, counts }: Histogram): Cell => {
+  let left = 0.99 * counts.reduce((sum, count) => sum + count, 0)
+  if (left === 0) return undefined
+  const bound = bounds[counts.findIndex((count) => (left -= count) <= 0)]
+  return bound === undefined ? `> ${duration(bounds.at(-1) ?? 0)}` : duration(bound)
+}
+
+export const problemsOf = ({ hosts, partitions, problem }: Overview): Lines => {
+  const unowned = partitions.filter(({ owner }) => owner === null).length
+  return [
+    ...problem === null ? [] : [problem],
+    ...unowned === 0 ? [] : [`no host owns ${unowned} of ${partitions.length} partitions`],
+    ...hosts.flatMap(({ node, problem }) => problem === null ? [] : [`${node}: ${problem}`])
+  ]
+}
+
+export const overviewLines = ({ hosts, isPaused, node, partitions, types }: Overview, problems: Lines): Lines => {
+  const reports = hosts.flatMap(({ report }) => report ?? [])
+  const busiest = reports.flatMap(({ busiest }) => busiest).sort((a, b) => b.stepsPerSecond - a.stepsPerSecond)
+  const stuck = reports.flatMap(({ stuck }) => stuck).sort((a, b) => b.seconds - a.seconds)
+  const headings = ["HOST", "RELEASE", "STATUS", "UP", "PARTITIONS", "AWAKE", "STEPS", "CRASHES", "P99"]
+  return [
+    `${word(node)} sees ${hosts.length} ${hosts.length === 1 ? "host" : "hosts"} and ${partitions.length} partitions.`,
+    ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
+    ...section("Problems", problems, [], (problem) => [problem]),
+    ...section("Hosts", hosts, headings, ({ node, partitions, problem, release, report, takesActors }) => [
+      word(node),
+      release || undefined,
+      problem !== null ? "failing" : takesActors ? "serving" : "withdrawn",
+      report && duration(report.uptime),
+      partitions,
+      ...["awake", "steps", "crashes"].map((name) => report?.figures[name]),
+      report && p99(report.stepSeconds)
+    ]),
+    ...section(
+      "Stuck actors",
+      stuck,
+      ["ACTOR", "FOR", "MAILBOX", "REASON"],
+      (one) => [nameOf(one), duration(one.seconds), one.mailbox, one.reason]
+    ),
+    ...section("Paused actors", reports.flatMap(({ paused }) => paused), [], (one) => [nameOf(one)]),
+    ...section(
+      "Busiest actors",
+      busiest.slice(0, 5),
+      ["ACTOR", "STEPS/S"],
+      (one) => [nameOf(one), one.stepsPerSecond.toFixed(1)]
+    ),
+    ...section("Types", types, ["TYPE", "VERSION", "INDEXES", "COLLECTIONS", "MESSAGES"], (one) => [
+      word(one.name),
+      one.version,
+      ...[one.indexes, one.collections, one.messages].map((names) => names.map(word).join(" ") || undefined)
+    ])
+  ]
+}
+
+export const descriptionLines = (actor: Description): Lines => {
+  const { jobs = [], mailbox, problem, recentSteps = [], status = "unknown", step } = actor.activity ?? {}
+  const waiting = mailbox?.first.map(({ source, tag }) => `${tag} (${source})`) ?? []
+  if (mailbox !== undefined && mailbox.length > waiting.length) waiting.push("…")
+  const message = ({ json, tag }: { readonly tag: string; readonly json: string | null }) => `${tag} ${json ?? ""}`
+  return [
+    ...table([], [
+      ["Actor", nameOf(actor)],
+      ["Owner", `${actor.owner ?? "none"}, partition ${actor.partition}`],
+      ["Status", actor.isPaused ? `paused, ${status}` : status],
+      ...step ? [["Step", `${step.description}, for ${duration(step.seconds)} (--step ${step.id})`]] : [],
+      ["Mailbox", waiting.length === 0 ? mailbox?.length : `${mailbox?.length}: ${waiting.join(", ")}`],
+      ["Revision", word(actor.revision)],
+      ["State", `${actor.state ?? "-"}${actor.isStored ? "" : " (not stored)"}`]
+    ]),
+    ...section("Problems", [...problem ? [problem] : [], ...actor.problems], [], (one) => [one]),
+    ...section("Collections", actor.collections, ["NAME", "ROWS"], ({ name, size }) => [word(name), size]),
+    ...section("Sends", actor.sends, ["KEY", "TO", "MESSAGE"], (one) => [one.key, nameOf(one), message(one)]),
+    ...section(
+      "Incoming sends",
+      actor.incoming,
+      ["KEY", "FROM", "MESSAGE"],
+      (one) => [one.key, nameOf(one), message(one)]
+    ),
+    ...section("Jobs", actor.jobs, ["KEY", "STATUS", "FAILURES", "JOB", "LAST ERROR"], (one) => {
+      const live = jobs.find(({ key }) => key === one.key)
+      return [one.key, live?.status, live?.failures, message(one), live?.lastError]
+    }),
+    ...section(
+      "Reminders",
+      actor.reminders,
+      ["KEY", "NAME", "DUE", "REPEATS", "MESSAGE"],
+      (one) => [one.key, word(one.name), time(one.due), one.repeats ? "yes" : "no", message(one)]
+    ),
+    ...section(
+      "Dead letters",
+      actor.deadLetters,
+      ["KEY", "TIME", "MESSAGE", "CAUSE"],
+      (one) => [one.key, time(one.time), message(one), one.cause]
+    ),
+    ...section("Latest events", actor.events.items, ["NUMBER", "EVENT"], ({ json, number }) => [number, json]),
+    ...section("Latest steps", recentSteps, ["TIME", "SOURCE", "MESSAGE", "TOOK", "OUTCOME"], (one) => [
+      time(one.time),
+      one.source,
+      one.tag,
+      duration(one.seconds),
+      one.detail === null ? one.outcome : `${one.outcome}: ${one.detail}`
+    ])
+  ]
+}
