@@ -12,16 +12,15 @@ const grounded = [...ground, "edition", "time"]
 const wired = ["codec", "postgres", "network"]
 const shell = [...grounded, "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
+const operated = [...served, "contract", "input", "http"]
 const tested = [
-  ...served,
+  ...operated,
   "durable",
   ...searched,
   "catalogue",
   "lab/explorer",
   "lab/testing",
-  "contract",
   "client",
-  "input",
   "server"
 ]
 const rooms = {
@@ -37,13 +36,13 @@ const rooms = {
   storage: grounded,
   node: shell,
   services: served,
-  durable: served,
+  durable: operated,
   // the laboratory: models, their search and simulation, and the checkers of histories
   "lab/consistency": ground,
   "lab/model": modelled,
   "lab/simulation": modelled,
   "lab/checker": modelled,
-  "lab/testing": [...served, "durable", ...searched, "lab/explorer"],
+  "lab/testing": [...operated, "durable", ...searched, "lab/explorer"],
   "lab/explorer": [...served, ...searched],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
@@ -51,7 +50,8 @@ const rooms = {
   client: [...grounded, "contract"],
   // the programs: the HTTP server of a node, the simulation of the whole system, the command line, and their input
   input: [...grounded, ...wired],
-  server: [...served, "contract", "input"],
+  http: [...served, "input"],
+  server: operated,
   swarm: tested,
   cli: [...tested, "swarm"]
 }
@@ -86,6 +86,7 @@ const features = {
     output: ["process"],
     models: ["arguments"],
     admin: ["arguments", "output", "process"],
+    actors: ["admin", "arguments", "output", "process"],
     node: ["admin", "process"],
     check: ["arguments", "models", "output", "process"],
     explore: ["process"],
@@ -118,6 +119,7 @@ const shared = {
   ],
   "services/internal/(replica|key-value)/": [
     "durable/(internal/stores/|DiskActorStore)",
+    "http/prometheus",
     "server/",
     "swarm/",
     "cli/internal/admin/",

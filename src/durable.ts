@@ -12,6 +12,8 @@ export * as Supervision from "./actor/Supervision.js"
 /** @since 0.4.0 */
 export * as Network from "./network/Network.js"
 /** @since 0.4.0 */
+export * as ActorAdmin from "./durable/ActorAdmin.js"
+/** @since 0.4.0 */
 export * as ActorArchive from "./durable/ActorArchive.js"
 /** @since 0.4.0 */
 export * as ActorChange from "./durable/ActorChange.js"
