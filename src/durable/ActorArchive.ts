@@ -1,9 +1,10 @@
 /**
- * Export and import of durable actors: for a backup, or to move them to another store. An archive has the states, the
+ * Backups of durable actors, and their moves from any store to any other one. An archive has the states, the
  * waiting messages, the reminders, the keys, the events, the jobs and the dead letters of one moment. It has a version
  * and checksums. Both directions need little memory, whatever the size of the store.
  *
- * No node may host actors of the store meanwhile: provide the `ActorStore`, but not `DurableActors.layer`.
+ * A backup is taken while the actors serve. During an export or an import, no node may host actors of the store: provide
+ * the `ActorStore`, but not `DurableActors.layer`.
  *
  * @example
  * ```ts
@@ -20,13 +21,87 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { ActorArchiveError } from "./internal/stores/archive/error.js"
-import { exportOf } from "./internal/stores/archive/export.js"
+import { backupOf, exportOf } from "./internal/stores/archive/export.js"
 import * as Files from "./internal/stores/archive/files.js"
 import { importInto } from "./internal/stores/archive/import.js"
+import * as Seals from "./internal/stores/archive/seal.js"
+import { assertKnown } from "./internal/stores/options.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
 
 /** @since 0.3.0 */
 export { ActorArchiveError } from "./internal/stores/archive/error.js"
+
+/**
+ * @since 0.4.0
+ * @category models
+ */
+export interface BackupOptions {
+  /**
+   * Reads one replica, and needs no majority. The backup has the whole log of that replica, and lacks the steps that
+   * have not reached it. A store without replicas ignores the option.
+   */
+  readonly stale?: boolean | undefined
+  /**
+   * Seals the store first, so that the backup has its last step. No host serves the store until `unseal`, also if the
+   * backup fails. It needs a majority, so it excludes `stale`.
+   */
+  readonly seal?: boolean | undefined
+}
+
+/**
+ * The bytes of an archive of one moment, while the actors serve. It has each step that was answered before it began.
+ * A node takes four backups at a time, and may end one that nobody has read for a minute.
+ *
+ * @example
+ * ```ts
+ * import { Stream } from "effect"
+ * import { ActorArchive } from "synod"
+ *
+ * const pieces = Stream.runCollect(ActorArchive.backupStream()) // needs an ActorStore
+ * ```
+ *
+ * @since 0.4.0
+ * @category backup
+ */
+export const backupStream = (
+  options: BackupOptions = {}
+): Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> => {
+  assertKnown("backup", options, ["seal", "stale"])
+  const { seal = false, stale = false } = options
+  if (seal && stale) throw new RangeError("backup: a seal needs a majority, so it excludes the option stale")
+  return Stream.flatMap(ActorStore, (store) => backupOf(store, seal ? "seal" : stale ? "stale" : "latest"))
+}
+
+/**
+ * Writes a backup into a file, which only its owner may read. An existing file is replaced when the new one is whole
+ * and durable.
+ *
+ * @example
+ * ```ts
+ * import { ActorArchive } from "synod"
+ *
+ * const backup = ActorArchive.backupFile("shop.actors") // needs an ActorStore
+ * ```
+ *
+ * @since 0.4.0
+ * @category backup
+ */
+export const backupFile = (
+  path: string,
+  options?: BackupOptions
+): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore> => Files.write(path, backupStream(options))
+
+/**
+ * Lets hosts serve a sealed store again, and returns whether it was sealed. This cancels a move, or accepts that
+ * PostgreSQL has lost commits. Do not cancel a move whose target has served.
+ *
+ * @since 0.4.0
+ * @category backup
+ */
+export const unseal: Effect.Effect<boolean, ActorArchiveError | ActorStoreError, ActorStore> = Effect.flatMap(
+  ActorStore,
+  Seals.unseal
+)
 
 /**
  * The bytes of an archive of the store. The stream fails if a node hosts actors, or begins to before its end. What it has
@@ -58,8 +133,18 @@ export const exportFile = (path: string): Effect.Effect<void, ActorArchiveError 
   Files.write(path, exportStream)
 
 /**
+ * @since 0.4.0
+ * @category models
+ */
+export interface ImportOptions {
+  /** Holds all jobs and reminders until an operator resumes the store. Calls and sends are served. */
+  readonly paused?: boolean | undefined
+}
+
+/**
  * Fills an empty store that has the same number of partitions as the source. If an import fails after its first write,
  * no node can host actors of the store until another import has succeeded. That one deletes what the first has written.
+ * The store gets a new identity, so it refuses the running nodes of its source.
  *
  * @example
  * ```ts
@@ -72,10 +157,13 @@ export const exportFile = (path: string): Effect.Effect<void, ActorArchiveError 
  * @since 0.3.0
  * @category import
  */
-export const importStream = <E, R>(
-  archive: Stream.Stream<Uint8Array, E, R>
-): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R> =>
-  Effect.flatMap(ActorStore, (store) => importInto(store, archive))
+export const importStream: {
+<E, R>(archive: Stream.Stream<Uint8Array, E, R>, options: ImportOptions): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
+<E, R>(archive: Stream.Stream<Uint8Array, E, R>): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
+} = <E, R>(archive: Stream.Stream<Uint8Array, E, R>, options: ImportOptions = {}) => {
+  assertKnown("import", options, ["paused"])
+  return Effect.flatMap(ActorStore, (store) => importInto(store, archive, options.paused === true))
+}
 
 /**
  * `importStream` with the bytes of a file.
@@ -90,5 +178,7 @@ export const importStream = <E, R>(
  * @since 0.3.0
  * @category import
  */
-export const importFile = (path: string): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore> =>
-  importStream(Files.read(path))
+export const importFile: {
+(path: string, options: ImportOptions): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
+(path: string): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
+} = (path: string, options: ImportOptions = {}) => importStream(Files.read(path), options)

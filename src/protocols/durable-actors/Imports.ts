@@ -1,4 +1,7 @@
-/** An import owns all partitions of its store until it is complete. No host may claim such a partition. */
+/**
+ * The owners that are no hosts: an import until it is complete, and a seal until an operator removes it. No host claims
+ * their partitions. They share one prefix, because a host of 0.3.0 respects only that one.
+ */
 
 /** A node id has no control character, so no host has such a name. */
 const prefix = "\timport "
@@ -6,7 +9,28 @@ const prefix = "\timport "
 /** Returns the owner for one attempt to import. */
 export const importerOf = (attempt: number): string => `${prefix}${attempt}`
 
+/** The seal of a store whose actors move to another one. */
+export const moved = `${prefix}moved`
+
+/** The seal of a store that has lost confirmed commits. */
+export const rolledBack = `${prefix}rolled back`
+
+/** Whether the owner is an import or a seal. */
 export const isImporter = (owner: string): boolean => owner.startsWith(prefix)
+
+export const isSeal = (owner: string): boolean => owner === moved || owner === rolledBack
+
+/** Whether the partition may have only a part of its rows. */
+export const isIncomplete = (owner: string): boolean => isImporter(owner) && !isSeal(owner)
 
 /** Whether an owner may answer calls. */
 export const isHost = (owner: string): boolean => owner !== "" && !isImporter(owner)
+
+/** Tells a person why no host serves the partition of an import or a seal. */
+export const obstacleOf = (owner: string): string =>
+  owner === moved
+    ? "the store is sealed, because its actors move. Use the new store, or cancel the move with `synod actors unseal`"
+    : owner === rolledBack
+    ? "the store has lost confirmed commits, and is sealed. Bring back the newer data, or accept the loss with " +
+      "`synod actors unseal` or ActorArchive.unseal"
+    : "an import into the store is not complete. If it has failed, stop the hosts and run it again"

@@ -6,7 +6,7 @@ import type { Definition } from "../../../services/DiskState.js"
 import { type LmdbMap, openLmdb } from "../../../services/internal/replica/disk/lmdb/map.js"
 import { prefixOf } from "../../../services/internal/replica/disk/tables.js"
 import { type Command, command, type Result, result } from "./commands.js"
-import { execute, type Rows } from "./machine.js"
+import { execute, type ReadonlyRows, type Rows, type Sections } from "./machine.js"
 
 const bytesOf = (text: string): Uint8Array => {
   const { buffer, byteOffset, length } = Buffer.from(text, "latin1")
@@ -16,7 +16,7 @@ const bytesOf = (text: string): Uint8Array => {
 /** The rows are in the first table of the map. */
 const table = prefixOf("")
 
-const rowsOf = (map: LmdbMap): Rows => ({
+const sectionsOf = (map: Pick<LmdbMap, "entries" | "get">): Sections => ({
   get: (section, key) => {
     const text = map.get(table + section + key)
     return text === undefined ? undefined : bytesOf(text)
@@ -26,14 +26,23 @@ const rowsOf = (map: LmdbMap): Rows => ({
     for (const [name, text] of map.entries({ prefix, after: prefix + from, isReversed })) {
       yield [name.slice(prefix.length), bytesOf(text)]
     }
-  },
-  set: (section, key, value) => {
-    if (value === undefined) map.delete(table + section + key)
-    else map.set(table + section + key, bufferOf(value).toString("latin1"))
   }
 })
 
-export const diskMachine: Definition<Rows, Command, Result, Command, Result> = {
+const rowsOf = (map: LmdbMap): ReadonlyRows & Rows => ({
+  ...sectionsOf(map),
+  set: (section, key, value) => {
+    if (value === undefined) map.delete(table + section + key)
+    else map.set(table + section + key, bufferOf(value).toString("latin1"))
+  },
+  retain(commands) {
+    for (const one of commands) execute(this, one)
+    const version = map.version()
+    return { rows: sectionsOf(version), close: () => version.close() }
+  }
+})
+
+export const diskMachine: Definition<ReadonlyRows & Rows, Command, Result, Command, Result> = {
   engine: {
     open: (folder) => Effect.map(openLmdb(folder), (state) => ({ ...state, data: rowsOf(state) }))
   },

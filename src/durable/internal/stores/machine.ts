@@ -18,13 +18,24 @@ import { afterAllKeys, type Page, type Range, type RowKey } from "./types.js"
 export const machineName = "actor-store"
 
 /** Rows in sections. No name of a section begins with another one. */
-export interface ReadonlyRows {
+export interface Sections {
   get(section: string, key: string): Uint8Array | undefined
   /** Yields the rows with keys above `from` in ascending order, or those below it in descending order. */
   entries(section: string, from: string, isReversed?: boolean): Iterable<readonly [key: string, value: Uint8Array]>
 }
 
-export interface Rows extends ReadonlyRows {
+/** The state of the machine, as a read gets it. */
+export interface ReadonlyRows extends Sections {
+  /** Returns the rows after these commands, which no later one changes. With commands, call it in a rehearsal. */
+  retain(commands: ReadonlyArray<Command>): Retained
+}
+
+export interface Retained {
+  readonly rows: Sections
+  readonly close: () => void
+}
+
+export interface Rows extends Sections {
   /** `undefined` deletes the row. */
   set(section: string, key: string, value: Uint8Array | undefined): void
 }
@@ -59,12 +70,12 @@ export const execute = (rows: Rows, command: Command): Result => {
 }
 
 /** Returns the number of partitions, or `undefined` for a new store. */
-export const partitionsOf = (rows: ReadonlyRows): number | undefined => {
+export const partitionsOf = (rows: Sections): number | undefined => {
   const bytes = rows.get("S/", "partitions")
   return bytes && new Reader(bytes).varint()
 }
 
-export const viewOf = (rows: ReadonlyRows, partitions: number): View<Uint8Array> => ({
+export const viewOf = (rows: Sections, partitions: number): View<Uint8Array> => ({
   members: [...rows.entries(sectionOf("members", 0), "")],
   partitions: Array.from({ length: partitions }, (_, partition) => {
     const { epoch, owner } = partitionOf(rows, partition)
@@ -73,16 +84,16 @@ export const viewOf = (rows: ReadonlyRows, partitions: number): View<Uint8Array>
 })
 
 /** Returns the verdict on a batch without writes. */
-export const verdictOf = (rows: ReadonlyRows, batch: Batch<unknown>): Verdict =>
+export const verdictOf = (rows: Sections, batch: Batch<unknown>): Verdict =>
   judge(partitionOf(rows, batch.partition), batch) === "refuse" ? "Fenced" : "Committed"
 
-export const valueOf = (rows: ReadonlyRows, { key, partition, table }: RowKey): Uint8Array | undefined =>
+export const valueOf = (rows: Sections, { key, partition, table }: RowKey): Uint8Array | undefined =>
   rows.get(sectionOf(table, partition), key)
 
-export const pagesOf = (rows: ReadonlyRows, ranges: ReadonlyArray<Range>): ReadonlyArray<Page> =>
+export const pagesOf = (rows: Sections, ranges: ReadonlyArray<Range>): ReadonlyArray<Page> =>
   ranges.map((range) => pageOf(rows, range, Math.min(maxPageBytes, scanBytes / ranges.length)))
 
-const pageOf = (rows: ReadonlyRows, range: Range, pageBytes: number): Page => {
+const pageOf = (rows: Sections, range: Range, pageBytes: number): Page => {
   const { after, before, isReversed = false, limit, partition, table } = range
   const found: Array<readonly [string, Uint8Array]> = []
   let bytes = 0
@@ -108,7 +119,7 @@ const commit = (rows: Rows, batch: Batch<Uint8Array>, isFull: boolean): Verdict 
 }
 
 /** Returns how much a batch adds to the keys and values of the tables that count for `Full`. */
-const growthOf = (rows: ReadonlyRows, { partition, writes }: Batch<Uint8Array>): number => {
+const growthOf = (rows: Sections, { partition, writes }: Batch<Uint8Array>): number => {
   let bytes = 0
   for (const { key, table, value } of writes) {
     if (table === "answers" || table === "counters") continue
@@ -125,7 +136,7 @@ const writeAll = (rows: Rows, partition: number, writes: ReadonlyArray<Write<Uin
 
 export const sectionOf = (table: Table, partition: number): string => `${codes[table]}${partition}/`
 
-const partitionOf = (rows: ReadonlyRows, partition: number): Partition => {
+const partitionOf = (rows: Sections, partition: number): Partition => {
   const bytes = rows.get("P/", String(partition))
   if (bytes === undefined) return { epoch: 0, sequence: 0, owner: "" }
   const reader = new Reader(bytes)

@@ -26,7 +26,7 @@ export const makeMemory = (settings: MemorySettings): Effect.Effect<ActorStoreSe
   checkPartitions(settings.partitions) ?? Effect.map(Durations.makeStopwatch, (now) => {
     const { maxBytes, network, node, partitions = defaultPartitions } = settings
     const { maxCommitBytes = limitsOf(undefined, network).command.bytes - overheadBytes } = settings
-    const series = {} // no read keeps a state
+    let series = {}
     let state = memoryMachine.initial
     let bytes = 0
     const backend: Backend = {
@@ -43,7 +43,11 @@ export const makeMemory = (settings: MemorySettings): Effect.Effect<ActorStoreSe
           state = next
           return Effect.succeed(results[0]!)
         }),
-      read: (f) => Effect.sync(() => f(state))
+      read: (f, options) =>
+        Effect.sync(() => {
+          if (options?.isBrief !== true) series = {} // the read keeps this state
+          return f(state)
+        })
     }
     const store = serviceOf(backend, { node, network, partitions, maxCommitBytes })
     return maxBytes === undefined ? store : withUsage(store, {

@@ -12,7 +12,15 @@ import { ownedTables, sharedTables } from "../../../protocols/durable-actors/Row
 import { type Machine, machine } from "../../../services/StateMachine.js"
 import { type Command, command, type Result, result } from "./commands.js"
 import { addKey, estimate, keysAfter, keysBefore, type ReadonlyNodes, removeKey } from "./keyIndex.js"
-import { execute, machineName, type ReadonlyRows, type Rows, sectionOf } from "./machine.js"
+import {
+  execute,
+  machineName,
+  type ReadonlyRows,
+  type Retained,
+  type Rows,
+  sectionOf,
+  type Sections
+} from "./machine.js"
 import type { Usage } from "./types.js"
 import { rowBytes } from "./usage.js"
 
@@ -20,7 +28,7 @@ interface ReadonlyValues {
   get(name: string): Uint8Array | undefined
 }
 
-class Maps<Values extends ReadonlyValues, Index extends ReadonlyNodes> implements ReadonlyRows {
+class Maps<Values extends ReadonlyValues, Index extends ReadonlyNodes> implements Sections {
   constructor(readonly values: Values, readonly index: Index) {}
 
   get(section: string, key: string): Uint8Array | undefined {
@@ -33,7 +41,11 @@ class Maps<Values extends ReadonlyValues, Index extends ReadonlyNodes> implement
   }
 }
 
-export type State = Maps<PersistentMap<Uint8Array>, PersistentMap<string>>
+export class State extends Maps<PersistentMap<Uint8Array>, PersistentMap<string>> implements ReadonlyRows {
+  retain(commands: ReadonlyArray<Command>): Retained {
+    return { rows: applyAll(this, commands)[0], close: () => {} }
+  }
+}
 
 type Changing<V> = Pick<Draft<V>, "delete" | "get" | "set" | "size">
 
@@ -66,7 +78,7 @@ const state: Codec<State> = trusted({
   ...combine<State, readonly [State["values"], State["index"]]>(
     [values, persistentMap(text)],
     ({ index, values }) => [values, index],
-    (values, index) => new Maps(values, index)
+    (values, index) => new State(values, index)
   ),
   format: "actor-store-state/1"
 })
@@ -76,7 +88,7 @@ const applyAll = (before: State, commands: ReadonlyArray<Command>, series?: obje
   const index = PersistentMap.draft(before.index, series)
   const rows = new Drafts(values, index)
   const results = commands.map((one) => execute(rows, one))
-  return [new Maps(values.finish(), index.finish()), results] as const
+  return [new State(values.finish(), index.finish()), results] as const
 }
 
 const scratch = new Writer()
@@ -147,7 +159,7 @@ export const memoryMachine: Machine<State, Command, Result> = machine(machineNam
   command,
   result,
   state,
-  initial: new Maps(PersistentMap.empty<Uint8Array>(), PersistentMap.empty<string>()),
+  initial: new State(PersistentMap.empty<Uint8Array>(), PersistentMap.empty<string>()),
   isInitialFixed: true,
   apply: (before, one) => {
     const [after, results] = applyAll(before, [one])

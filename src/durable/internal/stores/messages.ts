@@ -1,8 +1,8 @@
 /** The messages between a node without a replica (`remote`) and a node that serves the store (`server`). */
 import * as Schema from "effect/Schema"
 import { type Codec, fromSchema } from "../../../network/Codec.js"
-import { ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
-import type { Range, RowKey } from "./types.js"
+import { type Batch, ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
+import type { Range, RowKey, SnapshotLevel } from "./types.js"
 
 export const channel = "actor-store/calls"
 
@@ -31,10 +31,12 @@ const Call = Union(
   })
 )
 
+const view = { members: Rows, partitions: List(Struct({ owner: Text, epoch: Int })) }
+
 /** An answer has the tag of its call. That of a read may cover only the first keys or ranges. */
 const Answer = Union(
   TaggedStruct("Describe", { partitions: Int, maxCommitBytes: Int }),
-  TaggedStruct("Coordinate", { members: Rows, partitions: List(Struct({ owner: Text, epoch: Int })) }),
+  TaggedStruct("Coordinate", view),
   TaggedStruct("Commit", { verdicts: List(Literal("Committed", "Fenced", "Full")) }),
   TaggedStruct("Get", { values: List(UndefinedOr(Bytes)) }),
   TaggedStruct("Scan", { pages: List(Struct({ rows: Rows, hasMore: Flag })) }),
@@ -80,3 +82,32 @@ export const usageCodec = fromSchema(Struct({
   isFull: Flag,
   tables: Schema.Record({ key: Text, value: Schema.Number })
 }))
+
+/** No store has this partition. Its rows, ranges and batches carry what the messages of 0.3.0 have no field for. */
+export const reserved = -2
+
+/** A `Get` of this row alone opens or closes a snapshot. The value is its view, and `undefined` from a server of 0.3.0. */
+export const snapshotRow = (action: SnapshotLevel | "close", name: string): RowKey => ({
+  table: "members",
+  partition: reserved,
+  key: `${action} ${name}`
+})
+
+export const openedCodec = fromSchema(Struct({ lifetime: Int, view: Struct(view) }))
+
+/** A `Scan` that begins with this range reads the others from a snapshot. `upToDate` is the lifetime that has opened it. */
+export const snapshotRange = (name: string): Range => ({
+  table: "members",
+  partition: reserved,
+  after: name,
+  before: undefined,
+  limit: 0
+})
+
+/** A `Commit` to a restored store begins with this batch, which gets no verdict. */
+export const identityBatch = (identity: number): Batch<Uint8Array> => ({
+  partition: reserved,
+  epoch: identity,
+  sequence: 0,
+  writes: []
+})

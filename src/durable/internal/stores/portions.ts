@@ -30,13 +30,16 @@ export const readsInPortions = (
   settings: Settings
 ): Pick<ActorStoreService, "get" | "scan"> => ({
   get: inPortions(settings, ask.get, ({ key }) => key.length, () => false),
-  scan: inPortions(
+  scan: scanInPortions(ask.scan, settings)
+})
+
+export const scanInPortions = (ask: Ask<Range, Page>, settings: Settings): ActorStoreService["scan"] =>
+  inPortions(
     settings,
-    ask.scan,
+    ask,
     ({ after, before = "" }) => after.length + before.length,
     ({ limit }, { hasMore, rows }) => hasMore && rows.length < limit
   )
-})
 
 /** Returns the first elements that fit together, and at least one. */
 export const fitting = <A>(all: ReadonlyArray<A>, room: number, bytesOf: (one: A) => number): ReadonlyArray<A> => {

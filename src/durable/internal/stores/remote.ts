@@ -13,6 +13,7 @@ import * as Either from "effect/Either"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import * as Sides from "../../../edition/Sides.js"
 import { decodeSync } from "../../../network/Codec.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
@@ -22,8 +23,10 @@ import * as Durations from "../../../time/Durations.js"
 import { checkCommit, checkCoordinate } from "./arguments.js"
 import type { Answer, Call, Message } from "./messages.js"
 import { channel, checkedAnswer, codec, rangeToWire, usageCodec, usageRow } from "./messages.js"
-import { readsInPortions } from "./portions.js"
-import { ActorStoreError, type ActorStoreService } from "./types.js"
+import { identityBatch, openedCodec, snapshotRange, snapshotRow } from "./messages.js"
+import { readsInPortions, scanInPortions } from "./portions.js"
+import { bounded } from "./snapshots.js"
+import { ActorStoreError, type ActorStoreService, type SnapshotLevel } from "./types.js"
 
 /** How long a call waits. The time doubles with each silence, so that a slow store still answers. */
 const minPatienceMillis = 1_000
@@ -71,14 +74,18 @@ class Caller {
     this.waiters.get(id)?.resume({ _tag: "Failure", detail })
   }
 
+  unique(): string {
+    return String(this.id++)
+  }
+
   stop(): void {
     this.endpoint = undefined
     for (const id of this.waiters.keys()) this.fail(id, "this node has stopped")
   }
 
-  call<C extends Call>(callOf: (server: NodeId) => C): Effect.Effect<AnswerTo<C>, ActorStoreError> {
+  call<C extends Call>(callOf: (server: NodeId) => C, only?: NodeId): Effect.Effect<AnswerTo<C>, ActorStoreError> {
     return Effect.suspend(() => {
-      const server = this.choose()
+      const server = only ?? this.choose()
       const call = callOf(server)
       const patience = this.patience.get(call._tag) ?? minPatienceMillis
       const begun = this.now()
@@ -113,7 +120,7 @@ class Caller {
     })
   }
 
-  private choose(): NodeId {
+  choose(): NodeId {
     const { endpoint, place, servers } = this
     const skipped = servers.findIndex((_, i) => endpoint?.reachable(servers[(place + i) % servers.length]!) === true)
     this.place = (place + Math.max(0, skipped)) % servers.length
@@ -173,10 +180,17 @@ export const makeRemote = (
           caller.call(() => ({ _tag: "Coordinate", writes, claims })),
           ({ members, partitions }) => ({ members, partitions })
         ),
-      commit: (batches) =>
+      commit: (batches, identity = 0) =>
         checkCommit(limits, batches) ??
-          Effect.map(caller.call(() => ({ _tag: "Commit", batches })), ({ verdicts }) => verdicts),
+          Effect.map(
+            caller.call(() => ({
+              _tag: "Commit",
+              batches: identity === 0 ? batches : [identityBatch(identity), ...batches]
+            })),
+            ({ verdicts }) => verdicts
+          ),
       ...readsOf(caller, Math.min(portionBytes, room), now),
+      snapshot: bounded((level) => snapshotOf(caller, level, Math.min(portionBytes, room), now)),
       usage: usageOf(caller)
     }
   })
@@ -191,6 +205,28 @@ const readsOf = (caller: Caller, maxBytes: number, now: () => number) =>
         ({ pages }) => pages
       )
   }, { maxBytes, slowMillis: minPatienceMillis, now })
+
+/** One server holds the snapshot, and gets all its calls. If it misses the last one, the snapshot ends when it is idle. */
+const snapshotOf = (caller: Caller, level: SnapshotLevel, maxBytes: number, now: () => number) =>
+  Effect.gen(function*() {
+    const [server, name] = [caller.choose(), caller.unique()]
+    const ask = (action: SnapshotLevel | "close") =>
+      caller.call(() => ({ _tag: "Get", upToDate: undefined, maxBytes, keys: [snapshotRow(action, name)] }), server)
+    // a timeout needs an interruptible fiber, and this one may have been interrupted
+    const close = Effect.interruptible(Effect.ignore(Effect.retry(ask("close"), { times: 1 })))
+    yield* Effect.addFinalizer(() => Effect.flatMap(Effect.forkDaemon(close), Fibers.exitOf))
+    const { values: [value] } = yield* ask(level)
+    if (value === undefined) {
+      const detail = `the replica ${JSON.stringify(server)} runs Synod 0.3.0, which has no snapshots; upgrade that node`
+      return yield* new ActorStoreError({ detail })
+    }
+    const { lifetime: upToDate, view } = decodeSync(openedCodec, value)
+    const scan = scanInPortions((wanted, maxBytes) => {
+      const ranges = [snapshotRange(name), ...wanted.map(rangeToWire)]
+      return Effect.map(caller.call(() => ({ _tag: "Scan", upToDate, maxBytes, ranges }), server), ({ pages }) => pages)
+    }, { maxBytes: maxBytes - overheadBytes, slowMillis: minPatienceMillis, now })
+    return { view, scan }
+  })
 
 /** It is no `read`: the server does not catch up for it. */
 const usageOf = (caller: Caller) =>

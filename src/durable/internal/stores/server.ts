@@ -1,4 +1,4 @@
-/** Serves a store to the nodes that have no replica. The server keeps nothing about them. `remote` has the protocol. */
+/** Serves a store to the nodes that have no replica. It keeps only their snapshots. `remote` has the protocol. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -8,26 +8,40 @@ import type { NodeId } from "../../../core/NodeId.js"
 import * as Causes from "../../../edition/Causes.js"
 import { encodeSync } from "../../../network/Codec.js"
 import type { Endpoint, NetworkJoinError } from "../../../network/Network.js"
-import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
+import { type Batch, overheadBytes, type Verdict } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
+import { LentSnapshots } from "./LentSnapshots.js"
+import { identityIn, identityKey, numberOf } from "./lineage.js"
 import {
   type Answer,
   type Call,
   channel,
   codec,
   type Message,
+  openedCodec,
   rangeFromWire,
+  reserved,
   usageCodec,
   usageRow
 } from "./messages.js"
 import { fitting } from "./portions.js"
+import { snapshotEnded } from "./snapshots.js"
 import type { ActorStoreError, ActorStoreService, Page } from "./types.js"
+
+interface Server {
+  readonly store: ActorStoreService
+  readonly lifetime: number
+  readonly snapshots: LentSnapshots
+  /** The identity under which the store has last accepted a batch. */
+  identity?: number
+}
 
 /** Serves a store on its own network and under its own node name, until the Scope closes. */
 export const serve = (store: ActorStoreService): Effect.Effect<void, NetworkJoinError, Scope.Scope> =>
   Effect.gen(function*() {
     const lifetime = yield* Random.nextIntBetween(0, 2 ** 48)
     const fork = yield* FiberSet.makeRuntime()
+    const server: Server = { store, lifetime, snapshots: new LentSnapshots(store, fork) }
     const joined = yield* Effect.makeLatch()
     const reply = (to: NodeId, id: number, answer: Answer) => endpoint.send(to, { _tag: "Reply", id, lifetime, answer })
     const endpoint: Endpoint<Message> = yield* store.network.join<Message>({
@@ -36,7 +50,7 @@ export const serve = (store: ActorStoreService): Effect.Effect<void, NetworkJoin
       codec,
       receive: (from, message) => {
         if (message._tag !== "Request") return
-        fork(Effect.matchCause(Effect.flatMap(joined.await, () => answerOf(store, lifetime, message.call)), {
+        fork(Effect.matchCause(Effect.flatMap(joined.await, () => answerOf(server, message.call)), {
           onSuccess: (answer) => reply(from, message.id, answer),
           onFailure: (cause) => reply(from, message.id, { _tag: "Failure", detail: detailOf(cause) })
         }))
@@ -53,7 +67,8 @@ const detailOf = (cause: Cause.Cause<ActorStoreError>): string =>
   Causes.onlyError(cause)?.detail ??
     (Cause.isInterruptedOnly(cause) ? "the node has stopped" : String(Cause.squash(cause)))
 
-const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effect.Effect<Answer, ActorStoreError> => {
+const answerOf = (server: Server, call: Call): Effect.Effect<Answer, ActorStoreError> => {
+  const { lifetime, snapshots, store } = server
   const { maxCommitBytes, network, partitions } = store
   switch (call._tag) {
     case "Describe": // only a node that reaches its store knows the number of partitions
@@ -61,11 +76,19 @@ const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effec
     case "Coordinate":
       return Effect.map(store.coordinate(call.writes, call.claims), (view) => ({ _tag: "Coordinate", ...view }))
     case "Commit":
-      return Effect.map(store.commit(call.batches), (verdicts) => ({ _tag: "Commit", verdicts }))
+      return Effect.map(commit(server, call.batches), (verdicts) => ({ _tag: "Commit", verdicts }))
     case "Get":
     case "Scan": {
       if (call._tag === "Get" && call.keys[0]?.partition === usageRow.partition) return usageOf(store)
+      if (call._tag === "Get" && call.keys[0]?.partition === reserved) return lend(server, call.keys[0].key)
       const room = Math.min(call.maxBytes, contentLimitOf(network).bytes)
+      if (call._tag === "Scan" && call.ranges[0]?.partition === reserved) {
+        if (call.upToDate !== lifetime) return Effect.fail(snapshotEnded)
+        return snapshots.get(call.ranges[0].after).pipe(
+          Effect.flatMap(({ scan }) => scan(call.ranges.slice(1).map(rangeFromWire))),
+          Effect.map((pages): Answer => ({ _tag: "Scan", pages: fittingPages(pages, room) }))
+        )
+      }
       return Effect.flatMap(
         call.upToDate === lifetime ? Effect.void : Effect.asVoid(store.coordinate([], [])),
         (): Effect.Effect<Answer, ActorStoreError> =>
@@ -81,6 +104,30 @@ const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effec
       )
     }
   }
+}
+
+/** A host of the store that this one has replaced may have the right epoch by chance. */
+const commit = (server: Server, all: ReadonlyArray<Batch<Uint8Array>>) => {
+  const { store } = server
+  const [identity, batches] = all[0]?.partition === reserved ? [all[0].epoch, all.slice(1)] : [0, all]
+  return identity === server.identity ? store.commit(batches) : Effect.gen(function*() {
+    const [local] = yield* store.get([{ table: "members", partition: 0, key: identityKey }])
+    if (numberOf(local) !== identity && identityIn(yield* store.coordinate([], [])) !== identity) {
+      return batches.map((): Verdict => "Fenced")
+    }
+    const verdicts = yield* store.commit(batches)
+    // a store with rows takes no import
+    if (batches.some(({ writes }, i) => writes.length > 0 && verdicts[i] === "Committed")) server.identity = identity
+    return verdicts
+  })
+}
+
+const lend = ({ lifetime, snapshots }: Server, key: string): Effect.Effect<Answer, ActorStoreError> => {
+  const [action, name = ""] = key.split(" ")
+  const value: Effect.Effect<Uint8Array | undefined, ActorStoreError> = action === "latest" || action === "stale"
+    ? Effect.map(snapshots.open(name, action), ({ view }) => encodeSync(openedCodec, { lifetime, view }))
+    : Effect.sync(() => void snapshots.close(name))
+  return Effect.map(value, (one) => ({ _tag: "Get", values: [one] }))
 }
 
 const usageOf = ({ usage = Effect.succeed(undefined) }: ActorStoreService): Effect.Effect<Answer, ActorStoreError> =>

@@ -1,17 +1,21 @@
 /** The calls of a store, as commands and reads of its machine. */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Sides from "../../../edition/Sides.js"
 import type { Batch } from "../../../protocols/durable-actors/Rows.js"
-import { briefly } from "../../../services/internal/replica/client/Reads.js"
-import type { OutcomeUnknown, ReadOptions, Unavailable } from "../../../services/ReplicatedStateMachine.js"
+import { briefly, type BriefOptions } from "../../../services/internal/replica/client/Reads.js"
+import { type HasTail, readTail } from "../../../services/internal/replica/logTail.js"
+import type { OutcomeUnknown, Unavailable } from "../../../services/ReplicatedStateMachine.js"
 import { bytesOf, checkCommit, checkCoordinate } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
-import { pagesOf, type ReadonlyRows, valueOf, verdictOf, viewOf } from "./machine.js"
+import { pagesOf, partitionsOf, type ReadonlyRows, type Retained, valueOf, verdictOf, viewOf } from "./machine.js"
+import { bounded } from "./snapshots.js"
 import { ActorStoreError, type ActorStoreService } from "./types.js"
 
 /** The part of a replica that a store uses. */
-export interface Backend {
+export interface Backend extends HasTail<Command> {
   readonly propose: (command: Command) => Effect.Effect<Result, Unavailable | OutcomeUnknown>
-  readonly read: <A>(f: (rows: ReadonlyRows) => A, options?: ReadOptions) => Effect.Effect<A, Unavailable>
+  readonly read: <A>(f: (rows: ReadonlyRows) => A, options?: BriefOptions) => Effect.Effect<A, Unavailable>
 }
 
 export type Settings = Pick<ActorStoreService, "maxCommitBytes" | "network" | "node" | "partitions">
@@ -50,7 +54,42 @@ const commitWithoutRoom = (
     return verdicts
   }).pipe(Effect.mapError(failure))
 
-export const serviceOf = ({ propose, read }: Backend, settings: Settings): ActorStoreService => {
+/** Each entry of the log may have been confirmed, also one that this replica has not applied. */
+const withTail = (backend: Backend, rows: ReadonlyRows): Retained | ActorStoreError => {
+  const tail = backend[readTail]?.()
+  if (tail === undefined) return rows.retain([])
+  if (Either.isLeft(tail)) return new ActorStoreError({ detail: Sides.left(tail) })
+  const { batches, rehearse } = Sides.right(tail)
+  let retained: Retained | undefined
+  rehearse(() => void (retained = rows.retain(batches.flatMap(({ commands }) => commands))))
+  return retained! // the rehearsal has not thrown
+}
+
+const snapshotOf = (backend: Backend, settings: Settings): ActorStoreService["snapshot"] => (level) =>
+  Effect.gen(function*() {
+    const taken = level === "stale"
+      ? Effect.flatMap(
+        Effect.mapError(backend.read((rows) => withTail(backend, rows), { level }), failure),
+        (found) => found instanceof ActorStoreError ? Effect.fail(found) : Effect.succeed(found)
+      )
+      : Effect.mapError(
+        backend.read((rows) => rows.retain([])),
+        ({ message }) =>
+          new ActorStoreError({ detail: `${message}. If the majority is lost, take a backup with the option stale` })
+      )
+    const { rows } = yield* Effect.acquireRelease(taken, ({ close }) => Effect.sync(close))
+    // a state on disk throws when it is damaged or closed
+    const reading = <A>(read: () => A) =>
+      Effect.try({ try: read, catch: (error) => new ActorStoreError({ detail: String(error) }) })
+    return {
+      // a replica that has started without a majority may have guessed its number of partitions
+      view: yield* reading(() => viewOf(rows, partitionsOf(rows) ?? settings.partitions)),
+      scan: (ranges) => reading(() => pagesOf(rows, ranges))
+    }
+  })
+
+export const serviceOf = (backend: Backend, settings: Settings): ActorStoreService => {
+  const { propose, read } = backend
   const view = (rows: ReadonlyRows) => viewOf(rows, settings.partitions)
   const commit = (batches: ReadonlyArray<Batch<Uint8Array>>): Effect.Effect<Result, ActorStoreError> =>
     Effect.catchAll(
@@ -76,6 +115,7 @@ export const serviceOf = ({ propose, read }: Backend, settings: Settings): Actor
         read((rows) => keys.map((key) => valueOf(rows, key)), keys.length === 1 ? eager : local),
         failure
       ),
-    scan: (ranges) => Effect.mapError(read((rows) => pagesOf(rows, ranges), local), failure)
+    scan: (ranges) => Effect.mapError(read((rows) => pagesOf(rows, ranges), local), failure),
+    snapshot: bounded(snapshotOf(backend, settings))
   }
 }

@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import type * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { NetworkService } from "../../../network/Network.js"
 import type { Batch, Claim, Table, Verdict, View, Write } from "../../../protocols/durable-actors/Rows.js"
@@ -60,6 +61,17 @@ export interface Usage {
   readonly tables: Partial<Record<Table, number>>
 }
 
+/** One moment of all partitions. It takes one scan at a time, in ascending order. */
+export interface Snapshot extends Pick<ActorStoreService, "scan"> {
+  readonly view: View<Uint8Array>
+}
+
+/**
+ * - `latest`: it has all that was confirmed before it began.
+ * - `stale`: it has all that one replica holds in its state and its log, and needs no majority.
+ */
+export type SnapshotLevel = "latest" | "stale"
+
 /**
  * The store, as one node reaches it. Each call ends within a few seconds, but a read goes on while its rows arrive. The
  * caller repeats one that has failed. The rows of one read may be those of different moments.
@@ -89,11 +101,17 @@ export interface ActorStoreService {
   ) => Effect.Effect<View<Uint8Array>, ActorStoreError>
   /**
    * Applies batches of different partitions, and returns the verdict on each. A full store accepts a batch that does
-   * not make it grow. The tables `answers` and `counters` do not count for this.
+   * not make it grow. The tables `answers` and `counters` do not count for this. A store that can be replaced
+   * under this node fences the batches unless it has the `identity` (see `lineage.ts`), which defaults to 0.
    */
-  readonly commit: (batches: ReadonlyArray<Batch<Uint8Array>>) => Effect.Effect<ReadonlyArray<Verdict>, ActorStoreError>
+  readonly commit: (
+    batches: ReadonlyArray<Batch<Uint8Array>>,
+    identity?: number
+  ) => Effect.Effect<ReadonlyArray<Verdict>, ActorStoreError>
   readonly get: (keys: ReadonlyArray<RowKey>) => Effect.Effect<ReadonlyArray<Uint8Array | undefined>, ActorStoreError>
   readonly scan: (ranges: ReadonlyArray<Range>) => Effect.Effect<ReadonlyArray<Page>, ActorStoreError>
+  /** Writers do not wait for it. `snapshots.ts` has its limits. */
+  readonly snapshot: (level: SnapshotLevel) => Effect.Effect<Snapshot, ActorStoreError, Scope.Scope>
 }
 
 /**

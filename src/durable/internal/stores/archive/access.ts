@@ -4,8 +4,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
-import { isNote, type Ownership, type Table, type View } from "../../../../protocols/durable-actors/Rows.js"
+import { isNote, type Ownership, type Table, type View, type Write } from "../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../time/Durations.js"
+import { note } from "../lineage.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../types.js"
 import { ActorArchiveError } from "./error.js"
 import { archivedTables, type Frame } from "./format.js"
@@ -22,8 +23,11 @@ const pausesMillis = [100, 200, 400, 800, 1_600, 3_200, 6_400]
 /** Rows of one page. A store ends a page earlier if they are large. */
 const pageRows = 1_024
 
-export const persistently = <A>(call: Effect.Effect<A, ActorStoreError>): Effect.Effect<A, ActorStoreError> =>
-  pausesMillis.reduce(
+export const persistently = <A, R>(
+  call: Effect.Effect<A, ActorStoreError, R>,
+  attempts = Infinity
+): Effect.Effect<A, ActorStoreError, R> =>
+  pausesMillis.slice(0, attempts - 1).reduce(
     (earlier, pause) => Effect.orElse(earlier, () => Effect.zipRight(Durations.sleep(pause), call)),
     call
   )
@@ -32,6 +36,14 @@ export const inUse = new ActorArchiveError({
   reason: "InUse",
   detail: "a node hosts actors of this store, or another export or import runs; stop it, and try again"
 })
+
+export const incomplete = new ActorArchiveError({
+  reason: "Incomplete",
+  detail: "an import into this store has not been completed; run the import again"
+})
+
+/** Pauses and the offsets of events need layout 2. */
+export const upgrade = (): Write<Uint8Array> => note("#format", 2)
 
 export const viewOf = (store: ActorStoreService): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
   persistently(store.coordinate([], []))
@@ -68,21 +80,24 @@ export const claim = (
   store: ActorStoreService,
   known: ReadonlyArray<Ownership>,
   owner: string,
-  isWanted: (partition: number) => boolean = () => true
+  isWanted: (partition: number) => boolean = () => true,
+  notes: ReadonlyArray<Write<Uint8Array>> = []
 ): Effect.Effect<ReadonlyArray<Ownership>, Failure> => {
   const claims = known.flatMap(({ epoch }, partition) => isWanted(partition) ? [{ partition, epoch, owner }] : [])
   const expected = known.map((one, partition) => isWanted(partition) ? { owner, epoch: one.epoch + 1 } : one)
   return Effect.flatMap(
-    persistently(store.coordinate([], claims)),
+    persistently(store.coordinate(notes, claims)),
     ({ partitions }) => areEqual(expected, partitions) ? Effect.succeed(expected) : inUse
   )
 }
+
+export type Source = Pick<ActorStoreService, "partitions" | "scan">
 
 export type Rows = Extract<Frame, { readonly _tag: "Rows" }>
 
 /** The pages that have rows. The Schemas come last, so that they describe all rows before them. */
 export const pagesOf = (
-  store: ActorStoreService,
+  store: Source,
   tables: ReadonlyArray<Table> = archivedTables
 ): Stream.Stream<Rows, ActorStoreError> => {
   const pages = (first: Range) =>

@@ -1,35 +1,77 @@
 /**
- * The export of a store. It ends the epoch of each partition, reads the rows, and checks that no later epoch has begun.
- * Nobody can have written in between, so the rows are those of one moment. Only then does it write `End`.
+ * The two ways to read one moment of a store. A backup reads a snapshot. An export ends the epoch of each partition, reads
+ * the rows, and checks that no later epoch has begun. Nobody can have written in between. Only then does it write `End`.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { isImporter } from "../../../../protocols/durable-actors/Imports.js"
-import type { ActorStoreService } from "../types.js"
-import { areEqual, claim, type Failure, idle, inUse, pagesOf, viewOf } from "./access.js"
+import { isIncomplete, isSeal, moved, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
+import type { Ownership, View } from "../../../../protocols/durable-actors/Rows.js"
+import { eventOffsetKey } from "../lineage.js"
+import type { ActorStoreService, SnapshotLevel } from "../types.js"
+import type { Failure, Source } from "./access.js"
+import { areEqual, claim, idle, incomplete, inUse, pagesOf, persistently, viewOf } from "./access.js"
 import { ActorArchiveError } from "./error.js"
-import { type Frame, makeEncoder } from "./format.js"
+import { type Frame, makeEncoder, outlivedKey } from "./format.js"
+import { seal } from "./seal.js"
 
 export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Failure> =>
   Stream.unwrap(Effect.gen(function*() {
     const before = yield* idle(store)
-    if (before.some(({ owner }) => isImporter(owner))) {
-      const detail = "an import into this store has not been completed; run the import again"
-      return yield* new ActorArchiveError({ reason: "Incomplete", detail })
-    }
-    if (Option.isNone(yield* Stream.runHead(pagesOf(store)))) {
-      const detail = "no node has used this store, so it has nothing to export; check its folder, database and schema"
-      return yield* new ActorArchiveError({ reason: "Unused", detail })
-    }
-    const fenced = yield* claim(store, before, "")
-    const end = Effect.flatMap(
-      viewOf(store),
-      ({ partitions }) => areEqual(fenced, partitions) ? Effect.succeed<Frame>({ _tag: "End" }) : inUse
-    )
-    return Stream.make<[Frame]>({ _tag: "Epochs", epochs: fenced.map(({ epoch }) => epoch) }).pipe(
-      Stream.concat(pagesOf(store)),
-      Stream.concat(Stream.fromEffect(end)),
-      Stream.map(makeEncoder())
-    )
+    yield* expectData(store, before)
+    const partitions = yield* claim(store, before, "", (partition) => !isSeal(before[partition]!.owner))
+    const isOutlived = partitions.some(({ owner }) => owner === rolledBack)
+    return archiveOf(store, { ...yield* viewOf(store), partitions }, isOutlived, expectOwners(store, partitions))
   }))
+
+export const backupOf = (store: ActorStoreService, how: SnapshotLevel | "seal"): Stream.Stream<Uint8Array, Failure> =>
+  Stream.unwrapScoped(Effect.gen(function*() {
+    if (how === "seal") {
+      yield* Effect.scoped(open(store, "latest")) // a store that can give no backup keeps serving
+      yield* seal(store)
+    }
+    const { source, view } = yield* open(store, how === "seal" ? "latest" : how)
+    if (how !== "seal") return archiveOf(source, view, true, Effect.void)
+    if (!view.partitions.every(({ owner }) => isSeal(owner))) return yield* inUse
+    const isOutlived = view.partitions.some(({ owner }) => owner !== moved)
+    return archiveOf(source, view, isOutlived, expectOwners(store, view.partitions))
+  }))
+
+/** Each attempt to take a snapshot waits for an election. */
+const snapshotAttempts = 3
+
+const open = (store: ActorStoreService, level: SnapshotLevel) =>
+  Effect.gen(function*() {
+    const { scan, view } = yield* persistently(store.snapshot(level), snapshotAttempts)
+    const source: Source = { partitions: view.partitions.length, scan }
+    yield* expectData(source, view.partitions)
+    return { source, view }
+  })
+
+const expectData = (source: Source, owners: ReadonlyArray<Ownership>): Effect.Effect<void, Failure> =>
+  Effect.gen(function*() {
+    if (owners.some(({ owner }) => isIncomplete(owner))) return yield* incomplete
+    if (Option.isSome(yield* Stream.runHead(pagesOf(source)))) return
+    const detail = "no node has used this store, so it has nothing to export; check its folder, database and schema"
+    return yield* new ActorArchiveError({ reason: "Unused", detail })
+  })
+
+const expectOwners = (store: ActorStoreService, owners: ReadonlyArray<Ownership>): Effect.Effect<void, Failure> =>
+  Effect.flatMap(viewOf(store), ({ partitions }) => areEqual(owners, partitions) ? Effect.void : inUse)
+
+const archiveOf = (
+  source: Source,
+  view: View<Uint8Array>,
+  isOutlived: boolean,
+  check: Effect.Effect<void, Failure>
+) => {
+  const rows = view.members.filter(([key]) => key === eventOffsetKey)
+  if (isOutlived) rows.push([outlivedKey, Uint8Array.of(1)])
+  const head: Array<Frame> = [{ _tag: "Epochs", epochs: view.partitions.map(({ epoch }) => epoch) }]
+  if (rows.length > 0) head.push({ _tag: "Rows", table: "schemas", partition: 0, rows })
+  return Stream.fromIterable(head).pipe(
+    Stream.concat(pagesOf(source)),
+    Stream.concat(Stream.fromEffect(Effect.map(check, (): Frame => ({ _tag: "End" })))),
+    Stream.map(makeEncoder())
+  )
+}

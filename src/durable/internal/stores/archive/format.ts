@@ -22,6 +22,12 @@ export type Frame =
 /** The members are not copied: they are the nodes of the source. */
 export const archivedTables: ReadonlyArray<Table> = [...ownedTables, "schemas"]
 
+/**
+ * An archive carries notes as rows of `schemas`, which a reader of 0.3.0 accepts. This one says that the source may have
+ * confirmed steps that the archive lacks.
+ */
+export const outlivedKey = "#outlived"
+
 const magic = Buffer.from("synod actors\n")
 const version = 1
 const checksumBytes = 32

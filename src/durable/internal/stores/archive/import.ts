@@ -6,44 +6,72 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
-import { importerOf, isImporter } from "../../../../protocols/durable-actors/Imports.js"
+import { importerOf, isIncomplete } from "../../../../protocols/durable-actors/Imports.js"
 import type { Ownership, Write } from "../../../../protocols/durable-actors/Rows.js"
-import { overheadBytes, ownedTables } from "../../../../protocols/durable-actors/Rows.js"
+import { isNote, overheadBytes, ownedTables } from "../../../../protocols/durable-actors/Rows.js"
+import { pauseKey } from "../../operations/Pauses.js"
+import { markRow } from "../../rows/records.js"
+import { eventOffsetKey, identityIn, identityKey, note, numberOf, successorOf } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
-import { areEqual, claim, type Failure, idle, inUse, pagesOf, persistently, type Rows, viewOf } from "./access.js"
+import {
+  areEqual,
+  claim,
+  type Failure,
+  idle,
+  inUse,
+  pagesOf,
+  persistently,
+  type Rows,
+  upgrade,
+  viewOf
+} from "./access.js"
 import { ActorArchiveError } from "./error.js"
-import { Decoder } from "./format.js"
+import { Decoder, outlivedKey } from "./format.js"
 
 /** A batch ends after this many bytes, so that a slow store commits it in time. */
 const batchBytes = 1_048_576
 
 export const importInto = <E, R>(
   store: ActorStoreService,
-  archive: Stream.Stream<Uint8Array, E, R>
+  archive: Stream.Stream<Uint8Array, E, R>,
+  isPaused: boolean
 ): Effect.Effect<void, E | Failure, R> =>
   Effect.gen(function*() {
     const decoder = new Decoder()
+    const notes = new Map<string, Uint8Array>()
     let target: Target | undefined
     yield* Stream.runForEach(archive, (piece) =>
       Effect.gen(function*() {
         for (const frame of yield* decoding(() => decoder.push(piece))) {
           if (frame._tag === "Epochs") target = yield* begin(store, frame.epochs)
-          else if (frame._tag === "Rows") yield* target!.write(frame, "set") // the decoder returns the epochs first
+          if (frame._tag !== "Rows") continue
+          const isOfArchive = ([key]: Rows["rows"][number]) => frame.table === "schemas" && isNote(key)
+          for (const row of frame.rows.filter(isOfArchive)) notes.set(...row)
+          // the decoder returns the epochs first
+          yield* target!.write({ ...frame, rows: frame.rows.filter((row) => !isOfArchive(row)) }, "set")
         }
       }))
     yield* decoding(() => decoder.end())
-    yield* target!.finish
+    for (let partition = 0; partition < (isPaused ? store.partitions : 0); partition++) {
+      yield* target!.write(
+        { _tag: "Rows", table: "counters", partition, rows: [[pauseKey, markRow.encode({})]] },
+        "set"
+      )
+    }
+    const before = numberOf(notes.get(eventOffsetKey))
+    const offset = notes.has(outlivedKey) ? yield* successorOf(before) : before
+    yield* target!.finish(offset > 0 || isPaused ? [note(eventOffsetKey, offset), upgrade()] : [])
   })
 
-const decoding = <A>(step: () => A): Effect.Effect<A, ActorArchiveError> =>
+export const decoding = <A>(step: () => A): Effect.Effect<A, ActorArchiveError> =>
   Effect.catchAllDefect(Effect.sync(step), (error) => error instanceof ActorArchiveError ? error : Effect.die(error))
 
 interface Target {
   readonly write: (page: Rows, how: "set" | "delete") => Effect.Effect<void, Failure>
-  readonly finish: Effect.Effect<void, Failure>
+  readonly finish: (notes: ReadonlyArray<Write<Uint8Array>>) => Effect.Effect<void, Failure>
 }
 
-/** Takes the partitions of an empty store, with at least the epochs of the source. */
+/** Takes the partitions of an empty store, with at least the epochs of the source, and gives it a new identity. */
 const begin = (store: ActorStoreService, epochs: ReadonlyArray<number>): Effect.Effect<Target, Failure> =>
   Effect.gen(function*() {
     if (epochs.length !== store.partitions) {
@@ -52,16 +80,18 @@ const begin = (store: ActorStoreService, epochs: ReadonlyArray<number>): Effect.
       return yield* new ActorArchiveError({ reason: "Partitions", detail })
     }
     let owners = yield* idle(store)
-    if (!owners.every(({ owner }) => isImporter(owner))) {
+    if (!owners.every(({ owner }) => isIncomplete(owner))) {
       yield* expectEmpty(store) // a store with data is refused before any change
       owners = yield* claim(store, owners, "")
       yield* expectEmpty(store) // a paused host may have written before the claim
     }
     const importer = importerOf(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
     owners = yield* claim(store, owners, importer)
+    const identity = yield* successorOf(identityIn(yield* viewOf(store)))
+    yield* persistently(store.coordinate([note(identityKey, identity)], []))
     const isBehind = (partition: number) => owners[partition]!.epoch < epochs[partition]!
     while (epochs.some((_, partition) => isBehind(partition))) owners = yield* claim(store, owners, importer, isBehind)
-    const target = targetOf(store, owners)
+    const target = targetOf(store, owners, identity)
     yield* Stream.runForEach(pagesOf(store), (page) => target.write(page, "delete"))
     return target
   })
@@ -80,7 +110,7 @@ const expectEmpty = (store: ActorStoreService): Effect.Effect<void, Failure> =>
     })
   )
 
-const targetOf = (store: ActorStoreService, owners: ReadonlyArray<Ownership>): Target => {
+const targetOf = (store: ActorStoreService, owners: ReadonlyArray<Ownership>, identity: number): Target => {
   let sequence = 0
   const noRoom = (detail: string) =>
     new ActorArchiveError({ reason: "NoRoom", detail: `${detail}; raise its limit, and run the import again` })
@@ -95,7 +125,7 @@ const targetOf = (store: ActorStoreService, owners: ReadonlyArray<Ownership>): T
         return yield* Effect.asVoid(persistently(store.coordinate(writes, [])))
       }
       const batch = { partition, epoch: owners[partition]?.epoch ?? 0, sequence: ++sequence, writes }
-      const [verdict] = yield* persistently(store.commit([batch]))
+      const [verdict] = yield* persistently(store.commit([batch], identity))
       if (verdict !== "Committed") return yield* verdict === "Full" ? noRoom("the store is full") : inUse
     })
 
@@ -121,5 +151,11 @@ const targetOf = (store: ActorStoreService, owners: ReadonlyArray<Ownership>): T
       yield* commit(page, writes)
     })
 
-  return { write, finish: Effect.asVoid(claim(store, owners, "")) }
+  const finish: Target["finish"] = (notes) =>
+    Effect.gen(function*() {
+      yield* Effect.flatMap(viewOf(store), expectOwners)
+      yield* claim(store, owners, "", undefined, notes)
+    })
+
+  return { write, finish }
 }

@@ -4,25 +4,30 @@
  *
  * A database goes back when a backup is restored, or an asynchronous standby is promoted. An owner would then write on
  * top of rows that are gone, or share its epoch with another node. So each view and each batch is compared with what
- * this node has seen. If the database lacks that, the partition gets a later epoch, whose owner reads the rows again.
+ * this node has seen. If the database lacks that, this node seals the store until an operator accepts the loss.
  *
  * @internal
  */
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { detailOf, refusalOf } from "../../../../postgres/refusal.js"
 import type { Runner, Statement } from "../../../../postgres/runner.js"
 import { prepared } from "../../../../postgres/runner.js"
-import type { Rows } from "../../../../postgres/sessions.js"
+import type { Rows, Sessions } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, printable, replicationBarrier, server } from "../../../../postgres/sql.js"
-import type { Batch, Claim, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
+import { isImporter, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
+import type { Batch, Claim, Ownership, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { checkCommit, checkCoordinate } from "../arguments.js"
+import { identityIn } from "../lineage.js"
 import { readsInPortions } from "../portions.js"
+import { bounded } from "../snapshots.js"
 import type { ActorStoreService, Page, Range } from "../types.js"
 import { ActorStoreError, afterAllKeys } from "../types.js"
 import { indexPlansOnly } from "./routines.js"
+import { repeatableRead } from "./transaction.js"
 
 const maxCommitBytes = 8_388_608
 
@@ -48,6 +53,8 @@ interface Seen {
   readonly epoch: number
   readonly owner: string
   sequence: number
+  /** Whether a commit has found that the database lacks this. */
+  isLost?: boolean
 }
 
 type Calls = Omit<ActorStoreService, "network" | "node">
@@ -57,6 +64,8 @@ interface Settings {
   readonly schema: string
   readonly timeoutMillis: number
   readonly now: () => number
+  /** Connections for a snapshot, which must take none from the commits. */
+  readonly apart?: Effect.Effect<Sessions, never, Scope.Scope>
 }
 
 /** A claim that names the epoch which it begins. */
@@ -70,7 +79,8 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const statements = statementsOf(identifier(schema))
   const run: Run = (statement, ...values) => Effect.mapError(runner.run(statement, ...values), failure)
   const waitMillis = Math.min(Math.ceil(timeoutMillis), 2 ** 31 - 1)
-  const seen: Array<Seen | undefined> = []
+  let seen: Array<Seen | undefined> = []
+  let identity: number | undefined
   const seenOf = ({ epoch, partition }: Batch<unknown>) =>
     seen[partition]?.epoch === epoch ? seen[partition] : undefined
 
@@ -79,60 +89,91 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
     changes: ReadonlyArray<Change>
   ): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
     Effect.gen(function*() {
-      const before = [...seen] // the answer of a later call may arrive first
+      const [before, expected] = [[...seen], identity] // the answer of a later call may arrive first
       const rows = writes.toSorted((a, b) => compare(a.table, b.table) || compare(a.key, b.key))
       const sorted = changes.toSorted((a, b) => a.partition - b.partition)
       const owners = sorted.map(({ owner }) => printable(owner))
       const claimed = [column(sorted, "partition"), column(sorted, "epoch"), owners, column(sorted, "next")]
       const [row] = yield* run(statements.coordinate, waitMillis, ...columnsOf(rows), ...claimed)
-      const [members, found] = JSON.parse(String(row?.["answer"])) as [Pairs<string>, Pairs<number>]
-      const lost = found.flatMap(([owner, epoch], partition) => {
-        if (epoch > (seen[partition]?.epoch ?? -1)) seen[partition] = { epoch, owner, sequence: 0 }
-        const known = before[partition]
-        return known === undefined || epoch > known.epoch || (epoch === known.epoch && owner === known.owner)
-          ? []
-          : [{ partition, epoch, owner: "", next: known.epoch + 1 }]
-      })
-      return lost.length > 0 ? yield* recover(lost) : {
-        members: members.map(([key, hex]) => [key, plain(Buffer.from(hex, "hex"))] as const),
-        partitions: found.map(([owner, epoch]) => ({ owner: JSON.parse(`"${owner}"`) as string, epoch }))
+      const view = viewOf(row)
+      const found = identityIn(view)
+      // an import or an accepted loss has begun another history
+      const isNew = expected === undefined || found > expected
+      const isLost = !isNew && (found < expected || view.partitions.some((one, i) => lacks(one, before[i])))
+      if (isLost && !view.partitions.every(({ owner }) => isImporter(owner))) return yield* seal(view, before)
+      if (isLost || found > (identity ?? -1)) [identity, seen] = [found, []]
+      for (const [partition, { epoch, owner }] of found === identity ? view.partitions.entries() : []) {
+        if (owner === rolledBack) continue // the newer data may come back
+        if (epoch > (seen[partition]?.epoch ?? -1)) seen[partition] = { epoch, owner: printable(owner), sequence: 0 }
       }
+      return view
     })
 
-  const recover = (lost: ReadonlyArray<Change>) =>
-    Effect.logError(
-      `durable actors: PostgreSQL has lost confirmed commits of the partitions ${
-        column(lost, "partition").join(", ")
-      }. ` +
-        "Their actors continue with the older rows. A backup was restored, or an asynchronous standby was promoted"
-    ).pipe(Effect.zipRight(change([], lost)))
+  /** All partitions are sealed, because the others may have received what a lost commit has sent. */
+  const seal = (view: View<Uint8Array>, known: typeof seen): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
+    Effect.gen(function*() {
+      yield* Effect.logError(
+        "durable actors: PostgreSQL has lost confirmed commits, so this node seals the store. " +
+          "A backup was restored, or an asynchronous standby was promoted"
+      )
+      for (const one of known) if (one !== undefined) one.isLost = true // until no host has a partition
+      const next = (epoch: number, partition: number) => Math.max(epoch, known[partition]?.epoch ?? 0) + 1
+      return yield* change(
+        [],
+        view.partitions.flatMap(({ epoch, owner }, partition) =>
+          isImporter(owner) ? [] : [{ partition, epoch, owner: rolledBack, next: next(epoch, partition) }]
+        )
+      )
+    })
 
-  const commit: Calls["commit"] = (batches) =>
-    Effect.flatMap(
-      Effect.suspend(() => run(statements.commit, waitMillis, ...argumentsOf(batches, batches.map(seenOf)))),
-      ([row]) => {
+  const commit: Calls["commit"] = (batches, expected = 0) =>
+    Effect.suspend(() => {
+      if (expected !== (identity ?? expected)) return Effect.succeed(batches.map((): Verdict => "Fenced"))
+      const known = batches.map(seenOf)
+      return Effect.flatMap(run(statements.commit, waitMillis, ...argumentsOf(batches, known)), ([row]) => {
         const codes = String(row?.["answer"])
-        const lost: Array<Change> = []
-        const verdicts = batches.map((batch, i): Verdict => {
-          const { epoch, partition, sequence, writes } = batch
-          if (codes[i] === "L") lost.push({ partition, epoch, owner: "", next: epoch + 1 })
+        const verdicts = batches.map(({ sequence, writes }, i): Verdict => {
+          const one = known[i]
+          if (one !== undefined && codes[i] === "L") one.isLost = true
           if (codes[i] !== "W" && codes[i] !== "S") return "Fenced"
-          const known = seenOf(batch)
-          if (known !== undefined && writes.length > 0) known.sequence = Math.max(known.sequence, sequence)
+          if (one !== undefined && writes.length > 0) one.sequence = Math.max(one.sequence, sequence)
           return "Committed"
         })
-        return lost.length > 0 ? Effect.as(recover(lost), verdicts) : Effect.succeed(verdicts)
-      }
-    )
+        return codes.includes("L") ? Effect.as(change([], []), verdicts) : Effect.succeed(verdicts)
+      })
+    })
 
   return {
     ...limits,
     coordinate: (writes, claims) =>
       checkCoordinate(limits, writes, claims) ?? change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 }))),
-    commit: (batches) => checkCommit(limits, batches) ?? commit(batches),
-    ...readsOf(run, statements, settings)
+    commit: (batches, expected) => checkCommit(limits, batches) ?? commit(batches, expected),
+    ...readsOf(run, statements, settings),
+    snapshot: bounded(() => snapshotOf(statements, settings))
   }
 }
+
+const lacks = ({ epoch, owner }: Ownership, known: Seen | undefined): boolean =>
+  known !== undefined &&
+  (known.isLost === true || epoch < known.epoch || (epoch === known.epoch && printable(owner) !== known.owner))
+
+const viewOf = (row: Rows[number] | undefined): View<Uint8Array> => {
+  const [members, partitions] = JSON.parse(String(row?.["answer"])) as [Pairs<string>, Pairs<number>]
+  return {
+    members: members.map(([key, hex]) => [key, plain(Buffer.from(hex, "hex"))] as const),
+    partitions: partitions.map(([owner, epoch]) => ({ owner: JSON.parse(`"${owner}"`) as string, epoch }))
+  }
+}
+
+/** A failed statement ends its snapshot. So it has more time than others, and is not prepared, which a proxy may forget. */
+const snapshotOf = (statements: ReturnType<typeof statementsOf>, settings: Settings) =>
+  Effect.gen(function*() {
+    const within = yield* Effect.mapError(repeatableRead(yield* settings.apart!, 4 * settings.timeoutMillis), failure)
+    const run: Run = (statement, ...values) => Effect.mapError(within(statement, ...values), failure)
+    const [row] = yield* run(statements.view)
+    const { scan } = readsOf(run, { ...statements, scan: { text: statements.scan.text } }, settings)
+    return { view: viewOf(row), scan }
+  })
 
 /** The arguments of `commit_batches`, after the first one. */
 const argumentsOf = (
@@ -279,6 +320,10 @@ const mixedScan = (schema: string, ranges: ReadonlyArray<Range>): Statement => {
 const statementsOf = (schema: string) => ({
   coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, NULL)`),
   commit: prepared(`CALL ${schema}.commit_batches(${parameters(14)}, NULL)`),
+  view: `SELECT standby, json_build_array(
+    ARRAY(SELECT json_build_array(key, encode(value, 'hex')) FROM ${schema}.members WHERE partition = 0 ORDER BY key),
+    ARRAY(SELECT json_build_array(owner, epoch) FROM ${schema}.partitions ORDER BY partition)
+  )::text AS answer FROM ${server}`,
   get: prepared(
     read("place, data", `${schema}.get_rows(${parameters(3)}) WITH ORDINALITY`, "place", "octet_length(data)", "$4")
   ),
