@@ -158,8 +158,13 @@ export interface ImportOptions {
  * @category import
  */
 export const importStream: {
-<E, R>(archive: Stream.Stream<Uint8Array, E, R>, options: ImportOptions): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
-<E, R>(archive: Stream.Stream<Uint8Array, E, R>): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
+  <E, R>(
+    archive: Stream.Stream<Uint8Array, E, R>,
+    options: ImportOptions
+  ): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
+  <E, R>(
+    archive: Stream.Stream<Uint8Array, E, R>
+  ): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
 } = <E, R>(archive: Stream.Stream<Uint8Array, E, R>, options: ImportOptions = {}) => {
   assertKnown("import", options, ["paused"])
   return Effect.flatMap(ActorStore, (store) => importInto(store, archive, options.paused === true))
@@ -179,6 +184,6 @@ export const importStream: {
  * @category import
  */
 export const importFile: {
-(path: string, options: ImportOptions): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
-(path: string): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
+  (path: string, options: ImportOptions): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
+  (path: string): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
 } = (path: string, options: ImportOptions = {}) => importStream(Files.read(path), options)

@@ -9,7 +9,7 @@ import * as Tracer from "effect/Tracer"
 import type { HostReport } from "../../contract/actors/data.js"
 import * as Fibers from "../../edition/Fibers.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
-import { isImporter } from "../../protocols/durable-actors/Imports.js"
+import { isImporter, obstacleOf } from "../../protocols/durable-actors/Imports.js"
 import type { Event } from "../../protocols/durable-actors/Types.js"
 import * as Durations from "../../time/Durations.js"
 import { Caller } from "./calls/Caller.js"
@@ -18,13 +18,13 @@ import { Carriers } from "./deploys/Carriers.js"
 import { isForeignRequest } from "./deploys/Conversions.js"
 import { Releases } from "./deploys/Releases.js"
 import { UnknownMessages } from "./deploys/UnknownMessages.js"
-import { type IncompatibleActor, Refused, unfinishedImport } from "./errors.js"
+import { type IncompatibleActor, Refused } from "./errors.js"
 import { Hosting } from "./hosting/Hosting.js"
 import { type Figures, reporter } from "./metrics.js"
-import { peerMessage } from "./rows/records.js"
 import { Capacity } from "./runtime/Capacity.js"
 import { Driver, type Listener, lostAfterRounds } from "./runtime/Driver.js"
 import type { Environment } from "./runtime/Environment.js"
+import { Lineage, markedCodec } from "./runtime/Lineage.js"
 import { Membership } from "./runtime/Membership.js"
 import { Reads } from "./runtime/Reads.js"
 import { Scheduler } from "./runtime/Scheduler.js"
@@ -167,7 +167,8 @@ class Parts implements Node, Listener {
       scheduler.setPaused(false)
       this.hosting.pullBackReminders()
     }
-    if (routes.some(({ owner }) => isImporter(owner))) tasks.warn("import", unfinishedImport)
+    const held = routes.find(({ owner }) => isImporter(owner))
+    if (held !== undefined) tasks.warn("import", obstacleOf(held.owner))
     else if (routes.every(({ owner }) => owner !== "")) Deferred.unsafeDone(this.readiness, Exit.void)
   }
 
@@ -312,7 +313,8 @@ export const make = (
       isStale: (key) => isForeignRequest(types, key)
     })
     const capacity = new Capacity(store, tasks, settings.lostAfter)
-    const shared = { settings, store, tasks, reads, membership, capacity }
+    const lineage: Lineage = new Lineage(tasks, (detail) => parts.onDisplaced(detail))
+    const shared = { lineage, settings, store, tasks, reads, membership, capacity }
     const driver: Driver = new Driver(shared, () => parts, {
       isHost,
       incarnation: Math.abs(incarnation),
@@ -345,14 +347,17 @@ export const make = (
       unique: () => `${driver.state.session}.${(serial++).toString(36)}`
     }
     const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())
-    driver.endpoint = yield* store.network.join({
+    const endpoint = yield* store.network.join({
       node: store.node,
       channel: "durable-actors",
-      codec: peerMessage.codec,
+      codec: markedCodec,
       onDisplaced: parts.onDisplaced,
       equalLimits: isHost ? equalLimitsOf(options) : {},
-      receive: (from, message) => parts.isStarted && !tasks.isStopped && driver.receive(from, message)
+      receive: lineage.filtering((from, message) =>
+        parts.isStarted && !tasks.isStopped && driver.receive(from, message)
+      )
     })
+    driver.endpoint = lineage.marking(endpoint)
     yield* Effect.addFinalizer(() => parts.stop(isHost))
     env.ticker.start()
     parts.start(isHost)

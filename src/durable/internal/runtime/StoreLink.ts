@@ -11,6 +11,7 @@ import {
 import type { Settings } from "../settings.js"
 import type { ActorStoreService } from "../stores/types.js"
 import type { Capacity } from "./Capacity.js"
+import type { Lineage } from "./Lineage.js"
 import type { Membership } from "./Membership.js"
 import { allRows, type Reads } from "./Reads.js"
 import type { Tasks } from "./Tasks.js"
@@ -22,6 +23,7 @@ export interface Dependencies {
   readonly tasks: Tasks
   readonly reads: Reads
   readonly capacity: Capacity
+  readonly lineage: Lineage
   readonly membership: Membership
   readonly settings: Settings
 }
@@ -143,9 +145,9 @@ export class StoreLink {
       if (exit._tag === "Failure") {
         this.roundBeganAt = -Infinity
         reads.report(exit.cause)
-      } else if (round === latest && routes.some(({ epoch }, i) => exit.value.partitions[i]!.epoch < epoch)) {
-        tasks.warn("older", "the store has lost data that this node has seen; restore them, or restart all nodes")
-      } else if (round === latest) client.reply({ _tag: "View", round, view: membership.observe(exit.value, since) })
+      } else if (round === latest && this.env.lineage.admits(exit.value, routes)) {
+        client.reply({ _tag: "View", round, view: membership.observe(exit.value, since) })
+      }
       client.onRoundEnd()
     })
   }
@@ -157,7 +159,7 @@ export class StoreLink {
     this.commits++
     this.runningCommits++
     for (const batch of batches) this.runningBatches.add(batch)
-    tasks.run(store.commit(batches), (exit) => {
+    tasks.run(store.commit(batches, this.env.lineage.identity), (exit) => {
       const millis = tasks.now() - beganAt
       this.runningCommits--
       for (const batch of batches) this.runningBatches.delete(batch)
