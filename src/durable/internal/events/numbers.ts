@@ -9,10 +9,10 @@ export type Offsets = ReadonlyArray<readonly [place: number, offset: number]> | 
 export const numberAt = (offsets: Offsets, place: number): number =>
   place + (offsets?.findLast(([first]) => first <= place)?.[1] ?? 0)
 
-/** Returns `Infinity` for a number that was skipped. */
+/** Returns `Infinity` for a number that was skipped, unless it is the one before an event. */
 export const placeOf = (offsets: Offsets, number: number): number => {
-  const place = number - (offsets?.findLast(([first, offset]) => first + offset <= number)?.[1] ?? 0)
-  return numberAt(offsets, place) === number ? place : Infinity
+  const place = number - (offsets?.findLast(([first, offset]) => first + offset <= number + 1)?.[1] ?? 0)
+  return numberAt(offsets, place) === number || numberAt(offsets, place + 1) === number + 1 ? place : Infinity
 }
 
 /** Returns the offsets of an actor that publishes at this place. */
