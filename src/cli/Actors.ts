@@ -1,5 +1,6 @@
 /** `synod actors ACTION` operates the durable actors of an application. It needs none of the application's code. */
 import * as Changes from "./internal/actors/changes.js"
+import * as Members from "./internal/actors/members.js"
 import * as Reads from "./internal/actors/reads.js"
 import { withActions } from "./internal/arguments/actions.js"
 
@@ -18,6 +19,10 @@ const actions = {
   discard: Changes.discard,
   "set-state": Changes.setState,
   purge: Changes.purge,
+  members: Members.list,
+  "add-member": Members.add,
+  "remove-member": Members.remove,
+  "replace-member": Members.replace,
   "resume-store": Changes.resumeStore
 }
 

@@ -14,11 +14,14 @@ import { makeMemory } from "./internal/stores/memory.js"
 import { memoryMachine, tablesOf } from "./internal/stores/memoryMachine.js"
 import { partitionsOf } from "./internal/stores/options.js"
 import { makeRemote } from "./internal/stores/remote.js"
+import * as Replicas from "./internal/stores/replicas.js"
 import { makeReplicated } from "./internal/stores/replicated.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
 
 /** @since 0.3.0 */
 export { ActorStore, ActorStoreError } from "./internal/stores/types.js"
+/** @since 0.4.0 */
+export { type Member, MemberChangeFailed } from "./internal/stores/replicas.js"
 
 /**
  * @since 0.3.0
@@ -139,3 +142,50 @@ export const layerRemote = (
   { node, replicas }: RemoteOptions
 ): Layer.Layer<ActorStore, ActorStoreError | Network.NetworkJoinError, Network.Network> =>
   Layer.scoped(ActorStore, makeRemote(node, replicas))
+
+/**
+ * Lists the nodes that have a replica of the store. Without a majority, this node lists those that it knows. The list is
+ * empty at a node without a replica, as on PostgreSQL.
+ *
+ * @since 0.4.0
+ * @category members
+ */
+export const members: Effect.Effect<ReadonlyArray<Replicas.Member>, ActorStoreError, ActorStore> = Effect.flatMap(
+  ActorStore,
+  Replicas.list
+)
+
+/**
+ * Adds a node to the store, and to each other machine that runs on the same `Consensus` at this node. The node votes
+ * when it has caught up. Returns false if it was a member already.
+ *
+ * @since 0.4.0
+ * @category members
+ */
+export const addMember = (node: string): Effect.Effect<boolean, Replicas.MemberChangeFailed, ActorStore> =>
+  Effect.flatMap(ActorStore, (store) => Replicas.add(store, node))
+
+/**
+ * Removes a node from the same machines, whether it runs or not. Returns false if it was no member. The change is refused
+ * unless a majority of the remaining voters answers. `force` skips that check, and the store then waits until they run.
+ *
+ * @since 0.4.0
+ * @category members
+ */
+export const removeMember = (
+  node: string,
+  options?: { readonly force?: boolean | undefined }
+): Effect.Effect<boolean, Replicas.MemberChangeFailed, ActorStore> =>
+  Effect.flatMap(ActorStore, (store) => Replicas.remove(store, node, options?.force === true))
+
+/**
+ * Adds the node `by`, waits up to 20 seconds until it votes, and then removes `node`. Returns false if both were done.
+ *
+ * @since 0.4.0
+ * @category members
+ */
+export const replaceMember = (
+  node: string,
+  by: string
+): Effect.Effect<boolean, Replicas.MemberChangeFailed, ActorStore> =>
+  Effect.flatMap(ActorStore, (store) => Replicas.replace(store, node, by))

@@ -14,6 +14,7 @@ import { isNodeId } from "../core/NodeId.js"
 import { repeatsField } from "../http/json.js"
 import { formatAddress, isLoopback, parseAddress } from "../input/address.js"
 import { BadInput } from "../input/BadInput.js"
+import { isBlank, loopbackSecret, parsePeers, type PemFiles, pemFilesOf } from "../input/peers.js"
 import type { Address } from "../network/Network.js"
 
 /** The algorithms that a node can run. */
@@ -23,7 +24,7 @@ export const algorithms = ["raft", "multi-paxos", "pbft"] as const
 export const stores = ["memory", "disk"] as const
 
 /** A complete configuration. */
-export interface NodeConfig {
+export interface NodeConfig extends PemFiles {
   readonly cluster: string
   readonly id: NodeId
   readonly listen: Address
@@ -42,12 +43,6 @@ export interface NodeConfig {
   /** The file with the tokens of the clients, or its content. */
   readonly tokensFile?: string | undefined
   readonly tokens?: string | undefined
-  /** The PEM files for HTTPS. With `clientCaFile`, clients need a certificate. */
-  readonly tls?:
-    | { readonly certFile: string; readonly keyFile: string; readonly clientCaFile?: string | undefined }
-    | undefined
-  /** The PEM files for TLS between the members. */
-  readonly memberTls?: { readonly certFile: string; readonly keyFile: string; readonly caFile: string } | undefined
   /** Whether clients without tokens and certificates are meant to reach the HTTP side from elsewhere. */
   readonly openHttp: boolean
   readonly electionTimeoutMillis: number
@@ -181,7 +176,9 @@ export const complete = (
     if (listen.port === 0) {
       yield* refuse(`${origin("listen")}: port 0 is not possible, because the other members must know the port`)
     }
-    const peers = yield* members(origin("peers"), given.peers ?? content.peers)
+    const listed = given.peers ?? content.peers
+    const peers = listed === undefined ? "--peers is missing" : parsePeers(origin("peers"), listed)
+    if (typeof peers === "string") return yield* refuse(peers)
     if (!Object.hasOwn(peers, id)) {
       const named = Object.keys(peers).join(", ")
       yield* refuse(`${origin("peers")} does not name the node itself: ${JSON.stringify(id)} is not among ${named}`)
@@ -212,11 +209,12 @@ export const complete = (
       ? yield* keysOf(file?.name ?? "--config", content, id, Object.keys(peers))
       : undefined
     const secret = yield* secretOf(file, environment, [listen, ...Object.values(peers)])
-    const { memberTls, tls } = yield* certificatesOf(file?.name, content)
+    const files = pemFilesOf(content)
+    if (typeof files === "string") return yield* refuse(`${file?.name}: ${files}`)
     const { openHttp = false, tlsClientCaFile, tokensFile } = content
     const tokens = environment["SYNOD_TOKENS"]
     const isChecked = tokens !== undefined || tokensFile !== undefined || tlsClientCaFile !== undefined
-    if (tls !== undefined && !isChecked && !openHttp && !isLoopback(http)) {
+    if (files.tls !== undefined && !isChecked && !openHttp && !isLoopback(http)) {
       yield* refuse(
         `${file?.name}: tokensFile (or SYNOD_TOKENS) is missing: anybody who can reach ${formatAddress(http)} could ` +
           `write; set it, or tlsClientCaFile, or "openHttp": true`
@@ -236,8 +234,7 @@ export const complete = (
       secret,
       tokensFile,
       tokens,
-      tls,
-      memberTls,
+      ...files,
       openHttp: openHttp || isChecked || isLoopback(http),
       ...yield* timesOf(file?.name, content),
       timeoutMillis: content.timeoutMillis ?? 5_000,
@@ -279,7 +276,7 @@ const secretOf = (
   Effect.gen(function*() {
     const fromEnvironment = environment["SYNOD_SECRET"]
     const secret = fromEnvironment ?? file?.content.secret
-    if (secret !== undefined && /^[\s\0]*$/.test(secret)) {
+    if (secret !== undefined && isBlank(secret)) {
       const source = fromEnvironment === undefined ? `${file?.name}: secret` : "SYNOD_SECRET"
       yield* refuse(
         `${source} is empty: set the secret that all members share, or remove it if all are on loopback`
@@ -290,30 +287,7 @@ const secretOf = (
         "SYNOD_SECRET (or \"secret\" in --config) is missing: it is required unless all members are on loopback"
       )
     }
-    return secret ?? "loopback"
-  })
-
-/** Returns the certificates for clients, and those for the other members. */
-const certificatesOf = (
-  name: string | undefined,
-  content: ConfigFile
-): Effect.Effect<Pick<NodeConfig, "memberTls" | "tls">, BadInput> =>
-  Effect.gen(function*() {
-    const { tlsCertFile, tlsClientCaFile, tlsKeyFile } = content
-    const tls = tlsCertFile === undefined || tlsKeyFile === undefined
-      ? undefined
-      : { certFile: tlsCertFile, keyFile: tlsKeyFile, clientCaFile: tlsClientCaFile }
-    if (tls === undefined && (tlsCertFile ?? tlsKeyFile ?? tlsClientCaFile) !== undefined) {
-      yield* refuse(`${name}: TLS needs both tlsCertFile and tlsKeyFile`)
-    }
-    const { memberCaFile, memberCertFile, memberKeyFile } = content
-    const memberTls = memberCertFile === undefined || memberKeyFile === undefined || memberCaFile === undefined
-      ? undefined
-      : { certFile: memberCertFile, keyFile: memberKeyFile, caFile: memberCaFile }
-    if (memberTls === undefined && (memberCertFile ?? memberKeyFile ?? memberCaFile) !== undefined) {
-      yield* refuse(`${name}: TLS between members needs memberCertFile, memberKeyFile and memberCaFile`)
-    }
-    return { memberTls, tls }
+    return secret ?? loopbackSecret
   })
 
 /** Returns the keys of a member that does not trust the others. */
@@ -359,34 +333,3 @@ const isKey = (read: (pem: string) => KeyObject, pem: string): boolean => {
 }
 
 const refuse = (message: string): Effect.Effect<never, BadInput> => Effect.fail(new BadInput({ message }))
-
-/** Returns the members by id, from `a=host:port,b=host:port` or from the record of a file. */
-const members = (
-  origin: string,
-  given: string | { readonly [node: string]: string } | undefined
-): Effect.Effect<{ readonly [node: string]: Address }, BadInput> => {
-  if (given === undefined) return refuse("--peers is missing")
-  const peers = new Map<string, Address>()
-  const holders = new Map<string, string>()
-  for (const [id, text] of typeof given === "string" ? given.split(",").map(pair) : Object.entries(given)) {
-    const address = parseAddress(text)
-    if (!isNodeId(id) || address === undefined || address.port === 0) {
-      return refuse(`${origin} takes id=host:port,id=host:port,..., got ${JSON.stringify(`${id}=${text}`)}`)
-    }
-    if (peers.has(id)) return refuse(`${origin} names ${JSON.stringify(id)} twice`)
-    const holder = holders.get(formatAddress(address))
-    if (holder !== undefined) return refuse(`${origin} gives ${holder} and ${id} the same address, ${text}`)
-    peers.set(id, address)
-    holders.set(formatAddress(address), id)
-  }
-  return peers.size > maxMembers
-    ? refuse(`${origin} names ${peers.size} members, and at most ${maxMembers} make a cluster`)
-    : Effect.succeed(Object.fromEntries(peers))
-}
-
-const maxMembers = 31
-
-const pair = (text: string): readonly [string, string] => {
-  const equals = text.indexOf("=")
-  return equals < 0 ? [text, ""] : [text.slice(0, equals), text.slice(equals + 1)]
-}

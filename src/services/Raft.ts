@@ -31,6 +31,7 @@ import type { Storage } from "../storage/Storage.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import type { RaftSettings } from "./internal/replica/algorithms/raftReplica.js"
 import { raft } from "./internal/replica/algorithms/raftReplica.js"
+import { listing } from "./internal/replica/members/machines.js"
 import { replicate } from "./internal/replica/replica.js"
 import type { ReplicaOptions } from "./ReplicaOptions.js"
 import { decide } from "./ReplicaOptions.js"
@@ -94,14 +95,15 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
   const settings = settingsOf(options)
   return Layer.effect(
     Consensus,
-    Effect.map(Effect.context<ActorSystem.ActorSystem | Network | Storage>(), (context) => ({
-      algorithm: "raft",
-      replicate: (machine) =>
-        Effect.mapInputContext(
-          replicate(settings, machine, (capacity) => raft(settings, machine, capacity)),
-          (scope) => Context.merge(context, scope)
-        )
-    }))
+    Effect.map(Effect.context<ActorSystem.ActorSystem | Network | Storage>(), (context) =>
+      listing({
+        algorithm: "raft",
+        replicate: (machine) =>
+          Effect.mapInputContext(
+            replicate(settings, machine, (capacity) => raft(settings, machine, capacity)),
+            (scope) => Context.merge(context, scope)
+          )
+      }))
   ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
 }
 

@@ -138,6 +138,12 @@ export interface Status {
   readonly incarnation: number
   /** Why the node cannot serve, as a sentence. Absent while it knows a leader and has its state. */
   readonly problem?: string | undefined
+  /**
+   * Set if the node has stopped because its disk is full.
+   *
+   * @internal
+   */
+  readonly isDiskFull?: true | undefined
   /** The version of the machine that is in force at this node. Absent while the node restarts. */
   readonly version?: number | undefined
   /** The latest version that this node knows, if it is not in force yet. */

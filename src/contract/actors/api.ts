@@ -1,6 +1,7 @@
 /** The routes for the operators of durable actors. The HttpApi, its access rules and the command derive from this table. */
 import * as Schema from "effect/Schema"
 import { ActorPage, Answer, DeadLetterPage, Description, Overview, RowPage } from "./data.js"
+import { Members } from "./members.js"
 
 const { Array: List, Boolean: Flag, optional, String: Text, Struct } = Schema
 
@@ -71,6 +72,10 @@ export const routes = {
   describe: read("/api/describe", "An actor, and all that it waits for", actor, Description),
   rows: read("/api/rows", "The rows of a collection", { ...actor, collection: Text, ...page }, RowPage),
   deadLetters: read("/api/dead-letters", "The dead letters of all actors", page, DeadLetterPage),
+  members: read("/api/members", "The nodes with a replica of the store", {}, Members),
+  addMember: admin("/api/members/add", "Adds a replica", { node: Text }, Changed),
+  removeMember: admin("/api/members/remove", "Removes a replica", { node: Text, force: optional(Flag) }, Changed),
+  replaceMember: admin("/api/members/replace", "Replaces a replica by a new one", { node: Text, by: Text }, Changed),
   ask: write("/api/ask", "Sends a message", { ...actor, tag: Text, json: Text, key: optional(Text) }, Answer),
   setState: write("/api/set-state", "Replaces a state", { ...actor, json: Text, revision: Text }, Changed),
   purge: write("/api/purge", "Erases all rows of an actor", actor, Changed),

@@ -1,6 +1,7 @@
 import type { Config as Plain, Wrap as PlainWrap } from "effect/Config"
 
 export * from "effect/Config"
+export { String as string } from "effect/Config"
 
 export type Config<A> = Plain<A>
 

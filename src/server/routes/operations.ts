@@ -12,6 +12,8 @@ import type { KeySnapshot } from "../../services/internal/key-value/snapshot.js"
 import { snapshotAfter, snapshotOf } from "../../services/internal/key-value/snapshot.js"
 import type { HasTail } from "../../services/internal/replica/logTail.js"
 import { readTail } from "../../services/internal/replica/logTail.js"
+import * as Changes from "../../services/internal/replica/members/changes.js"
+import type { Removal } from "../../services/internal/replica/members/removal.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import { AdministrationRefused } from "../../services/ReplicatedStateMachine.js"
@@ -19,7 +21,6 @@ import { turn } from "../../time/EventLoop.js"
 import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
 import { failure, notExecuted } from "../http/refusals.js"
-import type { Removal } from "../removal.js"
 
 interface Options {
   readonly cluster?: string | undefined
@@ -34,30 +35,18 @@ export const memberRoutes = ({ algorithm, removal, store: { replica } }: Options
       .handle("add", ({ path: { node }, urlParams: { role, ...options } }) =>
         Effect.gen(function*() {
           if (algorithm === "pbft") return yield* refusal(new AdministrationRefused({ reason: "Unsupported" }))
-          const existed = yield* isMember(replica, node)
-          const promote = role !== "learner"
-          // a voter would lose its vote until it is promoted again
-          const { members } = yield* replica.status
-          if (promote && members.some((one) => one.node === node && one.role === "voter")) {
-            // this member may not have heard of its removal yet
-            yield* Effect.mapError(replica.read(() => undefined, options), notExecuted)
-            if (yield* isMember(replica, node)) return new Api.Added({ node, existed })
-          }
-          const change = { _tag: "AddLearner", id: NodeId.make(node), promote } as const
-          yield* Effect.mapError(replica.changeMembership([change], options), refusal)
+          const existed = yield* Effect.mapError(
+            Changes.add(replica, NodeId.make(node), role !== "learner", options),
+            refusal
+          )
           return new Api.Added({ node, existed })
         }))
       .handle("remove", ({ path: { node }, urlParams }) =>
         Effect.gen(function*() {
-          if (!(yield* isMember(replica, node))) {
-            // this member may not have heard of the last change yet
-            yield* Effect.mapError(replica.read(() => undefined, urlParams), notExecuted)
-            if (!(yield* isMember(replica, node))) return new Api.Removed({ node, existed: false })
-          }
-          const change = { _tag: "Remove", id: NodeId.make(node) } as const
-          yield* Effect.mapError(replica.changeMembership([change], urlParams), refusal)
-          if (removal !== undefined) yield* removal.announce(change.id)
-          return new Api.Removed({ node, existed: true })
+          const id = NodeId.make(node)
+          const existed = yield* Effect.mapError(Changes.remove(replica, id, urlParams), refusal)
+          if (existed && removal !== undefined) yield* removal.announce(id)
+          return new Api.Removed({ node, existed })
         }))
       .handle("transfer", ({ urlParams: { to, ...options } }) =>
         Effect.gen(function*() {
@@ -68,9 +57,6 @@ export const memberRoutes = ({ algorithm, removal, store: { replica } }: Options
           const { leader = null, term } = yield* replica.status
           return new Api.Transferred({ leader, term })
         })))
-
-const isMember = (replica: KeyValueService["replica"], node: string): Effect.Effect<boolean> =>
-  Effect.map(replica.status, ({ members }) => members.some((member) => member.node === node))
 
 const refusal = (error: AdministrationRefused | Unavailable | OutcomeUnknown) =>
   error._tag === "AdministrationRefused"

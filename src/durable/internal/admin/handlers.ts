@@ -9,6 +9,7 @@ import type { OperationRefused, QueryRefused, Refused, StepFailed } from "../err
 import { healthOf } from "../hosts/health.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
+import * as Replicas from "../stores/replicas.js"
 import type { ActorStoreError } from "../stores/types.js"
 import type { Client, Handlers } from "./app.js"
 import { openApi } from "./httpApi.js"
@@ -46,6 +47,25 @@ const write = Effect.mapError(failureOf("OutcomeUnknown"))
 const change = (effect: Effect.Effect<boolean | void, Problem>) =>
   Effect.map(write(effect), (result) => ({ changed: result !== false }))
 
+const memberFailures = {
+  Invalid: "BadRequest",
+  Refused: "Conflict",
+  Unavailable: "Unavailable",
+  Incomplete: "OutcomeUnknown"
+} as const
+
+const ofMembers = (
+  { token }: Client,
+  verb: string,
+  input: object,
+  effect: Effect.Effect<boolean, Replicas.MemberChangeFailed>
+) =>
+  Effect.logInfo(`durable actors: ${token.name} asks to ${verb} a member: ${JSON.stringify(input)}`).pipe(
+    Effect.zipRight(effect),
+    Effect.map((changed) => ({ changed })),
+    Effect.mapError(({ message, reason }): Failure => ({ _tag: memberFailures[reason], message }))
+  )
+
 export const handlersOf = (node: Node): Effect.Effect<Handlers, never, Scope> =>
   Effect.map(makeScrape(node), (scrape): Handlers => {
     const as = ({ token }: Client) => operatorOf(node, token.name)
@@ -67,6 +87,12 @@ export const handlersOf = (node: Node): Effect.Effect<Handlers, never, Scope> =>
       describe: (input, client) => read(as(client).describe(input)),
       rows: (input, client) => read(as(client).rows(input)),
       deadLetters: (input, client) => read(as(client).deadLetters(input)),
+      members: () => Effect.map(read(Replicas.list(node.env.store)), (members) => ({ members })),
+      addMember: (input, client) => ofMembers(client, "add", input, Replicas.add(node.env.store, input.node)),
+      removeMember: (input, client) =>
+        ofMembers(client, "remove", input, Replicas.remove(node.env.store, input.node, input.force === true)),
+      replaceMember: (input, client) =>
+        ofMembers(client, "replace", input, Replicas.replace(node.env.store, input.node, input.by)),
       ask: (input, client) => write(as(client).ask(input)),
       setState: (input, client) => change(as(client).setState(input)),
       purge: (input, client) => change(as(client).purge(input)),

@@ -5,20 +5,22 @@ import type * as Scope from "effect/Scope"
 import { Network } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
-import type { Replica, StartError } from "../../../services/ReplicatedStateMachine.js"
+import type { Listing } from "../../../services/internal/replica/members/machines.js"
+import * as Removal from "../../../services/internal/replica/members/removal.js"
+import { RemovalNotice } from "../../../services/internal/replica/status/removalNotice.js"
+import { Consensus, type Replica, type StartError } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { checkPartitions, checkRecorded, defaultPartitions } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
-import { partitionsOf, type ReadonlyRows } from "./machine.js"
+import { machineName, partitionsOf, type ReadonlyRows } from "./machine.js"
+import { type Reopening, reopening } from "./reopening.js"
+import type { Replicas, ReplicatedStore } from "./replicas.js"
 import { serve } from "./server.js"
 import { failure, local, serviceOf } from "./service.js"
 import { ActorStoreError, type ActorStoreService, type Usage } from "./types.js"
 import { type Gauge, withUsage } from "./usage.js"
 
-type StoreReplica<S extends ReadonlyRows = ReadonlyRows> = Pick<
-  Replica<S, Command, Result>,
-  "propose" | "read" | "status"
->
+type StoreReplica<S extends ReadonlyRows = ReadonlyRows> = Reopening<S, Command, Result>
 
 /**
  * How long a node that does not know the number of partitions waits for a leader. It then starts with its own number,
@@ -28,14 +30,17 @@ const startMillis = 2_000
 
 /** A store that `maxStateBytes` limits has `tablesOf`. */
 export const makeReplicated = <S extends ReadonlyRows, R>(
-  start: Effect.Effect<StoreReplica<S>, StartError, R>,
+  start: Effect.Effect<Replica<S, Command, Result>, StartError, R>,
   wished: number | undefined,
   tablesOf?: (rows: S, partitions: number) => Usage["tables"]
-): Effect.Effect<ActorStoreService, ActorStoreError | StartError, Network | R | Scope.Scope> =>
+): Effect.Effect<ReplicatedStore, ActorStoreError | StartError, Consensus | Network | R | Scope.Scope> =>
   Effect.gen(function*() {
     yield* checkPartitions(wished) ?? Effect.void
     const network = yield* Network
-    const replica = yield* start
+    const { machines }: Listing = yield* Consensus
+    let removal: Removal.Removal | undefined
+    const replica = yield* reopening(Effect.provideService(start, RemovalNotice, () => removal?.()))
+    if (machines !== undefined) removal = yield* Removal.follow(replica, network, `${machineName}/removal`)
     const { commandBytes, node } = yield* identify(replica)
     const record = recordedIn(replica, wished ?? defaultPartitions)
     const recorded = Option.getOrUndefined(
@@ -54,7 +59,12 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
       ? unchecked
       : after(Effect.flatMap(record, (found) => checkRecorded(partitions, found) ?? Effect.void), unchecked)
     yield* serve(store)
-    return store
+    const replicas: Replicas = {
+      status: replica.status,
+      machines: () => [[machineName, replica], ...[...machines ?? []].filter(([name]) => name !== machineName)],
+      removal
+    }
+    return Object.assign(store, { replicas })
   })
 
 /** A follower may get the answer to a commit before it applies that commit. The read waits until it has. */

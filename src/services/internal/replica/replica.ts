@@ -50,7 +50,7 @@ import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import { make as makeKeeper } from "./snapshot/snapshots.js"
 import { Changes } from "./status/changes.js"
 import { StatusLog } from "./status/logMessages.js"
-import { haltOf } from "./status/obstacle.js"
+import { type Halt, haltStatusOf } from "./status/obstacle.js"
 import { Readiness } from "./status/Readiness.js"
 import { RemovalNotice } from "./status/removalNotice.js"
 import { StatusSource } from "./status/status.js"
@@ -166,12 +166,12 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
 /** When the node has ended, notes why, and runs `finish` without interruption. */
 const afterEnd = <R>(
   end: Effect.Effect<{ readonly reason: Reason }>,
-  statusSource: { halt: string | undefined },
+  statusSource: { halt: Halt | undefined },
   finish: () => Effect.Effect<void, never, R>
 ) =>
   Effect.forkScoped(Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(restore(end), ({ reason }) => {
-      statusSource.halt = haltOf(reason)
+      statusSource.halt = haltStatusOf(reason)
       return finish()
     })
   ))

@@ -10,6 +10,7 @@ import * as Runtime from "effect/Runtime"
 import * as Scope from "effect/Scope"
 import { Dispatcher } from "../../../../actor/Dispatcher.js"
 import type { NodeId } from "../../../../core/NodeId.js"
+import { SimulatedNode } from "../../../../durable/internal/actor-node/simulated.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { Network } from "../../../../network/Network.js"
 import type * as DiskFaults from "../../../../storage/DiskFaults.js"
@@ -135,7 +136,9 @@ export class Machine {
     this.startedAt = this.now
     this.defects.isDiskFaulty = this.isDiskFailing || this.damage !== undefined
     const process = this.disk.user = simulation.spawn(this.name, this.clock)
-    const own = Context.make(Network, wires.networkOf(process)).pipe(
+    const network = wires.networkOf(process)
+    const own = Context.make(Network, network).pipe(
+      Context.add(SimulatedNode, { name: this.name, network, storage: this.disk.storage }),
       Context.add(Storage, this.disk.storage),
       Context.add(Dispatcher, simulation.turnsOf(process))
     )

@@ -9,6 +9,7 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import * as Quorum from "../../../../core/Quorum.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
+import { StorageFailed } from "../../../../storage/StorageError.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
 
 /** What a node waits for before it takes part. */
@@ -88,3 +89,15 @@ export const haltOf = (reason: Reason): string | undefined => {
   const error = errors.find((error) => error instanceof Error)
   return `the node has stopped: ${error?.message ?? Cause.pretty(reason.cause)}`
 }
+
+export const isDiskFull = (error: unknown): boolean =>
+  error instanceof StorageFailed && (error.code === "ENOSPC" || error.code === "EDQUOT")
+
+export type Halt = Pick<Status, "isDiskFull" | "problem">
+
+/** Returns what the status says of such a stop. */
+export const haltStatusOf = (reason: Reason): Halt | undefined =>
+  reason._tag !== "Failed" ? undefined : {
+    problem: haltOf(reason),
+    ...[...Cause.defects(reason.cause), ...Cause.failures(reason.cause)].some(isDiskFull) && { isDiskFull: true }
+  }

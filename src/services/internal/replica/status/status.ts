@@ -8,7 +8,7 @@ import type { Status } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Settings } from "../algorithm.js"
 import type { Host } from "../host.js"
 import { introduced } from "../upgrade/status.js"
-import { obstacleOf, whileConnected } from "./obstacle.js"
+import { type Halt, obstacleOf, whileConnected } from "./obstacle.js"
 import type { Readiness } from "./Readiness.js"
 
 /** The parts of a status that only a running node has. */
@@ -20,7 +20,7 @@ type Details = Pick<
 export class StatusSource<P extends Vocabulary & { readonly state: { readonly applied: number } }> {
   isStopped = false
   /** Why the node stopped without a request. */
-  halt: string | undefined
+  halt: Halt | undefined
 
   constructor(
     private readonly settings: Pick<Settings, "node" | "nodes">,
@@ -51,9 +51,10 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
       members: introduced(known.members, settings.node, algorithm.layout, links),
       // the progress of a peer changes only with its answers
       peers: known.peers.map((peer) => links?.reachable(peer.node) === false ? { ...peer, mode: "probe" } : peer),
-      problem: halt ?? (this.isStopped ? undefined : this.removal() ?? problem) ??
+      problem: (this.isStopped ? undefined : this.removal() ?? problem) ??
         obstacleOf(known, waiting, links, algorithm.quorum, algorithm.hasNodeList) ??
         this.readiness.problem(known, detailed?.catchUp, state !== undefined && algorithm.lacksState?.(state)),
+      ...halt,
       ...detailed
     }
   }

@@ -13,17 +13,18 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import type { NodeId } from "../core/NodeId.js"
-import * as Codec from "../network/Codec.js"
-import type { NetworkService } from "../network/Network.js"
-import type { KeyValueService } from "../services/KeyValue.js"
-import type { Status } from "../services/ReplicatedStateMachine.js"
+import type { NodeId } from "../../../../core/NodeId.js"
+import * as Codec from "../../../../network/Codec.js"
+import type { NetworkService } from "../../../../network/Network.js"
+import type { Status } from "../../../ReplicatedStateMachine.js"
+import type { Administered } from "./changes.js"
 
 export interface Removal {
   /** Returns a sentence for the operator while this member knows that it was removed. */
   (): string | undefined
   /** Tells a node that this member has removed it, before that node misses its leader. */
   readonly announce: (removed: NodeId) => Effect.Effect<void>
+  readonly isConnected: (node: NodeId) => boolean
 }
 
 const Message = Schema.Literal("question", "member", "removed")
@@ -36,15 +37,16 @@ const roleIn = ({ members }: Status, id: NodeId) => members.find(({ node }) => n
 
 /** Asks and answers until the Scope closes. */
 export const follow = (
-  replica: Pick<KeyValueService["replica"], "read" | "status">,
-  network: NetworkService
+  replica: Pick<Administered, "read" | "status">,
+  network: NetworkService,
+  channel = "synod/removal"
 ): Effect.Effect<Removal, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { node } = yield* replica.status
     const inbox = yield* Queue.sliding<readonly [NodeId, typeof Message.Type]>(64)
     const endpoint = yield* Effect.orDie(network.join({ // the network hosts this node, and the channel is free
       node,
-      channel: "synod/removal",
+      channel,
       codec: Codec.fromSchema(Message),
       receive: (from, message) => void Queue.unsafeOffer(inbox, [from, message])
     }))
@@ -69,6 +71,7 @@ export const follow = (
     })
     const ask = Effect.gen(function*() {
       const status = yield* replica.status
+      if (status.role === "restarting" || status.role === "stopped") return // it lists the nodes of its options
       const { commitIndex, leader, members, term } = status
       const role = roleIn(status, node)
       if (leader !== undefined && commitIndex > (removedAt ?? Infinity)) removedAt = undefined // it was added again
@@ -86,5 +89,8 @@ export const follow = (
       removed === node ? Effect.flatMap(replica.status, learn) : Effect.sync(() => {
         if (endpoint.peer?.(removed)?.declaration !== undefined) endpoint.send(removed, "removed")
       })
-    return Object.assign(() => removedAt === undefined ? undefined : sentence, { announce })
+    return Object.assign(() => removedAt === undefined ? undefined : sentence, {
+      announce,
+      isConnected: (other: NodeId) => endpoint.reachable(other)
+    })
   })

@@ -1,0 +1,13 @@
+/** The members of a replicated store of durable actors. */
+import * as Schema from "effect/Schema"
+
+const Member = Schema.Struct({
+  node: Schema.String,
+  role: Schema.Literal("voter", "learner", "leaving"),
+  isLeader: Schema.Boolean,
+  isConnected: Schema.NullOr(Schema.Boolean),
+  lag: Schema.NullOr(Schema.Number),
+  differsIn: Schema.Array(Schema.String)
+})
+
+export const Members = Schema.Struct({ members: Schema.Array(Member) })

@@ -1,0 +1,210 @@
+/** Decides from its settings what a node is. A setting that would have no effect is refused, and so is a partial set. */
+import * as Redacted from "effect/Redacted"
+import { isNodeId } from "../../../core/NodeId.js"
+import { isLoopback, parseAddress } from "../../../input/address.js"
+import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../../input/peers.js"
+import type { Address } from "../../../network/Network.js"
+import { checkPartitions } from "../stores/arguments.js"
+import {
+  InvalidSettings,
+  type Name,
+  names,
+  prerequisites,
+  type Settings,
+  variableOf,
+  type Variables
+} from "./settings.js"
+
+export interface Plan {
+  readonly id: string
+  readonly cluster: string
+  readonly partitions: number | undefined
+  readonly store:
+    | { readonly _tag: "Single"; readonly data: string }
+    | { readonly _tag: "Raft"; readonly data: string; readonly nodes: ReadonlyArray<string>; readonly joins: boolean }
+    | { readonly _tag: "Postgres"; readonly url: Redacted.Redacted<string>; readonly schema: string | undefined }
+  /** Without it the node opens no port for other nodes. */
+  readonly tcp?:
+    | Pick<PemFiles, "memberTls"> & { readonly listen: Address; readonly peers: Peers; readonly secret: string }
+    | undefined
+  readonly http?:
+    | Pick<PemFiles, "tls"> & {
+      readonly address: Address
+      readonly tokens: string | undefined
+      readonly tokensFile: string | undefined
+    }
+    | undefined
+}
+
+/** `freshName` is the name of a host on PostgreSQL that has none. A simulated node has its name, and no addresses. */
+export type Place = { readonly freshName: string } | { readonly simulated: string }
+
+/** The settings as texts, and what is wrong with them. */
+class Given {
+  readonly problems: Array<string> = []
+  readonly texts: { [name in Name]?: string } = {}
+
+  constructor(readonly options: Settings, variables: Variables) {
+    for (const name of names) {
+      const value = options[name] ?? variables[variableOf(name)]
+      if (value === undefined) continue
+      const text = String(Redacted.isRedacted(value) ? Redacted.value(value) : value)
+      if (isBlank(text)) this.refuse(`${this.name(name)} is empty: give it a value, or remove it`)
+      if (name !== "join" || text !== "false") this.texts[name] = text
+    }
+    const known = names.map(variableOf)
+    const unknown = Object.keys(variables).filter((variable) => !known.includes(variable))
+    if (unknown.length > 0) this.refuse(`there is no setting ${unknown.join(" or ")}; a node reads ${known.join(", ")}`)
+  }
+
+  readonly name = (name: Name): string => this.options[name] === undefined ? variableOf(name) : `the option ${name}`
+
+  refuse(problem: string): undefined {
+    this.problems.push(problem)
+  }
+
+  expect(name: Name, form: string, isValid: (text: string) => boolean): void {
+    const text = this.texts[name]
+    if (text !== undefined && !isValid(text)) {
+      this.refuse(`${this.name(name)} takes ${form}, got ${JSON.stringify(text)}`)
+    }
+  }
+
+  address(name: Name): Address | undefined {
+    this.expect(name, "host:port", (text) => parseAddress(text) !== undefined)
+    return parseAddress(this.texts[name] ?? "")
+  }
+
+  parsed<A extends object>(result: A | string): A | undefined {
+    return typeof result === "string" ? this.refuse(result) : result
+  }
+}
+
+/** An option overrides its variable. */
+export const planOf = (options: Settings, variables: Variables, place: Place): Plan | InvalidSettings => {
+  const given = new Given(options, variables)
+  const { problems, texts } = given
+  if (problems.length > 0) return new InvalidSettings({ problems })
+  checkEach(given)
+  const { memberTls, tls } = given.parsed(pemFilesOf(texts, given.name)) ?? {}
+  const role = "simulated" in place
+    ? simulated(given, place.simulated)
+    : texts.postgresUrl !== undefined
+    ? onPostgres(given, texts.postgresUrl, texts.id ?? place.freshName)
+    : texts.peers !== undefined
+    ? onRaft(given)
+    : single(given, texts.id ?? "a")
+  const http = "simulated" in place ? undefined : httpOf(given, tls)
+  return role === undefined || problems.length > 0 ? new InvalidSettings({ problems }) : {
+    ...role,
+    cluster: texts.cluster ?? "synod",
+    partitions: texts.partitions === undefined ? undefined : Number(texts.partitions),
+    tcp: role.tcp && { ...role.tcp, memberTls },
+    http
+  }
+}
+
+const conflicts = [["postgresUrl", "peers"], ["postgresUrl", "data"], ["tokens", "tokensFile"]] as const
+
+const checkEach = (given: Given): void => {
+  const has = (name: Name): boolean => given.texts[name] !== undefined
+  for (const name of names.filter(has)) {
+    const needed = prerequisites[name]
+    if (needed.length === 0 || needed.some(has)) continue
+    given.refuse(`${given.name(name)} is set, but ${needed.map(given.name).join(" or ")} is missing`)
+  }
+  for (const both of conflicts) {
+    if (both.every(has)) given.refuse(`${both.map(given.name).join(" and ")} exclude each other: remove one`)
+  }
+  given.expect("id", "1 to 255 printable characters", isNodeId)
+  given.expect("cluster", "1 to 255 characters", (text) => text.length <= 255)
+  given.expect("join", "true or false", (text) => text === "true")
+  given.expect("partitions", "an integer from 1 to 1024", (text) => checkPartitions(Number(text)) === undefined)
+  given.expect("postgresSchema", "1 to 63 bytes", (text) => new TextEncoder().encode(text).length <= 63)
+}
+
+type Role = Pick<Plan, "id" | "store" | "tcp">
+
+const folderOf = ({ texts }: Given): string => texts.data ?? "data"
+
+const single = (given: Given, id: string): Role => ({ id, store: { _tag: "Single", data: folderOf(given) } })
+
+const isList = (peers: Settings["peers"]): peers is ReadonlyArray<string> => Array.isArray(peers)
+
+const peersOf = (given: Given): Peers | undefined => {
+  const peers = given.options.peers ?? given.texts.peers ?? ""
+  if (isList(peers)) return given.refuse("the option peers needs addresses outside a simulation: { a: \"host:port\" }")
+  return given.parsed(parsePeers(given.name("peers"), typeof peers === "string" ? tight(peers) : peers))
+}
+
+/** A long list in YAML has spaces and line breaks. They would become a part of a name. */
+const tight = (list: string): string => list.split(",").map((entry) => entry.trim()).join()
+
+const member = (given: Given, id: string, nodes: ReadonlyArray<string>): Role | undefined => {
+  const joins = given.texts.join !== undefined
+  if (!nodes.includes(id)) {
+    return given.refuse(
+      `${given.name("peers")} lacks this node: ${JSON.stringify(id)} is not among ${nodes.join(", ")}`
+    )
+  }
+  if (joins && nodes.length === 1) given.refuse(`${given.name("peers")} names only ${id}: add the members to join`)
+  return { id, store: { _tag: "Raft", data: folderOf(given), nodes, joins } }
+}
+
+const simulated = (given: Given, id: string): Role | undefined => {
+  const { peers, postgresUrl } = given.options
+  if (postgresUrl !== undefined) {
+    return given.refuse("a simulation has no PostgreSQL: name its nodes in the option peers")
+  }
+  given.expect("id", `the name of the simulated node, ${JSON.stringify(id)}`, (text) => text === id)
+  if (peers === undefined) return single(given, id)
+  return member(given, id, isList(peers) ? peers : Object.keys(peersOf(given) ?? {}))
+}
+
+const onRaft = (given: Given): Role | undefined => {
+  const id = given.texts.id ?? given.refuse(`SYNOD_ID is missing: it says which of ${given.name("peers")} this node is`)
+  const [peers, listen] = [peersOf(given), given.address("listen")]
+  if (listen?.port === 0) given.refuse(`${given.name("listen")} has port 0, but the other members must know the port`)
+  const secret = secretOf(given, [listen ?? [], Object.values(peers ?? {})].flat())
+  if (id === undefined || peers === undefined) return undefined
+  const role = member(given, id, Object.keys(peers))
+  return role && { ...role, tcp: { listen: listen ?? listenerFor(peers[id]!), peers, secret } }
+}
+
+const onPostgres = (given: Given, url: string, id: string): Role => {
+  // the text may have a password
+  if (!/^postgres(ql)?:\/\//.test(url)) given.refuse(`${given.name("postgresUrl")} must begin with postgres://`)
+  const advertised = given.address("advertise")
+  given.expect("advertise", "an address that other nodes can reach", (text) => !/^(0\.0\.0\.0|\[::\]):/.test(text))
+  const listen = given.address("listen") ?? listenerFor(advertised ?? { host: "", port: 0 })
+  return {
+    id,
+    store: { _tag: "Postgres", url: Redacted.make(url), schema: given.texts.postgresSchema },
+    tcp: {
+      listen,
+      peers: advertised === undefined ? {} : { [id]: advertised },
+      secret: secretOf(given, [listen, advertised ?? listen])
+    }
+  }
+}
+
+/** The name under which others know a container may not resolve inside it. */
+const listenerFor = (own: Address): Address =>
+  isLoopback(own) ? own : { host: own.host.includes(":") ? "::" : "0.0.0.0", port: own.port }
+
+const secretOf = (given: Given, addresses: ReadonlyArray<Address>): string => {
+  const { secret } = given.texts
+  if (secret === undefined && !addresses.every(isLoopback)) {
+    given.refuse("SYNOD_SECRET is missing: all nodes share one, unless they listen on loopback")
+  }
+  return secret ?? loopbackSecret
+}
+
+const httpOf = (given: Given, tls: PemFiles["tls"]): Plan["http"] => {
+  const address = given.address("http")
+  const { tokens, tokensFile } = given.texts
+  if (address !== undefined && !isLoopback(address) && (tokens ?? tokensFile) === undefined) {
+    given.refuse(`SYNOD_TOKENS or SYNOD_TOKENS_FILE is missing: ${given.name("http")} is not on loopback`)
+  }
+  return address && { address, tls, tokens, tokensFile }
+}

@@ -1,0 +1,118 @@
+/** The settings of `ActorNode`. Each is an option, and a variable of Effect's `Config` with the same name. */
+import * as Config from "effect/Config"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import type * as Redacted from "effect/Redacted"
+import process from "node:process"
+
+type Secret = string | Redacted.Redacted<string>
+
+/**
+ * Where a node runs. An absent option comes from Effect's `Config`: `postgresUrl` is `SYNOD_POSTGRES_URL`.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface Settings {
+  /** The name of this node. Its data folder records it. Defaults to "a", and on PostgreSQL to a new name at each start. */
+  readonly id?: string | undefined
+  /** The data folder. Defaults to "data". */
+  readonly data?: string | undefined
+  /** Chooses Raft: the members with this node, as `a=host:port,b=host:port` or by name. A simulation needs only names. */
+  readonly peers?: string | { readonly [node: string]: string } | ReadonlyArray<string> | undefined
+  /** Whether a node with an empty folder joins the running `peers`, and never begins a cluster. Defaults to false. */
+  readonly join?: boolean | undefined
+  /** Chooses PostgreSQL. */
+  readonly postgresUrl?: Secret | undefined
+  /** Defaults to "synod_actors". */
+  readonly postgresSchema?: string | undefined
+  /** The secret that all nodes share. Only nodes on loopback need none. */
+  readonly secret?: Secret | undefined
+  /** The `host:port` to listen on for other nodes. Defaults to the port of `peers` or `advertise`, or to a free one. */
+  readonly listen?: string | undefined
+  /** On PostgreSQL, the `host:port` at which other nodes reach this one. Defaults to an address of the machine. */
+  readonly advertise?: string | undefined
+  /** Nodes and data of a cluster with another name are refused. Defaults to "synod". */
+  readonly cluster?: string | undefined
+  /** The number of partitions of a new store, from 1 to 1,024. Defaults to 64. */
+  readonly partitions?: number | undefined
+  /** The three PEM files for TLS between the nodes. */
+  readonly memberCertFile?: string | undefined
+  readonly memberKeyFile?: string | undefined
+  readonly memberCaFile?: string | undefined
+  /** The `host:port` of the probes, the metrics, the inspector and the API for operators. They are off without it. */
+  readonly http?: string | undefined
+  /** The file with the tokens of that API, or its content. */
+  readonly tokensFile?: string | undefined
+  readonly tokens?: Secret | undefined
+  /** The PEM files for HTTPS. With `tlsClientCaFile`, clients need a certificate. */
+  readonly tlsCertFile?: string | undefined
+  readonly tlsKeyFile?: string | undefined
+  readonly tlsClientCaFile?: string | undefined
+}
+
+/**
+ * The settings of a node are incomplete, or contradict each other or its data folder.
+ *
+ * @since 0.4.0
+ * @category errors
+ */
+export class InvalidSettings extends Data.TaggedError("InvalidSettings")<{ readonly problems: ReadonlyArray<string> }> {
+  override get message(): string {
+    return `the node cannot start:${this.problems.map((problem) => `\n- ${problem}`).join("")}`
+  }
+}
+
+export type Name = keyof Settings
+
+/** The settings that make sense only with another one, by the settings of which each needs one. */
+export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } = {
+  id: [],
+  data: [],
+  peers: [],
+  join: ["peers"],
+  postgresUrl: [],
+  postgresSchema: ["postgresUrl"],
+  secret: ["peers", "postgresUrl"],
+  listen: ["peers", "postgresUrl"],
+  advertise: ["postgresUrl"],
+  cluster: [],
+  partitions: [],
+  memberCertFile: ["peers", "postgresUrl"],
+  memberKeyFile: ["peers", "postgresUrl"],
+  memberCaFile: ["peers", "postgresUrl"],
+  http: [],
+  tokensFile: ["http"],
+  tokens: ["http"],
+  tlsCertFile: ["http"],
+  tlsKeyFile: ["http"],
+  tlsClientCaFile: ["http"]
+}
+
+export const names = Object.keys(prerequisites) as ReadonlyArray<Name>
+
+export const variableOf = (name: Name): string => `SYNOD_${name.replaceAll(/[A-Z]/g, "_$&").toUpperCase()}`
+
+export interface Variables {
+  readonly [variable: string]: string | undefined
+}
+
+/** The variables of the commands, of the simulator and of Synod's tests, and those that Kubernetes sets for a Service. */
+const foreign = [
+  /^SYNOD_(ACCEPT_DISK|DEMO|ENDPOINTS|TOKEN|SEEDS?|RECORD)$/,
+  /^SYNOD_(CHROMIUM|CORPORA|MAIN|PAGE|POSTGRES_BIN|SCALE|WRITE)$/,
+  /_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)/
+]
+
+/** `Config` cannot list its names, and on Effect 4 it hides an empty variable. So the environment shows both slips. */
+export const variables: Effect.Effect<Variables, InvalidSettings> = Effect.gen(function*() {
+  const known = names.map(variableOf)
+  const found: Record<string, string | undefined> = {}
+  for (const [name, value = ""] of Object.entries(process.env)) {
+    if (!/^SYNOD_/i.test(name) || foreign.some((pattern) => pattern.test(name))) continue
+    if (name.endsWith("_PORT") && /^(tcp|udp):/.test(value)) continue
+    if (!known.includes(name) || value === "") found[name] = ""
+  }
+  for (const name of known) found[name] = yield* Config.withDefault(Config.string(name), found[name])
+  return found
+}).pipe(Effect.mapError(({ message }) => new InvalidSettings({ problems: [message] })))

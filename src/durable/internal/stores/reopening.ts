@@ -1,0 +1,74 @@
+/**
+ * A replica ends when its disk is full, because it cannot know what was written. This one then starts again from its
+ * files, as a new process would, until the disk has room. Any other failure of a disk is final.
+ */
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import * as Sides from "../../../edition/Sides.js"
+import { type HasTail, readTail } from "../../../services/internal/replica/logTail.js"
+import { isDiskFull } from "../../../services/internal/replica/status/obstacle.js"
+import type { Replica, StartError } from "../../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
+
+export type Reopening<S, C, R> = Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status"> & HasTail<C>
+
+/** A start may read a large journal before its first write fails, so the pauses grow. */
+const firstMillis = 1_000
+const longestMillis = 8_000
+
+export const reopening = <S, C, R, Needs>(
+  start: Effect.Effect<Replica<S, C, R> & HasTail<C>, StartError, Needs>
+): Effect.Effect<Reopening<S, C, R>, StartError, Needs | Scope.Scope> =>
+  Effect.gen(function*() {
+    const lifetimes = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const open = Effect.flatMap(Scope.fork(lifetimes, ExecutionStrategy.sequential), (scope) => {
+      const close = Effect.uninterruptible(Scope.close(scope, Exit.void))
+      const started = Effect.tapError(Scope.extend(start, scope), () => close)
+      return Effect.map(started, (replica) => ({ close, replica, isCurrent: false }))
+    })
+    let present = { ...yield* open, isCurrent: true }
+    /** Why the replica cannot start again. */
+    let problem: string | undefined
+    const watch = Effect.gen(function*() {
+      for (;;) {
+        yield* Stream.runDrain(present.replica.statusChanges)
+        const ended = yield* present.replica.status
+        if (ended.isDiskFull !== true) return
+        yield* Effect.logError(`${ended.node}: the disk is full; the actor store continues when it has room again`)
+        yield* present.close
+        for (let millis = firstMillis;; millis = Math.min(2 * millis, longestMillis)) {
+          yield* Durations.sleep(millis)
+          const next = yield* Effect.either(open)
+          if (Either.isRight(next)) {
+            present = Sides.right(next)
+            break
+          }
+          if (isDiskFull(Sides.left(next))) continue
+          problem = `the node has stopped: ${Sides.left(next).message}`
+          return yield* Effect.logError(`${ended.node}: ${problem}`)
+        }
+        yield* Effect.logInfo(`${ended.node}: the actor store has opened its files again`)
+      }
+    })
+    yield* Effect.forkScoped(Effect.interruptible(watch))
+    return {
+      propose: (command, options) => Effect.suspend(() => present.replica.propose(command, options)),
+      read: (f, options) =>
+        Effect.suspend(() => {
+          const own = present
+          if (own.isCurrent || options?.level !== "sequential") return own.replica.read(f, options)
+          // a new replica does not know what the earlier one has shown
+          return Effect.zipRight(own.replica.read(() => own.isCurrent = true), own.replica.read(f, options))
+        }),
+      changeMembership: (changes, options) => Effect.suspend(() => present.replica.changeMembership(changes, options)),
+      status: Effect.map(
+        Effect.suspend(() => present.replica.status),
+        (status) => problem === undefined ? status : { ...status, problem, isDiskFull: undefined }
+      ),
+      ...present.replica[readTail] && { [readTail]: () => present.replica[readTail]!() }
+    }
+  })
