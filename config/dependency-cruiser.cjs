@@ -125,7 +125,8 @@ const shared = {
     "cli/internal/admin/",
     "lab/testing/internal/(states/|Globals)"
   ],
-  "durable/internal/": ["swarm/", "lab/testing/internal/Globals"],
+  "durable/internal/actor-node/simulated": ["lab/testing/"],
+  "durable/internal/(?!actor-node/simulated)": ["swarm/", "lab/testing/internal/Globals"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
@@ -246,7 +247,7 @@ module.exports = {
         "The index modules must load without the optional peer dependencies. Modules that need one are imported by path.",
       severity: "error",
       from: { path: "^src/[^/]+\\.ts$", pathNot: "^src/testing\\.ts$" },
-      to: { path: "(^|/)@effect/(cluster|sql|sql-pg)/", reachable: true }
+      to: { path: "(^|/)@effect/cluster/", reachable: true }
     },
     {
       name: "pure",

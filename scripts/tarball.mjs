@@ -182,7 +182,7 @@ const integrations = /(^|\/)(Postgres\w+|ActorEntity|Cluster\w+|testing|Vitest)$
 const bundleWithoutOptional = (specifiers) => {
   const contents = specifiers.map((specifier, at) => `export * as M${at} from "${specifier}"`).join("\n")
   const alias = Object.fromEntries(optional.map((name) => [name, "not-installed"]))
-  const external = ["effect", "@effect/platform", "@effect/platform-node"]
+  const external = Object.keys(manifest.peerDependencies).filter((name) => !optional.includes(name))
   bundled(contents, { platform: "node", alias, external, logLevel: "silent" })
 }
 

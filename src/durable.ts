@@ -18,6 +18,8 @@ export * as ActorArchive from "./durable/ActorArchive.js"
 /** @since 0.4.0 */
 export * as ActorChange from "./durable/ActorChange.js"
 /** @since 0.4.0 */
+export * as ActorNode from "./durable/ActorNode.js"
+/** @since 0.4.0 */
 export * as ActorStore from "./durable/ActorStore.js"
 /** @since 0.4.0 */
 export * as DurableActor from "./durable/DurableActor.js"

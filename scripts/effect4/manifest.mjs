@@ -21,6 +21,9 @@ const peers = Object.fromEntries([
 
 const { devDependencies: _tools, packageManager: _manager, scripts: _scripts, ...common } = manifest
 
+/** `ActorNode` needs these for its HTTP server and for PostgreSQL, so a plain install brings them. */
+const required = ["effect", "@effect/platform-node", "@effect/sql-pg"]
+
 export const edition = {
   ...common,
   name: `${manifest.name}-effect4`,
@@ -29,6 +32,6 @@ export const edition = {
   engines: { node: ">=22.19.0" },
   peerDependencies: peers,
   peerDependenciesMeta: Object.fromEntries(
-    Object.keys(peers).filter((name) => name !== "effect").map((name) => [name, { optional: true }])
+    Object.keys(peers).filter((name) => !required.includes(name)).map((name) => [name, { optional: true }])
   )
 }

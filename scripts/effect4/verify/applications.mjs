@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node
 import { join } from "node:path"
 import process from "node:process"
 import { ensureBuilt } from "../../build.mjs"
-import { manifest, root } from "../../package/manifest.mjs"
+import { root } from "../../package/manifest.mjs"
 import { home, readJson } from "../stage.mjs"
 import { run } from "./processes.mjs"
 
@@ -30,7 +30,7 @@ export const linked = (folder) => {
 /** An application on Effect 4. One command installs all its packages, and fails if their peers do not fit. */
 export const installed = async (folder, tarball) => {
   create(folder)
-  const tested = { ...readJson(join(home, "package.json")).devDependencies, lmdb: manifest.devDependencies.lmdb }
+  const tested = readJson(join(home, "package.json")).devDependencies
   const packages = Object.entries(tested).map(([name, version]) => `${name}@${version}`)
   const options = ["--strict-peer-deps", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"]
   await run("npm", ["install", tarball, ...packages, ...options], folder, process.env)
