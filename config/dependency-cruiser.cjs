@@ -48,6 +48,7 @@ const rooms = {
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
   contract: [...ground, "edition"],
   client: [...grounded, "contract"],
+  inspector: [...ground, "edition", "contract"],
   // the programs: the HTTP server of a node, the simulation of the whole system, the command line, and their input
   input: [...grounded, ...wired],
   http: [...served, "input"],
@@ -303,7 +304,7 @@ module.exports = {
       name: "declared",
       comment: "src may import only dependencies and peer dependencies, because users do not install devDependencies.",
       severity: "error",
-      from: { path: "^src/", pathNot: "^src/cli/" }, // the command line is bundled with its dependencies
+      from: { path: "^src/", pathNot: "^src/(cli|inspector)/" }, // these are bundled with their dependencies
       to: { dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"], dependencyTypesNot: ["npm", "npm-peer"] }
     },
     {

@@ -3,6 +3,7 @@ import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
+import { withInspector } from "./package/inspector.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const names = fs.readdirSync(`${root}/examples`).filter((file) => file.endsWith(".ts")).map((file) => file.slice(0, -3))
@@ -21,6 +22,7 @@ if (!names.includes(name)) {
     target: "node20",
     alias: { synod: "./src" },
     packages: "external",
+    plugins: [withInspector],
     logLevel: "error"
   })
   const { status } = spawnSync(process.execPath, ["--input-type=module", "-", ...process.argv.slice(3)], {

@@ -80,7 +80,8 @@ const main = () => {
     "CONTRIBUTING.md",
     "SECURITY.md",
     ...["benchmarks", "docs"].flatMap((folder) => below(folder, ".md")),
-    ...["benchmarks", "examples", "src", "test"].flatMap((folder) => below(folder, ".ts"))
+    ...["benchmarks", "examples", "src", "test"].flatMap((folder) => below(folder, ".ts")),
+    ...below("src", ".tsx")
   ].filter((file) => !/^test.released.\w+.programs/.test(file)).toSorted()
   const list = `${root}scripts/wording.json`
   const allowed = JSON.parse(readFileSync(list, "utf8"))

@@ -8,6 +8,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { Plugin } from "vitest/config"
 import type { TestProject } from "vitest/node"
+import { bundleName, bundleSource } from "../scripts/package/inspector.mjs"
 
 const src = fileURLToPath(new URL("../src/", import.meta.url))
 const folder = fileURLToPath(new URL("../build/src/", import.meta.url))
@@ -40,6 +41,11 @@ const compile = (): void => {
       tsconfig,
       target: "es2022"
     })
+  }
+  const bundle = `${folder}${bundleName}.js`
+  const edited = Math.max(...namesIn(`${src}inspector`).map((name) => changedAt(`${src}inspector/${name}`)))
+  if (stale.includes(path.normalize(bundleName)) || changedAt(bundle) <= edited) {
+    fs.writeFileSync(bundle, bundleSource())
   }
   for (const name of namesIn(folder)) {
     const module = /^(.*)\.js(\.map)?$/.exec(name)?.[1]

@@ -15,7 +15,7 @@ export const home = join(root, "effect4")
 
 export const staged = join(home, "build")
 
-const folders = ["src", "test", "benchmarks"]
+const folders = ["src", "test", "benchmarks", "scripts/package"]
 const files = ["config/tsconfig.base.json", "config/vitest.config.e4.ts"]
 
 export const readJson = (file) => JSON.parse(readFileSync(file, "utf8"))

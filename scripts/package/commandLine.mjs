@@ -3,10 +3,12 @@
 // would have to install packages that only the command line uses. All files are in one folder, because worker threads
 // are started from files in the folder of the current file.
 import { build } from "esbuild"
-import { chmodSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { chmodSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { brotliCompressSync } from "node:zlib"
+import { withInspector } from "./inspector.mjs"
+import { licences } from "./licences.mjs"
 import { root } from "./manifest.mjs"
 
 const threads = [
@@ -37,19 +39,6 @@ const writeSwagger = async (folder) => {
   writeFileSync(join(folder, swagger), `${lines.join("\n")}\n`)
 }
 
-/** Returns the licences of the packages in a bundle, which must be distributed with their code. */
-const licences = (files) => {
-  const homes = files.map((file) => /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1])
-  return [...new Set(homes.filter((home) => home !== undefined))].toSorted().map((home) => {
-    const { author, license, name, version } = JSON.parse(readFileSync(join(root, home, "package.json"), "utf8"))
-    const file = readdirSync(join(root, home)).find((entry) => /^licen[cs]e/i.test(entry))
-    const text = file === undefined
-      ? `${license}${author === undefined ? "" : `, by ${author.name ?? author}`}\n`
-      : readFileSync(join(root, home, file), "utf8")
-    return `${name} ${version}\n\n${text}`
-  }).join(`\n${"-".repeat(80)}\n`)
-}
-
 const common = {
   absWorkingDir: root,
   tsconfig: "config/tsconfig.base.json",
@@ -72,6 +61,7 @@ export const writeCommandLine = async (target) => {
     minifyWhitespace: true,
     minifySyntax: true,
     metafile: true,
+    plugins: [withInspector],
     // two packages load other files from their own folders
     external: ["esbuild", "esbuild-wasm", "lmdb", `./${swagger}`],
     // CommonJS dependencies call `require`. The modules of a bundle share one scope, so this import has a name that
@@ -83,6 +73,6 @@ export const writeCommandLine = async (target) => {
   })
   await build({ ...common, entryPoints: [`src/cli/${workload}.ts`], outfile: join(folder, `${workload}.js`) })
   await writeSwagger(folder)
-  writeFileSync(join(folder, "LICENCES.txt"), licences(Object.keys(metafile.inputs)))
+  writeFileSync(join(folder, "LICENCES.txt"), licences(root, Object.keys(metafile.inputs)))
   chmodSync(join(folder, "main.js"), 0o755)
 }

@@ -8,6 +8,7 @@ import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
 import { rollup } from "rollup"
 import { columnIn, compact } from "./compact.mjs"
 import { checkFile, checkOf, withCheck } from "./editionCheck.mjs"
+import { bundleSource, isBundle } from "./inspector.mjs"
 import { root } from "./manifest.mjs"
 
 // `home` is the folder with src and dist
@@ -65,7 +66,7 @@ const plugin = (home) => ({
   resolveId: (path, importer) =>
     importer === undefined ? path : resolve(dirname(importer), path.replace(/\.js$/, ".ts")),
   load: async (id) => {
-    const { code, map } = await transform(readFileSync(id, "utf8"), {
+    const { code, map } = await transform(isBundle(id) ? bundleSource() : readFileSync(id, "utf8"), {
       loader: "ts",
       target: "node20",
       tsconfigRaw: { compilerOptions },

@@ -1,0 +1,42 @@
+import type { DeadLetterPage } from "../contract/actors/data.js"
+import * as changes from "./changes.js"
+import { useReading } from "./data/reading.js"
+import { ChangeButton } from "./parts/Change.js"
+import { Badge, Card, Empty, Heading } from "./parts/layout.js"
+import { Pages, Table } from "./parts/tables.js"
+import { ActorLink, Cause, Message, Time } from "./parts/values.js"
+
+export const DeadLettersView = ({ cursor }: { cursor: string | undefined }) => (
+  <>
+    <Heading title="Dead letters" text="Messages and jobs that get no further attempt. The oldest come first." />
+    <Card>
+      <Pages reading={useReading("deadLetters", { cursor })} empty={<Empty title="No dead letters" />}>
+        {(letters) => <DeadLetters letters={letters} />}
+      </Pages>
+    </Card>
+  </>
+)
+
+export const DeadLetters = ({ letters }: { letters: DeadLetterPage["items"] }) => (
+  <Table
+    rows={letters}
+    keyOf={({ key }) => key}
+    columns={[
+      ["Time", ({ time }) => <Time millis={time} />, "tight"],
+      ["Actor", ({ id, type }) => type === "" ? <Badge>unreadable</Badge> : <ActorLink type={type} id={id} />],
+      ["Message", ({ json, tag }) => <Message tag={tag} json={json} />],
+      ["Cause", ({ cause, count }) => (
+        <>
+          <Cause text={cause} />
+          {count > 1 && <Badge>{count} times</Badge>}
+        </>
+      )],
+      ["Actions", (letter) => (
+        <>
+          <ChangeButton {...changes.resend(letter)} />
+          <ChangeButton {...changes.discard("dead letter", letter, letter)} />
+        </>
+      ), "actions"]
+    ]}
+  />
+)

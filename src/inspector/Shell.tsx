@@ -1,0 +1,90 @@
+/** The header, the notices that concern each view, and the choice of the view. */
+import { useLayoutEffect, useRef } from "preact/hooks"
+import type { Output } from "../contract/actors/api.js"
+import type { Overview } from "../contract/actors/data.js"
+import { ActorView } from "./actor/ActorView.js"
+import { ActorsView } from "./actors/ActorsView.js"
+import * as changes from "./changes.js"
+import { useInspector } from "./data/context.js"
+import { useHistory } from "./data/history.js"
+import { useReading } from "./data/reading.js"
+import { linkTo, type Route, useRoute } from "./data/routes.js"
+import type { Sample } from "./data/samples.js"
+import { idText } from "./data/text.js"
+import { DeadLettersView } from "./DeadLetters.js"
+import { OverviewView } from "./overview/OverviewView.js"
+import { ChangeButton } from "./parts/Change.js"
+import { Badge, Brand, Empty, Notice } from "./parts/layout.js"
+import { Shortcuts, useShortcuts } from "./Shortcuts.js"
+
+const views = [["", "Overview"], ["actors", "Actors"], ["dead-letters", "Dead letters"]] as const
+
+export const Shell = ({ session, signOut }: { session: Output<"session"> | undefined; signOut: () => void }) => {
+  const { show } = useInspector()
+  const route = useRoute()
+  const reading = useReading("overview", {}, 2_000)
+  const health = useReading("health", {}).value
+  const samples = useHistory(reading)
+  const { error, value: overview } = reading
+  const main = useRef<HTMLElement>(null)
+  const section = route.view === "actor" ? "actors" : route.view
+  const title = route.view === "actor" ? idText(route.params["id"] ?? "") : views.find(([v]) => v === section)?.[1]
+  useShortcuts()
+  useLayoutEffect(() => {
+    document.title = `${title ?? "Not found"} · Synod`
+    if (!main.current?.contains(document.activeElement)) main.current?.focus()
+    scrollTo(0, 0)
+  }, [title])
+  return (
+    <>
+      <header class="top">
+        <Brand />
+        <nav class="tabs" aria-label="Views">
+          {views.map(([view, name]) => <a href={linkTo(view)} aria-current={view === section && "page"}>{name}</a>)}
+        </nav>
+        {error ? <Badge tone="bad">Offline</Badge> : overview && <Badge tone="good">Live from {overview.node}</Badge>}
+        {session?.canChange === false && <Badge>Read-only</Badge>}
+        <span class="quiet">{session?.name}</span>
+        <button class="plain" onClick={() => show(<Shortcuts />)}>Shortcuts</button>
+        <button class="plain" onClick={signOut}>Sign out</button>
+      </header>
+      <main ref={main} tabIndex={-1} class={error && "stale"}>
+        {error && <Notice tone="bad" title="Reconnecting">{error} {overview && "You see its last answer."}</Notice>}
+        {overview?.problem && <Notice tone="bad" title="The store is unavailable">{overview.problem}</Notice>}
+        {health?.problems.map((text) => (
+          <Notice
+            tone={health.isReady ? "warn" : "bad"}
+            title={health.isReady ? "This node has a problem" : "This node is not ready"}
+          >
+            {text}
+          </Notice>
+        ))}
+        {overview?.isPaused && (
+          <Notice tone="warn" title="Jobs and reminders are paused" action={<ChangeButton {...changes.resumeStore} />}>
+            The store was restored from a backup.
+          </Notice>
+        )}
+        {overview ? <View {...route} overview={overview} samples={samples} /> : !error && <Empty title="Loading…" />}
+      </main>
+    </>
+  )
+}
+
+const View = ({ overview, params, samples, view }: Route & { overview: Overview; samples: ReadonlyArray<Sample> }) => {
+  switch (view) {
+    case "":
+      return <OverviewView overview={overview} samples={samples} />
+    case "actors":
+      return <ActorsView types={overview.types} params={params} />
+    case "actor":
+      return <ActorView types={overview.types} params={params} />
+    case "dead-letters":
+      return <DeadLettersView cursor={params["cursor"]} />
+    default:
+      return (
+        <Empty title="This page does not exist">
+          <a href={linkTo("")}>Go to the overview</a>
+        </Empty>
+      )
+  }
+}

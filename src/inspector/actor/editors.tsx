@@ -1,0 +1,65 @@
+/** The dialogs in which an operator writes JSON. The node checks it with the Schemas of the application. */
+import { useRef, useState } from "preact/hooks"
+import type { Answer, Description } from "../../contract/actors/data.js"
+import type { Address } from "../data/api.js"
+import { useInspector } from "../data/context.js"
+import { indented } from "../data/text.js"
+import { Dialog } from "../parts/Dialog.js"
+import { Field, type Fields, options, verbatim } from "../parts/forms.js"
+import { Badge } from "../parts/layout.js"
+import { ActorName, Json } from "../parts/values.js"
+
+export const EditState = ({ actor: { id, revision, state, type } }: { actor: Description }) => {
+  const { api } = useInspector()
+  const submit = async ({ json = "" }: Fields) => {
+    await api.change("setState", { type, id, json, revision })
+    return "The state was replaced."
+  }
+  return (
+    <Dialog title="Edit the state" verb="Replace the state" isDestructive submit={submit}>
+      <div class="subject">
+        <ActorName type={type} id={id} />
+      </div>
+      <Field label="State as JSON">
+        <textarea {...verbatim} name="json" rows={12} required defaultValue={indented(state ?? "")} />
+      </Field>
+      <p class="quiet">
+        No handler runs. The node refuses the edit if the state changes meanwhile, so pause a busy actor first.
+      </p>
+    </Dialog>
+  )
+}
+
+const newKey = () => `inspector-${crypto.getRandomValues(new BigUint64Array(2)).join("-")}`
+
+/** A message keeps its key until it has an answer, so a second attempt after an error takes effect at most once. */
+export const SendMessage = ({ id, messages, type }: Address & { messages: ReadonlyArray<string> }) => {
+  const { api } = useInspector()
+  const key = useRef<string>(null)
+  const [answer, setAnswer] = useState<Answer | null>(null)
+  const submit = async ({ json = "", tag = "" }: Fields) => {
+    setAnswer(null)
+    setAnswer(await api.change("ask", { type, id, tag, json, key: key.current ??= newKey() }))
+    key.current = null
+    return undefined
+  }
+  return (
+    <Dialog title="Send a message" verb={answer ? "Send another" : "Send"} submit={submit}>
+      <div class="subject">
+        <ActorName type={type} id={id} />
+      </div>
+      <Field label="Message">
+        <select name="tag" required>{options(messages)}</select>
+      </Field>
+      <Field label="Fields as JSON">
+        <textarea {...verbatim} name="json" rows={5} required defaultValue="{}" />
+      </Field>
+      {answer && (
+        <output class="subject">
+          <Badge tone={answer.outcome === "succeeded" ? "good" : "warn"}>{answer.outcome}</Badge>
+          {answer.json !== null && <Json json={answer.json} isIndented />}
+        </output>
+      )}
+    </Dialog>
+  )
+}

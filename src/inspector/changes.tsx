@@ -1,0 +1,101 @@
+/** The changes that need only a confirmation, each with its consequences. */
+import type { Address } from "./data/api.js"
+import type { Change } from "./parts/Change.js"
+import { ActorName, Json } from "./parts/values.js"
+
+interface Stored {
+  readonly key: string
+  readonly tag: string
+  readonly json: string | null
+}
+
+const nameOf = ({ id, type }: Address) => <ActorName type={type} id={id} />
+
+const messageOf = (actor: Address, { json, tag }: Stored) => (
+  <>
+    <p>{nameOf(actor)} · {tag}</p>
+    <Json json={json} isIndented />
+  </>
+)
+
+/** The call names the step, so it never interrupts a later one. */
+export const interrupt = ({ id, type }: Address, step: { id: string; description: string }): Change => ({
+  verb: "Interrupt",
+  title: "Interrupt this step?",
+  subject: step.description,
+  text: "The step counts as crashed, and the state stays as it was. A stored message runs again, or becomes a dead " +
+    "letter. To hold it, pause the actor first.",
+  isDestructive: true,
+  call: (api) => api.change("interrupt", { type, id, step: step.id }),
+  done: "The step was interrupted.",
+  needless: "The step had already ended."
+})
+
+export const pause = ({ id, type }: Address): Change => ({
+  verb: "Pause",
+  title: "Pause this actor?",
+  subject: nameOf({ type, id }),
+  text: "It refuses calls until you resume it. Its stored messages and its jobs wait. A running step continues.",
+  call: (api) => api.change("pause", { type, id }),
+  done: "The actor is paused."
+})
+
+export const resume = ({ id, type }: Address): Change => ({
+  verb: "Resume",
+  title: "Resume this actor?",
+  subject: nameOf({ type, id }),
+  text: "It takes calls again, and handles what has waited.",
+  call: (api) => api.change("resume", { type, id }),
+  done: "The actor runs again."
+})
+
+export const purge = ({ id, type }: Address): Change => ({
+  verb: "Purge",
+  title: "Erase this actor?",
+  subject: nameOf({ type, id }),
+  text: "A purge erases its state, collections, keys, jobs, reminders, events and dead letters. You cannot undo it.",
+  isDestructive: true,
+  word: /^[!-~]{1,40}$/.test(id) ? id : "purge",
+  call: (api) => api.change("purge", { type, id }),
+  done: "The actor was erased."
+})
+
+export const discard = (noun: string, actor: Address, stored: Stored): Change => ({
+  verb: "Discard",
+  title: `Discard this ${noun}?`,
+  subject: messageOf(actor, stored),
+  text: "The store deletes it, and does not undo the step that has created it. You cannot get it back.",
+  isDestructive: true,
+  call: (api) => api.change("discard", { key: stored.key }),
+  done: `The ${noun} was discarded.`,
+  needless: `The ${noun} was already gone.`
+})
+
+export const resend = (letter: Address & Stored): Change => ({
+  verb: "Resend",
+  title: "Resend this dead letter?",
+  subject: messageOf(letter, letter),
+  text: "It runs again. If its cause remains, it becomes a new dead letter.",
+  call: (api) => api.change("retry", { key: letter.key }),
+  done: "The dead letter was resent.",
+  needless: "The dead letter was already gone."
+})
+
+export const retry = (actor: Address, job: Stored): Change => ({
+  verb: "Retry",
+  title: "Retry this job now?",
+  subject: messageOf(actor, job),
+  text: "Its next attempt begins without the remaining delay.",
+  call: (api) => api.change("retry", { key: job.key }),
+  done: "The job runs again.",
+  needless: "The job had already ended."
+})
+
+export const resumeStore: Change = {
+  verb: "Resume all",
+  title: "Resume all jobs and reminders?",
+  text: "Jobs and reminders that ran after the backup run again. You cannot pause the store a second time.",
+  isDestructive: true,
+  call: (api) => api.change("resumeStore", {}),
+  done: "Jobs and reminders run again."
+}

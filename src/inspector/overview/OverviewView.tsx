@@ -1,0 +1,66 @@
+import type { Overview } from "../../contract/actors/data.js"
+import { type Sample, sum } from "../data/samples.js"
+import { counted, duration, number } from "../data/text.js"
+import { Heading } from "../parts/layout.js"
+import { Chart } from "./Chart.js"
+import { Hosts, Partitions } from "./Hosts.js"
+import { Attention, Busiest } from "./Notable.js"
+import { Replicas } from "./Replicas.js"
+
+export const OverviewView = ({ overview, samples }: { overview: Overview; samples: ReadonlyArray<Sample> }) => {
+  const { hosts } = overview
+  const reports = hosts.flatMap(({ report }) => report ?? [])
+  const total = (name: string, noun: string) => counted(sum(reports.map(({ figures }) => figures[name] ?? 0)), noun)
+  const facts = [
+    counted(hosts.length, "host"),
+    `${total("awake", "actor")} awake`,
+    `${total("sends", "send")} and ${total("jobs", "job")} unfinished`
+  ]
+  return (
+    <>
+      <Heading title="Overview" text={facts.join(" · ")} />
+      <div class="thirds">
+        <Chart
+          title="Rate"
+          unit="per second"
+          samples={samples}
+          format={number}
+          least={1}
+          lines={[["steps", "steps", "--c0"], ["commits", "commits", "--c1"]]}
+        />
+        <Chart
+          title="Latency"
+          samples={samples}
+          format={duration}
+          least={0.001}
+          lines={[["callMedian", "call p50", "--c0"], ["callTail", "call p99", "--c2"], [
+            "stepTail",
+            "step p99",
+            "--c1"
+          ]]}
+        />
+        <Chart
+          title="Errors"
+          unit="per second"
+          samples={samples}
+          format={number}
+          least={1}
+          lines={[["crashes", "crashes", "--bad"], ["failedCalls", "failed calls", "--c2"], [
+            "jobFailures",
+            "failed jobs",
+            "--c3"
+          ]]}
+        />
+      </div>
+      <div class="thirds wide-first">
+        <Attention reports={reports} silent={hosts.filter(({ problem }) => problem !== null).length} />
+        <Busiest reports={reports} />
+      </div>
+      <div class="thirds wide-first">
+        <Hosts hosts={hosts} />
+        <Partitions {...overview} />
+      </div>
+      <Replicas />
+    </>
+  )
+}

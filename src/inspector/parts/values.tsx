@@ -1,0 +1,66 @@
+/** The values of the application. */
+import { useMemo } from "preact/hooks"
+import type { Address } from "../data/api.js"
+import { linkTo } from "../data/routes.js"
+import { dateTime, idText, tokensOf, visible } from "../data/text.js"
+
+const lineLength = 120
+
+/** More elements would slow the page down, so a larger value has no colours. */
+const maxColouredTokens = 5_000
+
+export const ActorName = ({ id, type }: Address) => (
+  <>
+    <span class="quiet">{visible(type)} /</span> <bdi class="id">{idText(id)}</bdi>
+  </>
+)
+
+export const ActorLink = ({ id, type }: Address) => (
+  <a class="actor" href={linkTo("actor", { type, id })}>
+    <ActorName type={type} id={id} />
+  </a>
+)
+
+export const Time = ({ millis }: { millis: number }) => <time class="quiet">{dateTime(millis)}</time>
+
+const coloured = (json: string, isIndented: boolean) => {
+  const tokens = tokensOf(json, isIndented)
+  return tokens.length > maxColouredTokens
+    ? tokens.map(({ text }) => text).join("")
+    : tokens.map(({ kind, text }) => <span class={kind}>{text}</span>)
+}
+
+/** In a line, a long value shows its beginning, and opens on request. */
+export const Json = ({ isIndented = false, json }: { json: string | null; isIndented?: boolean }) =>
+  useMemo(() => {
+    if (json === null) return <p class="quiet">Too large or unreadable</p>
+    if (isIndented) return <pre class="json">{coloured(json, true)}</pre>
+    const line = <code class="json">{coloured(json.slice(0, lineLength), false)}</code>
+    return json.length <= lineLength ? line : (
+      <details>
+        <summary>{line} …</summary>
+        <pre class="json">{coloured(json, true)}</pre>
+      </details>
+    )
+  }, [json, isIndented])
+
+export const Message = ({ json, tag }: { tag: string; json: string | null }) => (
+  <>
+    <p class="id">{tag}</p>
+    <Json json={json} />
+  </>
+)
+
+/** Shows the first line of an error. The rest opens on request. */
+export const Cause = ({ text }: { text: string }) => {
+  const lines = text.split("\n").map(visible)
+  const first = lines[0]!.slice(0, 2 * lineLength)
+  return lines.length === 1 && first === lines[0]
+    ? <p>{first}</p>
+    : (
+      <details>
+        <summary>{first}</summary>
+        <pre>{lines.join("\n")}</pre>
+      </details>
+    )
+}
