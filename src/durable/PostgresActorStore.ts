@@ -39,7 +39,8 @@ import * as NodeId from "../core/NodeId.js"
 import * as Sides from "../edition/Sides.js"
 import { configured } from "../network/internal/config.js"
 import { Network } from "../network/Network.js"
-import { driverOf, sharing } from "../postgres/driver.js"
+import { layerClient } from "../postgres/connect.js"
+import { checkClient, driverOf, sharing } from "../postgres/driver.js"
 import { Runner } from "../postgres/runner.js"
 import { checkedSchema } from "../postgres/schema.js"
 import { sessionsOf } from "../postgres/sessions.js"
@@ -156,10 +157,7 @@ export const layerConnect = (
   connection: PgClients.PgClientConfig,
   options: Options
 ): Layer.Layer<ActorStore, ActorStoreError, Network> =>
-  Layer.provide(
-    layer(options),
-    Layer.mapError(PgClients.layer({ connectTimeout: "5 seconds", ...connection }), failure)
-  )
+  Layer.provide(layer(options), Layer.mapError(layerClient(connection), failure))
 
 /**
  * `layerConnect` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -203,6 +201,7 @@ export const migrate = (
 ): Effect.Effect<void, ActorStoreError, PgClient> => {
   const { partitions, schema } = checked(options, "sql")
   return Effect.gen(function*() {
+    yield* Effect.mapError(checkClient(yield* PgClient), failure)
     const client = (yield* PgClient).withoutTransforms()
     yield* prepare(client, schema, partitions)
     if (options.sql === true) yield* prepareJson(client, schema)

@@ -2,11 +2,15 @@
  * The client of Effect 4 speaks the protocol itself. It sends one statement in each query, gives numbers a type, and
  * drops the warnings of the server. One warning means that a commit is not replicated, so Synod's own connections use `pg`.
  */
+import type * as PgClients from "@effect/sql-pg/PgClient"
 import type { PgClient, PgClientConfig } from "@effect/sql-pg/PgClient"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Queue from "effect/Queue"
+import * as Reactivity from "effect/reactivity/Reactivity"
 import * as Redacted from "effect/Redacted"
+import * as SqlClient from "effect/sql/SqlClient"
 import type { Connection, Row } from "effect/sql/SqlConnection"
 import { SqlError, UnknownError } from "effect/sql/SqlError"
 import { connect } from "node:net"
@@ -20,10 +24,11 @@ export const sqlError = (message: string, cause: unknown = new Error(message)): 
 
 export const hasAddress = (_config: PgClientConfig): boolean => true
 
-/** The parts of a URL, which the client has accepted, by the names of libpq. */
+/** The parts of a URL, by the names of libpq. */
 const partsOf = (secret: Redacted.Redacted | undefined): Partial<Record<string, string>> => {
   if (secret === undefined) return {}
-  const { hostname, password, pathname, port, searchParams, username } = new URL(Redacted.value(secret))
+  const { hostname, password, pathname, port, protocol, searchParams, username } = new URL(Redacted.value(secret))
+  if (!/^postgres(ql)?:$/.test(protocol)) throw new Error("the URL must begin with postgres://")
   const parts = {
     host: hostname.replace(/^\[(.*)\]$/, "$1"),
     port,
@@ -66,13 +71,48 @@ export const loginOf = (config: PgClientConfig): Pg.ClientConfig => {
       : password === undefined
       ? url["password"]
       : Redacted.value(password),
-    ssl: config.ssl ?? (url["sslmode"] ?? "disable") !== "disable",
     application_name: config.applicationName ?? startupParameters["application_name"] ?? url["application_name"] ??
       "@effect/sql-pg",
     options: [config.startupOptions ?? url["options"] ?? [], settings].flat().join(" "),
     connectionTimeoutMillis: Math.min(Duration.toMillis(timeout), 2 ** 31 - 1),
     ...open && { stream: () => asSocket(open()) }
   }
+}
+
+/** The settings of TLS that the client reads. */
+export interface TlsReading {
+  readonly parameters: ReadonlyArray<string>
+  readonly readsOption: boolean
+  readonly variables: ReadonlyArray<string>
+  /** Whether it goes on without TLS if the server has none. */
+  readonly mayFallBack: boolean
+}
+
+export const tlsReadingOf = ({ ssl }: PgClientConfig, url: Partial<Record<string, string>>): TlsReading => ({
+  parameters: ssl === undefined ? ["sslmode"] : [],
+  readsOption: true,
+  variables: [],
+  mayFallBack: ssl === undefined && ["allow", "prefer"].includes(url["sslmode"] ?? "")
+})
+
+const request = <A>(send: () => Promise<A>): Effect.Effect<A, SqlError> =>
+  Effect.tryPromise({ try: send, catch: (cause) => sqlError("Failed to use a connection", cause) })
+
+/** No application sees this client, so it has only what Synod calls: statements that return rows, and transactions. */
+export const clientOver = (pool: Pg.Pool, module: typeof PgClients): Effect.Effect<PgClient, SqlError> => {
+  const taken = Effect.acquireRelease(
+    request(() => pool.connect()),
+    (client, exit) => Effect.sync(() => client.release(Exit.hasInterrupts(exit)))
+  )
+  const acquirer = Effect.map(taken, (client) => {
+    const run: Connection["execute"] = (text, values) =>
+      request(async () => (await client.query(text, [...values])).rows)
+    return { execute: run, executeUnprepared: run } as Connection
+  })
+  return SqlClient.make({ acquirer, compiler: module.makeCompiler(), driver: "pg", spanAttributes: [] }).pipe(
+    Effect.map((client) => client as unknown as PgClient),
+    Effect.provide(Reactivity.layer)
+  )
 }
 
 /** The client leaves the type of a string to the server. It refuses an array with numbers of several sizes. */

@@ -8,12 +8,14 @@ import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
-import { hasAddress } from "../edition/Postgres.js"
+import { hasAddress, sqlError, tlsReadingOf } from "../edition/Postgres.js"
 import * as Sides from "../edition/Sides.js"
+import { makeLogin, settingsOf } from "./login.js"
 import { Runner } from "./runner.js"
 import type { Driver, Row } from "./sessions.js"
 import { borrowed, withClient } from "./sessions.js"
-import { reasonOf, standby } from "./sql.js"
+import { mistake, reasonOf, standby } from "./sql.js"
+import { ignoredBy, tlsOf } from "./tls.js"
 
 /** What must be equal for two connections, so that one can do the work of the other. */
 const identity =
@@ -23,16 +25,53 @@ const identity =
 const probeAttempts = 4
 const probeMillis = 30_000
 
+/** The clients whose connections come from a driver. */
+export const ownClients = new WeakMap<object, Driver>()
+
+const configOf = (sql: SqlClient) => (sql as { readonly config?: PgClientConfig }).config // a `PgClient` has it
+
+/** Keeps only the message of an error, because that of an invalid URL has the password in a field. */
+const checking = <A>(check: () => A): Effect.Effect<A, SqlError> =>
+  Effect.try({ try: check, catch: (error) => sqlError(reasonOf(error), mistake(reasonOf(error))) })
+
+/** Fails if Effect's client has less protection than this configuration says. */
+export const checkTls = (config: PgClientConfig): Effect.Effect<void, SqlError> =>
+  checking(() => {
+    const settings = settingsOf(config)
+    const ignored = ignoredBy(tlsReadingOf(config, settings.parameters), settings)
+    if (ignored === undefined) return
+    const remedy = /channel_?binding/i.test(ignored)
+      ? "replace it with sslmode=verify-full"
+      : "give all settings of TLS in the option ssl, and none in the URL"
+    throw mistake(`the PgClient does not honour ${ignored}; ${remedy}, or use layerConnect for a store or a log`)
+  })
+
+/** The same for the client of an application. It precedes the first statement. */
+export const checkClient = (sql: SqlClient): Effect.Effect<void, SqlError> => {
+  const config = configOf(sql)
+  return config === undefined ? Effect.void : checkTls(config)
+}
+
+/** Returns undefined without the package `pg`. Fails if a setting cannot be honoured. */
+export const makeDriver = (config: PgClientConfig): Effect.Effect<Driver | undefined, SqlError> =>
+  Effect.gen(function*() {
+    // bundlers accept a missing package before `catch`
+    const pg = yield* Effect.promise(() => import("pg").catch(() => undefined))
+    const { warning } = yield* checking(() => tlsOf(settingsOf(config)))
+    if (warning !== undefined) yield* Effect.logWarning(`PostgreSQL: ${warning}`)
+    return pg && { pg, config, login: yield* checking(() => makeLogin(pg, config)) }
+  })
+
 /** Returns the driver for a client, or the reason why it has none. Fails if the client itself does not work. */
 export const driverOf = (sql: SqlClient): Effect.Effect<Either.Either<Driver, string>, SqlError> =>
   Effect.gen(function*() {
-    const { config } = sql as { readonly config?: PgClientConfig } // a `PgClient` has it
+    const [own, config] = [ownClients.get(sql), configOf(sql)]
+    if (own !== undefined) return Either.right(own)
     if (config === undefined) return Either.left("the client is not a PgClient")
+    yield* checkTls(config)
     if (!hasAddress(config)) return Either.left("the configuration of the client has no host")
-    // bundlers accept a missing package before `catch`
-    const pg = yield* Effect.promise(() => import("pg").catch(() => undefined))
-    if (pg === undefined) return Either.left("the package pg cannot be imported")
-    const driver = { pg, config }
+    const driver = yield* makeDriver(config)
+    if (driver === undefined) return Either.left("the package pg cannot be imported")
     for (let attempt = 1;; attempt++) {
       const [expected] = yield* new Runner(borrowed(sql), probeMillis).run(identity)
       const found = yield* withClient(driver, (client) => client.query<Row>(identity)).pipe(

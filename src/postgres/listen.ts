@@ -10,6 +10,7 @@ import type { PgClient } from "@effect/sql-pg/PgClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { listen, sqlError } from "../edition/Postgres.js"
+import { ownClients } from "./driver.js"
 import type { Driver } from "./sessions.js"
 import { isRefusedLogin, withClient } from "./sessions.js"
 import { identifier } from "./sql.js"
@@ -31,5 +32,5 @@ export const listenerOf = (client: PgClient, driver: Driver | undefined): Listen
     connection.on("notification", ({ payload }) => hear(payload ?? ""))
     await connection.query(`LISTEN ${identifier(channel)}`)
     await lost
-  }).pipe(Effect.catchIf(isRefusedLogin, () => substitute))
+  }).pipe(Effect.catchIf((error) => isRefusedLogin(error) && !ownClients.has(client), () => substitute))
 }

@@ -4,7 +4,7 @@
  * @internal
  */
 import * as Data from "effect/Data"
-import { codeOf, isSqlState, isTlsMistake, reasonOf } from "./sql.js"
+import { codeOf, isSqlState, isTlsMistake, mistakeCode, reasonOf } from "./sql.js"
 
 export class Refusal extends Data.TaggedError("Refusal")<{
   readonly reason: "Authentication" | "Configuration" | "Permission" | "Version"
@@ -28,11 +28,16 @@ const remedies = (module: string): { readonly [reason in Refusal["reason"]]?: st
   Configuration: "check the database and the schema of the connection"
 })
 
+const tlsRemedy = (code: string): string =>
+  code === mistakeCode ? "" : /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)
+    ? "; name the authority of the server with sslrootcert=FILE in the URL, or with the option ssl.ca"
+    : "; check the option ssl, sslmode in the URL, and PGSSLMODE"
+
 /** Returns undefined for an error that may pass. `module` is the public module that has `migrate`. */
 export const refusalOf = (error: unknown, module: string): Refusal | undefined => {
   const code = codeOf(error)
   const detail = reasonOf(error)
-  if (isTlsMistake(error)) return new Refusal({ reason: "Configuration", detail: `${detail}; check the option ssl` })
+  if (isTlsMistake(error)) return new Refusal({ reason: "Configuration", detail: detail + tlsRemedy(code ?? "") })
   const reason = isSqlState(code)
     ? reasons[code] ?? reasons[code.slice(0, 2)]
     : /\b(password|SASL|SCRAM)\b/.test(detail) // the client cannot log in

@@ -22,7 +22,8 @@ import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import type * as Pg from "pg"
 import * as Fibers from "../edition/Fibers.js"
-import { execute, executeAll, executeAtomically, loginOf, sqlError } from "../edition/Postgres.js"
+import { execute, executeAll, executeAtomically, sqlError } from "../edition/Postgres.js"
+import type { Login } from "./login.js"
 import { codeOf } from "./sql.js"
 
 export type Row = Readonly<Record<string, unknown>>
@@ -56,15 +57,15 @@ export type Sessions = (onTaken: Done<Session>, isWanted: () => boolean, onRefus
 
 /** Opens connections with the address and the login of a `PgClient`. */
 export interface Driver {
-  readonly pg: Pick<typeof Pg, "Client" | "Pool">
+  readonly pg: Pick<typeof Pg, "Pool">
+  readonly login: Login
   readonly config: PgClientConfig
 }
 
 /** The options of `pg`, and a function that closes all sockets that were opened with them. */
-const optionsOf = (config: PgClientConfig) => {
+const optionsOf = (login: Login) => {
   const sockets = new Set<Duplex>()
-  const login = loginOf(config)
-  const options: Pg.ClientConfig = {
+  const options: Login = {
     ...login,
     stream: () => {
       const socket = login.stream?.() ?? new Socket()
@@ -80,15 +81,15 @@ const ignore = (): void => {}
 
 /** Uses a new connection outside of any pool. `lost` resolves when the connection breaks. */
 export const withClient = <A>(
-  { config, pg }: Driver,
+  { login }: Driver,
   use: (client: Pg.Client, lost: Promise<unknown>) => Promise<A>
 ): Effect.Effect<A, SqlError> =>
   Effect.suspend(() => {
-    const { close, options } = optionsOf(config)
+    const { close, options } = optionsOf(login)
     let client: Pg.Client | undefined
     return Effect.tryPromise({
       try: async () => {
-        const opened = client = new pg.Client(options)
+        const opened = client = new login.Client(options)
         const lost = new Promise((resolve) => opened.on("error", resolve))
         await opened.connect()
         return use(opened, lost)
@@ -112,13 +113,14 @@ export const isRefusedLogin = (error: unknown): boolean =>
 /** How long a caller waits for a connection that is in use, if the server allows no further one. */
 const crowdedMillis = 20
 
-/** A pool of our own, which opens connections on demand. It uses `spare` while the server refuses it. */
-export const pooled = (
-  { config, pg }: Driver,
-  spare: Sessions,
-  limits: Pick<Pg.PoolConfig, "allowExitOnIdle" | "idleTimeoutMillis" | "max"> = {}
-): { readonly sessions: Sessions; readonly close: () => void } => {
-  const { close, options } = optionsOf(config)
+type Limits = Pick<Pg.PoolConfig, "allowExitOnIdle" | "idleTimeoutMillis" | "max">
+
+/** A pool of our own, which opens connections on demand. */
+export const poolOf = (
+  { config, login, pg }: Driver,
+  limits: Limits = {}
+): { readonly pool: Pg.Pool; readonly close: () => void } => {
+  const { close, options } = optionsOf(login)
   const pool = new pg.Pool({
     ...options,
     max: config.maxConnections,
@@ -128,6 +130,22 @@ export const pooled = (
   })
   // the statement that uses a broken connection has the error too
   pool.on("error", ignore).on("connect", (client) => client.on("error", ignore))
+  return {
+    pool,
+    close: () => {
+      pool.end(ignore)
+      close()
+    }
+  }
+}
+
+/** The connections of such a pool. It uses `spare` while the server refuses it. */
+export const pooled = (
+  driver: Driver,
+  spare: Sessions,
+  limits: Limits = {}
+): { readonly sessions: Sessions; readonly close: () => void } => {
+  const { close, pool } = poolOf(driver, limits)
   const open = new Set<Pg.PoolClient>()
   pool.on("connect", (client) => open.add(client)).on("remove", (client) => open.delete(client))
   const sessions: Sessions = (onTaken, isWanted, onRefused) =>
@@ -140,13 +158,7 @@ export const pooled = (
       if (codeOf(cause) !== tooManyConnections || open.size === 0) return spare(onTaken, isWanted, onRefused)
       setTimeout(sessions, crowdedMillis, onTaken, isWanted, onRefused)
     })
-  return {
-    sessions,
-    close: () => {
-      pool.end(ignore)
-      close()
-    }
-  }
+  return { sessions, close }
 }
 
 const queryCanceled = "57014"

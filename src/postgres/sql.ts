@@ -83,9 +83,16 @@ export const codeOf = (error: unknown): string | undefined => {
 export const isSqlState = (code: string | undefined): code is string =>
   code !== undefined && /^[0-9A-Z]{5}$/.test(code) && code !== "EPIPE"
 
+export const mistakeCode = "ERR_POSTGRES_SETTINGS"
+
+/** A setting of the connection cannot be honoured. The message says what to do. */
+export const mistake = (message: string): Error => Object.assign(new Error(message), { code: mistakeCode })
+
 /** The client cannot read its certificates, does not trust that of the server, or the server has no TLS. */
 export const isTlsMistake = (error: unknown): boolean =>
-  /^(ERR_OSSL_|ERR_TLS_CERT|CERT_|SELF_SIGNED|DEPTH_ZERO|UNABLE_TO)/.test(codeOf(error) ?? "") ||
+  codeOf(error) === mistakeCode ||
+  /^(ERR_OSSL_|ERR_SSL_.*(ALERT_(UNKNOWN_CA|.*CERTIFICATE|PROTOCOL))|CRL_|INVALID_(CA|PURPOSE)|ERR_TLS_CERT|CERT_|SELF_SIGNED|DEPTH_ZERO|UNABLE_TO)/
+    .test(codeOf(error) ?? "") ||
   /does not support (SSL|TLS)/.test(reasonOf(error))
 
 /** The innermost message of an error. */

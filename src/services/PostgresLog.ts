@@ -38,7 +38,8 @@ import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Sides from "../edition/Sides.js"
 import { configured } from "../network/internal/config.js"
-import { driverOf, sharing } from "../postgres/driver.js"
+import { layerClient } from "../postgres/connect.js"
+import { checkClient, driverOf, sharing } from "../postgres/driver.js"
 import { listenerOf } from "../postgres/listen.js"
 import { Runner } from "../postgres/runner.js"
 import { checkedSchema } from "../postgres/schema.js"
@@ -156,11 +157,7 @@ export const layerConfig = (
 export const layerConnect = (
   connection: PgClients.PgClientConfig,
   options: Options = {}
-): Layer.Layer<SharedLog, LogError> =>
-  Layer.provide(
-    layer(options),
-    Layer.mapError(PgClients.layer({ connectTimeout: "5 seconds", ...connection }), failure)
-  )
+): Layer.Layer<SharedLog, LogError> => Layer.provide(layer(options), Layer.mapError(layerClient(connection), failure))
 
 /**
  * `layerConnect` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -201,7 +198,11 @@ export const layerConnectConfig = (
  */
 export const migrate = (options: Pick<Options, "schema"> = {}): Effect.Effect<void, LogError, PgClient> => {
   const tables: Tables = tablesOf(schemaOf(options))
-  return Effect.flatMap(PgClient, (client) => prepare(client.withoutTransforms(), tables))
+  return Effect.flatMap(
+    PgClient,
+    (client) =>
+      Effect.zipRight(Effect.mapError(checkClient(client), failure), prepare(client.withoutTransforms(), tables))
+  )
 }
 
 const schemaOf = ({ schema = "synod" }: Pick<Options, "schema">): string => checkedSchema("postgres log", schema)

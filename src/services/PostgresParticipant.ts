@@ -36,6 +36,7 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { checkClient } from "../postgres/driver.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { VoteNo } from "./AtomicCommit.js"
 import { ownerKey } from "./internal/commit/participantKeys.js"
@@ -110,6 +111,7 @@ export const make = <P>(
 ): Effect.Effect<Participant<P>, PreparedTransactionsDisabled | SqlError, SqlClient.SqlClient> =>
   Effect.gen(function*() {
     const client = yield* SqlClient.SqlClient
+    yield* checkClient(client)
     const sql = client.withoutTransforms()
     const [settings] = yield* sql<{ readonly database: string; readonly most: string; readonly role: string }>`
       SELECT current_database() AS database, current_setting('max_prepared_transactions') AS most, current_user AS role`

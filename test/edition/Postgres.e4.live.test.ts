@@ -73,7 +73,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
       const login = { host, port, username: "synod", database: "postgres" }
       const forms: ReadonlyArray<PgClient.PgPoolConfig> = [
         { url: Redacted.make(`postgres://a%20b@${host}:${port}/postgres?sslmode=disable`) },
-        { url: Redacted.make(`postgres://nobody@${host}/missing?port=${port}&sslmode=require`), ...login, ssl: false },
+        { url: Redacted.make(`postgres://nobody@${host}/missing?port=${port}`), ...login, ssl: false },
         { ...login, password: Effect.succeed(Redacted.make("computed")) },
         { ...login, startupParameters: { role: "a b" }, startupOptions: "-c synchronous_commit=local" },
         {

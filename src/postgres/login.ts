@@ -1,0 +1,83 @@
+/**
+ * Logs in with the package `pg`, as the settings of a connection say. `tls.ts` gives them their meaning.
+ *
+ * @internal
+ */
+import type { PgClientConfig } from "@effect/sql-pg/PgClient"
+import * as Either from "effect/Either"
+import * as Redacted from "effect/Redacted"
+import type * as Pg from "pg"
+import { loginOf } from "../edition/Postgres.js"
+import { mistake } from "./sql.js"
+import type { Settings } from "./tls.js"
+import { isAboutTls, tlsOf } from "./tls.js"
+
+/** `pg` accepts texts that `URL` does not. */
+const query = /(?<=\?)[^#]*/
+
+const tlsParametersOf = (text: string) => [...new URLSearchParams(text)].filter(([name]) => isAboutTls(name))
+
+export const settingsOf = ({ ssl, url }: PgClientConfig): Settings => {
+  const text = url === undefined ? "" : query.exec(Redacted.value(url))?.[0].trim() ?? ""
+  if (text.split("?").slice(1).some((rest) => tlsParametersOf(rest.split("&")[0]!).length > 0)) {
+    throw mistake("the URL has a second ? before a setting of TLS; write & there")
+  }
+  return {
+    parameters: Object.fromEntries(tlsParametersOf(text)),
+    option: ssl ?? undefined,
+    variables: { ...process.env }
+  }
+}
+
+/** The options of a pool, or of its `Client`. */
+export type Login = Pg.ClientConfig & { readonly Client: new(options?: Pg.ClientConfig) => Pg.Client }
+
+/** Throws if a setting cannot be honoured. */
+export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClientConfig): Login => {
+  const [login, settings] = [loginOf(config), settingsOf(config)]
+  let tls = tlsOf(settings)
+  return {
+    ...login,
+    // any of these parameters would replace the whole option `ssl`
+    connectionString: login.connectionString?.replace(
+      query,
+      (text) => text.split("&").filter((pair) => tlsParametersOf(pair).length === 0).join("&")
+    ),
+    Client: class extends pg.Client {
+      constructor(options?: Pg.ClientConfig) {
+        // certificates are renewed, and a file may be missing for that moment
+        tls = Either.getOrElse(Either.try(() => tlsOf(settings)), () => tls)
+        super({
+          ...options,
+          password: login.password, // a pool makes it non-enumerable
+          ssl: tls.ssl,
+          sslnegotiation: tls.isDirect ? "direct" : "postgres",
+          enableChannelBinding: tls.binding !== "disable"
+        })
+        if (tls.binding === "require") requireBinding(this.connection)
+      }
+    }
+  }
+}
+
+/** `pg` binds the channel only if the server offers it. Any other login ends here, before a password is sent. */
+const requireBinding = (connection: Pg.Connection): void => {
+  const emit = connection.emit.bind(connection)
+  let phase: "open" | "proved" | "failed" = "open"
+  connection.emit = (event: string, message?: { readonly mechanisms?: ReadonlyArray<string> }) => {
+    if (event === "error") phase = "failed" // as for a wrong proof
+    if (event === "authenticationSASLFinal" && phase === "open") phase = "proved"
+    const isRefused = event === "readyForQuery"
+      ? phase !== "proved"
+      : event.endsWith("Password") || message?.mechanisms?.includes("SCRAM-SHA-256-PLUS") === false
+    if (isRefused) {
+      phase = "failed"
+      connection.stream.destroy(mistake(
+        "channel_binding=require, but the server offers a login without it; it needs scram-sha-256 in pg_hba.conf"
+      ))
+      return true
+    }
+    if (event === "readyForQuery") connection.emit = emit
+    return emit(event, message)
+  }
+}

@@ -1,0 +1,186 @@
+/** A connection has the protection that its settings say, or is refused with the cause. */
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "@effect/vitest"
+import { Context, Effect, Layer, Redacted } from "effect"
+import { chownSync, statSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import type { ConnectionOptions } from "node:tls"
+import { Client } from "pg"
+import { ActorStore } from "synod/durable/ActorStore"
+import * as PostgresLog from "synod/services/PostgresLog"
+import { vi } from "vitest"
+import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
+import { tlsOf } from "../../src/postgres/tls.js"
+import { authority, loopback, member, stranger } from "../network/certificates.js"
+import { quiet } from "../services/support.js"
+import { startOf, storeOf, users, withClient } from "./support.js"
+
+/** `@` stands for the folder of the certificates, and a name in capitals is a variable. */
+type Row = readonly [settings: string, ssl: boolean | ConnectionOptions | undefined, outcomes: ReadonlyArray<string>]
+
+// The outcomes on three servers: without TLS, with a certificate for its address, and with one for another name.
+const [ok, noTls, untrusted] = ["started", "does not support SSL", "sslrootcert=FILE"]
+const plain = [ok, "no encryption", "no encryption"]
+const encrypted = [noTls, ok, ok]
+const named = [noTls, ok, "does not match"]
+const publicOnly = [noTls, untrusted, untrusted]
+const refused = (cause: string) => [cause, cause, cause]
+const refusedOverTls = (cause: string) => [noTls, cause, cause]
+
+const ca = `${loopback.cert}\n${authority}`
+const trusting = { rejectUnauthorized: false }
+const none = undefined
+
+const table: ReadonlyArray<Row> = [
+  ...["", "ssl=0", "ssl=false", "sslmode=disable", "PGSSLMODE=disable", "sslmode=disable&sslrootcert=@ca"]
+    .map((settings): Row => [settings, none, plain]),
+  ...["ssl=true", "ssl=1", "sslmode=require", "sslmode=verify-ca", "sslmode=verify-full", "sslrootcert=system"]
+    .map((settings): Row => [settings, none, publicOnly]),
+  ...["ssl=true", "sslmode=allow", "sslmode=prefer", "sslmode=require", "sslmode=verify-full", "PGSSLMODE=require"]
+    .flatMap((settings): Array<Row> => [[`${settings}&sslrootcert=@ca`, none, named], [settings, { ca }, named]]),
+  ...["sslmode=no-verify", "ssl=no-verify", "PGSSLMODE=no-verify", "sslmode=require&uselibpqcompat=true"]
+    .map((settings): Row => [settings, none, encrypted]),
+  ["", false, plain],
+  ["", true, publicOnly],
+  ["", trusting, encrypted],
+  ["", { ca }, named],
+  ["", { ca, servername: "other" }, refusedOverTls("does not match")],
+  ["sslmode=require", trusting, encrypted],
+  ["sslmode=verify-ca&sslrootcert=@ca", none, encrypted],
+  ["sslmode=verify-ca&sslrootcert=@stranger", none, publicOnly],
+  ["sslmode=verify-ca&sslrootcert=@ca", { checkServerIdentity: () => new Error("pinned") }, refusedOverTls("pinned")],
+  ["sslmode=no-verify&ssl_min_protocol_version=TLSv1.3", none, refusedOverTls("protocol version")],
+  // variables
+  ["PGSSLMODE=require", none, publicOnly],
+  ["PGSSLMODE=verify-full&PGSSLROOTCERT=@ca", none, named],
+  ["PGSSLMODE=require&PGSSLROOTCERT=@ca", false, plain],
+  ["PGSSLMODE=disable&sslrootcert=@ca", none, named],
+  ["NODE_TLS_REJECT_UNAUTHORIZED=0&sslmode=verify-full", none, publicOnly],
+  // the stricter one applies
+  ["sslmode=disable", { ca }, named],
+  ["sslmode=require", false, publicOnly],
+  ["sslmode=disable&ssl=true", none, publicOnly],
+  ["sslmode=prefer&ssl=true", none, publicOnly],
+  ["sslmode=verify-full", trusting, publicOnly],
+  ["sslmode=verify-full", { ca, checkServerIdentity: () => undefined }, named],
+  ["sslmode=no-verify&sslrootcert=@stranger", none, publicOnly],
+  // certificates of the client
+  ["user=certified&sslrootcert=@ca&sslcert=@cert&sslkey=@key", none, named],
+  ["user=certified&sslrootcert=@ca", member, named],
+  ["user=certified&PGSSLCERT=@cert&PGSSLKEY=@key", { ca }, named],
+  ["user=certified", trusting, refusedOverTls("client certificate")],
+  // channel binding
+  ["user=scram&sslmode=require&channel_binding=require", { ca }, named],
+  ["user=scram&channel_binding=require&password=wrong", trusting, refusedOverTls("authentication failed")],
+  ["user=clear&channel_binding=prefer", trusting, encrypted],
+  // the server would complain if it got this password
+  ["user=clear&channel_binding=require&password=wrong", trusting, refusedOverTls("a login without it")],
+  ["PGCHANNELBINDING=require", trusting, refusedOverTls("a login without it")],
+  // what cannot be honoured
+  ...["sslmode=required", "ssl=yes", "PGSSLMODE=on", "gssencmode=require"]
+    .map((settings): Row => [settings, none, refused(`${settings} is not supported`)]),
+  ["sslMode=require", none, refused("sslMode is not supported")],
+  ["require_auth=scram-sha-256", none, refused("require_auth is not supported")],
+  ["application_name=a?sslmode=require", none, refused("a second ?")],
+  ["sslrootcert=@missing", none, refused("sslrootcert cannot be read")],
+  ["sslrootcert=@empty", none, refused("not a PEM file")],
+  ["sslrootcert=@ca", { ca: stranger.cert }, refused("differ")],
+  ["", { ca: "" }, refused("has no certificate")]
+]
+
+it("a contradiction names both settings", () =>
+  expect(tlsOf({ parameters: { sslmode: "disable" }, option: true, variables: {} }).warning)
+    .toBe("sslmode=disable contradicts the option ssl, which is stricter and applies"))
+
+describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: false }, () => {
+  const servers: Array<Server> = []
+  let folder = ""
+  const write = (name: string, text: string) => {
+    writeFileSync(join(folder, name), text, { mode: 0o600 })
+    chownSync(join(folder, name), statSync(folder).uid, statSync(folder).gid)
+  }
+
+  // A server with TLS accepts nothing else, so a start there proves that its connections are encrypted.
+  beforeAll(async () => {
+    for (const identity of [undefined, loopback, member]) {
+      const server = await start()
+      servers.push(server)
+      const admin = new Client({ host: server.host, port: server.port, user: "synod", database: "postgres" })
+      await admin.connect()
+      await admin.query("SET password_encryption = 'scram-sha-256'")
+      for (const role of ["certified", "scram", "clear"]) {
+        await admin.query(`CREATE USER ${role} SUPERUSER PASSWORD 'p'`)
+      }
+      folder = (await admin.query("SHOW data_directory")).rows[0].data_directory
+      if (identity !== undefined) {
+        const rules = ["certified all trust clientcert=verify-ca", "scram all scram-sha-256", "clear all password"]
+        Object.entries({
+          ...member,
+          ca,
+          empty: "",
+          stranger: stranger.cert,
+          "server.crt": identity.cert,
+          "server.key": identity.key,
+          "pg_hba.conf": [...rules, "synod all trust"].map((rule) => `hostssl all ${rule}\n`).join(""),
+          "postgresql.auto.conf": "ssl = on\nssl_ca_file = 'ca'\nssl_max_protocol_version = 'TLSv1.2'\n"
+        }).forEach(([name, text]) => write(name, text))
+        await admin.query("SELECT pg_reload_conf()")
+        await vi.waitUntil(async () => (await admin.query("SHOW ssl")).rows[0].ssl === "on", 30_000)
+      }
+      await admin.end()
+    }
+  })
+  afterAll(() => servers.forEach((server) => server.stop()))
+  afterEach(() => void vi.unstubAllEnvs())
+
+  const configOf = (server: number, settings: string, ssl?: Row[1]) => {
+    const query = settings.replaceAll("@", `${folder}/`)
+      .replaceAll(/\b([A-Z_]+)=([^&]*)/g, (_, name, value) => (vi.stubEnv(name, value), ""))
+    const url = Redacted.make(`postgres://synod:p@127.0.0.1:${servers[server]!.port}/postgres?${query}`)
+    return { url, ssl: typeof ssl === "object" ? { ...ssl } : ssl, connectTimeout: 60_000 }
+  }
+
+  for (const [settings, ssl, outcomes] of table) {
+    it.live(`?${settings} with ssl: ${typeof ssl === "object" ? Object.keys(ssl) : ssl}`, () =>
+      Effect.forEach(outcomes, (outcome, server) =>
+        Effect.gen(function*() {
+          expect(yield* startOf(storeOf(configOf(server, settings, ssl)))).toContain(outcome)
+          // `pg` throws in a listener of its socket for these values, before Synod sees the client
+          if (outcome === ok || (server > 0 && /ssl=(false|yes)/.test(settings))) return
+          expect(yield* startOf(withClient("store", configOf(server, settings, ssl)))).not.toBe(ok)
+        })))
+  }
+
+  it.live.each(Object.keys(users) as Array<keyof typeof users>)(
+    "the %s takes only a client that honours its settings",
+    (user) =>
+      Effect.gen(function*() {
+        const config = configOf(1, "user=certified", { ca, ...member })
+        // twice, because `pg` hides the key of an object that it is given
+        for (const _ of [1, 2]) expect(yield* startOf(withClient(user, config))).toBe(ok)
+        expect(yield* startOf(withClient(user, configOf(0, "ssl=true&sslmode=disable")))).toContain(
+          "not honour ssl=true"
+        )
+        expect(yield* startOf(withClient(user, configOf(1, "user=scram&channel_binding=require", { ca }))))
+          .toContain("not honour channel_binding=require")
+      })
+  )
+
+  it.live("a log connects as a store does", () =>
+    Effect.gen(function*() {
+      const logOn = (server: number) =>
+        PostgresLog.layerConnect(configOf(server, "user=scram&channel_binding=require&sslrootcert=@ca"))
+      for (const [server, outcome] of named.entries()) expect(yield* startOf(logOn(server))).toContain(outcome)
+    }))
+
+  it.scopedLive("each new connection reads the files again", () =>
+    Effect.gen(function*() {
+      write("renewed", ca)
+      const config = configOf(1, "user=scram&channel_binding=require&sslrootcert=@renewed")
+      const store = Context.get(yield* quiet(Layer.build(storeOf(config))), ActorStore)
+      const read = store.get([{ table: "actors", partition: 0, key: "a" }])
+      write("renewed", stranger.cert)
+      expect((yield* Effect.flip(read)).message).toContain(untrusted)
+      write("renewed", ca)
+      yield* read
+    }))
+})
