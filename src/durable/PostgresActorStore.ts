@@ -105,13 +105,14 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
       const found = yield* Effect.mapError(driverOf(client), failure)
       const partitions = yield* prepare(client.withoutTransforms(), schema, wanted)
       if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
-      const runner = new Runner(yield* sessionsOf(client, Either.getOrUndefined(found)), timeoutMillis)
+      const sessions = sessionsOf(client, Either.getOrUndefined(found))
+      const runner = new Runner(yield* sessions, timeoutMillis)
       const now = yield* Durations.makeStopwatch
       return {
         node,
         network: yield* Network,
         prepareJson: prepareJson(client.withoutTransforms(), schema),
-        ...callsOf(runner, { partitions, schema, timeoutMillis, now })
+        ...callsOf(runner, { partitions, schema, timeoutMillis, now, apart: sessions })
       }
     })
   )
