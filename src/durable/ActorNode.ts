@@ -8,16 +8,14 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
-import * as Redacted from "effect/Redacted"
 import { hostname } from "node:os"
 import { resolve } from "node:path"
 import process from "node:process"
 import { provideMerge } from "../edition/Layers.js"
-import { formatAddress } from "../input/address.js"
 import type { NetworkListenError } from "../network/Network.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
 import * as DurableActors from "./DurableActors.js"
-import { type Plan, planOf } from "./internal/actor-node/plan.js"
+import { type Plan, planOf, sentenceOf } from "./internal/actor-node/plan.js"
 import { InvalidSettings, prerequisites, type Settings, variables } from "./internal/actor-node/settings.js"
 import { SimulatedNode } from "./internal/actor-node/simulated.js"
 import { storeOf } from "./internal/actor-node/store.js"
@@ -103,7 +101,7 @@ const chosen = (options: Settings): Effect.Effect<Plan, InvalidSettings> =>
       ? planOf(options, yield* variables, { freshName: yield* freshName })
       : planOf(options, {}, { simulated })
     if (plan instanceof InvalidSettings) return yield* plan
-    yield* Effect.logInfo(`synod: ${described(plan, simulated === undefined ? resolve : () => "the simulation")}`)
+    yield* Effect.logInfo(`synod: ${sentenceOf(plan, simulated === undefined ? resolve : () => "the simulation")}`)
     return plan
   })
 
@@ -112,24 +110,3 @@ const freshName = Effect.map(
   Random.nextIntBetween(0, 36 ** 5),
   (drawn) => `${hostname().slice(0, 63)}-${(drawn + process.pid).toString(36)}`
 )
-
-const described = ({ id, store, tcp }: Plan, whole: (folder: string) => string): string => {
-  const port = tcp === undefined
-    ? ""
-    : `; it listens on ${tcp.listen.port === 0 ? `a free port of ${tcp.listen.host}` : formatAddress(tcp.listen)}${
-      tcp.memberTls ? " with TLS" : ""
-    }`
-  switch (store._tag) {
-    case "Single":
-      return `${id} is a single node, with its data in ${whole(store.data)}`
-    case "Raft":
-      return `${id} is a node of the Raft cluster ${store.nodes.join(", ")}, with its data in ${
-        whole(store.data)
-      }${port}`
-    case "Postgres": {
-      // the login and the query may have a password
-      const server = /^\w+:\/\/(?:[^?]*@)?([^?@]*)(?:\?[^@]*)?$/.exec(Redacted.value(store.url))?.[1]
-      return `${id} is a host on PostgreSQL${server ? ` at ${server}` : ""}${port}`
-    }
-  }
-}

@@ -1,7 +1,7 @@
 /** Decides from its settings what a node is. A setting that would have no effect is refused, and so is a partial set. */
 import * as Redacted from "effect/Redacted"
 import { isNodeId } from "../../../core/NodeId.js"
-import { isLoopback, parseAddress } from "../../../input/address.js"
+import { formatAddress, isLoopback, parseAddress } from "../../../input/address.js"
 import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../../input/peers.js"
 import type { Address } from "../../../network/Network.js"
 import { checkPartitions } from "../stores/arguments.js"
@@ -207,4 +207,26 @@ const httpOf = (given: Given, tls: PemFiles["tls"]): Plan["http"] => {
     given.refuse(`SYNOD_TOKENS or SYNOD_TOKENS_FILE is missing: ${given.name("http")} is not on loopback`)
   }
   return address && { address, tls, tokens, tokensFile }
+}
+
+/** Says what a node has chosen. `whole` completes the name of its folder. */
+export const sentenceOf = ({ id, store, tcp }: Plan, whole: (folder: string) => string): string => {
+  const port = tcp === undefined
+    ? ""
+    : `; it listens on ${tcp.listen.port === 0 ? `a free port of ${tcp.listen.host}` : formatAddress(tcp.listen)}${
+      tcp.memberTls ? " with TLS" : ""
+    }`
+  switch (store._tag) {
+    case "Single":
+      return `${id} is a single node, with its data in ${whole(store.data)}`
+    case "Raft":
+      return `${id} is a node of the Raft cluster ${store.nodes.join(", ")}, with its data in ${
+        whole(store.data)
+      }${port}`
+    case "Postgres": {
+      // the login and the query may have a password
+      const server = /^\w+:\/\/(?:[^?]*@)?([^?@]*)(?:\?[^@]*)?$/.exec(Redacted.value(store.url))?.[1]
+      return `${id} is a host on PostgreSQL${server ? ` at ${server}` : ""}${port}`
+    }
+  }
 }
