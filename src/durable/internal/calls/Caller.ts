@@ -1,10 +1,10 @@
 /** The calls of a node that wait for their answers, and their deadlines. */
 import * as Effect from "effect/Effect"
-import { isImporter } from "../../../protocols/durable-actors/Imports.js"
+import { isImporter, obstacleOf } from "../../../protocols/durable-actors/Imports.js"
 import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
-import { Refused, unfinishedImport } from "../errors.js"
+import { Refused } from "../errors.js"
 import { Histogram } from "../operations/Histogram.js"
 import * as records from "../rows/records.js"
 import { unescaped } from "../rows/rowKeys.js"
@@ -222,7 +222,7 @@ export class Caller {
       const detail = owner === ""
         ? "no owner of the actor is known. Does a host run, and can this node reach the store?"
         : isImporter(owner)
-        ? unfinishedImport
+        ? obstacleOf(owner)
         : `${owner.slice(owner.indexOf(":") + 1)} owns the actor, and cannot be reached`
       waiting.resume(this.failure(
         waiting.callee,

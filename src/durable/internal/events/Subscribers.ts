@@ -2,6 +2,7 @@
  * The subscribers of one actor. Each asks for the events after a number. It gets stored events at once, and otherwise
  * waits for the next step that publishes, or for `pollMillis`. So an owner keeps nothing for a subscriber that has left.
  * The latest events stay in memory, and subscribers that ask for the same older ones share a read.
+ * Polls and answers have numbers, and all else has places (`numbers.ts`).
  */
 import * as Effect from "effect/Effect"
 import { textOf } from "../errors.js"
@@ -10,6 +11,7 @@ import { endOf, eventKey } from "../rows/rowKeys.js"
 import type { Delivery } from "../runtime/Epoch.js"
 import type { Subject } from "../steps/Subject.js"
 import type { Page } from "../stores/types.js"
+import { numberAt, placeOf } from "./numbers.js"
 
 export const pollMillis = 5_000
 const eventsAtOnce = 256
@@ -39,12 +41,13 @@ export class Subscribers {
     return this.isEmpty && now - this.usedAt > 2 * pollMillis
   }
 
-  poll(delivery: Delivery, after: number | undefined): void {
+  poll(delivery: Delivery, number: number | undefined): void {
     const { epoch } = this.subject
-    const { firstEvent: first, lastEvent: last } = this.row()
+    const { eventOffsets, firstEvent: first, lastEvent: last } = this.row()
+    const after = number === undefined ? undefined : placeOf(eventOffsets, number)
     this.usedAt = epoch.env.tasks.now()
-    if (after === undefined) epoch.answer(delivery, { _tag: "Events", after: last, values: [] })
-    else if (after + 1 < first || after > last) epoch.answer(delivery, { _tag: "Lost", first, last })
+    if (after === undefined) epoch.answer(delivery, { _tag: "Events", after: this.numberAt(last), values: [] })
+    else if (after + 1 < first || after > last) epoch.answer(delivery, this.lost())
     else if (after === last) this.waiting.push({ delivery, after, until: this.usedAt + pollMillis })
     else if (last - after > this.recent.length) this.read(delivery, after)
     else {
@@ -55,12 +58,24 @@ export class Subscribers {
     }
   }
 
-  /** Encodes as many of these events as fit into an answer. */
+  private numberAt(place: number): number {
+    return numberAt(this.row().eventOffsets, place)
+  }
+
+  private lost(): records.Outcome {
+    const { firstEvent, lastEvent } = this.row()
+    return { _tag: "Lost", first: this.numberAt(firstEvent), last: this.numberAt(lastEvent) }
+  }
+
+  /** Encodes as many of these events as fit into an answer, and have consecutive numbers. */
   private outcomeOf(after: number, all: ReadonlyArray<records.Value>): Uint8Array {
     let bytes = 0
     const most = this.subject.epoch.env.settings.maxStepBytes / 2
-    const values = all.filter((value, i) => (bytes += sizeOf(value)) <= most || i === 0)
-    return records.outcome.encode({ _tag: "Events", after, values })
+    const first = this.numberAt(after + 1)
+    const values = all.filter((value, i) =>
+      ((bytes += sizeOf(value)) <= most || i === 0) && this.numberAt(after + 1 + i) === first + i
+    )
+    return records.outcome.encode({ _tag: "Events", after: first - 1, values })
   }
 
   private read(delivery: Delivery, after: number): void {
@@ -94,9 +109,8 @@ export class Subscribers {
       const detail = `the event ${after + 1} cannot be read: ${textOf(error)}`
       if (values.length === 0) return deliveries.forEach((delivery) => epoch.decline(delivery, "Unsupported", detail))
     }
-    const { firstEvent: first, lastEvent: last } = this.row()
     const outcome = values.length === 0
-      ? records.outcome.encode({ _tag: "Lost", first, last })
+      ? records.outcome.encode(this.lost())
       : this.outcomeOf(after, values)
     for (const delivery of deliveries) epoch.step({ delivery, outcome })
   }
@@ -120,7 +134,7 @@ export class Subscribers {
   expire(now: number): void {
     const count = this.waiting.findIndex(({ until }) => until > now)
     for (const { after, delivery } of this.waiting.splice(0, count < 0 ? Infinity : count)) {
-      this.subject.epoch.answer(delivery, { _tag: "Events", after, values: [] })
+      this.subject.epoch.answer(delivery, { _tag: "Events", after: this.numberAt(after), values: [] })
     }
   }
 }

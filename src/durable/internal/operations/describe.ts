@@ -4,6 +4,7 @@ import type { Activity, Description } from "../../../contract/actors/data.js"
 import { isHost } from "../../../protocols/durable-actors/Imports.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
+import { numberAt, type Offsets } from "../events/numbers.js"
 import type { Node } from "../node.js"
 import { messageIn, readable, type Row } from "../rows/listings.js"
 import * as records from "../rows/records.js"
@@ -102,14 +103,14 @@ const remindersOf = (env: Environment, partition: number, { collections, reminde
     })
   })
 
-const eventsOf = (env: Environment, partition: number, key: string) =>
+const eventsOf = (env: Environment, partition: number, key: string, offsets: Offsets) =>
   Effect.gen(function*() {
     const [page] = yield* env.store.scan([{ ...rangeOf("events", partition, `${key}/`, listLength), isReversed: true }])
     const items = yield* Effect.forEach(page!.rows, ([name, value]) => {
       const [event] = readable(() => records.eventRow.decode(value))
       return Effect.map(
         event === undefined ? Effect.succeed(null) : storedJson(env, "event", event),
-        (json) => ({ number: Number(name.slice(key.length + 1)), json })
+        (json) => ({ number: numberAt(offsets, Number(name.slice(key.length + 1))), json })
       )
     })
     return { items, isComplete: !page!.hasMore }
@@ -155,7 +156,7 @@ export const describe = (node: Node, { id, type: name }: Address) =>
       incoming: yield* sendsOf(env, outboxes, "to", key),
       jobs: yield* listOf(yield* own("jobs", records.jobRow), (one) => storedIn(env, "job", one, {})),
       reminders: row === undefined ? { items: [], isComplete: true } : yield* remindersOf(env, partition, row),
-      events: yield* eventsOf(env, partition, key),
+      events: yield* eventsOf(env, partition, key, row?.eventOffsets),
       deadLetters: yield* listOf(yield* own("dead_letters", records.deadLetterRow), (one) => deadLetterIn(env, one))
     }
     return description

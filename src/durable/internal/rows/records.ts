@@ -180,13 +180,17 @@ const ActorRow = Struct({
   keptBy: optional(Text),
   collections: optional(List(CollectionHead)),
   /** Its entries in the indexes. */
-  entries: optional(List(Text))
+  entries: optional(List(Text)),
+  /** See `events/numbers.ts`. */
+  eventOffsets: optional(List(Schema.Tuple(Num, Num)))
 })
 export type ActorRow = WithJson<typeof ActorRow.Type>
 export const actorRow = withJson<typeof ActorRow.Type>(twoLayouts(
   Struct(actorFields),
   ActorRow,
-  (row: ActorRow) => row.kept !== undefined || row.collections !== undefined || row.entries !== undefined
+  (row: ActorRow) =>
+    row.kept !== undefined || row.collections !== undefined || row.entries !== undefined ||
+    row.eventOffsets !== undefined
 ))
 
 const rowFields = { format: Text, bytes: Bytes }

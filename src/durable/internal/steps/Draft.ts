@@ -5,6 +5,7 @@ import { tagOf } from "../../../edition/Schemas.js"
 import { maxKeyLength, overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import type { Origin } from "../calls/Origin.js"
 import type { Changes } from "../collections/Changes.js"
+import { numberAt, withOffset } from "../events/numbers.js"
 import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
 import { type Derived, isSameDerived } from "../indexes/derived.js"
 import { ReminderChanges } from "../reminders/ReminderChanges.js"
@@ -15,6 +16,7 @@ import { assertListed } from "../runtime/Environment.js"
 import { removal, type Row, type Send } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import { maxNameLength } from "../settings.js"
+import { eventOffsetKey } from "../stores/lineage.js"
 import { assertKnown } from "../stores/options.js"
 import type { Type, When } from "../types.js"
 import type { Subject } from "./Subject.js"
@@ -210,14 +212,19 @@ export class Draft {
   }
 
   publish(event: unknown): number {
-    const { key, type } = this.subject
+    const { epoch, key, type } = this.subject
     const value = type.write("event", "", event)
     const lastEvent = this.row.lastEvent + 1
     this.events.push(value)
     this.rows.push({ table: "events", key: eventKey(key, lastEvent), value: records.eventRow.encode(value) })
-    this.row = { ...this.row, lastEvent }
+    const eventOffsets = withOffset(
+      this.row.eventOffsets,
+      lastEvent,
+      epoch.env.membership.notes.get(eventOffsetKey) ?? 0
+    )
+    this.row = { ...this.row, lastEvent, ...eventOffsets && { eventOffsets } }
     this.trim(type.keptEvents, 2) // two, so that a lower `keptEvents` is reached in time
-    return lastEvent
+    return numberAt(eventOffsets, lastEvent)
   }
 
   private trim(kept: number, most: number): void {
