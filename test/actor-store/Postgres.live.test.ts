@@ -5,6 +5,7 @@ import * as Net from "node:net"
 import { ActorStore } from "synod/durable/ActorStore"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import * as Network from "synod/network/Network"
+import { rolledBack } from "synod/protocols/durable-actors/Imports"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import { address, clientOf, kinds } from "../network/postgresClient.js"
@@ -250,7 +251,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* statistics).toEqual([{ inserted: 51, scanned: 0, fetched: 4 + 12 }])
     }))
 
-  it.scopedLive("ends an epoch whose commits the database has lost, and never reports an earlier epoch", () =>
+  it.scopedLive("seals a store whose commits the database has lost, and never reports an earlier epoch", () =>
     quiet(Effect.gen(function*() {
       const admin = yield* connect
       const store = yield* open(admin, "lost", { partitions: 3 })
@@ -261,7 +262,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
         UPDATE lost.partitions SET epoch = 0, owner = '' WHERE partition = 2`)
       expect(yield* store.commit([0, 1, 2].map((partition) => batch(partition, 1, 6, put("actors", "bob", "6")))))
         .toEqual(["Fenced", "Fenced", "Fenced"])
-      expect((yield* store.coordinate([], [])).partitions).toEqual([0, 1, 2].map(() => ({ owner: "", epoch: 2 })))
+      expect((yield* store.coordinate([], [])).partitions).toEqual([0, 1, 2].map(() => ({ owner: rolledBack, epoch: 2 })))
     })))
 
   it.scopedLive("keeps what it has confirmed through a crash of the server, which confirms before it writes", () =>

@@ -23,7 +23,7 @@ export const at = (node: Nodes.Node<ActorStore>) =>
     return {
       ...first,
       coordinate: (writes, claims) => call((store) => store.coordinate(writes, claims)),
-      commit: (batches) => call((store) => store.commit(batches)),
+      commit: (batches, identity) => call((store) => store.commit(batches, identity)),
       get: (keys) => call((store) => store.get(keys)),
       scan: (ranges) => call((store) => store.scan(ranges)),
       usage: call((store) => store.usage ?? Effect.succeed(undefined))

@@ -55,23 +55,21 @@ const commitWithoutRoom = (
   }).pipe(Effect.mapError(failure))
 
 /** Each entry of the log may have been confirmed, also one that this replica has not applied. */
-const withTail = (backend: Backend, rows: ReadonlyRows): Retained | ActorStoreError => {
+const withTail = (backend: Backend, rows: ReadonlyRows): Effect.Effect<Retained, ActorStoreError> => {
   const tail = backend[readTail]?.()
-  if (tail === undefined) return rows.retain([])
+  if (tail === undefined) return Effect.succeed(rows.retain([]))
   if (Either.isLeft(tail)) return new ActorStoreError({ detail: Sides.left(tail) })
-  const { batches, rehearse } = Sides.right(tail)
+  const { batches, index, rehearse, term } = Sides.right(tail)
   let retained: Retained | undefined
   rehearse(() => void (retained = rows.retain(batches.flatMap(({ commands }) => commands))))
-  return retained! // the rehearsal has not thrown
+  const line = `durable actors: a stale backup has the log of this replica up to term ${term}, index ${index}`
+  return Effect.as(Effect.logInfo(line), retained!) // the rehearsal has not thrown
 }
 
 const snapshotOf = (backend: Backend, settings: Settings): ActorStoreService["snapshot"] => (level) =>
   Effect.gen(function*() {
     const taken = level === "stale"
-      ? Effect.flatMap(
-        Effect.mapError(backend.read((rows) => withTail(backend, rows), { level }), failure),
-        (found) => found instanceof ActorStoreError ? Effect.fail(found) : Effect.succeed(found)
-      )
+      ? Effect.flatten(Effect.mapError(backend.read((rows) => withTail(backend, rows), { level }), failure))
       : Effect.mapError(
         backend.read((rows) => rows.retain([])),
         ({ message }) =>

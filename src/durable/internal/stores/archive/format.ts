@@ -7,6 +7,7 @@
  *
  * The checksums form a chain, so a frame that is missing, repeated or of another archive is found.
  */
+import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { CodecError, Reader, Writer } from "../../../../codec/bytes.js"
@@ -156,6 +157,10 @@ export class Decoder {
     return new ActorArchiveError({ reason: "Damaged", detail })
   }
 }
+
+/** Runs a method of a `Decoder`. */
+export const decoding = <A>(step: () => A): Effect.Effect<A, ActorArchiveError> =>
+  Effect.catchAllDefect(Effect.sync(step), (error) => error instanceof ActorArchiveError ? error : Effect.die(error))
 
 const unknown = (what: string): ActorArchiveError =>
   new ActorArchiveError({

@@ -26,7 +26,7 @@ import {
   viewOf
 } from "./access.js"
 import { ActorArchiveError } from "./error.js"
-import { Decoder, outlivedKey } from "./format.js"
+import { Decoder, decoding, outlivedKey } from "./format.js"
 
 /** A batch ends after this many bytes, so that a slow store commits it in time. */
 const batchBytes = 1_048_576
@@ -62,9 +62,6 @@ export const importInto = <E, R>(
     const offset = notes.has(outlivedKey) ? yield* successorOf(before) : before
     yield* target!.finish(offset > 0 || isPaused ? [note(eventOffsetKey, offset), upgrade()] : [])
   })
-
-export const decoding = <A>(step: () => A): Effect.Effect<A, ActorArchiveError> =>
-  Effect.catchAllDefect(Effect.sync(step), (error) => error instanceof ActorArchiveError ? error : Effect.die(error))
 
 interface Target {
   readonly write: (page: Rows, how: "set" | "delete") => Effect.Effect<void, Failure>
