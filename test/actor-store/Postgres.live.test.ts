@@ -262,7 +262,22 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
         UPDATE lost.partitions SET epoch = 0, owner = '' WHERE partition = 2`)
       expect(yield* store.commit([0, 1, 2].map((partition) => batch(partition, 1, 6, put("actors", "bob", "6")))))
         .toEqual(["Fenced", "Fenced", "Fenced"])
-      expect((yield* store.coordinate([], [])).partitions).toEqual([0, 1, 2].map(() => ({ owner: rolledBack, epoch: 2 })))
+      expect((yield* store.coordinate([], [])).partitions).toEqual(
+        [0, 1, 2].map(() => ({ owner: rolledBack, epoch: 2 }))
+      )
+    })))
+
+  it.scopedLive("after a failure, writes no partition before it has found its commits in the others", () =>
+    quiet(Effect.gen(function*() {
+      const admin = yield* connect
+      const store = yield* open(admin, "audit", { partitions: 2 })
+      yield* store.coordinate([], [claim(0, 0), claim(1, 0)])
+      yield* store.commit([batch(0, 1, 1, put("outbox", "credit", "5"))])
+      const credit = store.commit([batch(1, 1, 1, put("actors", "bob", "5"))])
+      yield* admin.unsafe("ALTER TABLE audit.actors RENAME TO away")
+      yield* Effect.flip(credit)
+      yield* admin.unsafe("ALTER TABLE audit.away RENAME TO actors; UPDATE audit.partitions SET sequence = 0")
+      expect(yield* credit).toEqual(["Fenced"])
     })))
 
   it.scopedLive("keeps what it has confirmed through a crash of the server, which confirms before it writes", () =>

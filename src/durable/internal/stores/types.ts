@@ -92,6 +92,8 @@ export interface ActorStoreService {
   readonly isExclusive?: boolean
   /** It is cheap. A store without a maximum lacks it, or gives `undefined`, as does one that cannot tell now. */
   readonly usage?: Effect.Effect<Usage | undefined, ActorStoreError>
+  /** The bytes of each table, at a cost that does not grow with the rows. A store that cannot tell lacks it. */
+  readonly sizes?: Effect.Effect<Usage["tables"], ActorStoreError>
   /** Only a store that SQL can read has it. It creates what shows the JSON of rows, unless that exists. */
   readonly prepareJson?: Effect.Effect<void, ActorStoreError>
   /** Writes rows of the shared tables, applies the claims, and returns the view after that. A full store accepts it. */

@@ -41,6 +41,7 @@ export const withUsage = (store: ActorStoreService, { now, size, tables }: Gauge
   }
   return {
     ...store,
+    sizes: tables,
     commit: (batches) =>
       Effect.map(store.commit(batches), (verdicts) => {
         if (verdicts.includes("Full")) {

@@ -19,7 +19,7 @@ import type { Rows, Sessions } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, printable, replicationBarrier, server } from "../../../../postgres/sql.js"
 import { isImporter, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import type { Batch, Claim, Ownership, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
-import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
+import { overheadBytes, ownedTables, sharedTables } from "../../../../protocols/durable-actors/Rows.js"
 import { checkCommit, checkCoordinate } from "../arguments.js"
 import { identityIn } from "../lineage.js"
 import { readsInPortions } from "../portions.js"
@@ -77,7 +77,12 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const { partitions, schema, timeoutMillis } = settings
   const limits = { partitions, maxCommitBytes }
   const statements = statementsOf(identifier(schema))
-  const run: Run = (statement, ...values) => Effect.mapError(runner.run(statement, ...values), failure)
+  let [failures, audited] = [0, 0]
+  const run: Run = (statement, ...values) =>
+    Effect.mapError(runner.run(statement, ...values), (error) => {
+      failures++
+      return failure(error)
+    })
   const waitMillis = Math.min(Math.ceil(timeoutMillis), 2 ** 31 - 1)
   let seen: Array<Seen | undefined> = []
   let identity: number | undefined
@@ -112,10 +117,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   /** All partitions are sealed, because the others may have received what a lost commit has sent. */
   const seal = (view: View<Uint8Array>, known: typeof seen): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
     Effect.gen(function*() {
-      yield* Effect.logError(
-        "durable actors: PostgreSQL has lost confirmed commits, so this node seals the store. " +
-          "A backup was restored, or an asynchronous standby was promoted"
-      )
+      yield* Effect.logError(lossNotice)
       for (const one of known) if (one !== undefined) one.isLost = true // until no host has a partition
       const next = (epoch: number, partition: number) => Math.max(epoch, known[partition]?.epoch ?? 0) + 1
       return yield* change(
@@ -143,15 +145,39 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       })
     })
 
+  /** Looks for the last commit of this node in each partition. One that is idle would not show its loss. */
+  const audit = Effect.gen(function*() {
+    const before = failures
+    const checks = seen.flatMap((one, partition) =>
+      one !== undefined && one.sequence > 0 ? [{ partition, epoch: one.epoch, sequence: 0, writes: [] }] : []
+    )
+    if (checks.length > 0 && (yield* commit(checks, identity)).includes("Fenced")) yield* change([], [])
+    audited = before
+  })
+
   return {
     ...limits,
     coordinate: (writes, claims) =>
-      checkCoordinate(limits, writes, claims) ?? change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 }))),
-    commit: (batches, expected) => checkCommit(limits, batches) ?? commit(batches, expected),
+      checkCoordinate(limits, writes, claims) ?? Effect.zipRight(
+        writes.length + claims.length > 0 ? audit : Effect.void,
+        change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 })))
+      ),
+    // after a failure another server may answer, and a batch may have what a lost commit has sent
+    commit: (batches, expected) =>
+      checkCommit(limits, batches) ??
+        Effect.suspend(() =>
+          audited === failures ? commit(batches, expected) : Effect.zipRight(audit, commit(batches, expected))
+        ),
     ...readsOf(run, statements, settings),
+    sizes: Effect.map(run(statements.sizes, identifier(schema), [...ownedTables, ...sharedTables]), sizesOf),
     snapshot: bounded(() => snapshotOf(statements, settings))
   }
 }
+
+const lossNotice = "durable actors: PostgreSQL has lost confirmed commits, so this node seals the store. " +
+  "A backup was restored, or an asynchronous standby was promoted"
+
+const sizesOf = (rows: Rows) => Object.fromEntries(rows.map(({ bytes, name }) => [String(name), Number(bytes)]))
 
 const lacks = ({ epoch, owner }: Ownership, known: Seen | undefined): boolean =>
   known !== undefined &&
@@ -324,6 +350,8 @@ const statementsOf = (schema: string) => ({
     ARRAY(SELECT json_build_array(key, encode(value, 'hex')) FROM ${schema}.members WHERE partition = 0 ORDER BY key),
     ARRAY(SELECT json_build_array(owner, epoch) FROM ${schema}.partitions ORDER BY partition)
   )::text AS answer FROM ${server}`,
+  sizes: `SELECT name, pg_total_relation_size(to_regclass($1::text || '.' || name))::text AS bytes
+    FROM unnest($2::text[]) AS name`,
   get: prepared(
     read("place, data", `${schema}.get_rows(${parameters(3)}) WITH ORDINALITY`, "place", "octet_length(data)", "$4")
   ),
