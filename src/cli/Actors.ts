@@ -1,7 +1,9 @@
 /** `synod actors ACTION` operates the durable actors of an application. It needs none of the application's code. */
+import * as Backups from "./internal/actors/backup.js"
 import * as Changes from "./internal/actors/changes.js"
 import * as Members from "./internal/actors/members.js"
 import * as Reads from "./internal/actors/reads.js"
+import * as Restores from "./internal/actors/restore.js"
 import { withActions } from "./internal/arguments/actions.js"
 
 const actions = {
@@ -23,6 +25,10 @@ const actions = {
   "add-member": Members.add,
   "remove-member": Members.remove,
   "replace-member": Members.replace,
+  backup: Backups.backup,
+  verify: Restores.verify,
+  restore: Restores.restore,
+  unseal: Backups.unseal,
   "resume-store": Changes.resumeStore
 }
 

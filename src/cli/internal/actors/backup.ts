@@ -1,0 +1,67 @@
+/** The actions of `synod actors` that take a backup, and cancel a move. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { existsSync } from "node:fs"
+import { BadInput, CheckFailed } from "../../Errors.js"
+import * as Options from "../arguments/inputs.js"
+import { checkOutput, isStandardOutput, type Output, writeFile } from "../output/outputs.js"
+import { withFile } from "../output/withFile.js"
+import { flag, remote } from "./action.js"
+import { lineOf, summaryOf } from "./archives.js"
+import { report } from "./text.js"
+
+/** The mode of the file, because it holds all data. */
+const ownerOnly = 0o600
+
+export const backup = remote("write one moment of all actors into a file, while they serve", {
+  file: Options.argument("FILE"),
+  stale: flag("stale", "read the replica of this node, which needs no majority"),
+  seal: flag("seal", "for a move: end all service first, so that the backup has the last step"),
+  overwrite: flag("overwrite", "replace an existing file, when the new one is whole")
+}, (api, { file, json, overwrite, seal, stale }) =>
+  Effect.gen(function*() {
+    if (seal && stale) return yield* new BadInput({ message: "--seal needs a majority, so it excludes --stale" })
+    const output: Output = { option: "backup", file }
+    const expectFree = Effect.suspend(() =>
+      overwrite || isStandardOutput(file) || !existsSync(file)
+        ? Effect.void
+        : new BadInput({ message: `${file} exists; --overwrite replaces it` })
+    )
+    yield* checkOutput(output)
+    yield* expectFree
+    const consequence = "the backup was not written" +
+      (seal ? ". The store may be sealed: repeat this command, or run `synod actors unseal`" : "")
+    const summary = yield* writeFile(output, (temporary) =>
+      withFile(
+        temporary,
+        "w",
+        (step) =>
+          Effect.scoped(Effect.gen(function*() {
+            const pieces = yield* api.download("backup", { seal, stale })
+            const found = yield* summaryOf(Stream.tap(pieces, (piece) => step((handle) => handle.writeFile(piece))))
+            yield* step((handle) => handle.sync())
+            return yield* Effect.as(expectFree, found)
+          })),
+        file,
+        ownerOnly
+      )).pipe(
+        Effect.mapError((error) =>
+          error._tag === "BadInput" ? error : new CheckFailed({ message: `${error.message}; ${consequence}` })
+        )
+      )
+    report(json, { file, ...summary }, [
+      lineOf(file, summary),
+      ...stale ? ["It lacks the steps that have not reached this replica."] : [],
+      ...seal ? ["The store is sealed. Restore this file, or cancel the move with `synod actors unseal`."] : []
+    ])
+  }))
+
+export const unseal = remote(
+  "let a sealed store serve again: cancel a move, or accept that commits were lost",
+  {},
+  (api, { json }) =>
+    Effect.map(
+      api.call("unseal", {}),
+      (answer) => report(json, answer, [answer.changed ? "the store is no longer sealed" : "the store was not sealed"])
+    )
+)

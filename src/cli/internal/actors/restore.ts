@@ -1,0 +1,85 @@
+/** The actions of `synod actors` that read a backup. They need no running application. */
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
+import { statSync } from "node:fs"
+import process from "node:process"
+import { planOf } from "../../../durable/internal/actor-node/plan.js"
+import { InvalidSettings, type Name, variableOf } from "../../../durable/internal/actor-node/settings.js"
+import * as Files from "../../../durable/internal/stores/archive/files.js"
+import { BadInput, CheckFailed } from "../../Errors.js"
+import * as Options from "../arguments/inputs.js"
+import { flag, local, maybe } from "./action.js"
+import { lineOf, summaryOf, withProgress } from "./archives.js"
+import { report, word } from "./text.js"
+
+const check = (file: string) =>
+  Effect.mapError(
+    summaryOf(Files.read(file)),
+    ({ message, reason }) =>
+      reason === "File" ? new BadInput({ message }) : new CheckFailed({ message: `${file}: ${message}` })
+  )
+
+export const verify = local(
+  "check that a backup is whole, and count its rows",
+  { file: Options.argument("FILE") },
+  ({ file, json }) => Effect.map(check(file), (summary) => report(json, { file, ...summary }, [lineOf(file, summary)]))
+)
+
+const target = {
+  data: maybe("data", "the folder of a new node; defaults to SYNOD_DATA"),
+  id: maybe("id", "the name of that node; defaults to SYNOD_ID, or a"),
+  cluster: maybe("cluster", "the name of its cluster; defaults to SYNOD_CLUSTER, or synod"),
+  postgresUrl: maybe("postgres-url", "a database, in place of a folder; defaults to SYNOD_POSTGRES_URL"),
+  postgresSchema: maybe("postgres-schema", "its schema; defaults to SYNOD_POSTGRES_SCHEMA, or synod_actors")
+}
+
+export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
+  file: Options.argument("FILE"),
+  ...target,
+  paused: flag("paused", "hold all jobs and reminders until `synod actors resume-store`")
+}, ({ file, json, paused, ...given }) =>
+  Effect.gen(function*() {
+    const plan = yield* planFor(given)
+    const summary = yield* check(file) // a damaged file leaves nothing behind
+    if (!statSync(file).isFile()) {
+      return yield* new BadInput({ message: `${file}: a restore reads its file twice, so it takes no pipe` })
+    }
+    // the other actions start faster without the stores
+    const { storeOf } = yield* Effect.promise(() => import("../../../durable/internal/actor-node/store.js"))
+    const { importInto } = yield* Effect.promise(() => import("../../../durable/internal/stores/archive/import.js"))
+    const pieces = withProgress(Files.read(file), (bytes) => `${Math.floor(100 * bytes / summary.bytes)} % restored`)
+    yield* storeOf({ ...plan, partitions: summary.partitions, tcp: undefined }).pipe(
+      Effect.flatMap((store) => importInto(store, pieces, paused)),
+      Effect.scoped,
+      Logger.withMinimumLogLevel(LogLevel.None),
+      Effect.mapError(({ message }) => new CheckFailed({ message: `${file} was not restored: ${message}` }))
+    )
+    const { cluster, id, store } = plan
+    report(json, { file, ...summary, paused }, [
+      lineOf(file, summary),
+      store._tag === "Postgres"
+        ? "It is restored. Start the hosts."
+        : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +
+          `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with empty folders.`,
+      ...paused ? ["Jobs and reminders wait for `synod actors resume-store`."] : []
+    ])
+  }))
+
+/** An option for one kind of store hides the variables of the other kind, which may name the source of a move. */
+const planFor = (given: Options.Values<typeof target>) =>
+  Effect.gen(function*() {
+    const names: ReadonlyArray<Name> = [
+      ...given.postgresUrl === undefined ? ["data", "id", "cluster"] as const : [],
+      ...given.data === undefined ? ["postgresUrl", "postgresSchema"] as const : []
+    ]
+    const variables = Object.fromEntries(names.map(variableOf).map((name) => [name, process.env[name]]))
+    const has = (name: keyof typeof target) => (given[name] ?? variables[variableOf(name)]) !== undefined
+    if (!has("data") && !has("postgresUrl")) {
+      return yield* new BadInput({ message: "name the new store with --data or --postgres-url" })
+    }
+    // a host on loopback needs no secret, and this one never listens
+    const listen = has("postgresUrl") ? "127.0.0.1:0" : undefined
+    const plan = planOf({ ...given, listen }, variables, { freshName: "restore" })
+    return plan instanceof InvalidSettings ? yield* new BadInput({ message: plan.problems.join("; ") }) : plan
+  })
