@@ -189,9 +189,10 @@ const decorate =
         }
       }
       const reachable = (to: NodeId): boolean => !state.isCut(node, to) && endpoint.reachable(to)
+      const isReachedBy = (from: NodeId): boolean => !state.isCut(from, node) && endpoint.isReachedBy?.(from) !== false
       // with faults, a node that runs can be as silent as one that has ended
       const { isRunning: _, ...others } = endpoint
-      return { ...others, send, reachable }
+      return { ...others, send, reachable, isReachedBy }
     })
   }
 

@@ -6,7 +6,7 @@ import type { MessagePort } from "node:worker_threads"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Codec } from "../Codec.js"
 import type { NetworkJoinError } from "../NetworkError.js"
-import type { TcpOptions } from "../TcpOptions.js"
+import type { Address, TcpOptions } from "../TcpOptions.js"
 
 /**
  * Why a message, a frame or a connection was dropped.
@@ -112,6 +112,16 @@ export interface PeerSpeech {
   readonly declaration: string | undefined
 }
 
+/** Lets the nodes of a channel find each other through a list that they keep themselves. */
+export interface Directory {
+  /** The address that this node publishes. */
+  readonly address: Address
+  /** Replaces the list. A network that meets strangers connects to these nodes. They still need the secret. */
+  readonly list: (peers: ReadonlyMap<NodeId, Address | undefined>) => void
+  /** Call it at intervals. It forgets the peers that stay unlisted and disconnected, and have used no other channel. */
+  readonly sweep: () => void
+}
+
 /**
  * The endpoint of a node on a channel.
  *
@@ -152,6 +162,18 @@ export interface Endpoint<in M> {
    * @internal
    */
   readonly canGreet?: (node: NodeId) => boolean
+  /**
+   * Whether a message that a node sent to this one now would leave. Absent if that is the same as `reachable`.
+   *
+   * @internal
+   */
+  readonly isReachedBy?: (node: NodeId) => boolean
+  /**
+   * Absent if nodes need no address. At most one channel of a node uses it.
+   *
+   * @internal
+   */
+  readonly directory?: Directory
   /** Whether the network knows the address of a node. Absent if nodes need no address. */
   readonly hasAddress?: (to: NodeId) => boolean
   /**

@@ -57,6 +57,11 @@ export class Ledger {
     this.log(`${peer} ${text}`, text, { peer })
   }
 
+  /** A peer has gone for good, and leaves its room in the log to others. */
+  forget(peer: string): void {
+    for (const key of this.logged) if (key.startsWith(`${peer} `)) this.logged.delete(key)
+  }
+
   private warn(peer: string, reason: DropReason, detail: string, key: string): void {
     this.log(key, `${reason}${detail && ` (${detail})`}`, { peer, reason })
   }

@@ -48,6 +48,14 @@ export class PeerSchemas {
     )
   }
 
+  channelsOf(node: NodeId): ReadonlyArray<string> {
+    return [...this.peers.get(node)?.channels.keys() ?? []]
+  }
+
+  forget(node: NodeId): void {
+    this.peers.delete(node)
+  }
+
   /** Returns the same object until the peer sends another declaration. */
   of(node: NodeId, channel: string): PeerSpeech | undefined {
     const known = this.peers.get(node)

@@ -61,6 +61,10 @@ export class AddressBook {
     return known.length === 0
   }
 
+  forget(peer: NodeId): void {
+    if (this.learned.delete(peer)) this.onChange()
+  }
+
   private learn(
     peer: NodeId,
     isNew: boolean,

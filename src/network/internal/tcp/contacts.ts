@@ -40,8 +40,16 @@ export class Contacts {
   private readonly departed = new Set<NodeId>()
   /** The peers at whose address nothing listened at the last attempt. */
   readonly absent = new Set<NodeId>()
+  /** The peers that a `Directory` knows to be running. */
+  listed: ReadonlyMap<NodeId, Address | undefined> = new Map()
 
   constructor(private readonly host: Peers) {}
+
+  get ownAddress(): Address {
+    const { options: { listen, node, peers }, port } = this.host
+    const own = peers[node]
+    return { host: own?.host ?? listen.host, port: own === undefined || own.port === 0 ? port : own.port }
+  }
 
   /** How long a connection may be silent, in milliseconds. */
   patienceMillis(peer: string): number {
@@ -69,12 +77,8 @@ export class Contacts {
 
   /** This node has dialled a peer. */
   reached(peer: NodeId): void {
-    const { inbound, options: { listen, node, peers }, outbound, port } = this.host
-    const own = peers[node]
-    const nodes: Array<readonly [NodeId, Address]> = [[node, {
-      host: own?.host ?? listen.host,
-      port: own === undefined || own.port === 0 ? port : own.port
-    }]]
+    const { inbound, options: { node }, outbound } = this.host
+    const nodes: Array<readonly [NodeId, Address]> = [[node, this.ownAddress]]
     for (const other of new Set([...inbound.keys(), ...outbound.keys()])) {
       const address = this.addresses.get(other) ?? this.host.book.of(other)[0]
       if (other !== peer && address !== undefined) nodes.push([other, address])

@@ -48,8 +48,8 @@ export const readControl = (data: Uint8Array, start: number, end: number): Contr
   decode(new Reader(data, start, end).string())
 
 const isLoopback = (host: string): boolean => host === "localhost" || host === "::1" || /^(::ffff:)?127\./.test(host)
-const isAnywhere = (host: string): boolean => host === "0.0.0.0" || host === "::"
-const isLinkLocal = (host: string): boolean => /^fe[89ab][0-9a-f]:/i.test(host)
+export const isAnywhere = (host: string): boolean => host === "0.0.0.0" || host === "::"
+export const isLinkLocal = (host: string): boolean => /^fe[89ab][0-9a-f]:/i.test(host)
 
 /**
  * The addresses in a form that a peer at the host `to` can use. A loopback address and the zone of an IPv6 address are

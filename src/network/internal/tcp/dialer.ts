@@ -3,8 +3,8 @@
  *
  * The connection must return soon after an interruption ends. The operating system repeats a lost connection request
  * after 1, 3 and 7 seconds. It never repeats one that a faulty middlebox dropped. So if an attempt gets no answer
- * within a second, another one starts. The first attempt that completes its handshake is kept, and the others are
- * closed. If the peer dials this node, this node dials back immediately.
+ * within a second, another one starts, at the next address of the peer. The first attempt that completes its handshake
+ * is kept, and the others are closed. If the peer dials this node, this node dials back immediately.
  */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -38,17 +38,19 @@ export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
   Effect.gen(function*() {
     const driver = yield* Schedule.driver(host.options.reconnect ?? defaultReconnect)
     const now = yield* makeStopwatch
-    let failures = 0
+    let first = 0
     let lastContact = now()
     while (!host.isClosing) {
       const addresses = host.book.of(peer)
-      const address = addresses[failures % addresses.length]
-      if (address === undefined) return host.contacts.forget(peer)
+      if (addresses.length === 0) return host.contacts.forget(peer)
       const begun = now()
-      const wasEstablished = yield* dial(host, peer, address)
+      const wasEstablished = yield* dial(host, peer, (attempt) => {
+        const present = host.book.of(peer)
+        return present[(first + attempt) % present.length] ?? addresses[0]!
+      })
       const wasRefused = wasEstablished && now() - begun < settledMillis
       if (wasEstablished) lastContact = now()
-      else failures++
+      else first++
       if (wasEstablished && !wasRefused) yield* driver.reset
       const extra = extraMillis(host, peer, now() - lastContact)
       const pause = extra === 0 ? driver.next(undefined) : Effect.zipRight(sleep(extra), driver.next(undefined))
@@ -63,7 +65,9 @@ export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
  * its absence: quickly if it said goodbye, and slowly if it may be behind a partition.
  */
 const extraMillis = ({ book, contacts, inbound }: Host, peer: NodeId, absentMillis: number): number => {
-  if (book.isConfigured(peer) || inbound.has(peer) || absentMillis < restartMillis) return 0
+  if (book.isConfigured(peer) || contacts.listed.has(peer) || inbound.has(peer) || absentMillis < restartMillis) {
+    return 0
+  }
   return Math.min((absentMillis - restartMillis) / (contacts.hasLeft(peer) ? 2 : 16), longestPauseMillis)
 }
 
@@ -75,16 +79,17 @@ const heardOf = ({ awaited }: Host, peer: NodeId): Effect.Effect<void> =>
   })
 
 /** Ends when the connection has ended. Returns true if it was ever established. */
-const dial = (host: Host, peer: NodeId, address: Address): Effect.Effect<boolean> =>
+const dial = (host: Host, peer: NodeId, addressOf: (attempt: number) => Address): Effect.Effect<boolean> =>
   cancellable((resume) => {
     const attempts = new Set<Link>()
+    let count = 0
     const onEnd = (wasEstablished: boolean): void => {
       if (attempts.size > 0) return
       stop()
       resume(Effect.succeed(wasEstablished))
     }
     const attempt = (): void => {
-      const socket = open(host, peer, address, () => {
+      const socket = open(host, peer, addressOf(count++), () => {
         stop()
         for (const other of attempts) if (other !== socket) other.destroy()
       }, (wasEstablished) => {

@@ -25,6 +25,7 @@ import * as Remembered from "./addressFile.js"
 import { converse, type Link } from "./connection.js"
 import { Contacts } from "./contacts.js"
 import { keepDialled } from "./dialer.js"
+import { directoryOf } from "./directory.js"
 import * as Handshake from "./handshake.js"
 import { inboundSession } from "./inbound.js"
 import { endsOf, sockets } from "./sockets.js"
@@ -285,6 +286,8 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     },
     isBusy: (to, onDrain) => outbound.get(to)?.isBusy(onDrain) === true,
     reachable: (to) => inbox.isOpen && (to === node || outbound.has(to)),
+    isReachedBy: (from) => from === node || host.inbound.has(from),
+    directory: directoryOf(host, channel),
     isAbsent: (of) => host.contacts.absent.has(of),
     hasAddress: (to) => to === node || host.book.of(to).length > 0,
     peer: (of) => peerSchemas.of(of, channel),

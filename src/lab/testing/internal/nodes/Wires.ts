@@ -217,6 +217,7 @@ export class Wires {
         return true
       },
       reachable: (to) => !this.links.isCut(node, to) && endpoint.reachable(to),
+      isReachedBy: (from) => !this.links.isCut(from, node) && endpoint.reachable(from),
       pause,
       resume
     }
