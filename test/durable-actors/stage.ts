@@ -84,7 +84,9 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
     const store = yield* makeMemory({ node: NodeId.make("store"), network: {}, partitions: 4, ...settings })
     const log = []
     let spent = 0
-    const start = (name, layer) => {
+    /** `given` is a name, or a node that starts again. */
+    const start = (given, layer) => {
+      const name = given.name ?? given
       const commit = (batches) => Effect.delay(store.commit(batches), 2)
       const own = Effect.map(Network.Network, (network) => wrap({ ...store, node: name, network, commit }))
       const busy = Layer.unwrapEffect(Effect.map(Clock.clockWith(Effect.succeed), (clock) =>
@@ -94,7 +96,9 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
           (duration) => clock.sleep(duration)
         ))))
       const ground = Layer.mergeAll(Layer.effect(ActorStore.ActorStore, own), logInto(log), busy)
-      return Effect.tap(cluster.start(name, Layer.provide(layer, ground)), (node) => node.run(DurableActors.ready))
+      const whole = Layer.provide(layer, ground)
+      const started = given === name ? cluster.start(name, whole) : given.restart({ layer: whole })
+      return Effect.tap(started, (node) => node.run(DurableActors.ready))
     }
     return {
       cluster,

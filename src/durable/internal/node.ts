@@ -20,6 +20,7 @@ import { Releases } from "./deploys/Releases.js"
 import { UnknownMessages } from "./deploys/UnknownMessages.js"
 import { type IncompatibleActor, Refused } from "./errors.js"
 import { Hosting } from "./hosting/Hosting.js"
+import { joinWithRelays } from "./hosts/Relay.js"
 import { type Figures, reporter } from "./metrics.js"
 import { Capacity } from "./runtime/Capacity.js"
 import { Driver, type Listener, lostAfterRounds } from "./runtime/Driver.js"
@@ -240,8 +241,7 @@ class Parts implements Node, Listener {
     return Effect.gen(this, function*() {
       const { caller, env: { driver, settings, tasks } } = this
       if (this.isStarted && !tasks.isStopped) {
-        if (isHost) driver.request({ _tag: "Leave" })
-        driver.hurry()
+        driver.leave()
         const orderly = Effect.zipRight(isHost ? this.left.await : Effect.void, caller.idle)
         // this fiber may have been interrupted, so the race needs one of its own
         const race = tasks.run(Effect.race(orderly, Durations.sleep(settings.handoverTimeout + stopMillis)))
@@ -347,7 +347,7 @@ export const make = (
       unique: () => `${driver.state.session}.${(serial++).toString(36)}`
     }
     const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())
-    const endpoint = yield* store.network.join({
+    const endpoint = yield* joinWithRelays(store.network, driver.peers, {
       node: store.node,
       channel: "durable-actors",
       codec: markedCodec,

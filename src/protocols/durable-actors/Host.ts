@@ -152,6 +152,8 @@ const perform = <V>(config: Config<V>, state: State<V>, request: Request<V>, out
       const owned = state.owned[request.partition]
       return owned?.epoch === request.epoch ? Commits.close(state, owned, out) : state
     }
+    case "Announce":
+      return state.isWaiting ? state : Placement.coordinate(config, state, false, out)
     case "Leave":
       if (state.phase !== "member") return state
       return { ...Placement.follow(config, { ...state, phase: "leaving" }, out), isStale: true }

@@ -166,6 +166,8 @@ export type Request<V> =
   | { readonly _tag: "Drained"; readonly partition: number; readonly epoch: number }
   /** Ends an epoch at once, and discards what it has not committed. */
   | { readonly _tag: "Abort"; readonly partition: number; readonly epoch: number }
+  /** Begins a round unless one runs, because `encode` now gives the row of this member another value. */
+  | { readonly _tag: "Announce" }
   /** Hands over all partitions, and leaves the members. */
   | { readonly _tag: "Leave" }
 

@@ -191,6 +191,15 @@ class Trial {
     Fibers.interrupt(tidying)
     yield* Effect.sleep(faults.lateMillis)
     yield* eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
+    yield* eventually("all nodes become ready", this.unreadiness)
+  })
+
+  private readonly unreadiness = Effect.gen(this, function*() {
+    for (const name of this.cluster.names) {
+      const health = Option.getOrUndefined(yield* this.cluster.at(name, DurableActors.health))
+      if (health?.isReady !== true) return `${name}: ${health?.problems.join("; ") ?? "it has no process"}`
+    }
+    return undefined
   })
 
   /** Waits until no partition has moved for longer than it takes to lose a host, and announces what follows. */

@@ -8,6 +8,8 @@ import { requestId } from "../../../core/Protocol.js"
 import type { Endpoint } from "../../../network/Network.js"
 import * as Host from "../../../protocols/durable-actors/Host.js"
 import * as Protocol from "../../../protocols/durable-actors/Types.js"
+import { Peers } from "../hosts/Peers.js"
+import { Progress } from "../hosts/Progress.js"
 import { type CallWithTerms, stored, type Terms } from "../rows/records.js"
 import { idSuffixOf, isLater } from "./Membership.js"
 import { type Dependencies, StoreLink } from "./StoreLink.js"
@@ -39,6 +41,9 @@ export class Driver {
   state: Protocol.State<V>
   endpoint: Endpoint<Protocol.PeerMessage<V>> | undefined = undefined
   readonly link: StoreLink
+  readonly peers: Peers
+  readonly progress = new Progress()
+  isStopping = false
   private readonly host: Host.Host<V>
   private readonly out: Protocol.Out<V>
   private readonly later = new Ring<() => void>()
@@ -55,9 +60,10 @@ export class Driver {
     start: { readonly isHost: boolean; readonly incarnation: number; readonly release: string }
   ) {
     const { membership, store } = env
+    const peers = this.peers = new Peers(env, start.isHost)
     const link = this.link = new StoreLink(env, start.isHost, {
       state: () => this.state,
-      reply: (reply) => this.handle(storeId, reply),
+      reply: (reply) => reply._tag === "View" ? this.onView(reply) : this.handle(storeId, reply),
       abort: (partition) => this.abort(partition),
       onCommitEnd: () => this.isFlushDue && this.scheduleFlush(),
       onRoundEnd: () => this.isBeatDue && this.fire("beat")
@@ -76,7 +82,7 @@ export class Driver {
         return link.maxCommitBytes
       },
       sizeOf: (value) => value.length,
-      encode: membership.encode,
+      encode: (row) => membership.encode(row._tag === "Member" && !peers.isServing ? { ...row, isLeaving: true } : row),
       decode: stored.decode
     })
     this.out = {
@@ -96,6 +102,13 @@ export class Driver {
   start(): void {
     this.depth--
     this.drain()
+  }
+
+  /** Begins an orderly stop. A host hands its partitions over. */
+  leave(): void {
+    this.isStopping = true
+    if (this.peers.isHost) this.request({ _tag: "Leave" })
+    this.hurry()
   }
 
   /** Whether a tick or a heartbeat has anything to do for the protocol. */
@@ -142,6 +155,13 @@ export class Driver {
     if ("blocked" in message && message.blocked !== undefined && message.isRetry) this.listener().onRepeat(message)
   }
 
+  private onView(reply: Protocol.StoreReply<V> & { readonly _tag: "View" }): void {
+    const hasNewRole = this.peers.observe(reply.view, this.state)
+    this.progress.onView(this.env.tasks.now(), this.state, this.peers.isServed)
+    this.handle(storeId, reply)
+    if (hasNewRole) this.request({ _tag: "Announce" })
+  }
+
   private handle(from: NodeId, message: Protocol.Message<V>): void {
     this.state = this.host.onMessage(this.state, from, message, this.out)
     this.drain()
@@ -184,6 +204,13 @@ export class Driver {
   }
 
   private send(to: NodeId, message: Protocol.Message<V>): void {
+    if (message._tag === "Coordinate") {
+      this.progress.onRound(this.env.tasks.now())
+      return this.link.ask({
+        ...message,
+        writes: [...message.writes, ...this.peers.writes(this.state, message.writes)]
+      })
+    }
     if (to === storeId) return this.link.ask(message as Protocol.StoreRequest<V>) // the protocol sends nothing else there
     const isLocal = to === this.env.store.node
     if (!isLocal && this.endpoint?.reachable(to) !== true) {

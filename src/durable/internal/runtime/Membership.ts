@@ -8,9 +8,12 @@
  */
 import { isNote, type View, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf, type Owned, type State, type Stored } from "../../../protocols/durable-actors/Types.js"
+import { counter, type Host, hostsIn, notesIn } from "../hosts/notes.js"
 import { stored } from "../rows/records.js"
 import type { Tasks } from "./Tasks.js"
 import type { Heartbeat, TimeOfDay } from "./TimeOfDay.js"
+
+export { counter, type Host, hostsIn, notesIn }
 
 type V = Uint8Array
 
@@ -22,21 +25,6 @@ export const isLater = (id: string): boolean => id[id.indexOf(":") - 1] === "+"
 /** Returns the name of the release of a host, or "" for one of 0.3.0. */
 export const releaseOf = (id: string): string => /^\d+~([^:]*)\+:/.exec(id)?.[1] ?? ""
 
-export interface Host {
-  readonly id: string
-  readonly isLeaving: boolean
-}
-
-export const hostsIn = ({ members }: View<V>): ReadonlyArray<Host> =>
-  members.map(([, value]) => stored.decode(value)).filter((row) => row._tag === "Member")
-
-/** Returns the shared numbers. */
-export const notesIn = ({ members }: View<V>): ReadonlyMap<string, number> =>
-  new Map(members.flatMap(([key, value]) => {
-    const row = isNote(key) ? stored.decode(value) : undefined
-    return row?._tag === "Counter" ? [[key, row.value] as const] : []
-  }))
-
 /** The parts of a node that follow the members. */
 export interface Observer {
   /** Gets the other hosts. */
@@ -47,12 +35,6 @@ export interface Observer {
 
 /** A store that has been used stays in the earlier format for this time, so that a deploy can go back. */
 const upgradeAfterMillis = 600_000
-
-export const counter = (key: string, value: number): Write<V> => ({
-  table: "members",
-  key,
-  value: stored.encode({ _tag: "Counter", value })
-})
 
 /** Returns the last stamp that an owner refuses, or may refuse after its next sweep. Callers must know it before that. */
 const soonForgotten = ({ forgotten, sessions }: Owned<V>): number => {
@@ -131,7 +113,6 @@ export class Membership {
   observe(view: View<V>, since: number): View<V> {
     const heartbeats: Array<Heartbeat> = []
     const earlier = new Map<string, string>()
-    const hosts: Array<Host> = []
     this.notes = notesIn(view)
     this.hasFormatRow = this.notes.has("#format")
     this.isUpgraded ||= this.hasFormatRow
@@ -139,11 +120,11 @@ export class Membership {
     for (const [key, value] of view.members) {
       const row = isNote(key) ? undefined : stored.decode(value)
       if (row?._tag !== "Member" || nodeOf(row.id) === this.node) continue
-      if (isLater(row.id) || !this.isUpgraded) hosts.push(row)
       if (isLater(row.id)) heartbeats.push({ node: nodeOf(row.id), time: row.beat })
       else earlier.set(key, nodeOf(row.id))
     }
-    this.observer.onHosts(hosts)
+    const others = hostsIn(view, this.notes).filter(({ id }) => nodeOf(id) !== this.node)
+    this.observer.onHosts(others.filter(({ id }) => isLater(id) || !this.isUpgraded))
     this.time.observe(heartbeats, since)
     const delay = view.partitions.every(({ epoch }) => epoch === 0) ? 0 : upgradeAfterMillis
     this.upgradeAt = earlier.size > 0 ? Infinity : Math.min(this.upgradeAt, this.tasks.now() + delay)

@@ -1,0 +1,153 @@
+/**
+ * The hosts as one node sees them: where they are, which of them it reaches, and whether it serves beside them.
+ *
+ * ```
+ * new --connected with all that serve--> serving <--the rule of `Cuts`, for some rounds--> withdrawn
+ * ```
+ * All waits count the rounds of heartbeats. So a pause of this node or of the store is held against nobody.
+ */
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Endpoint } from "../../../network/Network.js"
+import { areCut, shouldServe } from "../../../protocols/durable-actors/Cuts.js"
+import type { View, Write } from "../../../protocols/durable-actors/Rows.js"
+import { nodeOf, type State } from "../../../protocols/durable-actors/Types.js"
+import type { Dependencies } from "../runtime/StoreLink.js"
+import { bytesOf } from "../stores/arguments.js"
+import { corrections, type Host, hostsIn, notesOf } from "./notes.js"
+
+type V = Uint8Array
+
+/** A host is cut off after this many of its heartbeats without a connection. A dead host has none. */
+const cutAfterRounds = 3
+
+/** In this time the reports of all hosts about one fault arrive. */
+const withdrawAfterRounds = 4
+
+/** The wait for a return doubles with each withdrawal. It starts again when the host has served for twice the maximum. */
+const minReturnRounds = 5
+const maxReturnRounds = 120
+
+export class Peers {
+  endpoint: Endpoint<never> | undefined = undefined
+  /** Whether this node takes partitions. */
+  isServing: boolean
+  /** The other hosts in the last view. */
+  others: ReadonlyArray<Host> = []
+  private rank = 0
+  /** For each other host, its last heartbeat, and the number of those without a connection. */
+  private watched = new Map<string, { readonly beat: number; readonly misses: number }>()
+  /** The rounds for which the rule has asked for a change, and those since the last change. */
+  private dueRounds = 0
+  private steadyRounds = 0
+  private withdrawals = 0
+
+  constructor(private readonly env: Dependencies, readonly isHost: boolean) {
+    this.isServing = isHost && env.store.isExclusive === true
+  }
+
+  isConnected(node: NodeId): boolean {
+    const { endpoint } = this
+    return endpoint?.reachable(node) === true && endpoint.isReachedBy?.(node) !== false
+  }
+
+  /** Whether this node serves, or is connected with a host that does. */
+  get isServed(): boolean {
+    return this.isServing || this.others.some(({ id, isServing }) => isServing && this.isConnected(nodeOf(id)))
+  }
+
+  /** The hosts that run, and have had no connection with this node for a while. */
+  get cuts(): ReadonlyArray<Host> {
+    return this.others.filter(({ id }) => this.watched.get(id)!.misses >= cutAfterRounds)
+  }
+
+  /** The hosts that serve, and have no connection with this node now. */
+  private get missing(): ReadonlyArray<Host> {
+    return this.others.filter(({ id, isServing }) => isServing && !this.isConnected(nodeOf(id)))
+  }
+
+  /** Returns a host that can pass messages on to one that is cut off. Only a host with a rank is known to do so. */
+  relayTo(node: NodeId): NodeId | undefined {
+    const target = this.cuts.find(({ id }) => nodeOf(id) === node)
+    const relay = target &&
+      this.others.find((host) => host.rank > 0 && this.isConnected(nodeOf(host.id)) && !areCut(host, target))
+    return relay && nodeOf(relay.id)
+  }
+
+  /** Takes the view that answers the round of `state`. Returns whether the role of this host has changed. */
+  observe(view: View<V>, { id, isBeat, node, phase }: State<V>): boolean {
+    const { env: { membership, store, tasks }, isServing } = this
+    if (store.isExclusive === true) return false
+    this.others = hostsIn(view, membership.notes).filter((host) => nodeOf(host.id) !== node)
+    this.watched = new Map(this.others.map((host) => [host.id, this.watch(host, isBeat)]))
+    const directory = this.endpoint?.directory
+    directory?.list(new Map(this.others.map((host) => [nodeOf(host.id), host.address])))
+    if (isBeat) directory?.sweep()
+    if (this.isHost && phase === "member") this.decide(id, isBeat)
+    if (this.cuts.length > 0) tasks.warn(`cuts ${this.isServing}`, this.problem!)
+    return this.isServing !== isServing
+  }
+
+  private watch({ beat, id }: Host, isBeat: boolean) {
+    const last = this.watched.get(id)
+    if (last === undefined || this.isConnected(nodeOf(id))) return { beat, misses: 0 }
+    return isBeat && beat !== last.beat ? { beat, misses: last.misses + 1 } : last
+  }
+
+  private decide(id: string, isBeat: boolean): void {
+    const { isServing, others, rank } = this
+    if (rank === 0 ? this.missing.length === 0 : !isServing && !others.some((host) => host.isServing)) {
+      return this.change()
+    }
+    if (rank === 0 || !isBeat) return
+    if (++this.steadyRounds > 2 * maxReturnRounds && isServing) this.withdrawals = 0
+    const self = { id, isServing, rank, cuts: this.cuts.map((host) => host.id) }
+    this.dueRounds = shouldServe(self, [self, ...others]) === isServing ? 0 : this.dueRounds + 1
+    const returnRounds = Math.min(minReturnRounds * 2 ** (this.withdrawals - 1), maxReturnRounds)
+    if (this.dueRounds >= (isServing ? withdrawAfterRounds : returnRounds)) this.change()
+  }
+
+  private change(): void {
+    if (this.isServing) this.withdrawals++
+    else if (this.rank > 0) this.env.tasks.log("this host had withdrawn, and takes actors again")
+    else this.rank = 1 + Math.max(0, ...this.others.map(({ rank }) => rank))
+    this.isServing = !this.isServing
+    this.dueRounds = this.steadyRounds = 0
+  }
+
+  /** Returns what this node adds to the writes of a round. What does not fit follows in later rounds. */
+  writes({ id, phase }: State<V>, ofRound: ReadonlyArray<Write<V>>): ReadonlyArray<Write<V>> {
+    const { env: { membership, store }, others, rank } = this
+    if (!this.isHost || phase === "left") return []
+    const address = this.endpoint?.directory?.address
+    const isListed = store.isExclusive !== true && ofRound.some(({ value }) => value !== undefined)
+    const cuts = this.cuts.map((host) => host.id)
+    const own = notesOf(id, !isListed ? {} : phase === "leaving" ? { address } : { address, cuts, rank })
+    let room = store.maxCommitBytes / 8
+    return corrections(membership.notes, own, others).filter((write) => (room -= bytesOf([write])) >= 0)
+  }
+
+  /** Why this host takes no actors, or whom this node cannot reach. */
+  get problem(): string | undefined {
+    const { cuts, isHost, isServing, missing, rank } = this
+    if (isServing || !isHost) return cuts.length === 0 ? undefined : `this node has ${this.lackOf(cuts)}`
+    const role = rank === 0 ? "this host takes no actors yet" : "this host has withdrawn, and takes no actors"
+    return `${role}: it ${
+      missing.length > 0 ? `has ${this.lackOf(missing)}` : "waits until its connections are stable"
+    }`
+  }
+
+  /** Describes the connections that are missing, and what a person can check. */
+  lackOf(hosts: ReadonlyArray<Host>): string {
+    const { endpoint } = this
+    const at = (address: Host["address"]) => address === undefined ? "" : ` at ${address.host} port ${address.port}`
+    const names = hosts.slice(0, 5).map(({ address, id }) =>
+      endpoint?.reachable(nodeOf(id)) === true
+        ? `from ${nodeOf(id)} to this node${at(endpoint.directory?.address)}`
+        : `to ${nodeOf(id)}${at(address)}`
+    )
+    const advice = hosts.some(({ id }) => endpoint?.hasAddress?.(nodeOf(id)) === false)
+      ? "Give all networks the option meetsStrangers, or list each node in their peers"
+      : "Check the addresses and the firewall, and that all nodes have the same cluster name, secret and TLS authority"
+    return `no connection ${names.join(", ")}${hosts.length > 5 ? ` and ${hosts.length - 5} more` : ""}. ${advice}`
+  }
+}
