@@ -4,6 +4,7 @@
  */
 import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import type { HttpServerResponse } from "@effect/platform/HttpServerResponse"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type { Scope } from "effect/Scope"
@@ -12,13 +13,24 @@ import type { App } from "../edition/Endpoints.js"
 import type { Answer } from "./answer.js"
 import type { createServer } from "./connections.js"
 
-/** A request is interrupted when its client leaves, or when the Scope closes. */
-export const serveApp = (server: ReturnType<typeof createServer>, app: App): Effect.Effect<void, never, Scope> =>
+const drain = { rounds: 100, millis: 20 }
+
+/**
+ * A request is interrupted when its client leaves, or when the Scope closes. Returns an effect that takes no further
+ * connections, and gives the requests in flight two seconds.
+ */
+export const serveApp = (
+  server: ReturnType<typeof createServer>,
+  app: App
+): Effect.Effect<Effect.Effect<void>, never, Scope> =>
   Effect.map(FiberSet.makeRuntime(), (run) => {
+    let inFlight = 0
     server.on("request", (_, answer: Answer) => {
       const request = requestOf(answer)
       // a pipelined change would overtake the requests before it
       if (request === undefined || answer.isInTurn) return void answer.writeHead(400, { connection: "close" }).end()
+      inFlight++
+      answer.whenOver(() => inFlight--)
       const left = Effect.async<void>((resume) => answer.whenOver(() => resume(Effect.void)))
       run(
         Effect.provideService(app, HttpServerRequest.HttpServerRequest, request).pipe(
@@ -30,6 +42,13 @@ export const serveApp = (server: ReturnType<typeof createServer>, app: App): Eff
           Effect.exit
         )
       )
+    })
+    return Effect.gen(function*() {
+      server.close()
+      for (let round = 0; round < drain.rounds; round++) {
+        if (inFlight === 0) return
+        yield* Effect.withClock(Effect.sleep(drain.millis), Clock.make()) // sockets do not follow a TestClock
+      }
     })
   })
 

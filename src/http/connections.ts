@@ -16,18 +16,19 @@ import type { Certificates } from "./secrets.js"
 // Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason.
 
 /** Returns the complete response. The connection is closed after it. */
-const unreadable = (code: string | undefined): string => {
-  const [status, message] = reasons[code ?? ""] ?? [400, `the request is not valid HTTP/1.1 (${code ?? "unknown"})`]
+const unreadable = (code: string | undefined, maxHeaderSize: number): string => {
+  const [status, message] = reasonsOf(maxHeaderSize)[code ?? ""] ??
+    [400, `the request is not valid HTTP/1.1 (${code ?? "unknown"})`]
   const body = JSON.stringify({ _tag: "BadRequest", executed: false, message })
   return `HTTP/1.1 ${status} ${Http.STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: application/json\r\n` +
     `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`
 }
 
-const reasons: { readonly [code: string]: readonly [number, string] } = {
-  HPE_HEADER_OVERFLOW: [431, `the path and the headers have at most ${Http.maxHeaderSize} bytes together`],
+const reasonsOf = (maxHeaderSize: number): { readonly [code: string]: readonly [number, string] } => ({
+  HPE_HEADER_OVERFLOW: [431, `the path and the headers have at most ${maxHeaderSize} bytes together`],
   HPE_INVALID_URL: [400, "the path has a character that must be percent-encoded"],
   ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not arrive in time"]
-}
+})
 
 /** Returns the maximum number of file descriptors of this process. Node raises the limit as far as it may. */
 export const maxDescriptors = (): number => {
@@ -135,14 +136,21 @@ const isParallel = ({ isInTurn, req: { method } }: Answer): boolean =>
   !isInTurn && (method === "GET" || method === "HEAD")
 
 /** Answers data that is no request, and closes the connection. */
-const refuse = (socket: Net.Socket, connection: Connection | undefined, code: string | undefined): void => {
+const refuse = (
+  socket: Net.Socket,
+  connection: Connection | undefined,
+  code: string | undefined,
+  maxHeaderSize: number
+): void => {
   if (connection?.isBroken === true) return
   if (connection === undefined || code === "ECONNRESET" || !socket.writable) return void socket.destroy()
   connection.isBroken = true
   const { answers } = connection
   const isAnswering = () => answers.some(({ headersSent }) => headersSent)
   const send = () =>
-    isAnswering() || !socket.writable ? socket.destroy() : socket.end(unreadable(code), () => socket.destroy())
+    isAnswering() || !socket.writable
+      ? socket.destroy()
+      : socket.end(unreadable(code, maxHeaderSize), () => socket.destroy())
   // a complete request is executed, and its client must not take this refusal for the response
   const executing = answers.findLast(({ req }) => req.complete)
   if (executing === undefined || isAnswering()) send()
@@ -156,13 +164,15 @@ const refuse = (socket: Net.Socket, connection: Connection | undefined, code: st
 export const createServer = (
   maxConnections: number,
   certificates?: Certificates,
-  timeouts: Timeouts = defaultTimeouts
+  timeouts: Timeouts = defaultTimeouts,
+  maxHeaderSize = Http.maxHeaderSize
 ): AnswerServer => {
   const options = {
     requestTimeout: timeouts.request,
     headersTimeout: timeouts.headers,
     keepAliveTimeout: timeouts.idle,
     connectionsCheckingInterval: timeouts.check,
+    maxHeaderSize,
     ServerResponse: Answer
   }
   const server = certificates === undefined
@@ -222,7 +232,7 @@ export const createServer = (
   server.on("error", () => {}) // a connection that cannot be accepted; without a listener it would end the process
   server.on(
     "clientError",
-    ({ code }: NodeJS.ErrnoException, socket: Net.Socket) => refuse(socket, bySocket.get(socket), code)
+    ({ code }: NodeJS.ErrnoException, socket: Net.Socket) => refuse(socket, bySocket.get(socket), code, maxHeaderSize)
   )
   server.once("listening", () => {
     const timer = setInterval(() => closeLate(connections, timeouts), timeouts.check).unref()

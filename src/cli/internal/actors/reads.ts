@@ -68,7 +68,7 @@ const printPages = <A>(
       const page = yield* Effect.tapError(read({ cursor, limit: Math.min(maxPageSize, most - count) }), () => noteRest)
       const lines = given.json
         ? page.items.map((item) => safe(JSON.stringify(item)))
-        : table(headings, page.items.map(row), true).slice(count === 0 ? 0 : 1)
+        : table(headings, page.items.map(row), headings.at(-1) === "STATE").slice(count === 0 ? 0 : 1)
       if (page.items.length > 0) yield* Output.printAll([`${lines.join("\n")}\n`])
       count += page.items.length
       cursor = page.cursor ?? undefined

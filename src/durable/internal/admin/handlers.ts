@@ -2,20 +2,31 @@
 import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import { type Failure, routes } from "../../../contract/actors/api.js"
+import * as Stream from "effect/Stream"
+import { type Failure, type Input, routes } from "../../../contract/actors/api.js"
 import { permits } from "../../../http/tokens.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
-import type { OperationRefused, QueryRefused, Refused, StepFailed } from "../errors.js"
+import * as ActorArchive from "../../ActorArchive.js"
+import { type OperationRefused, type QueryRefused, type Refused, type StepFailed, textOf } from "../errors.js"
 import { healthOf } from "../hosts/health.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
 import * as Replicas from "../stores/replicas.js"
-import type { ActorStoreError } from "../stores/types.js"
+import { ActorStore, type ActorStoreError } from "../stores/types.js"
 import type { Client, Handlers } from "./app.js"
+import { download } from "./download.js"
 import { openApi } from "./httpApi.js"
 import { makeScrape } from "./scrape.js"
 
-type Problem = ActorStoreError | OperationRefused | OutcomeUnknown | QueryRefused | Refused | StepFailed
+type Problem =
+  | ActorArchive.ActorArchiveError
+  | ActorStoreError
+  | OperationRefused
+  | OutcomeUnknown
+  | QueryRefused
+  | Refused
+  | Replicas.MemberChangeFailed
+  | StepFailed
 
 /** The other refusals pass by themselves. */
 const byReason: Partial<Record<Extract<Problem, { reason: string }>["reason"], Failure["_tag"]>> = {
@@ -24,11 +35,21 @@ const byReason: Partial<Record<Extract<Problem, { reason: string }>["reason"], F
   InvalidCursor: "BadRequest",
   TooLarge: "TooLarge",
   Conflict: "Conflict",
+  Incomplete: "Conflict",
+  InUse: "Conflict",
+  Unused: "Conflict",
   KeyReused: "Conflict",
   Paused: "Conflict",
   Unreadable: "Conflict",
   Unsupported: "Conflict"
 }
+
+const ofMembers = {
+  Invalid: "BadRequest",
+  Refused: "Conflict",
+  Unavailable: "Unavailable",
+  Incomplete: "OutcomeUnknown"
+} as const
 
 /** `unsure` is the error of a call that has no answer. A read has certainly changed nothing. */
 const failureOf = (unsure: "Unavailable" | "OutcomeUnknown") => (problem: Problem): Failure => ({
@@ -36,6 +57,8 @@ const failureOf = (unsure: "Unavailable" | "OutcomeUnknown") => (problem: Proble
     ? problem._tag
     : problem._tag === "OutcomeUnknown" || problem._tag === "ActorStoreError"
     ? unsure
+    : problem._tag === "MemberChangeFailed"
+    ? ofMembers[problem.reason]
     : byReason[problem.reason] ?? "Unavailable",
   message: problem.message
 })
@@ -47,28 +70,11 @@ const write = Effect.mapError(failureOf("OutcomeUnknown"))
 const change = (effect: Effect.Effect<boolean | void, Problem>) =>
   Effect.map(write(effect), (result) => ({ changed: result !== false }))
 
-const memberFailures = {
-  Invalid: "BadRequest",
-  Refused: "Conflict",
-  Unavailable: "Unavailable",
-  Incomplete: "OutcomeUnknown"
-} as const
-
-const ofMembers = (
-  { token }: Client,
-  verb: string,
-  input: object,
-  effect: Effect.Effect<boolean, Replicas.MemberChangeFailed>
-) =>
-  Effect.logInfo(`durable actors: ${token.name} asks to ${verb} a member: ${JSON.stringify(input)}`).pipe(
-    Effect.zipRight(effect),
-    Effect.map((changed) => ({ changed })),
-    Effect.mapError(({ message, reason }): Failure => ({ _tag: memberFailures[reason], message }))
-  )
-
 export const handlersOf = (node: Node): Effect.Effect<Handlers, never, Scope> =>
   Effect.map(makeScrape(node), (scrape): Handlers => {
     const as = ({ token }: Client) => operatorOf(node, token.name)
+    const atMembers = (client: Client, verb: string, input: object, call: Effect.Effect<boolean, Problem>) =>
+      change(atStore(node, client, `${verb} the member ${JSON.stringify(input).slice(0, 600)}`, call))
     // the problems name hosts and databases, and a probe has no token
     const probe = (holds: boolean, what: string) =>
       holds
@@ -88,11 +94,11 @@ export const handlersOf = (node: Node): Effect.Effect<Handlers, never, Scope> =>
       rows: (input, client) => read(as(client).rows(input)),
       deadLetters: (input, client) => read(as(client).deadLetters(input)),
       members: () => Effect.map(read(Replicas.list(node.env.store)), (members) => ({ members })),
-      addMember: (input, client) => ofMembers(client, "add", input, Replicas.add(node.env.store, input.node)),
+      addMember: (input, client) => atMembers(client, "add", input, Replicas.add(node.env.store, input.node)),
       removeMember: (input, client) =>
-        ofMembers(client, "remove", input, Replicas.remove(node.env.store, input.node, input.force === true)),
+        atMembers(client, "remove", input, Replicas.remove(node.env.store, input.node, input.force === true)),
       replaceMember: (input, client) =>
-        ofMembers(client, "replace", input, Replicas.replace(node.env.store, input.node, input.by)),
+        atMembers(client, "replace", input, Replicas.replace(node.env.store, input.node, input.by)),
       ask: (input, client) => write(as(client).ask(input)),
       setState: (input, client) => change(as(client).setState(input)),
       purge: (input, client) => change(as(client).purge(input)),
@@ -102,7 +108,36 @@ export const handlersOf = (node: Node): Effect.Effect<Handlers, never, Scope> =>
       resumeStore: (_, client) => change(as(client).resumeStore()),
       discard: (input, client) => change(as(client).discard(input)),
       retry: (input, client) => change(as(client).retry(input)),
-      backup: () => Effect.fail({ _tag: "Unavailable", message: "this node takes no backups" }),
-      unseal: () => Effect.succeed({ changed: false })
+      backup: (options, client) => backup(node, options, client),
+      unseal: (_, client) => change(atStore(node, client, "unseal the store", ActorArchive.unseal))
     }
   })
+
+/** Runs a call on the store, and logs it as the operator logs the changes of actors. */
+const atStore = <A, E extends { readonly message: string }>(
+  { env }: Node,
+  { token }: Client,
+  what: string,
+  call: Effect.Effect<A, E, ActorStore>
+) =>
+  Effect.onExit(Effect.provideService(call, ActorStore, env.store), (exit) => {
+    const result = exit._tag === "Failure" ? textOf(exit.cause) : exit.value === false ? "nothing to do" : "done"
+    return Effect.logInfo(`durable actors: ${what}, by ${token.name}: ${result}`)
+  })
+
+/** A backup ends when its token is revoked. */
+const backup = (node: Node, { seal = false, stale = false }: Input<"backup">, client: Client) => {
+  if (seal && stale) {
+    return Effect.fail<Failure>({ _tag: "BadRequest", message: "a seal needs a majority, so it excludes stale" })
+  }
+  const what = seal ? "seal the store and back it up" : stale ? "back up the local replica" : "back up the store"
+  const archive = Stream.mapError(
+    ActorArchive.backupStream({ seal, stale }),
+    failureOf(seal ? "OutcomeUnknown" : "Unavailable")
+  )
+  return download(
+    routes.backup.success,
+    (emit) =>
+      atStore(node, client, what, Stream.runForEach(archive, (piece) => Effect.zipRight(client.check, emit(piece))))
+  )
+}

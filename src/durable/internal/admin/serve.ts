@@ -18,6 +18,9 @@ type Started<A> = Effect.Effect<A, BadInput, DurableActors | Scope>
 
 const maxConnections = 512
 
+/** A query has room for the longest id, with nine bytes for each character. */
+const maxHeaderBytes = 65_536
+
 const appWith = ({ tokens }: Secrets.Secrets): Started<App> =>
   Effect.gen(function*() {
     if (tokens === undefined) {
@@ -48,14 +51,22 @@ export const serve = (
     const drawn = token && JSON.stringify([{ name: "local", token, grants: [{ role: "admin" }] }])
     const settings = { tls, tokens: tokens ?? drawn, tokensFile }
     const secrets = yield* Secrets.read(settings)
-    const server = createServer(Math.min(maxConnections, maxDescriptors() / 4), secrets.certificates)
-    yield* serveApp(server, yield* appWith(secrets))
+    const server = createServer(
+      Math.min(maxConnections, maxDescriptors() / 4),
+      secrets.certificates,
+      undefined,
+      maxHeaderBytes
+    )
+    const drain = yield* serveApp(server, yield* appWith(secrets))
     yield* Secrets.follow(settings, secrets, {
       onCertificates: (certificates) => server instanceof Https.Server && server.setSecureContext(certificates)
     })
     // here the address is an option of a layer, and no flag
     const bound = yield* Effect.mapError(listen(server, address), ({ message }) =>
       new BadInput({ message: message.replace(/^--/, "") }))
+    yield* Effect.addFinalizer(() =>
+      drain
+    )
     const url = `${tls === undefined ? "http" : "https"}://${formatAddress(bound)}`
     yield* Effect.logInfo(`durable actors: the inspector is at ${url}/${token === undefined ? "" : `#token=${token}`}`)
     return { url, token }
