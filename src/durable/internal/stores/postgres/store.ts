@@ -65,7 +65,7 @@ interface Settings {
   readonly timeoutMillis: number
   readonly now: () => number
   /** Connections for a snapshot, which must take none from the commits. */
-  readonly apart?: Effect.Effect<Sessions, never, Scope.Scope>
+  readonly apart: Effect.Effect<Sessions, never, Scope.Scope>
 }
 
 /** A claim that names the epoch which it begins. */
@@ -194,7 +194,7 @@ const viewOf = (row: Rows[number] | undefined): View<Uint8Array> => {
 /** A failed statement ends its snapshot. So it has more time than others, and is not prepared, which a proxy may forget. */
 const snapshotOf = (statements: ReturnType<typeof statementsOf>, settings: Settings) =>
   Effect.gen(function*() {
-    const within = yield* Effect.mapError(repeatableRead(yield* settings.apart!, 4 * settings.timeoutMillis), failure)
+    const within = yield* Effect.mapError(repeatableRead(yield* settings.apart, 4 * settings.timeoutMillis), failure)
     const run: Run = (statement, ...values) => Effect.mapError(within(statement, ...values), failure)
     const [row] = yield* run(statements.view)
     const { scan } = readsOf(run, { ...statements, scan: { text: statements.scan.text } }, settings)
