@@ -102,12 +102,17 @@ export const find = (env: Environment, query: Paging & Bounds & { readonly type:
     yield* oneOf("index", query.index, type.indexes.map(({ name }) => name))
     const { prefix } = type.indexes.find(({ name }) => name === query.index)!
     const sample = (yield* pageOf(env, "actors", prefix, { limit: 1 })).rows[0]?.[1].slice(prefix.length) ?? ""
-    const bounds = (["equals", "prefix", "from", "to"] as const).flatMap((name) =>
-      query[name] === undefined ? [] : [[name, keyIn(query[name], sample)] as const]
-    )
+    const bounds = () =>
+      (["equals", "prefix", "from", "to"] as const).flatMap((name) =>
+        query[name] === undefined ? [] : [[name, keyIn(query[name], sample)] as const]
+      )
     const results = yield* Effect.try({
       try: () =>
-        queries.find(env, type, query.index, { ...Object.fromEntries(bounds), cursor: query.cursor, limit: limit + 1 }),
+        queries.find(env, type, query.index, {
+          ...Object.fromEntries(bounds()),
+          cursor: query.cursor,
+          limit: limit + 1
+        }),
       catch: (error) => invalid(textOf(error))
     })
     const found = [
