@@ -22,6 +22,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
+import * as Inspectable from "effect/Inspectable"
 import type { Address, Reason } from "./DeathWatch.js"
 
 /**
@@ -103,7 +104,9 @@ export class SpawnError extends Data.TaggedError("SpawnError")<{
   readonly cause?: Cause.Cause<unknown>
 }> {
   override get message(): string {
-    return `cannot start ${this.path}: ${this.reason}`
+    const defect = this.cause && Cause.squash(this.cause)
+    const text = defect instanceof Error ? defect.message || defect.name : Inspectable.toStringUnknown(defect, 0)
+    return `cannot start ${this.path}: ${this.reason}${defect === undefined ? "" : `: ${text}`}`
   }
 }
 

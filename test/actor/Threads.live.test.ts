@@ -113,8 +113,8 @@ describe("law 68: an actor on a thread", () => {
   it.live("does not start if `initial` fails or its module is wrong, and says why", () =>
     Effect.gen(function*() {
       const why = (behavior: Actor.Behavior<never, never, never>) =>
-        Effect.map(Effect.flip(spawn(behavior)), ({ cause }) => String(Cause.squash(cause!)))
-      expect(yield* why(T.Broken)).toBe("Error: no database")
+        Effect.map(Effect.flip(spawn(behavior)), ({ message }) => message)
+      expect(yield* why(T.Broken)).toMatch(/StartFailed: no database$/)
       const at = (file: string) => ActorThread.make(new URL(file, import.meta.url), listener([]))
       expect(yield* why(at("./missing.mjs"))).toContain("Cannot find module")
       expect(yield* why(at("../../build/src/core/NodeId.js"))).toContain("call ActorThread.make?")

@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads"
 import { type Assignment, assignmentKey } from "./control.js"
+import { entryOf } from "./entry.js"
 
 export type ThreadHandle = Pick<Worker, "on" | "once" | "postMessage" | "terminate">
 
@@ -14,7 +15,7 @@ export class ThreadPlatform extends Context.Reference<ThreadPlatform>()("synod/i
   defaultValue: (): Platform => ({
     channel: () => new MessageChannel(),
     start: (assignment) =>
-      new Worker(new URL(assignment.module), {
+      new Worker(entryOf(assignment.module), {
         workerData: { [assignmentKey]: assignment },
         transferList: [assignment.port]
       })
