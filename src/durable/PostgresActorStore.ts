@@ -7,8 +7,9 @@
  * includes its failure. An asynchronous standby that is promoted may lack confirmed steps.
  *
  * Rights: the first start creates the schema, its tables and its routines, which needs `CREATE` on the database. Later
- * starts need `USAGE` on the schema, and `SELECT`, `INSERT`, `UPDATE` and `DELETE` on its tables. An administrator can
- * create them before with `migrate`. The first start of a type with the option `sql` creates further tables, which
+ * starts need `USAGE` on the schema, `SELECT`, `INSERT`, `UPDATE` and `DELETE` on its tables, and `EXECUTE` on its
+ * routines. The first start after a rename or a copy of the schema needs the rights of the owner. An administrator can
+ * create the tables before with `migrate`. The first start of a type with the option `sql` creates further tables, which
  * needs the rights of the owner, or `migrate({ sql: true })`.
  *
  * Connections: the store opens its own, with the configuration of the `PgClient`. Statements run alone, on any of them,

@@ -66,14 +66,15 @@ export const makeDriver = (config: PgClientConfig): Effect.Effect<Driver | undef
 export const driverOf = (sql: SqlClient): Effect.Effect<Either.Either<Driver, string>, SqlError> =>
   Effect.gen(function*() {
     const [own, config] = [ownClients.get(sql), configOf(sql)]
-    if (own !== undefined) return Either.right(own)
+    const probe = new Runner(borrowed(sql), probeMillis).run(identity) // fails on a standby
+    if (own !== undefined) return yield* Effect.as(probe, Either.right(own))
     if (config === undefined) return Either.left("the client is not a PgClient")
     yield* checkTls(config)
     if (!hasAddress(config)) return Either.left("the configuration of the client has no host")
     const driver = yield* makeDriver(config)
     if (driver === undefined) return Either.left("the package pg cannot be imported")
     for (let attempt = 1;; attempt++) {
-      const [expected] = yield* new Runner(borrowed(sql), probeMillis).run(identity)
+      const [expected] = yield* probe
       const found = yield* withClient(driver, (client) => client.query<Row>(identity)).pipe(
         Effect.timeoutFail({ duration: probeMillis, onTimeout: () => new Error("timeout expired") }),
         Effect.either

@@ -54,6 +54,7 @@ export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClientConfig)
           sslnegotiation: tls.isDirect ? "direct" : "postgres",
           enableChannelBinding: tls.binding !== "disable"
         })
+        if (tls.ssl) tls.ssl.host ??= this.host // without it, Node.js checks the name "localhost" for an IP address
         if (tls.binding === "require") requireBinding(this.connection)
       }
     }

@@ -82,23 +82,37 @@ const versionOf = (sql: SqlClient.SqlClient, { version }: Layout): Effect.Effect
 
 /** Brings the tables to the version of this release. Two nodes may do it at the same time. */
 const migrate = (sql: SqlClient.SqlClient, layout: Layout) =>
+  exclusively(
+    sql,
+    layout,
+    Effect.gen(function*() {
+      const schema = identifier(layout.schema)
+      const [found] = yield* sql.unsafe("SELECT 1 FROM pg_namespace WHERE nspname = $1", [layout.schema])
+      if (found === undefined) yield* sql.unsafe(`CREATE SCHEMA ${schema}`)
+      yield* sql.unsafe(`CREATE TABLE IF NOT EXISTS ${layout.version} (version int PRIMARY KEY)`)
+      const [row] = yield* sql.unsafe<{ readonly version: number | null }>(
+        `SELECT max(version) AS version FROM ${layout.version}`
+      )
+      for (let version = Number(row?.version ?? 0); version < layout.migrations.length; version++) {
+        for (const statement of layout.migrations[version]!) yield* sql.unsafe(statement)
+        yield* sql.unsafe(`INSERT INTO ${layout.version} VALUES (${version + 1})`)
+      }
+    })
+  )
+
+/** Changes a schema in one transaction, while no other node does. */
+export const exclusively = (
+  sql: SqlClient.SqlClient,
+  { schema }: Layout,
+  change: Effect.Effect<void, SqlError>
+): Effect.Effect<void, SqlError> =>
   sql.withTransaction(Effect.gen(function*() {
-    const schema = identifier(layout.schema)
     // at a higher level, a node that has waited for the lock would not see what the other one did
     yield* sql.unsafe("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
     // a node that is paused here must not keep the others from starting
     yield* sql.unsafe("SET LOCAL idle_in_transaction_session_timeout = '10s'")
-    yield* sql.unsafe("SELECT pg_advisory_xact_lock(hashtext($1))", [`synod ${schema}`])
-    const [found] = yield* sql.unsafe("SELECT 1 FROM pg_namespace WHERE nspname = $1", [layout.schema])
-    if (found === undefined) yield* sql.unsafe(`CREATE SCHEMA ${schema}`)
-    yield* sql.unsafe(`CREATE TABLE IF NOT EXISTS ${layout.version} (version int PRIMARY KEY)`)
-    const [row] = yield* sql.unsafe<{ readonly version: number | null }>(
-      `SELECT max(version) AS version FROM ${layout.version}`
-    )
-    for (let version = Number(row?.version ?? 0); version < layout.migrations.length; version++) {
-      for (const statement of layout.migrations[version]!) yield* sql.unsafe(statement)
-      yield* sql.unsafe(`INSERT INTO ${layout.version} VALUES (${version + 1})`)
-    }
+    yield* sql.unsafe("SELECT pg_advisory_xact_lock(hashtext($1))", [`synod ${identifier(schema)}`])
+    yield* change
   })).pipe(
     // on a connection that broke, the client cannot roll back either, and takes that for a defect
     Effect.catchAllDefect((defect) => defect instanceof SqlError ? Effect.fail(defect) : Effect.die(defect))

@@ -1,6 +1,7 @@
 /** A connection has the protection that its settings say, or is refused with the cause. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Redacted } from "effect"
+import { createPrivateKey } from "node:crypto"
 import { chownSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { ConnectionOptions } from "node:tls"
@@ -64,6 +65,7 @@ const table: ReadonlyArray<Row> = [
   ["sslmode=verify-full", { ca, checkServerIdentity: () => undefined }, named],
   ["sslmode=no-verify&sslrootcert=@stranger", none, publicOnly],
   // certificates of the client
+  ["user=certified&sslcert=@cert&sslkey=@locked&sslpassword=p", { ca }, named],
   ["user=certified&sslrootcert=@ca&sslcert=@cert&sslkey=@key", none, named],
   ["user=certified&sslrootcert=@ca", member, named],
   ["user=certified&PGSSLCERT=@cert&PGSSLKEY=@key", { ca }, named],
@@ -76,6 +78,7 @@ const table: ReadonlyArray<Row> = [
   ["user=clear&channel_binding=require&password=wrong", trusting, refusedOverTls("a login without it")],
   ["PGCHANNELBINDING=require", trusting, refusedOverTls("a login without it")],
   // what cannot be honoured
+  ["sslcrl=@ca", { ca }, refusedOverTls("CRL")],
   ...["sslmode=required", "ssl=yes", "PGSSLMODE=on", "gssencmode=require"]
     .map((settings): Row => [settings, none, refused(`${settings} is not supported`)]),
   ["sslMode=require", none, refused("sslMode is not supported")],
@@ -117,6 +120,14 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
           ...member,
           ca,
           empty: "",
+          locked: String(
+            createPrivateKey(member.key).export({
+              format: "pem",
+              type: "pkcs8",
+              cipher: "aes-128-cbc",
+              passphrase: "p"
+            })
+          ),
           stranger: stranger.cert,
           "server.crt": identity.cert,
           "server.key": identity.key,

@@ -19,7 +19,7 @@ export const storeOf = (config: PgClient.PgClientConfig, schema?: string) =>
 export const users = {
   store: Layer.provide(PostgresActorStore.layer({ node: "a", partitions: 2 }), Network.layerMemory()),
   log: PostgresLog.layer(),
-  network: PostgresNetwork.layer({ node: "a", cluster: "c", secret: "a secret of the tests" }),
+  network: PostgresNetwork.layer({ node: "a", peers: ["a"], cluster: "c", secret: "a secret of the tests" }),
   participant: Layer.effectDiscard(PostgresParticipant.make({ id: "p", owner: "a", work: () => Effect.void })),
   storeMigration: Layer.effectDiscard(PostgresActorStore.migrate({ partitions: 2 })),
   logMigration: Layer.effectDiscard(PostgresLog.migrate())

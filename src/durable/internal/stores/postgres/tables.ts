@@ -10,6 +10,7 @@ import { identifier } from "../../../../postgres/sql.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { checkRecorded, defaultPartitions } from "../arguments.js"
 import { ActorStoreError } from "../types.js"
+import { routinesIn, settle } from "./home.js"
 import { routinesOf } from "./routines.js"
 import { failure } from "./store.js"
 
@@ -75,7 +76,10 @@ export const prepare = (
   wanted: number | undefined
 ): Effect.Effect<number, ActorStoreError> =>
   Effect.gen(function*() {
-    yield* Schema.prepare(sql, layoutOf(schema, wanted ?? defaultPartitions))
+    const layout = layoutOf(schema, wanted ?? defaultPartitions)
+    yield* Schema.prepare(sql, layout)
+    yield* checkRoutines(sql, layout)
+    yield* settle(sql, layout, [])
     const [row] = yield* sql.unsafe<{ readonly count: number; readonly last: number | null }>(
       `SELECT count(*)::int AS count, max(partition) AS last FROM ${identifier(schema)}.partitions`
     )
@@ -89,3 +93,21 @@ export const prepare = (
     Refusal: ({ detail }) => new ActorStoreError({ detail: `PostgreSQL: ${detail}` }),
     SqlError: failure
   }))
+
+const checkRoutines = (sql: SqlClient, layout: Schema.Layout) =>
+  Effect.gen(function*() {
+    const found = yield* sql.unsafe<{ readonly name: string; readonly allowed: boolean }>(
+      `SELECT proname::text AS name, has_function_privilege(oid, 'EXECUTE') AS allowed
+      FROM pg_proc WHERE pronamespace = $1::text::regnamespace`,
+      [identifier(layout.schema)]
+    )
+    const problems = routinesIn(layout).flatMap(([name]) => {
+      const [routine, allowed] = [
+        `${identifier(layout.schema)}.${name}`,
+        found.find((one) => one.name === name)?.allowed
+      ]
+      if (allowed === undefined) return [`the routine ${routine} is missing; copy a store with pg_dump`]
+      return allowed ? [] : [`the user lacks EXECUTE on ${routine}`]
+    })
+    if (problems.length > 0) return yield* new ActorStoreError({ detail: `PostgreSQL: ${problems.join("; ")}` })
+  })

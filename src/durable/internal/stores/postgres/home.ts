@@ -1,0 +1,106 @@
+/**
+ * Makes a renamed or copied schema a store of its own. Two things tie it to its source:
+ *
+ * - PostgreSQL keeps the body of a routine as text, with the former name of the schema. Views and triggers follow a rename.
+ * - A copy has the identity of its source and the addresses of its hosts, which would answer its calls.
+ *
+ * A comment on the table of versions records where the store was opened. It is a hash, so that it survives when somebody
+ * replaces the name in a dump. A store of 0.3.0 gets it when its owner opens it.
+ *
+ * @internal
+ */
+import type { SqlClient } from "@effect/sql/SqlClient"
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
+import { Refusal } from "../../../../postgres/refusal.js"
+import type { Layout } from "../../../../postgres/schema.js"
+import { exclusively } from "../../../../postgres/schema.js"
+import { codeOf, identifier, quoted, reasonOf } from "../../../../postgres/sql.js"
+import { upgrade } from "../archive/access.js"
+import { eventOffsetKey, identityKey, note, numberOf, successorOf } from "../lineage.js"
+
+/** `extensions` are the layouts that a store may have in addition. */
+export const settle = (
+  sql: SqlClient,
+  layout: Layout,
+  extensions: ReadonlyArray<Layout>
+): Effect.Effect<void, Refusal | SqlError> =>
+  Effect.gen(function*() {
+    const schema = identifier(layout.schema)
+    const examination = examine(sql, layout, new Map([layout, ...extensions].flatMap(routinesIn)))
+    if (!(yield* examination).isDue) return
+    yield* exclusively(
+      sql,
+      layout,
+      Effect.gen(function*() {
+        const { hasMoved, home, stale } = yield* examination // another node may have been first
+        yield* sql.unsafe(`COMMENT ON TABLE ${layout.version} IS ${quoted(home)}`)
+        if (!hasMoved) return
+        for (const statement of stale) yield* sql.unsafe(statement.replace("CREATE", "CREATE OR REPLACE"))
+        yield* renewIdentity(sql, schema)
+        yield* Effect.logWarning(
+          `PostgreSQL: the schema ${schema} was renamed or copied, and is now a store of its own`
+        )
+      })
+    ).pipe(Effect.mapError((error) =>
+      codeOf(error) !== "42501" ? error : new Refusal({
+        reason: "Permission",
+        detail: `the schema ${schema} was renamed or copied, and still refers to its source (${reasonOf(error)}); ` +
+          "let the owner of its tables run PostgresActorStore.migrate"
+      })
+    ))
+  })
+
+/** The statements that create routines, by the names of these. */
+export const routinesIn = ({ migrations }: Layout): ReadonlyArray<readonly [string, string]> =>
+  migrations.flat().flatMap((statement) => {
+    const name = /^CREATE (?:FUNCTION|PROCEDURE) (?:"[^"]*")+\.(\w+)/.exec(statement)?.[1]
+    return name === undefined ? [] : [[name, statement] as const]
+  })
+
+interface Found {
+  readonly home: string
+  readonly recorded: string | null
+  readonly owns: boolean
+  readonly strangers: string
+}
+
+/** A body names no schema or only one, and that at least once after a space. */
+const examine = (sql: SqlClient, { schema, version }: Layout, routines: ReadonlyMap<string, string>) =>
+  Effect.map(
+    sql.unsafe<Found>(
+      `SELECT encode(sha256(convert_to(current_database() || $2::text, 'UTF8')), 'hex') AS home,
+        obj_description(c.oid, 'pg_class') AS recorded, pg_has_role(relowner, 'USAGE') AS owns,
+        array_to_string(ARRAY(SELECT proname FROM pg_proc WHERE pronamespace = relnamespace
+          AND strpos(prosrc, '".') > 0 AND strpos(prosrc, $2::text) = 0), ' ') AS strangers
+      FROM pg_class AS c WHERE c.oid = $1::text::regclass`,
+      [version, ` ${identifier(schema)}.`]
+    ),
+    (rows) => {
+      const { home, owns, recorded, strangers } = rows[0]!
+      const stale = strangers.split(" ").flatMap((name) => routines.get(name) ?? [])
+      const isRecorded = /^[0-9a-f]{64}$/.test(recorded ?? "")
+      const hasMoved = stale.length > 0 || (isRecorded && recorded !== home)
+      return { home, stale, hasMoved, isDue: hasMoved || (owns && !isRecorded) }
+    }
+  )
+
+/** The store continues as a restored one does. */
+const renewIdentity = (sql: SqlClient, schema: string) =>
+  Effect.gen(function*() {
+    const format = upgrade()
+    for (const key of [eventOffsetKey, format.key, identityKey]) {
+      const [row] = yield* sql.unsafe<{ readonly value: Uint8Array }>(
+        `SELECT value FROM ${schema}.members WHERE key = $1`,
+        [key]
+      )
+      const previous = numberOf(row?.value)
+      const next = key === format.key ? Math.max(previous, numberOf(format.value)) : yield* successorOf(previous)
+      yield* sql.unsafe(
+        `INSERT INTO ${schema}.members VALUES (0, $1, decode($2, 'hex'))
+        ON CONFLICT (partition, key) DO UPDATE SET value = excluded.value`,
+        [key, Buffer.from(note(key, next).value!).toString("hex")]
+      )
+    }
+  })
