@@ -99,7 +99,10 @@ const request = <A>(send: () => Promise<A>): Effect.Effect<A, SqlError> =>
   Effect.tryPromise({ try: send, catch: (cause) => sqlError("Failed to use a connection", cause) })
 
 /** No application sees this client, so it has only what Synod calls: statements that return rows, and transactions. */
-export const clientOver = (pool: Pg.Pool, module: typeof PgClients): Effect.Effect<PgClient, SqlError> => {
+export const clientOver = (
+  pool: Pg.Pool,
+  module: typeof PgClients
+): Effect.Effect<PgClient & SqlClient.SqlClient, SqlError> => {
   const taken = Effect.acquireRelease(
     request(() => pool.connect()),
     (client, exit) => Effect.sync(() => client.release(Exit.hasInterrupts(exit)))
@@ -110,7 +113,7 @@ export const clientOver = (pool: Pg.Pool, module: typeof PgClients): Effect.Effe
     return { execute: run, executeUnprepared: run } as Connection
   })
   return SqlClient.make({ acquirer, compiler: module.makeCompiler(), driver: "pg", spanAttributes: [] }).pipe(
-    Effect.map((client) => client as unknown as PgClient),
+    Effect.map((client) => client as PgClient & SqlClient.SqlClient),
     Effect.provide(Reactivity.layer)
   )
 }
