@@ -11,5 +11,8 @@ export const undeclaredIn = (
 ): ReadonlyArray<CollectionHead> => heads.filter(({ name }) => name !== reminderNames && !type.has("collection", name))
 
 /** Whether its rows may be deleted. A later release may have used a removed name again. It requires `formats.has`. */
-export const isRemoved = (formats: Formats, type: ActorType, head: CollectionHead): boolean =>
-  type.chain.some((stage) => hasRemoved(stage, head.name)) && formats.of(type, head)?.isEarlier === true
+export const isRemoved = (formats: Formats, type: ActorType, head: CollectionHead): boolean => {
+  const writer = formats.of(type, head)
+  return writer?.isEarlier === true && writer.removedBefore?.has(head.name) !== true &&
+    type.chain.some((stage) => hasRemoved(stage, head.name))
+}

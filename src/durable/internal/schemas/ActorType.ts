@@ -48,6 +48,8 @@ export interface Format {
   readonly isEarlier: boolean
   /** Whether hosts have gone back from it to one that is earlier still. */
   readonly isTakenBack?: boolean
+  /** What those releases have removed. A release that repeats such a line does not mean the values of this one. */
+  readonly removedBefore?: ReadonlySet<string>
   /** The fields that this node has removed, and that a release after it has again. Their values are not deleted. */
   readonly reused?: ReadonlySet<string>
   /** Whether a release that may return has fields which this node does not know. */

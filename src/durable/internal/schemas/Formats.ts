@@ -3,14 +3,14 @@
  * reads those of others when it first meets their format.
  */
 import * as Effect from "effect/Effect"
-import { isUndeclared } from "../../../codec/translation/edits.js"
+import { isUndeclared, namesIn } from "../../../codec/translation/edits.js"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { type Manifest, manifest, rank, type Served, servedRow, type Value } from "../rows/records.js"
 import { endOf, part } from "../rows/rowKeys.js"
 import { allRows } from "../runtime/Reads.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import type { ActorType, Format } from "./ActorType.js"
-import { findingsBetween, isState, nameOf, prefixOf } from "./manifests.js"
+import { editsOf, findingsBetween, nameOf, prefixOf, statePartsOf } from "./manifests.js"
 
 export const rowOfFormat = (one: Manifest): Write<Uint8Array> => ({
   table: "schemas",
@@ -24,10 +24,16 @@ export const rowOfRank = (name: string, format: string, number: number): Write<U
   value: rank.encode(number)
 })
 
-/** `served` has the formats in the order of their last starts. */
-const isTakenBack = (format: string, served: ReadonlyArray<string>, ranks: ReadonlyMap<string, number>): boolean =>
-  served.includes(format) &&
-  served.slice(served.lastIndexOf(format)).some((other) => ranks.get(other)! < ranks.get(format)!)
+/** Returns the formats to which hosts have gone back from one. `served` has all in the order of their last starts. */
+const rollbacksOf = (format: string, served: ReadonlyArray<string>, ranks: ReadonlyMap<string, number>) =>
+  served.includes(format)
+    ? served.slice(served.lastIndexOf(format)).filter((other) => ranks.get(other)! < ranks.get(format)!)
+    : []
+
+const removalsOf = (one: Manifest): ReadonlyArray<string> =>
+  statePartsOf(one).flatMap((part) =>
+    editsOf(one, part).removed?.map((path) => prefixOf(part) + namesIn(path).join(".")) ?? []
+  )
 
 export class Formats {
   private readonly known = new Map<string, Format>()
@@ -101,28 +107,33 @@ export class Formats {
     return (this.of(type, value) ?? type).manifest.version
   }
 
+  /** Returns the fields and the collections that any of these formats has removed. */
+  private removedBy(formats: ReadonlyArray<string>): Effect.Effect<ReadonlySet<string>, ActorStoreError> {
+    return Effect.map(Effect.forEach(formats, (one) => this.manifestOf(one)), (all) => new Set(all.flatMap(removalsOf)))
+  }
+
   /** Returns what the releases on other branches, or ahead of this one, have in their states. */
   private branchesOf(type: ActorType, served: ReadonlyArray<string>, ranks: ReadonlyMap<string, number>) {
-    const isLater = (format: string) => ranks.get(format)! > (ranks.get(type.format) ?? Infinity)
-    const others = served.filter((format) =>
-      format !== type.format && (isLater(format) || isTakenBack(format, served, ranks))
-    )
-    return Effect.map(Effect.forEach(others, (format) => this.manifestOf(format)), (manifests) => {
-      const found = manifests.flatMap((one, i) =>
-        one.version === type.manifest.version
-          ? one.parts.filter(([part]) => isState(part)).flatMap(([part]) =>
-            findingsBetween(one, type.manifest, part).map((finding) => ({
-              ...finding,
-              prefix: prefixOf(part),
-              isLater: isLater(others[i]!)
-            }))
-          )
-          : []
-      )
-      const reused = found.filter((one) => one.isDeclared === true && one.isLater).map(({ fields, prefix }) =>
-        prefix + fields!.join(".")
-      )
-      return { reused: new Set(reused), hasBranches: found.some(isUndeclared) }
+    return Effect.gen(this, function*() {
+      const reused = new Set<string>()
+      let hasBranches = false
+      for (const format of served) {
+        const isLater = ranks.get(format)! > (ranks.get(type.format) ?? Infinity)
+        const rollbacks = rollbacksOf(format, served, ranks)
+        if (format === type.format || (!isLater && rollbacks.length === 0)) continue
+        const other = yield* this.manifestOf(format)
+        if (other.version !== type.manifest.version) continue
+        const removedBefore = yield* this.removedBy(rollbacks)
+        for (const part of statePartsOf(other)) {
+          const findings = findingsBetween(other, type.manifest, part)
+          hasBranches ||= findings.some(isUndeclared)
+          for (const { fields } of findings.filter(({ isDeclared }) => isDeclared === true)) {
+            const path = prefixOf(part) + fields!.join(".")
+            if (isLater || removedBefore.has(path)) reused.add(path)
+          }
+        }
+      }
+      return { reused, hasBranches }
     })
   }
 
@@ -136,10 +147,12 @@ export class Formats {
         ? (ranks.get(value.format) ?? Infinity) < (ranks.get(type.format) ?? Infinity)
         : found.version < type.manifest.version
       const served = (yield* this.starts(type.name)).map(({ formats }) => formats[0]!)
+      const rollbacks = rollbacksOf(value.format, served, ranks)
       const format = {
         manifest: found,
         isEarlier,
-        isTakenBack: isTakenBack(value.format, served, ranks),
+        isTakenBack: rollbacks.length > 0,
+        removedBefore: yield* this.removedBy(rollbacks),
         ...yield* this.branchesOf(type, served, ranks)
       }
       if (!this.has(type, value)) this.known.set(value.format, format)
