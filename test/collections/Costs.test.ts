@@ -1,4 +1,4 @@
-import { Effect, Option } from "effect"
+import { Effect, Option, Schema } from "effect"
 import { DurableActors } from "synod"
 import { describe, expect } from "vitest"
 import { outcomeOf, range, story, together } from "../durable-actors/stage.js"
@@ -84,6 +84,23 @@ describe("a step costs what it touches", () => {
     expect(rows).toBeLessThan(2_000)
   }, { wrap })
 
+  for (const reverse of [false, true]) {
+    story(`so do steps in flight that each take the ${reverse ? "last" : "first"} row`, function*({ host }) {
+      const node = yield* host("a", [Shelf])
+      yield* node.run(fill("x", 200))
+      const taken = []
+      const take = step(Shelf, "x", function*({ books }) {
+        const [[key]] = yield* books.range({ limit: 1, reverse })
+        books.remove(key)
+        if (taken.push(key) === 100) books.set(taken[98], "back")
+      })
+      const { rows } = yield* cost(node.run(together(range(201), () => take)))
+      const order = reverse ? range(200).toReversed() : range(200)
+      expect(taken).toEqual(order.toSpliced(100, 0, order[98]))
+      expect(rows).toBeLessThan(2_500)
+    }, { wrap: (store) => wrap({ ...store, commit: (batches) => Effect.delay(store.commit(batches), 20) }) })
+  }
+
   story("the cache stays within maxAwakeBytes", function*({ host }) {
     const node = yield* host("a", [Shelf], { maxAwakeBytes: 20_000 })
     yield* node.run(fill("x", 200))
@@ -130,6 +147,21 @@ describe("a step costs what it touches", () => {
     yield* Effect.sleep(15_000)
     yield* node.run(fill("x", 200, "x".repeat(100)))
   }, { maxBytes: 100_000 })
+
+  story("a full store accepts a step that clears more than it adds", function*({ host }) {
+    const Loud = shelf({ events: Schema.String, indexes: { city: (info) => info.city || undefined } })
+    const node = yield* host("a", [Loud])
+    let count = 0
+    const add = step(Loud, "x", ({ books }) => books.set(count++, "x".repeat(500)))
+    yield* node.run(Effect.repeat(outcomeOf(add), { until: (outcome) => outcome === "Full" }))
+    yield* node.run(step(Loud, "x", (given) => {
+      given.books.clear()
+      given.books.set(0, "summary".repeat(200))
+      given.self.publish("cleared")
+      given.state = { ...given.state, city: "lyon" }
+    }, { key: "once" }))
+    expect(yield* node.run(booksOf(Loud, "x"))).toHaveLength(1)
+  }, { maxBytes: 30_000 })
 
   describe("with many reminders", () => {
     const remind = (count, when, number = 1) => ({ self }) =>

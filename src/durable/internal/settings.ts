@@ -119,9 +119,12 @@ const equalLimits = [
 export const equalLimitsOf = (settings: Settings): Record<string, number> =>
   Object.fromEntries(equalLimits.map((name) => [`${name} of durable actors`, settings[name]]))
 
+/** What the protocol adds to a step, in a commit or in a message. */
+export const reservedBytes = 512
+
 /** Lowers the size of a step to what the store and the network can carry. */
 export const limitedBy = (settings: Settings, { maxCommitBytes, network }: ActorStoreService): Settings => {
-  const most = Math.min(maxCommitBytes, network.maxMessageBytes ?? Infinity) - 512
+  const most = Math.min(maxCommitBytes, network.maxMessageBytes ?? Infinity) - reservedBytes
   return { ...settings, maxStepBytes: Math.min(settings.maxStepBytes, most) }
 }
 

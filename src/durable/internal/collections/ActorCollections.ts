@@ -1,7 +1,8 @@
 /** The collections of an actor that is awake. It opens the changes of each step, and follows them to the store. */
 import * as Effect from "effect/Effect"
 import { type ActorRow, reminderNameRow } from "../rows/records.js"
-import { generationPrefix, part } from "../rows/rowKeys.js"
+import { generationPrefix, part, reminderNames } from "../rows/rowKeys.js"
+import { beyondAll } from "../rows/sortKeys.js"
 import { removal, type Row } from "../runtime/Epoch.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Draft } from "../steps/Draft.js"
@@ -26,6 +27,8 @@ export interface Plan {
   /** Call it right before the step is submitted, and its result when that is durable. */
   readonly submit: () => () => void
 }
+
+const clearedAtOnce = 1_000
 
 export class ActorCollections {
   readonly rows: ActorRows
@@ -102,7 +105,21 @@ export class ActorCollections {
   prepare(draft: Draft): Effect.Effect<void> | undefined {
     const { changes } = draft
     if (draft.isDeleted) changes.clearAll(draft.isErased)
-    return changes.load() ?? (changes.discarded.length > 0 ? this.collector.backlog(this.actor.key) : undefined)
+    return changes.load() ??
+      (changes.discarded.length > 0 ? this.collector.backlog(this.actor.key) ?? this.readCleared(draft) : undefined)
+  }
+
+  /** A full store judges each commit by itself. So a step pays for what it adds with some of the rows that it clears. */
+  private readCleared({ before, changes }: Draft): Effect.Effect<void> | undefined {
+    if (changes.cleared !== undefined || !this.actor.epoch.env.capacity.isScarce) return undefined
+    // the collector needs the names of reminders, and moved rows are not stored yet
+    const heads = changes.discarded.filter((head) => head.name !== reminderNames && before.collections?.includes(head))
+    const pages = Effect.forEach(heads, ({ generation }) => {
+      const after = generationPrefix(generation)
+      const page = this.rows.scan({ after, before: after + beyondAll, limit: clearedAtOnce, isReversed: false })
+      return Effect.map(page, ({ rows }) => rows.map(([key, row]) => [key, row.length] as const))
+    })
+    return Effect.map(pages, (all) => void (changes.cleared = all.flat()))
   }
 
   /** Adds the changes to their draft. `replacesState` says that the step stores or deletes the state. */

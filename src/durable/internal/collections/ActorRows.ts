@@ -6,11 +6,13 @@
  */
 import * as Effect from "effect/Effect"
 import { eagerly } from "../../../edition/Waits.js"
-import { contains, type Interval, orderOf } from "../rows/sortKeys.js"
+import { behind, contains, type Interval, orderOf } from "../rows/sortKeys.js"
 import type { Epoch, Row } from "../runtime/Epoch.js"
 import type { Reader } from "../runtime/Reads.js"
+import type { ActorType } from "../schemas/ActorType.js"
 import type { Page } from "../stores/types.js"
 import type { RowCache, Stored } from "./RowCache.js"
+import { Stalls } from "./Stalls.js"
 
 /** The first rows of an interval. If it has further ones, they lie behind `end`. */
 export interface Slice {
@@ -33,16 +35,32 @@ export const overlaid = (interval: Interval, slice: Slice, writes: Overlay): Sli
   return rows === undefined ? slice : { rows: [...rows].sort(([a], [b]) => order(a, b)), end: slice.end }
 }
 
+/** No row lies behind `from` up to and including `to`. The store may still have some, whose removals are not durable. */
+interface Gap {
+  readonly from: string
+  readonly to: string
+}
+
+const maxGaps = 8
+
+const touches = ({ from, to }: Gap, key: string): boolean =>
+  from < to ? from <= key && key <= to : to <= key && key <= from
+
 export class ActorRows {
+  readonly stalls: Stalls
   private readonly pending = new Map<string, Row>()
   /** Counts the steps with writes. A read that a step has left behind may end after later ones. */
   private version = 0
-  private stalledMillis = 0
+  /** They keep the steps that empty a queue from reading what those before them have removed. */
+  private gaps: ReadonlyArray<Gap> = []
 
   constructor(
-    private readonly actor: { readonly epoch: Epoch; readonly isOpen: boolean },
+    private readonly actor: { readonly epoch: Epoch; readonly isOpen: boolean; readonly type: ActorType },
     private readonly cache: RowCache
-  ) {}
+  ) {
+    const { env } = actor.epoch
+    this.stalls = new Stalls(env, actor.type.stepTimeout ?? env.settings.stepTimeout)
+  }
 
   /** Returns undefined if only the store knows. */
   peek(key: string): Stored | undefined {
@@ -53,6 +71,7 @@ export class ActorRows {
   /** Lets reads see these writes. Call the result when they are durable. */
   add(writes: ReadonlyArray<Row>): () => void {
     this.version++
+    this.gaps = this.gaps.filter((gap) => !writes.some(({ key, value }) => value !== undefined && touches(gap, key)))
     for (const write of writes) this.pending.set(write.key, write)
     return () => {
       for (const write of writes) {
@@ -69,10 +88,10 @@ export class ActorRows {
     const waitFor: typeof eagerly = isShort ? eagerly : Effect.async
     return waitFor<A>((resume) => {
       if (!epoch.isOpen) return resume(Effect.interrupt)
-      const { reads, reads: { failures }, tasks } = epoch.env
-      const beganAt = tasks.now()
+      const onEnd = this.stalls.begin()
       const reader = { isOpen: true, abort: epoch.abort }
-      const close = (): void => {
+      const close = (hasValue = false): void => {
+        onEnd(hasValue)
         reader.isOpen = false
         epoch.onClose.delete(onClose)
       }
@@ -83,21 +102,11 @@ export class ActorRows {
       }
       epoch.onClose.add(onClose)
       begin(reader, (value) => {
-        close()
+        close(true)
         resume(Effect.succeed(value))
       })
-      return Effect.sync(() => {
-        close()
-        this.stalledMillis = reads.failures > failures ? Infinity : tasks.now() - beganAt
-      })
+      return Effect.sync(() => close())
     })
-  }
-
-  /** Returns for how long the last interrupted read had waited, and forgets that. It is infinite if the store had failed. */
-  takeStall(): number {
-    const millis = this.stalledMillis
-    this.stalledMillis = 0
-    return millis
   }
 
   /** Repeats a call of the store until it succeeds. */
@@ -129,16 +138,26 @@ export class ActorRows {
   }
 
   /** The bounds of the interval are keys of the store. */
-  scan(interval: Interval): Effect.Effect<Slice> {
+  scan(wanted: Interval): Effect.Effect<Slice> {
     return Effect.suspend(() => {
       const { actor: { epoch: { env: { store }, partition } }, version } = this
+      const start = wanted.isReversed ? wanted.before : wanted.after
+      const gap = this.gaps.find((one) => one.to < one.from === wanted.isReversed && touches(one, start))
+      const interval = behind(wanted, gap?.to ?? start)
+      if (interval.after >= interval.before) return Effect.succeed({ rows: [], end: undefined })
       // they may become durable after the store has read the page
       const writes = new Map<string, Stored>()
       for (const { key, value } of this.pending.values()) if (contains(interval, key)) writes.set(key, value ?? null)
       return Effect.map(this.insist(store.scan([{ table: "actors", partition, ...interval }])), ([page]) => {
         const { hasMore, rows } = page!
         for (const [key, value] of rows) if (!writes.has(key)) this.remember(version, key, value)
-        return overlaid(interval, { rows, end: hasMore ? rows.at(-1)![0] : undefined }, writes)
+        const slice = overlaid(interval, { rows, end: hasMore ? rows.at(-1)![0] : undefined }, writes)
+        const [first, order] = [slice.rows[0]?.[0], orderOf(interval)]
+        const to = rows.findLast(([key]) => first === undefined || order(key, first) < 0)?.[0]
+        if (to !== undefined && version === this.version) {
+          this.gaps = [{ from: gap?.from ?? start, to }, ...this.gaps.filter((one) => one !== gap)].slice(0, maxGaps)
+        }
+        return slice
       })
     })
   }

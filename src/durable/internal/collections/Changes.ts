@@ -14,6 +14,8 @@ const maxKeptBytes = 16 * 2 ** 20
 export class Changes {
   /** The collections whose rows are to be deleted in the background. */
   readonly discarded: Array<CollectionHead> = []
+  /** The first of their rows, if the step deletes those itself. */
+  cleared: ReadonlyArray<readonly [key: string, bytes: number]> | undefined = undefined
   /** The rows that are kept aside. */
   readonly losses: Array<Loss> = []
   keptBytes = 0

@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
+import { sizeWithoutJson } from "../rows/json.js"
 import type { CollectionHead } from "../rows/records.js"
 import { generationPrefix } from "../rows/rowKeys.js"
 import { behind, type Interval, maxSortKeyLength } from "../rows/sortKeys.js"
@@ -103,7 +104,8 @@ export class CollectionDraft {
     if (isSame(present, value)) return
     const earlier = this.edits.get(this.prefix + key)
     this.edits.set(this.prefix + key, { value, replacedBytes: earlier?.replacedBytes ?? present?.length ?? 0 })
-    this.bytes += (value?.length ?? 0) + (earlier === undefined ? overheadBytes + key.length : -(present?.length ?? 0))
+    this.bytes += sizeWithoutJson(value) +
+      (earlier === undefined ? overheadBytes + key.length : -sizeWithoutJson(present))
     this.size += Number(value !== null) - Number(present !== null)
     if (value === null) this.written.delete(this.prefix + key)
     else this.written.set(this.prefix + key, value)
@@ -170,7 +172,7 @@ export class CollectionDraft {
         const rows = slice.rows.slice(0, wanted)
         yield* this.prepareAll(rows.map(([, row]) => row))
         for (const [key, row] of rows) {
-          if ((bytes += rowOverheadBytes + row.length) > maxRangeBytes) {
+          if ((bytes += rowOverheadBytes + sizeWithoutJson(row)) > maxRangeBytes) {
             throw new RangeError(
               `a range of ${head.name} exceeds 16 MiB after ${found.length} rows; give it a lower limit`
             )

@@ -4,6 +4,7 @@
  * They may be larger than a step. So they are written before it, and count as garbage until that step removes the markers.
  */
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
+import { fitted } from "../rows/json.js"
 import type { CollectionHead } from "../rows/records.js"
 import { generationPrefix } from "../rows/rowKeys.js"
 import type { Row } from "../runtime/Epoch.js"
@@ -37,7 +38,7 @@ export class Move {
   submit(): void {
     const { epoch } = this.subject
     let [writes, bytes] = [[markerOf(this.head)], 0]
-    for (const row of this.rows) {
+    for (const row of fitted(this.rows, epoch.env.settings.maxStepBytes)) {
       if (bytes + bytesOf(row) > epoch.env.settings.maxStepBytes / 4) {
         epoch.step({ writes, mayGrow: true })
         ;[writes, bytes] = [[], 0]

@@ -6,7 +6,7 @@ import type * as Effect from "effect/Effect"
 import type { Warn } from "../../../codec/conformance/Walk.js"
 import type { Carried } from "../deploys/Carriers.js"
 import { textOf } from "../errors.js"
-import { documentOf, keepsJson } from "../rows/json.js"
+import { documentOf, keepsJson, sizeWithoutJson } from "../rows/json.js"
 import { readable } from "../rows/listings.js"
 import { collectionRow, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
@@ -61,6 +61,11 @@ export class RowCodec {
     const { epoch: { env: { carriers } }, type } = this.subject
     const [value] = readable(() => this.valueIn(row))
     return value === undefined || carriers.has(type, value) ? undefined : carriers.prepare(type, value)
+  }
+
+  needsMigration(row: Uint8Array): boolean {
+    const { epoch: { env: { formats } }, type } = this.subject
+    return readable(() => this.valueIn(row)).some((value) => formats.versionOf(type, value) < type.manifest.version)
   }
 
   /** Returns a row as this release has it. Throws if it cannot be read. */
@@ -126,9 +131,10 @@ export class RowCodec {
     const json = this.jsonOf(generation, map)
     const plain = collectionRow.encode({ format: own.format, bytes: own.bytes, json })
     const most = Math.floor(settings.maxStepBytes / 2)
-    if (plain.length > most) {
+    const bytes = sizeWithoutJson(plain)
+    if (bytes > most) {
       throw new RangeError(
-        `a row of ${this.name} has ${plain.length} bytes, and the maximum is ${most} (maxStepBytes / 2)`
+        `a row of ${this.name} has ${bytes} bytes, and the maximum is ${most} (maxStepBytes / 2)`
       )
     }
     const change = (present: Stored): Uint8Array => {
@@ -149,7 +155,7 @@ export class RowCodec {
       this.carried.set(sortKey, carried!.storedAs(value)!)
       return collectionRow.encode({ format: value.format, bytes: value.bytes, json, keptBy })
     }
-    return { sortKey, bytes: plain.length, change }
+    return { sortKey, bytes, change }
   }
 
   /** Keeps a removed row aside if it has fields that this release does not know. */

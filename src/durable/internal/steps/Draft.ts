@@ -13,7 +13,7 @@ import { scheduleOf } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
 import { entryKey, eventKey, hashed, keptKey, part, timeOfReminder } from "../rows/rowKeys.js"
 import { assertListed } from "../runtime/Environment.js"
-import { removal, type Row, type Send } from "../runtime/Epoch.js"
+import { removal, type Row, type Send, sizeOf } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import { maxNameLength } from "../settings.js"
 import { eventOffsetKey } from "../stores/lineage.js"
@@ -89,6 +89,16 @@ export class Draft {
     this.rows.push(row)
     ;(this.replacedBytes ??= new Map()).set(row, replacedBytes)
     return row
+  }
+
+  /** Deletes the cleared rows that were read for this, as far as the step has room. */
+  removeCleared(outcome: Uint8Array): void {
+    const cleared = this.ownChanges?.cleared
+    if (cleared === undefined) return
+    let room = this.subject.epoch.env.settings.maxStepBytes - sizeOf(this.rows, this.sends, outcome)
+    for (const [key, bytes] of cleared) {
+      if ((room -= overheadBytes + key.length) >= 0) this.replace(key, undefined, bytes)
+    }
   }
 
   /** Gives the actor other entries in the indexes, and other JSON. */

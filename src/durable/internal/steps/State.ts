@@ -3,7 +3,8 @@ import { Buffer } from "node:buffer"
 import type { Warn } from "../../../codec/conformance/Walk.js"
 import type { Carried } from "../deploys/Carriers.js"
 import { mustStore } from "../deploys/unchangedStates.js"
-import { derivedOf } from "../indexes/derived.js"
+import { derivedOf, entriesOf } from "../indexes/derived.js"
+import { readable } from "../rows/listings.js"
 import type { Value } from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Draft } from "./Draft.js"
@@ -77,7 +78,9 @@ export class State {
       // its rows are a part of the state
       (ownChanges?.hasWrites === true && (present === undefined || !epoch.env.carriers.isCurrent(type, present))) ||
       (present?.format !== type.format &&
-        mustStore(subject, present, { item, state: returned, isPresent, bytes, movedBytes }))
+        mustStore(subject, present, { item, state: returned, isPresent, bytes, movedBytes }) &&
+        // an index that throws for a stored state must not crash a step that leaves it as it is
+        (present === undefined || readable(() => entriesOf(type, returned) ?? true).length > 0))
     if (isDue) return { next, stored: this.storing(next?.[0] ?? this.own, carried) }
     if (next === undefined || carried === undefined || !epoch.env.carriers.isCurrent(type, present!)) return { next }
     // equal elements may have changed their places, and their carried fields with them

@@ -17,12 +17,14 @@ import type { Jobs } from "../jobs/Jobs.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { ReminderChanges } from "../reminders/ReminderChanges.js"
 import { skewMillis } from "../reminders/schedules.js"
+import { fitted, jsonBytesOf } from "../rows/json.js"
 import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { Continuations } from "../runtime/Continuations.js"
-import { done, type Epoch, sizeOf } from "../runtime/Epoch.js"
+import { done, type Epoch, type Row, sizeOf } from "../runtime/Epoch.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { reservedBytes } from "../settings.js"
 import type { Code, Handlers } from "../types.js"
 import { detached, detachedEffect } from "./asyncContext.js"
 import { Draft } from "./Draft.js"
@@ -167,6 +169,7 @@ export class Steps implements Subject {
     const { code, epoch } = this
     const trace = epoch.env.settings.tracing ? traceOf(item) : undefined
     let result: unknown
+    this.ownCollections?.rows.stalls.reset()
     try {
       this.handlers ??= typeof code.handlers === "function" ? code.handlers(selfOf(this)) : code.handlers
       const handler = this.handlers[message._tag]
@@ -227,8 +230,7 @@ export class Steps implements Subject {
     // a concurrent operator adds the interruptions of its other fibers to a failure
     const failure = Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
     this.undo()
-    const stalledMillis = this.ownCollections?.rows.takeStall() ?? 0
-    const isStalled = 2 * stalledMillis >= (this.type.stepTimeout ?? this.epoch.env.settings.stepTimeout)
+    const isStalled = this.ownCollections?.rows.stalls.explainTimeout() === true && item.isInterrupted !== true
     if (isStalled && Option.getOrUndefined(failure) instanceof TimedOut) return { _tag: "Stalled" }
     if (Option.isNone(failure) || failure.value instanceof TimedOut) return { _tag: "Crashed", cause }
     let value: records.Value
@@ -318,10 +320,10 @@ export class Steps implements Subject {
     // a handler that runs again must see the present, unless its earlier call had an effect
     const isRepeatable = reservation?.isDerived === true && rows.length + sends.length === 0
     for (const row of isRepeatable ? [] : reservation?.rowsFor(outcome, draft.isDeadLetter) ?? []) rows.push(row)
+    draft.removeCleared(outcome)
     const bytes = sizeOf(rows, sends, outcome)
-    if (bytes > maxStepBytes) {
-      return crashed(new RangeError(`the step has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`))
-    }
+    const writes = bytes <= maxStepBytes ? rows : this.fit(draft, outcome)
+    if (writes instanceof RangeError) return crashed(writes)
     const refusal = sends.length + draft.jobs.length > 0 ? this.checkOutbox(draft) : undefined
     if (refusal !== undefined) return refusal
     const growth = draft.growth(this.rowBytes, plan?.movedBytes ?? 0)
@@ -355,11 +357,22 @@ export class Steps implements Subject {
     this.renewed = renewed
     const onCommitted = after.length === 0 ? undefined : () => after.forEach((f) => f())
     const mayGrow = growth.bytes > 0
-    this.ticket = epoch.step({ writes: rows, sends, delivery: deliveryOf(item), outcome, mayGrow, onCommitted })
+    this.ticket = epoch.step({ writes, sends, delivery: deliveryOf(item), outcome, mayGrow, onCommitted })
     if (scheduledAt > epoch.latestTime + skewMillis) epoch.latestTime = scheduledAt
     if (scheduledAt > -Infinity && scheduledAt > time.now() + skewMillis) this.services.pullBackReminders()
     if (events.length > 0) this.actor.onEvents(events)
     return succeeded
+  }
+
+  /** Returns the writes of a step that exceeds its limit only by its JSON. That may take the rest of a commit. */
+  private fit({ rows, sends }: Draft, outcome: Uint8Array): ReadonlyArray<Row> | RangeError {
+    const { settings: { maxStepBytes }, store } = this.epoch.env
+    const [total, most] = [sizeOf(rows, sends, outcome), store.maxCommitBytes - reservedBytes]
+    const own = rows.reduce((rest, row) => rest - jsonBytesOf(row), total)
+    const writes = fitted(rows, maxStepBytes, total - most)
+    if (own <= maxStepBytes && sizeOf(writes, sends, outcome) <= most) return writes
+    const bytes = own > maxStepBytes ? own : total
+    return new RangeError(`the step has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`)
   }
 
   private checkOutbox({ item, jobs, sends }: Draft): Result | undefined {

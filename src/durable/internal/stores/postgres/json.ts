@@ -65,6 +65,7 @@ const layoutOf = (name: string): Schema.Layout => {
       trigger(schema),
       backfill(schema),
       retry(schema),
+      rebuild(schema),
       ...views(schema),
       `REVOKE ALL ON FUNCTION ${schema}.on_actors_changed FROM PUBLIC`,
       `GRANT SELECT ON ${schema}.json_version, ${schema}.json_backfill TO PUBLIC` // all that a later start reads
@@ -160,6 +161,7 @@ const write = (schema: string): string => {
 /**
  * All changes share one subtransaction, and halving finds those that are refused. Such a row is written without its
  * last field, which is the state or the value. If that fails it is deleted. If that fails too, the views hide it.
+ * The runtime leaves that field empty if it does not fit.
  */
 const copy = (schema: string): string =>
   plpgsql(
@@ -176,8 +178,13 @@ const copy = (schema: string): string =>
       END IF;
       c := changes[1];
       field := CASE WHEN ${isOfCollection} THEN ',"value":'::bytea ELSE ',"state":' END;
+      IF position(field || '}'::bytea IN c.utf8) > 0 THEN reason := 'its JSON is too large for the step (maxStepBytes)'; END IF;
       c.utf8 := substring(c.utf8 FROM 0 FOR position(field IN c.utf8)) || '}'::bytea;
-      head := ${schema}.json_or_null(c.utf8);
+      head := coalesce(
+        ${schema}.json_or_null(c.utf8),
+        (SELECT to_jsonb(s) FROM ${schema}.json_states AS s WHERE partition = c.partition AND row_key = c.row_key),
+        (SELECT to_jsonb(r) FROM ${schema}.json_rows AS r WHERE partition = c.partition AND row_key = c.row_key)
+      );
       IF ${schema}.write_json(ARRAY[c]) IS NOT NULL THEN
         c.utf8 := NULL;
         is_kept := ${schema}.write_json(ARRAY[c]) IS NOT NULL;
@@ -271,11 +278,25 @@ const retry = (schema: string): string =>
     END`
   )
 
+/** Copies all rows again. If it is interrupted, the next start of a host continues. */
+const rebuild = (schema: string): string =>
+  plpgsql(
+    `PROCEDURE ${schema}.rebuild_json()`,
+    `BEGIN
+      UPDATE ${schema}.json_backfill SET partition = least(partition, 0), after = '';
+      IF NOT FOUND THEN INSERT INTO ${schema}.json_backfill VALUES (0, '') ON CONFLICT DO NOTHING; END IF;
+      WHILE EXISTS (SELECT FROM ${schema}.json_backfill) LOOP CALL ${schema}.backfill_json(); END LOOP;
+    END`
+  )
+
 /** A row of a collection counts while its actor lists its generation. Each partition reports whether it is complete. */
 const views = (schema: string): ReadonlyArray<string> => {
   const isCurrent = (row: string) =>
     `NOT EXISTS (SELECT FROM ${schema}.json_errors AS e
       WHERE e.is_stale AND e.partition = ${row}.partition AND e.row_key = ${row}.row_key)`
+  const builds = `${schema}.counters, ${schema}.json_or_null(${utf8}) AS doc
+    WHERE partition = ANY(ARRAY(SELECT partition FROM ${schema}.partitions))
+      AND key > '~derived/' AND key < '~derived0' AND ${hasEnvelope}`
   return [
     `CREATE VIEW ${schema}.actor_states AS
       SELECT type, id, state FROM ${schema}.json_states AS s WHERE ${isCurrent("s")}`,
@@ -284,16 +305,15 @@ const views = (schema: string): ReadonlyArray<string> => {
         ON r.partition = s.partition AND r.generation = ANY(s.generations) AND r.type = s.type AND r.id = s.id
       WHERE ${isCurrent("s")} AND ${isCurrent("r")}`,
     `CREATE VIEW ${schema}.actor_errors AS
-      SELECT type, id, collection, key, error, partition, row_key FROM ${schema}.json_errors`,
+      SELECT type, id, collection, key, error, partition, row_key FROM ${schema}.json_errors
+      UNION ALL SELECT doc->>'type', NULL, NULL, NULL, doc->>'obstacle', partition, NULL
+      FROM ${builds} AND doc->>'obstacle' IS NOT NULL`,
     `CREATE VIEW ${schema}.actor_types AS
       SELECT doc->>'type' AS type,
         count(*) FILTER (WHERE doc->'isComplete' = 'true') = (SELECT count(*) FROM ${schema}.partitions)
           AND count(DISTINCT doc->'schemas') <= 1 AND NOT EXISTS (SELECT FROM ${schema}.json_backfill)
           AND NOT bool_or(EXISTS (SELECT FROM ${schema}.json_errors AS e WHERE e.type = doc->>'type' OR e.type IS NULL))
           AS is_complete
-      FROM ${schema}.counters, ${schema}.json_or_null(${utf8}) AS doc
-      WHERE partition = ANY(ARRAY(SELECT partition FROM ${schema}.partitions))
-        AND key > '~derived/' AND key < '~derived0' AND ${hasEnvelope}
-      GROUP BY key, 1`
+      FROM ${builds} GROUP BY key, 1`
   ]
 }
