@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from "node:util"
 import { Actor, ActorArchive, DurableActor, DurableActors, Network } from "synod"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
+import { settle, shelf, step } from "../collections/shelf.js"
 import { client } from "../services/shared-log/postgres.js"
 import { quiet } from "../services/support.js"
 
@@ -145,12 +146,59 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
       yield* query("ALTER PUBLICATION shows SET TABLE feed.json_states (id)")
       yield* ask("a", new Close())
       expect(yield* query("TABLE feed.actor_types")).toEqual([["Show", false]])
+      expect(yield* query("SELECT type, id FROM feed.actor_errors")).toEqual([["Show", "a"]])
       yield* Effect.forEach(["DROP PUBLICATION shows", "CALL feed.retry_json()"], query)
       expect(yield* Effect.forEach(["TABLE feed.json_states", "TABLE feed.actor_types"], query)).toEqual([[], [[
         "Show",
         true
       ]]])
     }).pipe(on("feed", true), quiet))
+
+  const under = (schema: string, type: ReturnType<typeof shelf>) =>
+    Effect.provide(Layer.provideMerge(DurableActors.layer([type], { ...timing, maxStepBytes: 16_384 }), store(schema)))
+
+  it.live("reports JSON that is too large, and fails no step for it", () => {
+    const Shelf = shelf({ sql: true })
+    return Effect.gen(function*() {
+      yield* until("TABLE large.actor_types", [["Shelf", true]])
+      yield* step(Shelf, "a", ({ books }) => books.set(1, "\n".repeat(8_000)))
+      yield* settle(Shelf, "a", "x".repeat(15_000))
+      const errors = query("SELECT id, key FROM large.actor_errors WHERE error LIKE '%too large%' ORDER BY 2")
+      expect([yield* errors, yield* seen("large")]).toEqual([[["a", 1], ["a", null]], [["a", null], ["a", 1, null]]])
+      yield* settle(Shelf, "a", "lyon")
+      expect(yield* errors).toEqual([["a", 1]])
+    }).pipe(under("large", Shelf), quiet)
+  })
+
+  it.live("reports a migration of rows that throws, and follows the corrections of its helper", () =>
+    quiet(Effect.gen(function*() {
+      const First = shelf({ sql: true })
+      const using = (helper: (text: string) => string) => {
+        const rows = { books: (text: string) => helper(text) }
+        return under(
+          "helper",
+          shelf({ sql: true, version: 2, migration: { from: First, state: (s: unknown) => s, rows } })
+        )
+      }
+      yield* under("helper", First)(
+        step(First, "a", ({ books }) => ["a", "b", "%"].forEach((text, i) => books.set(i, text)))
+      )
+      yield* using(decodeURI)(
+        until("SELECT type, error LIKE '%URI malformed%' FROM helper.actor_errors", [["Shelf", true]])
+      )
+      for (const text of ["wrong", "right"]) {
+        yield* using(() => text)(
+          until("SELECT DISTINCT value, is_complete FROM helper.actor_rows, helper.actor_types", [[text, true]])
+        )
+      }
+    })))
+
+  it.live("rebuilds tables that were truncated", () =>
+    Effect.gen(function*() {
+      yield* Effect.zipRight(complete("lost"), hold("a", 1, "ann"))
+      yield* Effect.forEach(["TRUNCATE lost.json_states, lost.json_rows", "CALL lost.rebuild_json()"], query)
+      expect([yield* seen("lost"), yield* query("TABLE lost.actor_types")]).toEqual([ann, [["Show", true]]])
+    }).pipe(on("lost", true), quiet))
 
   it.live("is not complete until moved rows are stored, and holds no index back", () =>
     quiet(Effect.gen(function*() {

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest"
 import { cart, change, Int, optional, refusalOf, Text, under, withDefault } from "../deploys/cart.js"
 import { outcomeOf, range, story, together } from "../durable-actors/stage.js"
 import { all } from "../durable-actors/worker.js"
-import { booksOf, settle, shelf, step } from "./shelf.js"
+import { booksOf, run, settle, shelf, step } from "./shelf.js"
 
 const release = (fields, { key = Int, ...options } = {}) =>
   shelf({ collections: { books: DurableActor.map(key, Schema.Struct(fields)) }, ...options })
@@ -408,6 +408,19 @@ describe("an array that moves into a collection", () => {
   }, { maxBytes: 50_000 })
 })
 
+story("migrate converts the rows of a busy actor", function*(stage) {
+  yield* put(stage, First, numbered(1_500))
+  const node = yield* stage.host("b", [Cents])
+  const slow = run(function*() {
+    yield* Effect.sleep(1_000)
+  })
+  yield* node.run(
+    step(Cents, "ann", ({ self }) => range(5).forEach((i) => self.remind(`${i}`, { every: 1_000 }, slow)))
+  )
+  yield* Effect.sleep(3_000)
+  yield* node.run(Effect.timeout(all(DurableActors.migrate(Cents)), 60_000))
+})
+
 describe("going back deletes no values of a later release", () => {
   story("if that has used a removed name again", function*(stage) {
     const [Removed, Again] = [shelf({ collections: {}, removed: ["books"] }), shelf()]
@@ -416,6 +429,24 @@ describe("going back deletes no values of a later release", () => {
     yield* under(stage, Removed, all(DurableActors.migrate(Removed)))
     expect(yield* under(stage, Again, booksOf(Again, "ann"))).toEqual([[1, "one"]])
   })
+
+  const withField = (name) => Schema.Struct({ city: Text, rings: Int, [name]: optional(Text) })
+  for (const isInherited of [true, false]) {
+    story(isInherited ? "if a hotfix inherits the removal" : "unless the removal is new", function*(stage) {
+      const removal = { collections: {}, removed: ["books", "note"] }
+      const Before = isInherited ? shelf(removal) : Without
+      const Later = shelf({ state: withField("note") })
+      yield* under(stage, Before, settle(Before, "ann", "lyon"))
+      yield* visit(stage, Later, (given) => {
+        given.books.set(1, "one")
+        given.state = { ...given.state, note: "rare" }
+      })
+      yield* under(stage, Before, Effect.void)
+      yield* migrate(stage, shelf({ ...removal, state: withField("fix") }))
+      expect([yield* read(stage, Later), yield* visit(stage, Later, ({ state }) => state.note)])
+        .toEqual(isInherited ? [[[1, "one"]], "rare"] : [[], undefined])
+    })
+  }
 
   story("if a hotfix that has never run removes their row", function*(stage) {
     const Later = release({ n: Int, tag: optional(Text) })

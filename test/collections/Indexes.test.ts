@@ -100,6 +100,65 @@ describe("an index", () => {
   const canary = (state) =>
     shelf({ indexes: { city: (info) => info.city }, version: 2, migration: { from: ByCity, state } })
 
+  const Shouting = canary((info) => ({ ...info, city: info.city.toUpperCase() }))
+
+  story("gives a new version no entries of the earlier one", function*(stage) {
+    const query = outcomeOf(idsOf(Shouting, "city", { equals: "LYON" }))
+    const node = yield* stage.host("a", [ByCity])
+    yield* node.run(populate(ByCity, 3))
+    expect(yield* (yield* stage.caller("c", [Shouting])).run(query)).toBe("Building")
+    yield* node.stop
+    expect(yield* under(stage, Shouting, query)).toEqual(inLyon)
+  })
+
+  story("answers after the rollback of a version that has changed its values", function*(stage) {
+    yield* under(stage, ByCity, populate(ByCity, 20))
+    yield* under(stage, Shouting, Effect.zipRight(found(Shouting, "city"), settle(Shouting, "z", "METZ")))
+    expect(yield* under(stage, ByCity, idsOf(ByCity, "city", { equals: "lyon" }))).toEqual(inLyon)
+  })
+
+  story("answers while a deploy removes a finished migration", function*(stage) {
+    const Clean = shelf({ indexes: { city: (info) => info.city }, version: 2 })
+    yield* under(stage, ByCity, populate(ByCity, 20))
+    const node = yield* stage.host("a", [Shouting])
+    yield* node.run(Effect.delay(Stream.runDrain(DurableActors.migrate(Shouting)), 1_000))
+    const next = yield* stage.host("b", [Clean])
+    yield* Effect.sleep(3_000)
+    expect(yield* node.run(idsOf(Shouting, "city", { equals: "LYON" }))).toEqual(inLyon)
+    expect(yield* next.run(idsOf(Clean, "city", { equals: "LYON" }))).toEqual(inLyon)
+  })
+
+  story("crashes no read of a migrated state for which it throws", function*(stage) {
+    const migration = { from: Plain, state: (info) => info }
+    const Next = shelf({ indexes: { city: (info) => decodeURI(info.city) }, version: 2, migration })
+    yield* under(stage, Plain, settle(Plain, "odd", "%"))
+    expect(yield* under(stage, Next, Effect.delay(step(Next, "odd", ({ state }) => state.city), 1_000))).toBe("%")
+  })
+
+  for (const source of ["default", "migration"]) {
+    story(`asks for migrate if a ${source} reads the clock, and is healed by it`, function*(stage) {
+      let now = 0
+      const Stamped = shelf({
+        state: Schema.Struct({ city: Schema.String, rings: Int, at: withDefault(0) }),
+        initial: () => ({ city: "", rings: 0, at: 0 }),
+        indexes: { at: (info) => info.at },
+        ...source === "migration"
+          ? { version: 2, migration: { from: Plain, state: (info) => ({ ...info, at: now++ }) } }
+          : {
+            state: Schema.Struct({
+              city: Schema.String,
+              rings: Int,
+              at: Schema.optionalWith(Int, { default: () => now++ })
+            })
+          }
+      })
+      yield* under(stage, Plain, settle(Plain, "x", "lyon"))
+      expect((yield* under(stage, Stamped, Effect.flip(found(Stamped, "at")))).message).toMatch(/DurableActors.migrate/)
+      const migrate = Effect.delay(Stream.runDrain(DurableActors.migrate(Stamped)), 1_000)
+      expect(yield* under(stage, Stamped, Effect.zipRight(migrate, idsOf(Stamped, "at")))).toEqual(["x"])
+    })
+  }
+
   story("answers beside a canary whose migration leaves its values, and after the rollback", function*({ host }) {
     const Next = canary((info) => info)
     const node = yield* host("a", [ByCity])
@@ -107,14 +166,16 @@ describe("an index", () => {
     const next = yield* host("b", [Next])
     yield* Effect.sleep(3_000)
     yield* next.run(together(range(20), (i) => settle(Next, `s${20 + i}`, "metz")))
-    expect(yield* next.run(idsOf(Next, "city", { equals: "metz" }))).toHaveLength(20)
+    expect(yield* node.run(idsOf(ByCity, "city", { equals: "lyon" }))).toEqual(inLyon)
+    // the earlier host may store a value that the migration changes
+    expect((yield* next.run(Effect.flip(found(Next, "city")))).message).toMatch(/Finish the deploy/)
     yield* next.stop
     expect(yield* node.run(idsOf(ByCity, "city", { equals: "lyon" }))).toEqual(inLyon)
     expect(yield* node.run(outcomeOf(idsOf(ByCity, "city", { equals: "metz" })))).toBe("Unreadable")
   })
 
   story("refuses queries beside a canary whose migration changes its values", function*({ host }) {
-    const Next = canary((info) => ({ ...info, city: info.city.toUpperCase() }))
+    const Next = Shouting
     const node = yield* host("a", [ByCity])
     yield* node.run(populate(ByCity, 40))
     const next = yield* host("b", [Next])
@@ -126,9 +187,9 @@ describe("an index", () => {
     expect(yield* next.run(idsOf(Next, "city", { equals: "LYON" }))).toEqual(inLyon)
   })
 
-  story("follows a corrected migration", function*(stage) {
-    const [Wrong, Right] = [(info) => info, (info) => ({ ...info, city: info.city.toLowerCase() })].map((state) =>
-      shelf({ indexes: { city: (info) => info.city }, version: 2, migration: { from: Plain, state } })
+  story("follows a corrected helper of a migration", function*(stage) {
+    const [Wrong, Right] = [(city) => city, (city) => city.toLowerCase()].map((fix) =>
+      canary((info) => ({ ...info, city: fix(info.city) }))
     )
     yield* under(stage, Plain, together(range(120), (i) => settle(Plain, `${1_000 + i}`, i < 119 ? "nice" : "LYON")))
     yield* under(stage, Wrong, found(Wrong, "city"))

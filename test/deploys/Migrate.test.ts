@@ -116,7 +116,7 @@ story("a handler that hangs is named, and holds back no other actor", function*(
   yield* node.run(Effect.ignore(tell(stuck, "3", new Pay({ amount: 1 }), { timeout: 1_000 })))
   yield* node.run(Stream.runHead(DurableActors.migrate(stuck)))
   expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(stuck), 20_000)))
-    .toMatchObject({ converted: 700, finishedPartitions: 3, obstacles: [`the mailbox of Cart "3" is busy`] })
+    .toMatchObject({ converted: 700, finishedPartitions: 3, obstacles: [`Cart "3": its mailbox is busy`] })
 })
 
 story("nothing is stored in the earlier version after the verdict", function*(stage) {

@@ -25,8 +25,13 @@ export interface Site {
 export const pageRows = 128
 /** A pass waits for an actor for this time. Its step still runs when its turn comes. */
 const mailboxMillis = 2_000
+/** The same for a page of its rows. The further pages wait for the next pass, so giving up costs more. */
+const rowsMillis = 60_000
 
 export class Pass {
+  /** Whether it has read a state or a row that needs a migration. */
+  hasMetOldValues = false
+
   /** `note` gets what keeps the pass from being complete. */
   constructor(
     private readonly site: Site,
@@ -49,6 +54,7 @@ export class Pass {
       for (const { collections, state } of rows) {
         for (const head of undeclaredIn(type, collections)) yield* formats.fetch(type, head)
         if (state !== undefined && !carriers.has(type, state)) yield* carriers.prepare(type, state)
+        this.hasMetOldValues ||= state !== undefined && formats.versionOf(type, state) < type.manifest.version
       }
       return { rows, end: page!.hasMore ? page!.rows.at(-1)![0] : undefined }
     })
@@ -64,7 +70,7 @@ export class Pass {
   }
 
   /** Lets an actor take a step. Returns whether it is durable. */
-  step(id: string, task: Omit<TaskItem, "_tag" | "message" | "onEnd">): Effect.Effect<boolean> {
+  step(id: string, task: Omit<TaskItem, "_tag" | "message" | "onEnd">, millis = mailboxMillis): Effect.Effect<boolean> {
     if (!this.site.epoch.isOpen) return Effect.interrupt
     const step = Effect.async<string | undefined>((resume) =>
       this.site.offer(id, {
@@ -74,9 +80,10 @@ export class Pass {
         onEnd: (problem) => resume(Effect.succeed(problem))
       })
     )
-    const busy = Effect.as(Durations.sleep(mailboxMillis), `the mailbox of ${nameOf(this.type.name, id)} is busy`)
+    const name = nameOf(this.type.name, id)
+    const busy = Effect.as(Durations.sleep(millis), "its mailbox is busy")
     return Effect.map(Effect.race(step, busy), (problem) => {
-      if (problem !== undefined) this.note(problem)
+      if (problem !== undefined) this.note(problem.startsWith(name) ? problem : `${name}: ${problem}`)
       return problem === undefined
     })
   }
@@ -109,6 +116,7 @@ export class Pass {
         let room = settings.maxStepBytes / 4
         for (const [key, row] of page!.rows) {
           yield* codec.prepare(row) ?? Effect.void
+          this.hasMetOldValues ||= codec.needsMigration(row)
           const next = this.attempt(nameOf(type.name, id), () => codec.refreshed(generation, row, converts)) ?? row
           if (next !== row && (room -= 64 + key.length + next.length) < 0 && keys.length > 0) break
           if (next !== row) keys.push(key.slice(prefix.length))
@@ -121,8 +129,9 @@ export class Pass {
           for (const key of keys) draft.update(key, 0, (row) => row && own.refreshed(generation, row, converts))
         }
         if (keys.length === 0) yield* tasks.nextTurn
-        else if (yield* this.step(id, { edit, rewrites: converts ? "state" : "derived" })) count += keys.length
-        else break
+        else if (yield* this.step(id, { edit, rewrites: converts ? "state" : "derived" }, rowsMillis)) {
+          count += keys.length
+        } else break
       }
       return count
     })

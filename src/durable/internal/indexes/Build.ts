@@ -1,6 +1,8 @@
 /**
  * Gives all actors of one type in one partition their entries and their JSON. Steps keep those of their own actors, so one
  * pass is enough. A row says what is complete. Before its first step, an owner takes from that row what it does not keep.
+ *
+ * No fingerprint shows what a migration calls. So each owner repeats the passes until no stored value needs one.
  */
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../actor/internal/fiber.js"
@@ -9,9 +11,9 @@ import { Pass, type Site, type Work } from "../deploys/Pass.js"
 import { documentOf, keepsJson } from "../rows/json.js"
 import { readable } from "../rows/listings.js"
 import { type ActorRow, type BuildRow, buildRow } from "../rows/records.js"
-import type { Row } from "../runtime/Epoch.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { cached } from "../schemas/manifests.js"
 import {
   buildKey,
   completeSince,
@@ -19,14 +21,17 @@ import {
   derivedOf,
   entriesOf,
   fingerprintsOf,
+  isComputed,
   isOfJson,
   isSameDerived,
   outdatedText,
-  statesFingerprint
+  statesFingerprint,
+  versionFingerprint
 } from "./derived.js"
 import type { Index } from "./Index.js"
 
 const maxRetryMillis = 60_000
+const maxRowsRetryMillis = 600_000
 /** An owner compares the entries of this many actors with its own functions. */
 const sampleSize = 16
 
@@ -34,11 +39,16 @@ const blank: BuildRow = {
   wanted: [],
   complete: [],
   after: undefined,
-  includesRows: false,
+  rowsAfter: undefined,
+  hasOldStates: false,
+  hasOldRows: false,
   corrected: [],
   outdated: [],
   obstacle: undefined
 }
+
+/** The passes over rows are long. They take turns of their own, so that no index waits for them. */
+const rowTurns = new WeakMap<Site["turns"], Site["turns"]>()
 
 export class Build {
   private readonly pass: Pass
@@ -47,6 +57,7 @@ export class Build {
   /** The first obstacles of this pass. That of the JSON holds no index back. */
   private obstacle: string | undefined = undefined
   private jsonObstacle: string | undefined = undefined
+  private rowsObstacle: string | undefined = undefined
 
   constructor(private readonly site: Site, private readonly type: ActorType) {
     this.pass = new Pass(site, type, (text) => this.obstacle ??= text.slice(0, 500))
@@ -60,42 +71,75 @@ export class Build {
     const wanted = fingerprintsOf(epoch.env, type)
     if (value === undefined && wanted.length === 0) return
     const stored = this.row = readable(() => value && buildRow.decode(value))[0] ?? blank
-    if (stored.wanted.join() !== wanted.join()) {
-      const includesRows = stored.includesRows || stored.wanted.find(isOfJson) !== wanted.find(isOfJson)
-      const complete = stored.complete.filter(([fingerprint]) => wanted.includes(fingerprint))
-      const corrected = stored.wanted.includes(statesFingerprint(type)) ? stored.corrected : []
-      const outdated = stored.outdated.filter((fingerprint) => wanted.includes(fingerprint))
-      epoch.step({
-        writes: this.save({ wanted, complete, after: "", includesRows, corrected, outdated, obstacle: undefined })
+    const isChanged = stored.wanted.join() !== wanted.join()
+    const readsStates = isChanged || (stored.hasOldStates && stored.after === undefined)
+    const readsRows = stored.wanted.find(isOfJson) !== wanted.find(isOfJson) ||
+      (stored.hasOldRows && stored.rowsAfter === undefined)
+    if (readsStates || readsRows) {
+      const kept = [...wanted, ...type.indexes.flatMap((index) => this.versionsOf(index))]
+      this.change({
+        wanted,
+        complete: stored.complete.filter(([fingerprint]) => kept.includes(fingerprint)),
+        corrected: stored.wanted.includes(statesFingerprint(type)) ? stored.corrected : [],
+        outdated: stored.outdated.filter((fingerprint) => wanted.includes(fingerprint)),
+        ...readsStates && { after: "", hasOldStates: false, obstacle: undefined },
+        ...readsRows && { rowsAfter: "", hasOldRows: false }
       })
     }
     const fiber = epoch.run(this.run(), () => {})
     if (fiber !== undefined) epoch.onClose.add(() => interrupt(fiber))
   }
 
-  private save(changes: Partial<BuildRow>): ReadonlyArray<Row> {
-    const { name } = this.type
-    const { after, complete, wanted } = this.row = { ...this.row, ...changes }
-    const isComplete = complete.some(([fingerprint]) => isOfJson(fingerprint))
-    const json = wanted.some(isOfJson)
-      ? documentOf({ type: name, isComplete, schemas: wanted.find(isOfJson) })
-      : undefined
-    const value = wanted.length === 0 && after === undefined ? undefined : buildRow.encode({ ...this.row, json })
-    return [{ table: "counters", key: buildKey(name), value }]
+  private versionsOf(index: Index): ReadonlyArray<string> {
+    return this.type.chain.map((stage) => versionFingerprint(index, stage))
+  }
+
+  /** The JSON is complete when both passes have ended. */
+  private change(changes: Partial<BuildRow>): void {
+    const { site: { epoch }, type: { name } } = this
+    const { after, obstacle = this.rowsObstacle, rowsAfter, wanted } = this.row = { ...this.row, ...changes }
+    const hasEnded = after === undefined && rowsAfter === undefined
+    if (hasEnded) this.row = { ...this.row, complete: this.completing(wanted) }
+    const schemas = wanted.find(isOfJson)
+    const isComplete = schemas !== undefined && this.isComplete(schemas)
+    const json = schemas && documentOf({ type: name, isComplete, schemas, obstacle: isComplete ? undefined : obstacle })
+    const value = wanted.length === 0 && hasEnded ? undefined : buildRow.encode({ ...this.row, json })
+    epoch.step({ writes: [{ table: "counters", key: buildKey(name), value }] })
+  }
+
+  private completing(fingerprints: ReadonlyArray<string>): BuildRow["complete"] {
+    const added = fingerprints.filter((one) => !this.isComplete(one))
+    return [...this.row.complete, ...added.map((one) => [one, this.site.epoch.epoch] as const)]
+  }
+
+  /** Takes back that something is complete, until the passes have ended. */
+  private reopen(fingerprints: ReadonlyArray<string>, changes?: Partial<BuildRow>): void {
+    const complete = this.row.complete.filter(([one]) => !fingerprints.includes(one))
+    if (complete.length < this.row.complete.length) this.change({ ...changes, complete })
+  }
+
+  /** Repeats a pass until it has met no obstacle. */
+  private retry(pass: Work, obstacle: () => string | undefined, maxMillis: number): Work {
+    const { site: { epoch: { env: { tasks } } }, type: { name } } = this
+    return Effect.gen(function*() {
+      for (let delay = 1_000; obstacle() !== undefined; delay = Math.min(2 * delay, maxMillis)) {
+        if (delay > 1_000) tasks.warn(`build ${name}`, `the indexes or the JSON of ${name} wait for ${obstacle()}`)
+        yield* Durations.sleep(delay)
+        yield* pass
+      }
+    })
   }
 
   private run(): Effect.Effect<void> {
-    const { site: { epoch, epoch: { env: { reads, tasks } } }, type: { name } } = this
+    const { epoch, epoch: { env: { reads } } } = this.site
     const work = Effect.gen(this, function*() {
       yield* this.checkSample()
-      for (let delay = 1_000; this.row.after !== undefined; delay = Math.min(2 * delay, maxRetryMillis)) {
-        yield* this.once()
-        if (this.row.obstacle === undefined) break
-        if (delay > 1_000) {
-          tasks.warn(`build ${name}`, `the indexes or the JSON of ${name} wait for ${this.row.obstacle}`)
-        }
-        yield* Durations.sleep(delay)
-      }
+      // the step of a row also renews the entries of its actor, which would hide a difference
+      yield* this.states()
+      yield* Effect.all([
+        this.retry(this.states(), () => this.row.obstacle, maxRetryMillis),
+        Effect.zipRight(this.rows(), this.retry(this.rows(), () => this.rowsObstacle, maxRowsRetryMillis))
+      ], { concurrency: 2 })
     })
     return Effect.catchAllCause(work, (cause) => {
       if (!epoch.isOpen) return Effect.void
@@ -122,62 +166,88 @@ export class Build {
   }
 
   /** Ends the queries of an index until the pass has. */
-  private correct({ fingerprint }: Index): void {
-    const complete = this.row.complete.filter(([other]) => other !== fingerprint)
-    this.site.epoch.step({
-      writes: this.save({ complete, corrected: [...new Set([...this.row.corrected, fingerprint])] })
-    })
+  private correct(index: Index): void {
+    const { row: { corrected }, type } = this
+    const isDueToSchemas = this.isComplete(versionFingerprint(index, type.manifest)) &&
+      !this.isComplete(statesFingerprint(type))
+    this.reopen(
+      this.versionsOf(index),
+      isDueToSchemas ? { corrected: [...new Set([...corrected, index.fingerprint])] } : {}
+    )
   }
 
   /**
    * The source of a function does not show what it calls, or takes from outside. The samples of other partitions may miss such
-   * a change, so only a new fingerprint repairs it.
+   * a change, so only a new fingerprint repairs it. A computed state may differ by itself, and a pass corrects that.
    */
   private checkSample(): Work {
     const { pass, site: { epoch, turns }, type } = this
     if (!this.isComplete(statesFingerprint(type))) return Effect.void
     return Effect.map(turns.withPermits(1)(pass.actors("", sampleSize)), ({ rows }) => {
-      const differing = rows.flatMap((row) =>
-        readable(() => row.state && this.differing(row, entriesOf(type, this.stateOf(row))))
-      )
-      for (const { fingerprint, name } of new Set(differing.flat())) {
-        epoch.env.tasks.warn(`index ${type.name} ${name}`, `the index ${name} of ${type.name} ${outdatedText}`)
-        epoch.step({ writes: this.save({ outdated: [...new Set([...this.row.outdated, fingerprint])] }) })
+      for (const row of rows) {
+        for (
+          const index of readable(() => row.state && this.differing(row, entriesOf(type, this.stateOf(row)))).flat()
+        ) {
+          const { fingerprint, name } = index
+          const mayBeComputed = isComputed(type, epoch.env.formats.of(type, row.state!))
+          epoch.env.tasks.warn(
+            `index ${type.name} ${name}`,
+            `the index ${name} of ${type.name} ${outdatedText(mayBeComputed)}`
+          )
+          if (mayBeComputed) this.reopen(this.versionsOf(index), { after: "" })
+          else this.change({ outdated: [...new Set([...this.row.outdated, fingerprint])] })
+        }
       }
     })
-  }
-
-  /** Returns the progress of a pass that continues `after` a key, or has ended. */
-  private progress(after: string | undefined): Partial<BuildRow> {
-    const { jsonObstacle, row: { complete, wanted }, site: { epoch } } = this
-    const obstacle = this.obstacle ?? jsonObstacle
-    if (after !== undefined || this.obstacle !== undefined) {
-      return obstacle === undefined
-        ? { after, obstacle }
-        : { obstacle }
-    }
-    const since = new Map(complete)
-    const done = wanted.filter((one) => since.has(one) || obstacle === undefined || !isOfJson(one))
-    return {
-      ...obstacle === undefined && { after, includesRows: false },
-      obstacle,
-      complete: done.map((fingerprint) => [fingerprint, since.get(fingerprint) ?? epoch.epoch])
-    }
   }
 
   /** Goes to the last actor. The stored position stays before the first obstacle. */
-  private once(): Work {
+  private states(): Work {
     const { pass, site: { epoch, turns } } = this
     return Effect.gen(this, function*() {
       this.obstacle = this.jsonObstacle = undefined
-      yield* epoch.commit({})
       for (let { after } = this.row; after !== undefined;) {
+        yield* epoch.commit({})
         const { end, rows } = yield* pass.actors(after)
         if (rows.length > 0) yield* turns.withPermits(1)(this.page(rows))
         after = end
-        yield* epoch.commit({ writes: this.save(this.progress(after)) })
+        const { obstacle = this.jsonObstacle, row: { hasOldStates, wanted } } = this
+        const hasEntries = after === undefined && this.obstacle === undefined
+        this.change({
+          ...obstacle === undefined && { after },
+          obstacle,
+          hasOldStates: hasOldStates || pass.hasMetOldValues,
+          complete: this.completing(hasEntries ? wanted.filter((one) => !isOfJson(one)) : [])
+        })
       }
     })
+  }
+
+  /** Like `states`, for the JSON of collections. */
+  private rows(): Work {
+    const { site, site: { epoch }, type } = this
+    const turns = cached(rowTurns, site.turns, () => Effect.unsafeMakeSemaphore(2))
+    const pass = new Pass(site, type, (text) => this.rowsObstacle ??= text.slice(0, 500))
+    return Effect.gen(this, function*() {
+      this.rowsObstacle = undefined
+      for (let after = this.row.rowsAfter; after !== undefined;) {
+        yield* epoch.commit({})
+        const { end, rows } = yield* pass.actors(after)
+        const counts = yield* turns.withPermits(1)(
+          Effect.forEach(rows, (row) => pass.rows(row, false), { concurrency: 16 })
+        )
+        if (this.rowsObstacle !== undefined || counts.some((count) => count > 0)) this.reopenJson()
+        after = end
+        this.change({
+          ...this.rowsObstacle === undefined && { rowsAfter: after },
+          hasOldRows: keepsJson(epoch.env, type) && (this.row.hasOldRows || pass.hasMetOldValues)
+        })
+      }
+    })
+  }
+
+  private reopenJson(): void {
+    this.reopen(this.row.wanted.filter(isOfJson))
   }
 
   /** After a rollback a state may be unreadable. It has its entries in the complete indexes. */
@@ -213,13 +283,11 @@ export class Build {
         if (keepsJson(env, type)) this.checkMoves(row)
         if (isSameDerived(row, derived)) continue
         for (const index of this.differing(row, derived.entries)) this.correct(index)
+        if (row.json !== derived.json) this.reopenJson()
         stale.push([row.id, isSameDerived(row, { ...derived, json: row.json }) ? this.jsonPass : pass])
       }
       const rewrite = ([id, one]: (typeof stale)[number]) => one.step(id, { edit: () => {}, rewrites: "derived" })
       yield* Effect.forEach(stale, rewrite, { concurrency: "unbounded", discard: true })
-      if (this.row.includesRows) {
-        yield* Effect.forEach(rows, (row) => this.jsonPass.rows(row, false), { concurrency: 16, discard: true })
-      }
     })
   }
 }

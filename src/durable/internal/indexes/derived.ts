@@ -3,10 +3,10 @@ import { documentOf, keepsJson } from "../rows/json.js"
 import type { ActorRow, BuildRow } from "../rows/records.js"
 import { hashed, part, reminderNames } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
-import type { ActorType } from "../schemas/ActorType.js"
+import type { ActorType, Format } from "../schemas/ActorType.js"
 import { cached, editsPart, isState } from "../schemas/manifests.js"
 import type { Declared } from "../types.js"
-import { sourceOf } from "./Index.js"
+import { type Index, sourceOf } from "./Index.js"
 
 export type Derived = Pick<ActorRow, "entries" | "json">
 
@@ -65,7 +65,18 @@ export const statesFingerprint = (type: ActorType): string =>
 
 const ofStates = new WeakMap<ActorType, string>()
 
-export const isOfVersion = (fingerprint: string): boolean => fingerprint.startsWith("version ")
+/**
+ * The fingerprint of an index says that all actors have entries. This one says that they are right for a version of the type,
+ * as far as that can read the states. It outlasts a later version that gives the same entries.
+ */
+export const versionFingerprint = ({ fingerprint }: Index, { version }: { readonly version: number }): string =>
+  `${fingerprint} ${version}`
+
+/** Whether a migration or a default computes a part of the states of a format, each time that they are read. */
+export const isComputed = (type: ActorType, format: Format | undefined): boolean =>
+  format !== undefined &&
+  (format.manifest.version < type.manifest.version ||
+    type.findings("state", "", format).some(({ change }) => change === "filled"))
 
 /** Returns the epoch since which a partition has had something for all its actors. */
 export const completeSince = (row: BuildRow | undefined, fingerprint: string | undefined): number | undefined =>
@@ -73,10 +84,14 @@ export const completeSince = (row: BuildRow | undefined, fingerprint: string | u
 
 /** Returns the fingerprints of all that the steps of this node derive. */
 export const fingerprintsOf = (env: Environment, type: ActorType): ReadonlyArray<string> => {
-  const fingerprints = type.indexes.map(({ fingerprint }) => fingerprint)
-  if (fingerprints.length > 0) fingerprints.push(statesFingerprint(type), `version ${type.manifest.version}`)
+  const fingerprints = type.indexes.flatMap((index) => [index.fingerprint, versionFingerprint(index, type.manifest)])
+  if (fingerprints.length > 0) fingerprints.push(statesFingerprint(type))
   return keepsJson(env, type) ? [...fingerprints, `sql ${readingOf(type, isState)}`] : fingerprints
 }
 
-export const outdatedText =
-  "gives other values than those in the store. Let it depend only on the state, and give it a new `version`"
+export const outdatedText = (mayBeComputed: boolean): string =>
+  "gives other values than those in the store. " +
+  (mayBeComputed
+    ? "If a default or a migration has no fixed result, store it with DurableActors.migrate. Otherwise let"
+    : "Let") +
+  " the index depend only on the state, and give it a new `version`"

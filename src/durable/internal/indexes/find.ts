@@ -19,7 +19,7 @@ import { nextCount } from "../runtime/Reads.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { ActorStoreError, RowKey } from "../stores/types.js"
-import { buildKey, completeSince, isOfVersion, outdatedText, statesFingerprint } from "./derived.js"
+import { buildKey, completeSince, isComputed, outdatedText, statesFingerprint, versionFingerprint } from "./derived.js"
 import type { Index } from "./Index.js"
 
 /**
@@ -85,12 +85,11 @@ class Query {
   private buildsIn(values: Values): Effect.Effect<string, QueryRefused> {
     const { fingerprint } = this.index
     const rows = values.map((value) => readable(() => value && buildRow.decode(value))[0])
-    if (rows.some((row) => row?.outdated.includes(fingerprint))) return this.refuse("Outdated", outdatedText)
+    if (rows.some((row) => row?.outdated.includes(fingerprint))) return this.refuse("Outdated", outdatedText(false))
     // entries that depend on the Schemas must all follow those of this node
     const states = rows.some((row) => row?.corrected.includes(fingerprint)) ? statesFingerprint(this.type) : undefined
-    const epochs = rows.map((row) =>
-      completeSince(row, states ?? row?.wanted.find(isOfVersion)) && completeSince(row, fingerprint)
-    )
+    const version = versionFingerprint(this.index, this.type.manifest)
+    const epochs = rows.map((row) => completeSince(row, states ?? version) && completeSince(row, version))
     this.isInPass = rows.some((row) => row?.after !== undefined && row.obstacle === undefined)
     const open = rows.filter((_, i) => epochs[i] === undefined)
     if (open.length === 0) return Effect.succeed(epochs.join())
@@ -99,8 +98,8 @@ class Query {
       ? "No host has started, or the store keeps the format of Synod 0.3.0 for ten minutes after its last host"
       : open.some((row) => row?.wanted.includes(fingerprint) !== true)
       ? "Some hosts do not have it as this node does. If they only compile its function differently, give it a `version`"
-      : states !== undefined && open.some((row) => !row!.wanted.includes(states))
-      ? "Its values depend on Schemas or a migration that differ among the nodes. Finish the deploy"
+      : open.some((row) => !row!.wanted.includes(states ?? version))
+      ? "Its values may depend on Schemas or a migration that differ among the nodes. Finish the deploy"
       : obstacle === undefined
       ? "Try again later"
       : `It waits for ${obstacle}`
@@ -186,10 +185,7 @@ class Query {
         const present = index.keyOf(state)
         if (index.entryOf(present) !== entries.find((one) => one.startsWith(index.prefix))) {
           if (this.isInPass) return this.refuse("Building", "is being corrected for other Schemas. Try again later")
-          return this.refuse(
-            "Outdated",
-            `gives another value for ${name} than the stored one. Let it depend only on the state, and give it a new \`version\``
-          )
+          return this.refuse("Outdated", `has ${name}, and ${outdatedText(isComputed(type, format))}`)
         }
         return Effect.succeed(
           present !== undefined && contains(interval, present) ? [{ id, state, cursor: this.cursorOf(key) }] : []

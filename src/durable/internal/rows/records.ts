@@ -219,7 +219,11 @@ const BuildRow = Struct({
   wanted: List(Text),
   complete: List(Schema.Tuple(Text, Num)),
   after: UndefinedOr(Text),
-  includesRows: Flag,
+  /** The same for the pass that renews the JSON of collections. */
+  rowsAfter: UndefinedOr(Text),
+  /** Whether these passes have met values that need a migration. */
+  hasOldStates: Flag,
+  hasOldRows: Flag,
   /** The indexes that have got other entries under the present Schemas, and those whose function has changed unnoticed. */
   corrected: List(Text),
   outdated: List(Text),
