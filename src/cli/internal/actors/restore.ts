@@ -54,9 +54,12 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
       Effect.scoped,
       Logger.withMinimumLogLevel(LogLevel.None),
       Effect.mapError((error) => {
- // the advice of such an error is for a node that starts
- const reason = error._tag === "InvalidSettings" ? `${error.problems[0]?.split(": ")[0]}; a restore needs a new folder` : error.message
- return new CheckFailed({ message: `${file} was not restored: ${reason}` })})
+        // the advice of such an error is for a node that starts
+        const reason = error._tag === "InvalidSettings"
+          ? `${error.problems[0]?.split(": ")[0]}; a restore needs a new folder`
+          : error.message
+        return new CheckFailed({ message: `${file} was not restored: ${reason}` })
+      })
     )
     const { cluster, id, store } = plan
     report(json, { file, ...summary, paused }, [

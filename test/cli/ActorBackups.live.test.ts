@@ -1,0 +1,82 @@
+import { Effect, Layer, Logger, LogLevel, ManagedRuntime } from "effect"
+import * as fs from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { ActorNode, DurableActors } from "synod"
+import { describe, expect, it, onTestFinished } from "vitest"
+import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
+import { expectAllMoney, openAccounts, traffic } from "../actor-store/transfers.js"
+import { Account } from "../durable-actors/bank.js"
+import { freePort } from "../network/support.js"
+import { call, refusal } from "./support.js"
+
+const token = "on-call-0123456789abcdef"
+const tokens = JSON.stringify([{ name: "operator", token, grants: [{ role: "admin" }] }])
+const address = async () => `127.0.0.1:${await Effect.runPromise(freePort)}`
+const actors = (...words) => call(["actors", ...words])
+const done = { status: 0, stderr: "" }
+
+const folder = () => {
+  const root = fs.mkdtempSync(join(tmpdir(), "synod-backups-"))
+  onTestFinished(() => fs.rmSync(root, { recursive: true }))
+  return (name: string) => join(root, name)
+}
+
+const node = async (options) => {
+  const http = await address()
+  const layer = ActorNode.layer([Account], { http, tokens, handoverTimeout: 100, timeout: "1 minute", ...options })
+  const runtime = ManagedRuntime.make(Layer.provideMerge(layer, Logger.minimumLogLevel(LogLevel.None)))
+  onTestFinished(() => runtime.dispose())
+  await runtime.runPromise(Effect.void)
+  return {
+    run: (effect) => runtime.runPromise(effect),
+    stop: () => runtime.dispose(),
+    actors: (...words) => actors(...words, "--endpoint", `http://${http}/#token=${token}`)
+  }
+}
+
+describe("synod actors", { concurrent: false }, () => {
+  it("makes a new cluster from a survivor that has restarted without its majority", async () => {
+    const path = folder()
+    const peers = { a: await address(), b: await address() }
+    const [a, b] = await Promise.all(["a", "b"].map((id) => node({ id, peers, data: path(id), partitions: 4 })))
+    await a.run(Effect.zipRight(openAccounts, Effect.timeoutOption(traffic(5), 300)))
+    await Promise.all([a.stop(), b.stop()])
+    const survivor = await node({ id: "a", peers, data: path("a") })
+    const file = path("bank.actors")
+    expect(refusal(await survivor.actors("backup", file, "--stale", "--seal"))).toContain("excludes")
+    const taken = await survivor.actors("backup", file, "--stale", "--json")
+    expect(taken).toMatchObject(done)
+    expect(JSON.parse(taken.stdout)).toMatchObject({ partitions: 4, rows: { actors: 8 } })
+    expect(fs.statSync(file).mode & 0o777).toBe(0o600)
+    expect(await actors("verify", file, "--json")).toEqual(taken)
+    expect(refusal(await survivor.actors("backup", file))).toContain("--overwrite")
+    await survivor.stop()
+
+    fs.writeFileSync(path("cut"), fs.readFileSync(file).subarray(0, -1))
+    expect((await actors("restore", path("cut"), "--data", path("new a"))).stderr).toContain("damaged")
+    expect(fs.existsSync(path("new a"))).toBe(false)
+    expect(refusal(await actors("restore", file))).toContain("--data")
+    expect((await actors("restore", file, "--data", path("a"))).stderr).toContain("a restore needs a new folder")
+    expect(await actors("restore", file, "--data", path("new a"), "--paused")).toMatchObject(done)
+    expect((await actors("restore", file, "--data", path("new a"))).stderr).toContain("the store has rows")
+    const next = await Promise.all(["a", "b"].map((id) => node({ id, peers, data: path(`new ${id}`), join: true })))
+    await next[1].run(expectAllMoney)
+    expect(await next[0].run(DurableActors.resume("store"))).toBe(true)
+    await Promise.all(next.map((one) => one.stop()))
+  })
+
+  it.skipIf(binaries() === undefined)("moves a bank under load to PostgreSQL, or cancels the move", async () => {
+    const [path, server] = [folder(), await start()]
+    onTestFinished(server.stop)
+    const postgresUrl = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
+    const source = await node({ data: path("a"), partitions: 4 })
+    await source.run(openAccounts)
+    const sealed = Effect.promise(() => source.actors("backup", path("file"), "--seal"))
+    expect(await source.run(Effect.raceFirst(traffic(5), Effect.delay(sealed, 200)))).toMatchObject(done)
+    expect(await actors("restore", path("file"), "--postgres-url", postgresUrl)).toMatchObject(done)
+    await (await node({ postgresUrl, listen: "127.0.0.1:0" })).run(expectAllMoney)
+    expect((await source.actors("unseal")).stdout).toContain("no longer sealed")
+    await source.run(expectAllMoney)
+  })
+})
