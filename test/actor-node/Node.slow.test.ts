@@ -52,7 +52,31 @@ describe("a node", () => {
       expect(yield* node.stop).toEqual({ fibers: [], timers: [] })
     })))
 
-  it("refuses the folder of a cluster without its peers, whether it has founded, grown or joined it", () =>
+  it("takes the number of partitions from the others while its data are on their way", () =>
+simulated(Effect.gen(function*() {
+const { a, b, c, cluster } = yield* three
+const layer = nodeOf({ peers: ["a", "b", "c"], partitions: undefined })
+yield* c.stop
+yield* Effect.sleep(2_000)
+yield* c.setDiskFaults({ delay: { min: 3_000, max: 3_000 } })
+yield* c.restart({ disk: "blank", layer })
+expect((yield* c.run(ActorStore.ActorStore)).partitions).toBe(4)
+yield* c.setDiskFaults({})
+expect(yield* c.run(add())).toBe(2)
+
+// a node that nobody could tell asks for a restart
+yield* soon(a.run(rosterIs("a b c")))
+yield* cluster.cut(c, [a, b])
+yield* c.restart({ disk: "blank" })
+yield* c.run(Effect.void)
+yield* cluster.heal
+yield* Effect.sleep(7_000)
+expect(yield* c.run(problem)).toEqual({ detail: expect.stringContaining("start it again"), isFinal: true })
+yield* c.restart()
+expect(yield* c.run(add())).toBe(3)
+})))
+
+it("refuses the folder of a cluster without its peers, whether it has founded, grown or joined it", () =>
     simulated(Effect.gen(function*() {
       const { a, cluster } = yield* three
       const [x, y] = [yield* cluster.start("x", nodeOf()), yield* cluster.start("y", joining("x", "y"))]

@@ -52,7 +52,9 @@ type Machine = readonly [name: string, replica: Changes.Administered]
 export interface Replicas {
   /** That of the store's own machine. */
   readonly status: Effect.Effect<Status>
-  /** The store's own machine comes first. */
+  /** Set if the node has started with another number of partitions than the store has. */
+readonly mismatch: () => string | undefined
+/** The store's own machine comes first. */
   readonly machines: () => ReadonlyArray<Machine>
   /** Undefined if the members of the algorithm never change. */
   readonly removal: Removal | undefined
@@ -69,7 +71,9 @@ export const replicaProblemOf = (
   { replicas }: ReplicatedStore
 ): { readonly detail: string; readonly isFinal: boolean } | undefined => {
   if (replicas === undefined) return undefined
-  const { isDiskFull, problem, role } = Effect.runSync(replicas.status)
+  const detail = replicas.mismatch()
+if (detail !== undefined) return { detail, isFinal: true }
+const { isDiskFull, problem, role } = Effect.runSync(replicas.status)
   return problem === undefined ? undefined : { detail: problem, isFinal: role === "stopped" && isDiskFull !== true }
 }
 

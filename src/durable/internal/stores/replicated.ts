@@ -1,8 +1,10 @@
 /** The store at a node with a replica of its machine, in memory or on disk. */
+import type { NodeId } from "../../../core/NodeId.js"
+import { channel, codec, type Message } from "./messages.js"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import { Network } from "../../../network/Network.js"
+import { Network, type NetworkService } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
 import type { Listing } from "../../../services/internal/replica/members/machines.js"
@@ -23,10 +25,12 @@ import { type Gauge, withUsage } from "./usage.js"
 type StoreReplica<S extends ReadonlyRows = ReadonlyRows> = Reopening<S, Command, Result>
 
 /**
- * How long a node that does not know the number of partitions waits for a leader. It then starts with its own number,
- * and compares that before its first call. Otherwise nobody could start the nodes of a cluster one after the other.
+ * How long a node that does not know the number of partitions waits for a leader. It then starts with the number of
+ * another replica, or else with its own, and compares that before its first call. Otherwise nobody could start the nodes
+ * of a cluster one after the other.
  */
 const startMillis = 2_000
+const askMillis = 250
 
 /** A store that `maxStateBytes` limits has `tablesOf`. */
 export const makeReplicated = <S extends ReadonlyRows, R>(
@@ -37,17 +41,19 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
   Effect.gen(function*() {
     yield* checkPartitions(wished) ?? Effect.void
     const network = yield* Network
-    const { machines }: Listing = yield* Consensus
+    const { machines, nodes = [] }: Listing = yield* Consensus
     let removal: Removal.Removal | undefined
     const replica = yield* reopening(Effect.provideService(start, RemovalNotice, () => removal?.()))
     if (machines !== undefined) removal = yield* Removal.follow(replica, network, `${machineName}/removal`)
     const { commandBytes, node } = yield* identify(replica)
     const record = recordedIn(replica, wished ?? defaultPartitions)
-    const recorded = Option.getOrUndefined(
-      yield* Effect.option(Durations.patiently(Effect.timeout(record, startMillis)))
-    )
+    let heard: number | undefined
+const recorded = yield* Effect.scoped(Effect.gen(function*() {
+if (wished === undefined) yield* askOthers(network, node, nodes, (found) => heard = found)
+return Option.getOrUndefined(yield* Effect.option(Durations.patiently(Effect.timeout(record, startMillis))))
+}))
     if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
-    const partitions = recorded ?? wished ?? defaultPartitions
+    const partitions = recorded ?? wished ?? heard ?? defaultPartitions
     const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
     const calls = serviceOf(replica, { node, network, partitions, maxCommitBytes })
     const unchecked = tablesOf === undefined ? calls : withUsage(calls, {
@@ -55,16 +61,44 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
       tables: Effect.mapError(replica.read((rows) => tablesOf(rows, partitions), local), failure),
       now: yield* Durations.makeStopwatch
     })
-    const store = recorded !== undefined
-      ? unchecked
-      : after(Effect.flatMap(record, (found) => checkRecorded(partitions, found) ?? Effect.void), unchecked)
+    let mismatch: ActorStoreError | undefined
+const check = Effect.flatMap(record, (found) => {
+mismatch = wished === undefined && found !== partitions ? tooLate(found) : checkRecorded(partitions, found)
+return mismatch ?? Effect.void
+})
+const store = recorded !== undefined ? unchecked : after(check, unchecked)
     yield* serve(store)
     const replicas: Replicas = {
       status: replica.status,
+mismatch: () => mismatch?.detail,
       machines: () => [[machineName, replica], ...[...machines ?? []].filter(([name]) => name !== machineName)],
       removal
     }
     return Object.assign(store, { replicas })
+  })
+
+/** Asks the other replicas for the number of partitions, until the Scope closes. The data may need minutes to come. */
+const askOthers = (network: NetworkService, node: NodeId, nodes: ReadonlyArray<NodeId>, onAnswer: (partitions: number) => void) =>
+  Effect.gen(function*() {
+    const endpoint = yield* network.join<Message>({
+      node,
+      channel,
+      codec,
+      receive: (_, message) => {
+        if (message._tag === "Reply" && message.answer._tag === "Describe") onAnswer(message.answer.partitions)
+      }
+    })
+    const ask = Effect.sync(() => {
+      for (const other of nodes.filter((one) => one !== node && endpoint.reachable(one))) {
+        endpoint.send(other, { _tag: "Request", id: 0, call: { _tag: "Describe" } })
+      }
+    })
+    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(ask, askMillis))))
+  })
+
+const tooLate = (partitions: number) =>
+  new ActorStoreError({
+    detail: `the store has ${partitions} partitions, which no replica could tell this node at its start; start it again`
   })
 
 /** A follower may get the answer to a commit before it applies that commit. The read waits until it has. */
@@ -104,7 +138,7 @@ const after = (check: Effect.Effect<void, ActorStoreError>, store: ActorStoreSer
   return {
     ...store,
     coordinate: (writes, claims) => checked(store.coordinate(writes, claims)),
-    commit: (batches) => checked(store.commit(batches)),
+    commit: (batches, identity) => checked(store.commit(batches, identity)),
     get: (keys) => checked(store.get(keys)),
     scan: (ranges) => checked(store.scan(ranges))
   }
