@@ -39,7 +39,9 @@ describe("a node", () => {
     const host = () => start({ postgresUrl, secret: "shared", listen: "127.0.0.1:0" })
     const all = Effect.forEach([..."abcdefgh"], (id) => add(id), { concurrency: "unbounded" })
     const [first, second] = [host(), host()]
-    for (const [i, node] of [first, second, first].entries()) expect(new Set(await node.runPromise(all))).toEqual(new Set([i + 1]))
+    for (const [i, node] of [first, second, first].entries()) {
+      expect(new Set(await node.runPromise(all))).toEqual(new Set([i + 1]))
+    }
     expect(await first.runPromise(ActorStore.members)).toEqual([])
     await expect(first.runPromise(ActorStore.removeMember("b"))).rejects.toThrow(/has no replica/)
   })

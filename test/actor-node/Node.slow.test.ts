@@ -45,6 +45,7 @@ describe("a node", () => {
     simulated(Effect.gen(function*() {
       const node = yield* (yield* Nodes.make()).start("alone", ActorNode.layer([Counter], { stepTimeout: undefined }))
       expect(yield* node.run(add())).toBe(1)
+yield* node.run(ActorStore.addMember("too early"))
       yield* node.restart()
       const hang = Effect.flatMap(DurableActor.ref(Counter, "ann"), DurableActor.ask(new Hang(), { timeout: 40_000 }))
       expect((yield* Effect.flip(node.run(hang))).message).toContain("stepTimeout")
@@ -53,30 +54,30 @@ describe("a node", () => {
     })))
 
   it("takes the number of partitions from the others while its data are on their way", () =>
-simulated(Effect.gen(function*() {
-const { a, b, c, cluster } = yield* three
-const layer = nodeOf({ peers: ["a", "b", "c"], partitions: undefined })
-yield* c.stop
-yield* Effect.sleep(2_000)
-yield* c.setDiskFaults({ delay: { min: 3_000, max: 3_000 } })
-yield* c.restart({ disk: "blank", layer })
-expect((yield* c.run(ActorStore.ActorStore)).partitions).toBe(4)
-yield* c.setDiskFaults({})
-expect(yield* c.run(add())).toBe(2)
+    simulated(Effect.gen(function*() {
+      const { a, b, c, cluster } = yield* three
+      const layer = nodeOf({ peers: ["a", "b", "c"], partitions: undefined })
+      yield* c.stop
+      yield* Effect.sleep(2_000)
+      yield* c.setDiskFaults({ delay: { min: 3_000, max: 3_000 } })
+      yield* c.restart({ disk: "blank", layer })
+      expect((yield* c.run(ActorStore.ActorStore)).partitions).toBe(4)
+      yield* c.setDiskFaults({})
+      expect(yield* c.run(add())).toBe(2)
 
-// a node that nobody could tell asks for a restart
-yield* soon(a.run(rosterIs("a b c")))
-yield* cluster.cut(c, [a, b])
-yield* c.restart({ disk: "blank" })
-yield* c.run(Effect.void)
-yield* cluster.heal
-yield* Effect.sleep(7_000)
-expect(yield* c.run(problem)).toEqual({ detail: expect.stringContaining("start it again"), isFinal: true })
-yield* c.restart()
-expect(yield* c.run(add())).toBe(3)
-})))
+      // a node that nobody could tell asks for a restart
+      yield* soon(a.run(rosterIs("a b c")))
+      yield* cluster.cut(c, [a, b])
+      yield* c.restart({ disk: "blank" })
+      yield* c.run(Effect.void)
+      yield* cluster.heal
+      yield* Effect.sleep(7_000)
+      expect(yield* c.run(problem)).toEqual({ detail: expect.stringContaining("start it again"), isFinal: true })
+      yield* c.restart()
+      expect(yield* c.run(add())).toBe(3)
+    })))
 
-it("refuses the folder of a cluster without its peers, whether it has founded, grown or joined it", () =>
+  it("refuses the folder of a cluster without its peers, whether it has founded, grown or joined it", () =>
     simulated(Effect.gen(function*() {
       const { a, cluster } = yield* three
       const [x, y] = [yield* cluster.start("x", nodeOf()), yield* cluster.start("y", joining("x", "y"))]
@@ -156,7 +157,21 @@ describe("the members", () => {
       expect(yield* d.run(add())).toBe(2)
     })))
 
-  it("tell a node that was removed while it was down, and take it back", () =>
+  it.each([true, false])("take the actors of a removed node that keeps running, leader: %s", (leads) =>
+simulated(Effect.gen(function*() {
+const { a, b, c } = yield* three
+yield* Effect.sleep(3_000)
+const { node } = (yield* a.run(ActorStore.members)).find(({ isLeader }) => isLeader === leads)!
+const [gone, other] = [[a, b, c].find(({ name }) => name === node)!, node === "a" ? b : a]
+yield* other.run(ActorStore.removeMember(node))
+for (const within of [5_000, ...Array<number>(8).fill(500)]) {
+yield* Effect.timeout(other.run(Effect.forEach([..."abcdefghijkl"], (id) => add(id), { concurrency: "unbounded" })), within)
+yield* Effect.sleep(1_500)
+}
+expect((yield* gone.run(problem))?.detail).toContain("was removed")
+})))
+
+it("tell a node that was removed while it was down, and take it back", () =>
     simulated(Effect.gen(function*() {
       const { a, c } = yield* three
       yield* c.stop

@@ -7,14 +7,18 @@ import { call } from "./support.js"
 it("synod actors lists, adds, replaces and removes members, for an admin only", async () => {
   const { http, ...peers } = await addresses("http", "a", "b")
   const secretOf = (role: string) => role.padEnd(32, "x")
-  const tokens = JSON.stringify(["write", "admin"].map((role) => ({ name: role, token: secretOf(role), grants: [{ role }] })))
+  const tokens = JSON.stringify(
+    ["write", "admin"].map((role) => ({ name: role, token: secretOf(role), grants: [{ role }] }))
+  )
   const actors = (words: string, role = "admin") =>
     call(["actors", ...words.split(" "), "--endpoint", `http://${http}/#token=${secretOf(role)}`])
   const a = start({ id: "a", peers: { a: peers["a"]! }, data: folder(), http, tokens })
   await a.runPromise(add())
   expect((await actors("add-member typo", "write")).status).not.toBe(0)
   expect((await actors("add-member typo")).stdout).toMatch(/^typo was added/)
-  expect((await actors("members", "write")).stdout).toMatch(/^NODE.*\na +voter +yes +yes +0\ntypo +learner +no +no +\d+\n$/)
+  expect((await actors("members", "write")).stdout).toMatch(
+    /^NODE.*\na +voter +yes +yes +0\ntypo +learner +no +no +\d+\n$/
+  )
   const b = start({ id: "b", peers, join: true, data: folder() })
   await b.runPromise(DurableActors.ready)
   expect((await actors("replace-member typo b")).stdout).toBe("b votes, and typo was removed\n")

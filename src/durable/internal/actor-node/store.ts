@@ -117,8 +117,9 @@ const inFolder = (
         : error)
     if (store._tag === "Raft") return opened
     // Raft accepts the first list of a node that began alone, and any list of one that has joined
-    const members = (yield* replicasOf(opened)!.status).members.map(({ node }) => node)
-    return members.some((node) => node !== id) ? yield* ofCluster(members) : opened
+    const { members } = yield* replicasOf(opened)!.status
+const isAlone = members.every(({ node, role }) => node === id || role === "learner")
+return isAlone ? opened : yield* ofCluster(members.map(({ node }) => node))
   })
 
 const ofAnother = (folder: string, error: StorageForeign): InvalidSettings | StorageForeign => {

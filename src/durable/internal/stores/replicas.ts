@@ -53,8 +53,8 @@ export interface Replicas {
   /** That of the store's own machine. */
   readonly status: Effect.Effect<Status>
   /** Set if the node has started with another number of partitions than the store has. */
-readonly mismatch: () => string | undefined
-/** The store's own machine comes first. */
+  readonly mismatch: () => string | undefined
+  /** The store's own machine comes first. */
   readonly machines: () => ReadonlyArray<Machine>
   /** Undefined if the members of the algorithm never change. */
   readonly removal: Removal | undefined
@@ -72,8 +72,8 @@ export const replicaProblemOf = (
 ): { readonly detail: string; readonly isFinal: boolean } | undefined => {
   if (replicas === undefined) return undefined
   const detail = replicas.mismatch()
-if (detail !== undefined) return { detail, isFinal: true }
-const { isDiskFull, problem, role } = Effect.runSync(replicas.status)
+  if (detail !== undefined) return { detail, isFinal: true }
+  const { isDiskFull, problem, role } = Effect.runSync(replicas.status)
   return problem === undefined ? undefined : { detail: problem, isFinal: role === "stopped" && isDiskFull !== true }
 }
 
@@ -92,9 +92,9 @@ export const list = ({ replicas }: ReplicatedStore): Effect.Effect<ReadonlyArray
         Effect.ignore(read(() => undefined, { timeout: listMillis })),
         Effect.map(status, (found) => ({ ...found, name }))
       ), { concurrency: "unbounded" })
-    const { leader, node: self, peers, problem, sizes } = all[0]!
-    // such a replica lists the nodes of its options, or those of the past
-    if (sizes === undefined || replicas.removal?.() !== undefined) {
+    const { leader, members: own, node: self, peers, problem, sizes } = all[0]!
+    // such a replica lists the nodes of its options, none, or those of the past
+    if (sizes === undefined || own.length === 0 || replicas.removal?.() !== undefined) {
       return yield* new ActorStoreError({ detail: `${self} does not know the members: ${problem}` })
     }
     const roles = new Map(

@@ -1,9 +1,8 @@
 /** The store at a node with a replica of its machine, in memory or on disk. */
-import type { NodeId } from "../../../core/NodeId.js"
-import { channel, codec, type Message } from "./messages.js"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import type { NodeId } from "../../../core/NodeId.js"
 import { Network, type NetworkService } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
@@ -15,6 +14,7 @@ import * as Durations from "../../../time/Durations.js"
 import { checkPartitions, checkRecorded, defaultPartitions } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
 import { machineName, partitionsOf, type ReadonlyRows } from "./machine.js"
+import { channel, codec, type Message } from "./messages.js"
 import { type Reopening, reopening } from "./reopening.js"
 import type { Replicas, ReplicatedStore } from "./replicas.js"
 import { serve } from "./server.js"
@@ -48,10 +48,10 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
     const { commandBytes, node } = yield* identify(replica)
     const record = recordedIn(replica, wished ?? defaultPartitions)
     let heard: number | undefined
-const recorded = yield* Effect.scoped(Effect.gen(function*() {
-if (wished === undefined) yield* askOthers(network, node, nodes, (found) => heard = found)
-return Option.getOrUndefined(yield* Effect.option(Durations.patiently(Effect.timeout(record, startMillis))))
-}))
+    const recorded = yield* Effect.scoped(Effect.gen(function*() {
+      if (wished === undefined) yield* askOthers(network, node, nodes, (found) => heard = found)
+      return Option.getOrUndefined(yield* Effect.option(Durations.patiently(Effect.timeout(record, startMillis))))
+    }))
     if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
     const partitions = recorded ?? wished ?? heard ?? defaultPartitions
     const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
@@ -62,15 +62,15 @@ return Option.getOrUndefined(yield* Effect.option(Durations.patiently(Effect.tim
       now: yield* Durations.makeStopwatch
     })
     let mismatch: ActorStoreError | undefined
-const check = Effect.flatMap(record, (found) => {
-mismatch = wished === undefined && found !== partitions ? tooLate(found) : checkRecorded(partitions, found)
-return mismatch ?? Effect.void
-})
-const store = recorded !== undefined ? unchecked : after(check, unchecked)
+    const check = Effect.flatMap(record, (found) => {
+      mismatch = wished === undefined && found !== partitions ? tooLate(found) : checkRecorded(partitions, found)
+      return mismatch ?? Effect.void
+    })
+    const store = recorded !== undefined ? unchecked : after(check, unchecked)
     yield* serve(store)
     const replicas: Replicas = {
       status: replica.status,
-mismatch: () => mismatch?.detail,
+      mismatch: () => mismatch?.detail,
       machines: () => [[machineName, replica], ...[...machines ?? []].filter(([name]) => name !== machineName)],
       removal
     }
@@ -78,7 +78,12 @@ mismatch: () => mismatch?.detail,
   })
 
 /** Asks the other replicas for the number of partitions, until the Scope closes. The data may need minutes to come. */
-const askOthers = (network: NetworkService, node: NodeId, nodes: ReadonlyArray<NodeId>, onAnswer: (partitions: number) => void) =>
+const askOthers = (
+  network: NetworkService,
+  node: NodeId,
+  nodes: ReadonlyArray<NodeId>,
+  onAnswer: (partitions: number) => void
+) =>
   Effect.gen(function*() {
     const endpoint = yield* network.join<Message>({
       node,

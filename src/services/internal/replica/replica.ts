@@ -220,13 +220,13 @@ const journalOf = (settings: Settings, machine: { readonly name: string }) => ({
   journal: machine.name
 })
 
-/** The list of a restart may have nodes that the data do not know. */
+/** The list of a restart may have nodes that the data do not know. With `joins` it only names nodes to contact. */
 const warnOfUnknown = (
   { node, nodes }: Pick<Settings, "node" | "nodes">,
   members: ReadonlyArray<NodeId>
 ): Effect.Effect<void> => {
   const others = nodes.filter((id) => !members.includes(id))
-  return members.length === 0 || others.length === 0 ? Effect.void : Effect.logWarning(
+  return members.length === 0 || !nodes.includes(node) || others.length === 0 ? Effect.void : Effect.logWarning(
     `${node}: its data do not have ${others.join(", ")} as members, and a restart adds none; add ` +
       "members while the cluster runs"
   )

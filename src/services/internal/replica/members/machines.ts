@@ -1,20 +1,20 @@
 /** The machines that run on a `Consensus` whose members can change. An operator changes the members of all at once. */
-import type { NodeId } from "../../../../core/NodeId.js"
 import * as Effect from "effect/Effect"
+import type { NodeId } from "../../../../core/NodeId.js"
 import type { ConsensusService } from "../../../ReplicatedStateMachine.js"
 import type { Administered } from "./changes.js"
 
 export interface Listing extends ConsensusService {
   /** The nodes of its options. */
-readonly nodes?: ReadonlyArray<NodeId>
-readonly machines?: ReadonlyMap<string, Administered>
+  readonly nodes?: ReadonlyArray<NodeId>
+  readonly machines?: ReadonlyMap<string, Administered>
 }
 
 export const listing = (nodes: ReadonlyArray<NodeId>, consensus: ConsensusService): Listing => {
   const machines = new Map<string, Administered>()
   return {
     ...consensus,
-nodes,
+    nodes,
     machines,
     replicate: (machine) =>
       Effect.tap(consensus.replicate(machine), (replica) =>
