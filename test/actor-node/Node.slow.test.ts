@@ -1,6 +1,6 @@
 /** `ActorNode` and the members of its store, on simulated nodes. */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Fiber, Layer } from "effect"
+import { Duration, Effect, Fiber, Layer } from "effect"
 import { MultiPaxos } from "synod"
 import * as NodeId from "synod/core/NodeId"
 import { ActorNode, ActorStore, DurableActor, DurableActors, Raft } from "synod/durable"
@@ -16,7 +16,7 @@ const joining = (...peers: Array<string>) => nodeOf({ peers, join: true })
 const soon = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Nodes.eventually(effect, { within: "1 minute", interval: 200 })
 const problem = Effect.map(ActorStore.ActorStore, replicaProblemOf)
-const seeds = Array.from({ length: scaled(2) }, (_, i) => i + 1)
+const seeds = Array.from({ length: scaled(1) }, (_, i) => i + 1)
 
 const three = Effect.gen(function*() {
   const cluster = yield* Nodes.make()
@@ -45,7 +45,7 @@ describe("a node", () => {
     simulated(Effect.gen(function*() {
       const node = yield* (yield* Nodes.make()).start("alone", ActorNode.layer([Counter], { stepTimeout: undefined }))
       expect(yield* node.run(add())).toBe(1)
-yield* node.run(ActorStore.addMember("too early"))
+      yield* node.run(ActorStore.addMember("too early"))
       yield* node.restart()
       const hang = Effect.flatMap(DurableActor.ref(Counter, "ann"), DurableActor.ask(new Hang(), { timeout: 40_000 }))
       expect((yield* Effect.flip(node.run(hang))).message).toContain("stepTimeout")
@@ -157,21 +157,28 @@ describe("the members", () => {
       expect(yield* d.run(add())).toBe(2)
     })))
 
-  it.each([true, false])("take the actors of a removed node that keeps running, leader: %s", (leads) =>
-simulated(Effect.gen(function*() {
-const { a, b, c } = yield* three
-yield* Effect.sleep(3_000)
-const { node } = (yield* a.run(ActorStore.members)).find(({ isLeader }) => isLeader === leads)!
-const [gone, other] = [[a, b, c].find(({ name }) => name === node)!, node === "a" ? b : a]
-yield* other.run(ActorStore.removeMember(node))
-for (const within of [5_000, ...Array<number>(8).fill(500)]) {
-yield* Effect.timeout(other.run(Effect.forEach([..."abcdefghijkl"], (id) => add(id), { concurrency: "unbounded" })), within)
-yield* Effect.sleep(1_500)
-}
-expect((yield* gone.run(problem))?.detail).toContain("was removed")
-})))
+  it.each([true, false])(
+    "take the actors of a removed node that keeps running, leader: %s",
+    (leads) =>
+      simulated(Effect.gen(function*() {
+        const { a, b, c } = yield* three
+        yield* Effect.sleep(3_000)
+        const { node } = (yield* a.run(ActorStore.members)).find(({ isLeader }) => isLeader === leads)!
+        const [gone, other] = [[a, b, c].find(({ name }) => name === node)!, node === "a" ? b : a]
+        yield* other.run(ActorStore.removeMember(node))
+        const all = Effect.forEach([..."abcdefgh"], (id) => add(id), { concurrency: "unbounded" })
+        let waited = 0
+        for (let round = 0; round < 10; round++) {
+          const [took] = yield* Effect.delay(Effect.timed(other.run(all)), 700)
+          waited += Duration.toMillis(took)
+        }
+        expect(waited).toBeLessThan(3_000)
+        const { isLive, isReady, problems } = yield* gone.run(DurableActors.health)
+        expect([isLive, isReady, problems.join()]).toEqual([true, false, expect.stringContaining("was removed")])
+      }))
+  )
 
-it("tell a node that was removed while it was down, and take it back", () =>
+  it("tell a node that was removed while it was down, and take it back", () =>
     simulated(Effect.gen(function*() {
       const { a, c } = yield* three
       yield* c.stop

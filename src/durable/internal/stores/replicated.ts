@@ -55,7 +55,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
     if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
     const partitions = recorded ?? wished ?? heard ?? defaultPartitions
     const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
-    const calls = serviceOf(replica, { node, network, partitions, maxCommitBytes })
+    const calls = unlessRemoved(serviceOf(replica, { node, network, partitions, maxCommitBytes }), removal)
     const unchecked = tablesOf === undefined ? calls : withUsage(calls, {
       size: sizeOf(replica),
       tables: Effect.mapError(replica.read((rows) => tablesOf(rows, partitions), local), failure),
@@ -74,7 +74,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
       machines: () => [[machineName, replica], ...[...machines ?? []].filter(([name]) => name !== machineName)],
       removal
     }
-    return Object.assign(store, { replicas })
+    return { ...store, replicas }
   })
 
 /** Asks the other replicas for the number of partitions, until the Scope closes. The data may need minutes to come. */
@@ -105,6 +105,16 @@ const tooLate = (partitions: number) =>
   new ActorStoreError({
     detail: `the store has ${partitions} partitions, which no replica could tell this node at its start; start it again`
   })
+
+/** A removed node gets no further rows. Its heartbeats end at once, so that the others take over its actors sooner. */
+const unlessRemoved = (store: ActorStoreService, removal: Removal.Removal | undefined): ActorStoreService => ({
+  ...store,
+  coordinate: (writes, claims) =>
+    Effect.suspend(() => {
+      const detail = removal?.()
+      return detail === undefined ? store.coordinate(writes, claims) : Effect.fail(new ActorStoreError({ detail }))
+    })
+})
 
 /** A follower may get the answer to a commit before it applies that commit. The read waits until it has. */
 const sizeOf = (replica: StoreReplica): Gauge["size"] =>
