@@ -60,6 +60,7 @@ const vitest = async (...filters) => (await edition("test", "--reporter=dot", ..
 const quick = {
   "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router Stash Stop Supervision " +
     "Supported Timers Placements.live",
+  "actor-node": "Node.live Plan",
   "client": "Arguments",
   "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
   "collections": "Conformance.slow Declarations",

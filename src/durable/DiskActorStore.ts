@@ -2,7 +2,7 @@
  * The store of durable actors with its rows on disk, so that they may be larger than the memory. In all else it is
  * `ActorStore.layerConsensus`.
  *
- * It needs the package `lmdb`, a storage with files such as `Storage.layerFile`, and Raft or Multi-Paxos. All replicas
+ * It needs a storage with files such as `Storage.layerFile`, and Raft or Multi-Paxos. All replicas
  * of a cluster use the same kind of store. `DiskState` states the guarantees, and `DiskMap` the costs.
  *
  * @example

@@ -2,7 +2,7 @@
  * The key-value store with its data on disk, which may be larger than the memory. The service is that of `KeyValue`,
  * with the same answers.
  *
- * It needs the package `lmdb`, a storage with files such as `Storage.layerFile`, and Raft or Multi-Paxos. All members
+ * It needs a storage with files such as `Storage.layerFile`, and Raft or Multi-Paxos. All members
  * of a cluster use the same kind of store. A key has at most 1,800 bytes. `DiskState` states the guarantees, and
  * `DiskMap` the costs.
  *

@@ -1,6 +1,6 @@
 /**
  * Strings by key, on disk, in the order of the keys. It is the data of `DiskState` machines and of
- * `DiskKeyValue.layer`, and is kept in LMDB. It needs the package `lmdb`.
+ * `DiskKeyValue.layer`, and is kept in LMDB.
  *
  * Cost: a change is collected in memory, and written to disk with others in the background. A read that finds its page
  * in the page cache of the operating system takes about a microsecond. Otherwise it waits for the disk, and the event

@@ -5,7 +5,7 @@ import { basename, join } from "node:path"
 import process from "node:process"
 import { root } from "../../package/manifest.mjs"
 import { needsEffect3 } from "../examples.mjs"
-import { freePorts, kill, node, start, until } from "./processes.mjs"
+import { freePorts, kill, node, run, start, until } from "./processes.mjs"
 
 const blocksOf = (page, info = "ts") =>
   Array.from(
@@ -21,8 +21,16 @@ const checkTypes = (application, files) =>
   ], application)
 
 /** Runs the bank on three processes, and kills one. Returns the lowest and the highest balance that they logged. */
-const runBank = async (application, data) => {
-  const members = ["a", "b", "c"].map((name) => start(process.execPath, [join(application, "bank.ts"), name], data))
+const runBank = async (application, data, ports) => {
+  const names = ["a", "b", "c"]
+  const SYNOD_PEERS = names.map((name, at) => `${name}=127.0.0.1:${ports[at]}`).join()
+  const members = names.map((name) =>
+    start(process.execPath, [join(application, "bank.ts")], data, {
+      SYNOD_PEERS,
+      SYNOD_ID: name,
+      SYNOD_DATA: `data-${name}`
+    })
+  )
   const balances = (some) =>
     some.flatMap(({ output }) => Array.from(output.matchAll(/ann has (\d+)/g), ([, n]) => Number(n)))
   await until("a balance from each process", members, () => members.every((one) => balances([one]).length > 0))
@@ -54,7 +62,7 @@ export const firstPages = async (applications) => {
     "account.ts": programOf("getting-started"),
     "calls.ts": programOf("calls"),
     "events.ts": programOf("events"),
-    "bank.ts": programOf("cluster").replaceAll(/\b700(\d)\b/g, (_, n) => ports[n - 1]),
+    "bank.ts": programOf("cluster"),
     "bank.test.ts": programOf("testing")
   }
   const blocks = guideBlocks()
@@ -70,12 +78,14 @@ export const firstPages = async (applications) => {
   mkdirSync(data)
   let [wallet, bank] = [0, 0]
   for (const application of [applications[4], applications[3]]) {
-    const lastLine = async (name) => (await node([join(application, name)], data)).trim().split("\n").at(-1)
+    const lastLine = async (name) =>
+      (await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` })).trim().split("\n")
+        .at(-1)
     assert.equal(await lastLine("readme.ts"), String(wallet += 5))
     assert.equal(await lastLine("account.ts"), String(wallet))
     assert.equal(await lastLine("calls.ts"), "[ 4, 4, 'sold out' ]")
     assert.equal(await lastLine("events.ts"), "1 hello")
-    const [lowest, highest] = await runBank(application, data)
+    const [lowest, highest] = await runBank(application, data, ports)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
     assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "bank.test.ts"], application), /Tests +1 passed/)
