@@ -49,7 +49,7 @@ const explained = (error: SqlError): ActorStoreError =>
 /** Commits queue behind a request for a lock. Autovacuum gives way after one second. */
 const lockTimeout = "SET LOCAL lock_timeout = '2s'"
 
-const layoutOf = (name: string): Schema.Layout => {
+export const layoutOf = (name: string): Schema.Layout => {
   const schema = identifier(name)
   return {
     schema: name,
@@ -101,6 +101,15 @@ const utf8 =
 const isOfCollection = "starts_with(c.row_key, '%r/')"
 
 const plpgsql = (head: string, body: string): string => `CREATE ${head} LANGUAGE plpgsql AS ${quoted(body)}`
+
+/** The default of a parameter follows a rename of the schema, unlike the body of its routine. */
+const home = (schema: string): string => `home regclass DEFAULT ${quoted(`${schema}.actors`)}`
+
+/** People call routines and change rows before a node has opened a renamed schema. See `home.ts`. */
+const guard = (schema: string, actors: string): string =>
+  `IF ${actors} IS DISTINCT FROM to_regclass(${quoted(`${schema}.actors`)}) THEN
+    RAISE 'the schema was renamed or copied; let its owner run PostgresActorStore.migrate';
+  END IF;`
 
 const parse = (schema: string): string =>
   plpgsql(
@@ -207,7 +216,7 @@ const trigger = (schema: string): string => {
     `FUNCTION ${schema}.on_actors_changed() RETURNS trigger SECURITY DEFINER SET search_path = pg_catalog, pg_temp
       SET enable_seqscan = off SET jit = off`,
     `DECLARE changes ${schema}.json_change[];
-    BEGIN
+    BEGIN ${guard(schema, "TG_RELID")}
       CASE TG_OP
         WHEN 'INSERT' THEN changes := ${written};
         WHEN 'UPDATE' THEN changes := ${gone(`${keys("old_rows")} EXCEPT ${keys("new_rows")}`)} || ${written};
@@ -235,9 +244,9 @@ const backfill = (schema: string): string => {
       FOR EACH STATEMENT EXECUTE FUNCTION ${schema}.on_actors_changed();`
   )
   return plpgsql(
-    `PROCEDURE ${schema}.backfill_json()`,
+    `PROCEDURE ${schema}.backfill_json(${home(schema)})`,
     `DECLARE number int; first_key text; last_key text; changes ${schema}.json_change[];
-    BEGIN
+    BEGIN ${guard(schema, "home")}
       COMMIT;
       SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
       ${lockTimeout}; SET LOCAL enable_sort = off; SET LOCAL enable_seqscan = off; SET LOCAL jit = off;
@@ -263,9 +272,9 @@ const backfill = (schema: string): string => {
 /** Copies the refused rows again, and repeats the refused deletions. It locks one partition for one row at a time. */
 const retry = (schema: string): string =>
   plpgsql(
-    `PROCEDURE ${schema}.retry_json()`,
+    `PROCEDURE ${schema}.retry_json(${home(schema)})`,
     `DECLARE e record;
-    BEGIN
+    BEGIN ${guard(schema, "home")}
       FOR e IN SELECT partition, row_key FROM ${schema}.json_errors LOOP
         COMMIT;
         ${lockTimeout}; SET CONSTRAINTS ALL IMMEDIATE;
@@ -281,8 +290,8 @@ const retry = (schema: string): string =>
 /** Copies all rows again. If it is interrupted, the next start of a host continues. */
 const rebuild = (schema: string): string =>
   plpgsql(
-    `PROCEDURE ${schema}.rebuild_json()`,
-    `BEGIN
+    `PROCEDURE ${schema}.rebuild_json(${home(schema)})`,
+    `BEGIN ${guard(schema, "home")}
       UPDATE ${schema}.json_backfill SET partition = least(partition, 0), after = '';
       IF NOT FOUND THEN INSERT INTO ${schema}.json_backfill VALUES (0, '') ON CONFLICT DO NOTHING; END IF;
       WHILE EXISTS (SELECT FROM ${schema}.json_backfill) LOOP CALL ${schema}.backfill_json(); END LOOP;

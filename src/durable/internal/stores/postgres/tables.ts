@@ -11,6 +11,7 @@ import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { checkRecorded, defaultPartitions } from "../arguments.js"
 import { ActorStoreError } from "../types.js"
 import { routinesIn, settle } from "./home.js"
+import { layoutOf as jsonLayoutOf } from "./json.js"
 import { routinesOf } from "./routines.js"
 import { failure } from "./store.js"
 
@@ -79,7 +80,7 @@ export const prepare = (
     const layout = layoutOf(schema, wanted ?? defaultPartitions)
     yield* Schema.prepare(sql, layout)
     yield* checkRoutines(sql, layout)
-    yield* settle(sql, layout, [])
+    yield* settle(sql, layout, [jsonLayoutOf(schema)])
     const [row] = yield* sql.unsafe<{ readonly count: number; readonly last: number | null }>(
       `SELECT count(*)::int AS count, max(partition) AS last FROM ${identifier(schema)}.partitions`
     )
