@@ -11,20 +11,20 @@ import { SignIn } from "./SignIn.js"
 
 export const App = () => {
   const [token, setToken] = useToken()
-  const [wasRefused, setRefused] = useState(false)
-  const leave = (isRefused: boolean) => {
-    setRefused(isRefused)
+  const [refusal, setRefusal] = useState("")
+  const leave = (cause: string) => {
+    setRefusal(cause)
     setToken(null)
   }
   return token === null
-    ? <SignIn wasRefused={wasRefused} onToken={setToken} />
+    ? <SignIn refusal={refusal} onToken={setToken} />
     : <SignedIn key={token} token={token} leave={leave} />
 }
 
 const noticeMillis = 6_000
 
-const SignedIn = ({ leave, token }: { token: string; leave: (isRefused: boolean) => void }) => {
-  const api = useMemo(() => new Api(token, () => leave(true)), [])
+const SignedIn = ({ leave, token }: { token: string; leave: (cause: string) => void }) => {
+  const api = useMemo(() => new Api(token, leave), [])
   const [changes, setChanges] = useState(0)
   const [notice, setNotice] = useState<string | undefined>(undefined)
   const [dialog, show] = useState<VNode | null>(null)
@@ -40,7 +40,7 @@ const SignedIn = ({ leave, token }: { token: string; leave: (isRefused: boolean)
   }
   return (
     <Inspector.Provider value={{ api, canChange: session?.canChange === true, changes, changed, show }}>
-      <Shell session={session} signOut={() => leave(false)} />
+      <Shell session={session} signOut={() => leave("")} />
       {dialog}
       <div class="toast" role="status">{notice}</div>
     </Inspector.Provider>

@@ -23,7 +23,7 @@ export const DeadLetters = ({ letters }: { letters: DeadLetterPage["items"] }) =
     keyOf={({ key }) => key}
     columns={[
       ["Time", ({ time }) => <Time millis={time} />, "tight"],
-      ["Actor", ({ id, type }) => type === "" ? <Badge>unreadable</Badge> : <ActorLink type={type} id={id} />],
+      ["Actor", ({ id, type }) => <ActorLink type={type} id={id} />],
       ["Message", ({ json, tag }) => <Message tag={tag} json={json} />],
       ["Cause", ({ cause, count }) => (
         <>

@@ -42,11 +42,10 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
         <nav class="tabs" aria-label="Views">
           {views.map(([view, name]) => <a href={linkTo(view)} aria-current={view === section && "page"}>{name}</a>)}
         </nav>
-        {error ? <Badge tone="bad">Offline</Badge> : overview && <Badge tone="good">Live from {overview.node}</Badge>}
+        {error ? <Badge tone="bad">Offline</Badge> : overview && <Badge tone="good">Live · node {overview.node}</Badge>}
         {session?.canChange === false && <Badge>Read-only</Badge>}
-        <span class="quiet">{session?.name}</span>
         <button class="plain" onClick={() => show(<Shortcuts />)}>Shortcuts</button>
-        <button class="plain" onClick={signOut}>Sign out</button>
+        <button class="plain" onClick={signOut}>Sign out{session && ` (${session.name})`}</button>
       </header>
       <main ref={main} tabIndex={-1} class={error && "stale"}>
         {error && <Notice tone="bad" title="Reconnecting">{error} {overview && "You see its last answer."}</Notice>}

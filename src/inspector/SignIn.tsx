@@ -2,15 +2,22 @@ import { tokenPattern } from "./data/token.js"
 import { Field, focus, submitted } from "./parts/forms.js"
 import { Brand, Notice } from "./parts/layout.js"
 
-export const SignIn = ({ onToken, wasRefused }: { wasRefused: boolean; onToken: (token: string) => void }) => (
+export const SignIn = ({ onToken, refusal }: { refusal: string; onToken: (token: string) => void }) => (
   <main class="sign-in">
     <form class="card" onSubmit={submitted(({ token = "" }) => onToken(token.trim()))}>
       <Brand />
       <h1>Inspect your actors</h1>
       <p class="quiet">Enter a token of this node. A node that draws its own token prints it at each start.</p>
-      {wasRefused && <Notice tone="bad">The node has refused the token.</Notice>}
+      {refusal && <Notice tone="bad">{refusal}</Notice>}
       <Field label="Token">
-        <input name="token" type="password" required pattern={`\\s*${tokenPattern}\\s*`} ref={focus} />
+        <input
+          name="token"
+          type="password"
+          autocomplete="off"
+          required
+          pattern={`\\s*${tokenPattern}\\s*`}
+          ref={focus}
+        />
       </Field>
       <button class="primary">Sign in</button>
     </form>

@@ -27,12 +27,8 @@ export const Steps = ({ activity }: Description) => (
     columns={[
       ["Time", ({ time }) => <Time millis={time} />, "tight"],
       ...origin,
-      ["Outcome", ({ detail, outcome }) => (
-        <>
-          <Badge tone={tones[outcome]}>{outcome}</Badge>
-          {detail && <Cause text={detail} />}
-        </>
-      )],
+      ["Outcome", ({ outcome }) => <Badge tone={tones[outcome]}>{outcome}</Badge>, "tight"],
+      ["Detail", ({ detail }) => detail && <Cause text={detail} />],
       ["Duration", ({ seconds }) => duration(seconds), "number"]
     ]}
   />

@@ -16,7 +16,7 @@ export const base = location.origin + location.pathname.replace(/\/?$/, "/")
 export const messageOf = (error: unknown): string => error instanceof Error ? error.message : String(error)
 
 export class Api {
-  constructor(private readonly token: string, private readonly onRefused: () => void) {}
+  constructor(private readonly token: string, private readonly onRefused: (cause: string) => void) {}
 
   read<K extends Name>(route: K, query: Input<K>, signal: AbortSignal): Promise<Output<K>> {
     const init = { signal: AbortSignal.any([signal, AbortSignal.timeout(readMillis)]) }
@@ -32,7 +32,10 @@ export class Api {
     const headers = { authorization: `Bearer ${this.token}`, "content-type": "application/json" }
     const response = await fetch(`${base}api/${path}`, { ...init, headers, cache: "no-store" }).catch(() => undefined)
     if (response === undefined) throw new Error(silence)
-    if (response.status === 401) this.onRefused()
+    if (response.status === 401) this.onRefused("The node has refused the token.")
+    if (response.status === 403 && path === "session") {
+      this.onRefused("The token needs the role read, without a prefix.")
+    }
     const body: (A & { readonly message?: unknown }) | undefined = await response.json().catch(() => undefined)
     if (response.ok && body) return body
     // an answer without a message comes from a proxy

@@ -12,8 +12,8 @@ interface Props {
   /** A colour is a variable of the style sheet. */
   readonly lines: ReadonlyArray<readonly [figure: keyof Sample, label: string, colour: string]>
   readonly format: (value: number) => string
-  /** The vertical axis reaches at least this value. */
-  readonly least: number
+  /** Then one slow call does not flatten the other values. */
+  readonly isLogarithmic?: boolean
 }
 
 const height = 132
@@ -22,7 +22,7 @@ const minSeconds = 60
 const colourOf = (name: string, alpha = "") => () =>
   getComputedStyle(document.body).getPropertyValue(name).trim() + alpha
 
-const optionsOf = ({ format, least, lines }: Props, onPoint: (index: number | null) => void): Plot.Options => {
+const optionsOf = ({ format, isLogarithmic, lines }: Props, onPoint: (index: number | null) => void): Plot.Options => {
   const font = `11px ${getComputedStyle(document.body).fontFamily}`
   const axis = { font, stroke: colourOf("--quiet"), ticks: { show: false } }
   return {
@@ -39,12 +39,15 @@ const optionsOf = ({ format, least, lines }: Props, onPoint: (index: number | nu
           return [Math.min(times[0] ?? 0, last - minSeconds), last]
         }
       },
-      y: { range: (_, __, max) => [0, Math.max(least, 1.15 * max)] }
+      y: isLogarithmic
+        ? { distr: 3, range: (_, min, max) => [decade(min ?? 0.001, 0), decade(max ?? 0.01, 1)] }
+        : { range: (_, __, max) => [0, Math.max(1, 1.15 * max)] }
     },
     axes: [
       { ...axis, size: 28, space: 90, grid: { show: false }, values: (_, all) => all.map((s) => timeOfDay(1_000 * s)) },
       {
         ...axis,
+        ...isLogarithmic && { splits: decades, filter: (_, all) => all },
         size: 58,
         space: 24,
         grid: { stroke: colourOf("--line"), width: 1 },
@@ -55,7 +58,7 @@ const optionsOf = ({ format, least, lines }: Props, onPoint: (index: number | nu
       {},
       ...lines.map(([, , colour]) => ({
         stroke: colourOf(colour),
-        fill: colourOf(colour, "12"),
+        fill: colourOf(colour, isLogarithmic ? "00" : "12"),
         width: 1.5,
         // a point between two gaps has no line
         points: { show: false, size: 4, fill: colourOf(colour), filter: lonePoints }
@@ -63,6 +66,11 @@ const optionsOf = ({ format, least, lines }: Props, onPoint: (index: number | nu
     ]
   }
 }
+
+const decade = (value: number, above: number) => 10 ** (Math.floor(Math.log10(value)) + above)
+
+const decades = (_: Plot, __: number, min: number, max: number) =>
+  Array.from({ length: 1 + Math.round(Math.log10(max / min)) }, (_, i) => min * 10 ** i)
 
 const lonePoints = ({ data }: Plot, series: number): Array<number> =>
   Array.from(data[series] ?? []).flatMap((value, i, all) =>

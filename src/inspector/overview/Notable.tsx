@@ -1,37 +1,46 @@
 /** The actors that the hosts name in their reports. */
 import type { HostReport } from "../../contract/actors/data.js"
+import type { Address } from "../data/api.js"
+import { useReading } from "../data/reading.js"
+import { linkTo } from "../data/routes.js"
 import { counted, duration, number } from "../data/text.js"
 import { Badge, Card, Empty } from "../parts/layout.js"
 import { Table } from "../parts/tables.js"
 import { ActorLink, Cause } from "../parts/values.js"
 
 const busiestShown = 5
+const lettersShown = 3
+
+type Trouble = Address & { status: string; reason: string; mailbox?: number; seconds?: number }
 
 export const Attention = ({ reports, silent }: { reports: ReadonlyArray<HostReport>; silent: number }) => {
+  const letters = useReading("deadLetters", { limit: lettersShown }, 10_000).value?.items ?? []
   const stuck = reports.flatMap((report) => report.stuck).sort((a, b) => b.seconds - a.seconds)
   const paused = reports.flatMap((report) => report.paused)
-  const rows = [...stuck.map((one) => ({ ...one, trouble: one })), ...paused.map((one) => ({ ...one, trouble: null }))]
+  const rows: ReadonlyArray<Trouble> = [
+    ...stuck.map((actor) => ({ ...actor, status: "stuck" })),
+    ...paused.map((actor) => ({ ...actor, status: "paused", reason: "an operator has paused it" })),
+    ...letters.map((letter) => ({ ...letter, status: "dead letter", reason: `${letter.tag}: ${letter.cause}` }))
+  ]
+  const aside = silent > 0 && <Badge tone="bad">No report from {counted(silent, "host")}</Badge>
   return (
-    <Card
-      title="Needs attention"
-      aside={silent > 0 && <Badge tone="bad">No report from {counted(silent, "host")}</Badge>}
-    >
+    <Card title="Needs attention" aside={aside}>
       <Table
         rows={rows}
-        keyOf={({ id, trouble, type }) => [type, id, trouble === null]}
         empty={<Empty title="No host reports a stuck or paused actor" />}
         columns={[
           ["Actor", ({ id, type }) => <ActorLink type={type} id={id} />],
-          [
-            "Status",
-            ({ trouble }) => <Badge tone={trouble ? "bad" : "warn"}>{trouble ? "stuck" : "paused"}</Badge>,
-            "tight"
-          ],
-          ["Reason", ({ trouble }) => <Cause text={trouble?.reason ?? "an operator has paused it"} />],
-          ["Mailbox", ({ trouble }) => trouble && number(trouble.mailbox), "number"],
-          ["For", ({ trouble }) => trouble !== null && trouble.seconds > 0 && duration(trouble.seconds), "number"]
+          ["Status", ({ status }) => <Badge tone={status === "stuck" ? "bad" : "warn"}>{status}</Badge>, "tight"],
+          ["Reason", ({ reason }) => <Cause text={reason} />],
+          ["Mailbox", ({ mailbox }) => mailbox && number(mailbox), "number"],
+          ["For", ({ seconds }) => seconds ? duration(seconds) : null, "number"]
         ]}
       />
+      {letters.length > 0 && (
+        <footer>
+          <a href={linkTo("dead-letters")}>All dead letters</a>
+        </footer>
+      )}
     </Card>
   )
 }

@@ -25,14 +25,13 @@ export const OverviewView = ({ overview, samples }: { overview: Overview; sample
           unit="per second"
           samples={samples}
           format={number}
-          least={1}
           lines={[["steps", "steps", "--c0"], ["commits", "commits", "--c1"]]}
         />
         <Chart
           title="Latency"
           samples={samples}
           format={duration}
-          least={0.001}
+          isLogarithmic
           lines={[["callMedian", "call p50", "--c0"], ["callTail", "call p99", "--c2"], [
             "stepTail",
             "step p99",
@@ -44,7 +43,6 @@ export const OverviewView = ({ overview, samples }: { overview: Overview; sample
           unit="per second"
           samples={samples}
           format={number}
-          least={1}
           lines={[["crashes", "crashes", "--bad"], ["failedCalls", "failed calls", "--c2"], [
             "jobFailures",
             "failed jobs",

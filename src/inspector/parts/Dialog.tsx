@@ -16,6 +16,9 @@ interface Props {
   readonly submit?: (fields: Fields) => Promise<string | undefined>
 }
 
+/** A node can answer between the two clicks. */
+const ignoreDoubleClick = (event: MouseEvent) => event.detail > 1 && event.preventDefault()
+
 export const Dialog = ({ children, isDestructive, isReady = true, submit, title, verb }: Props) => {
   const { changed, show } = useInspector()
   const element = useRef<HTMLDialogElement>(null)
@@ -47,7 +50,12 @@ export const Dialog = ({ children, isDestructive, isReady = true, submit, title,
         <footer>
           <button type="button" onClick={close}>Close</button>
           {verb && (
-            <button class={isDestructive ? "primary danger" : "primary"} disabled={!isReady} aria-busy={isBusy}>
+            <button
+              class={isDestructive ? "primary danger" : "primary"}
+              disabled={!isReady}
+              aria-busy={isBusy}
+              onClick={ignoreDoubleClick}
+            >
               {isBusy ? "Waiting…" : verb}
             </button>
           )}

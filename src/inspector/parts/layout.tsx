@@ -7,9 +7,7 @@ type Tone = "good" | "warn" | "bad" | "busy" | "neutral"
 export const Brand = () => (
   <span class="brand">
     <svg viewBox="0 0 24 24" aria-hidden="true">
-      <circle cx="12" cy="6" r="5" />
-      <circle cx="5.5" cy="17" r="5" opacity=".7" />
-      <circle cx="18.5" cy="17" r="5" opacity=".45" />
+      <circle cx="12" cy="12" r="9" fill="none" stroke-width="5" pathLength="25" stroke-dasharray="4 1" />
     </svg>
     Synod
   </span>
@@ -60,7 +58,12 @@ export const Loaded = <A extends object>(
   { children, reading: { error, value } }: { reading: Reading<A>; children: (value: A) => Children }
 ) => (
   <>
-    {error && <Notice tone="bad" title={value ? "Not current" : "Not available"}>{error}</Notice>}
+    {error && !value && <Notice tone="bad" title="Not available">{error}</Notice>}
+    {error && value && (
+      <div class="outdated">
+        <Notice tone="bad" title="Not current">{error}</Notice>
+      </div>
+    )}
     {value ? children(value) : !error && <Empty title="Loading…" />}
   </>
 )

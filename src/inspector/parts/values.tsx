@@ -15,11 +15,13 @@ export const ActorName = ({ id, type }: Address) => (
   </>
 )
 
-export const ActorLink = ({ id, type }: Address) => (
-  <a class="actor" href={linkTo("actor", { type, id })}>
-    <ActorName type={type} id={id} />
-  </a>
-)
+/** A damaged dead letter has no type. */
+export const ActorLink = ({ id, type }: Address) =>
+  type === "" ? <span class="quiet">unknown</span> : (
+    <a class="actor" href={linkTo("actor", { type, id })}>
+      <ActorName type={type} id={id} />
+    </a>
+  )
 
 export const Time = ({ millis }: { millis: number }) => <time class="quiet">{dateTime(millis)}</time>
 

@@ -4,8 +4,8 @@ import { script, style } from "./bundle.js"
 
 const hashOf = (text: string) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`
 
-const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24" fill="#5b6cf0">` +
-  `<circle cx="12" cy="6" r="5"/><circle cx="5.5" cy="17" r="5"/><circle cx="18.5" cy="17" r="5"/></svg>`
+const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24" stroke="#5b6cf0">` +
+  `<circle cx="12" cy="12" r="9" fill="none" stroke-width="5" pathLength="25" stroke-dasharray="4 1" /></svg>`
 
 export const page = {
   headers: {
