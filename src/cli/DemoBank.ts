@@ -17,12 +17,15 @@ import { printJson, printLine, status } from "./Output.js"
 const options = {
   bank: Options.argument("bank").pipe(Options.withDescription("the word bank")),
   accounts: integer("accounts", { min: 1, max: 100_000 }).pipe(
-    Options.withDefault(10_000),
-    Options.withDescription("number of accounts; defaults to 10,000")
+    Options.withDefault(undefined),
+    Options.withDescription("number of accounts; defaults to 10,000, and to 500 with --inspect")
   ),
   seed: integer("seed", { min: 0, max: Number.MAX_SAFE_INTEGER }).pipe(
     Options.withDefault(1),
     Options.withDescription("seed for the transfers; timing still varies; defaults to 1")
+  ),
+  inspect: Options.boolean("inspect").pipe(
+    Options.withDescription("keep a bank running, with faults to find, and print the address of its inspector")
   ),
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
@@ -30,7 +33,12 @@ const options = {
 const ids = ["a", "b", "c"]
 const deadline = "5 minutes"
 
-const run = (accounts: number, seed: number, json: boolean) =>
+const inTime = Effect.timeoutFail({
+  duration: deadline,
+  onTimeout: () => new CheckFailed({ message: `the demo did not end within ${deadline}` })
+})
+
+const prepare = (accounts: number, seed: number, json: boolean) =>
   Effect.gen(function*() {
     const files = yield* FileSystem.FileSystem
     const elapsed = yield* Durations.makeStopwatch
@@ -46,7 +54,29 @@ const run = (accounts: number, seed: number, json: boolean) =>
     const peers = Object.fromEntries(ids.map((id, i) => [id, { host: "127.0.0.1", port: ports[i]! }]))
     const secret = randomBytes(16).toString("hex")
     const setups = ids.map((node) => ({ node, peers, secret, directory: path.join(folder, node) }))
-    const report = yield* Effect.scoped(play({ setups, accounts, seed, tell }))
+    return { story: { setups, accounts, seed, tell }, bar, elapsed }
+  })
+
+const serve = (accounts: number, seed: number, json: boolean) =>
+  Effect.gen(function*() {
+    const { open, troubles } = yield* Effect.promise(() => import("./internal/demo/inspectedBank.js"))
+    const { bar, story } = yield* prepare(accounts, seed, json)
+    const { token, url } = yield* inTime(open(story))
+    const inspector = `${url}/#token=${token}`
+    bar.done()
+    if (json) printJson({ inspector, url, token })
+    else {
+      printLine(`\nThe inspector is at ${inspector}\n\nThree accounts need you:`)
+      for (const trouble of troubles) printLine(`  ${trouble}`)
+      printLine("\nCtrl+C stops the bank, and deletes its data.")
+    }
+    return yield* Effect.never
+  })
+
+const audit = (accounts: number, seed: number, json: boolean) =>
+  Effect.gen(function*() {
+    const { bar, elapsed, story } = yield* prepare(accounts, seed, json)
+    const report = yield* Effect.scoped(play(story))
     const { deposited, repeatedOrders, total, transfers, wrongAccounts } = report
     bar.done()
     if (json) printJson({ ...report, elapsedMillis: Math.round(elapsed()) })
@@ -58,7 +88,8 @@ const run = (accounts: number, seed: number, json: boolean) =>
   })
 
 /**
- * The command. The exit status is 1 if an account is wrong, or if the demo does not end in time.
+ * The command. The exit status is 1 if an account is wrong, or if the demo does not end in time. With `--inspect`
+ * it runs until a signal stops it.
  *
  * @category commands
  */
@@ -66,15 +97,12 @@ export const demoBank = Command.make(
   "demo",
   "Run a bank of durable actors on three processes, kill one, pause another, and audit each account",
   options,
-  ({ accounts, json, seed }) =>
-    Effect.scoped(run(accounts, seed, json)).pipe(
-      Effect.timeoutFail({
-        duration: deadline,
-        onTimeout: () => new CheckFailed({ message: `the demo did not end within ${deadline}` })
-      }),
-      Effect.raceFirst(
-        Effect.flatMap(stopSignal, (signal) => new CheckFailed({ message: `${signal}: the demo was interrupted` }))
-      ),
+  ({ accounts, inspect, json, seed }) =>
+    Effect.scoped(inspect ? serve(accounts ?? 500, seed, json) : inTime(audit(accounts ?? 10_000, seed, json))).pipe(
+      Effect.raceFirst(Effect.flatMap(
+        stopSignal,
+        (signal) => inspect ? Effect.void : new CheckFailed({ message: `${signal}: the demo was interrupted` })
+      )),
       Effect.provide(NodeContext.layer)
     )
 )
