@@ -55,8 +55,8 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
   let node: ManagedRuntime.ManagedRuntime<DurableActors.DurableActors, unknown>
   const complaints: Array<string> = []
 
-  const call = (id: string, message: Write | Hang | Plan, how: "execute" | "tell" = "execute") =>
-    node.runPromise(Effect.flatMap(DurableActor.ref(Note, id), (ref) => DurableActor[how](ref, message)))
+  const call = (id: string, message: Write | Hang | Plan, send = DurableActor.execute) =>
+    node.runPromise(Effect.flatMap(DurableActor.ref(Note, id), (ref) => send(ref, message)))
   const read = (id: string) =>
     node.runPromise(Effect.flatMap(DurableActor.ref(Note, id), (ref) => DurableActor.ask(ref, new Read())))
 
@@ -170,7 +170,7 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     await open("safe")
     await button("Edit").click()
     await call("safe", new Write({ text: "locked" }))
-    await call("safe", new Write({ text: markup }), "tell")
+    await call("safe", new Write({ text: markup }), DurableActor.tell)
     await sees("Dead letters 1")
     await replace(`{"text": 5}`)
     await sees("string", "dialog [role=alert]")
