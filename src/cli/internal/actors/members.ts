@@ -9,7 +9,7 @@ const node = Options.argument("NODE")
 const yes = (holds: boolean | null) => holds === null ? null : holds ? "yes" : "no"
 
 export const list = remote(
-  "List the nodes that have a replica of the store",
+  "list the nodes that have a replica of the store",
   {},
   (api, { json }) =>
     Effect.map(api.call("members", {}), ({ members }) => {
@@ -28,7 +28,7 @@ export const list = remote(
 )
 
 export const add = remote(
-  "Add a replica, which votes when it has caught up",
+  "add a replica, which votes when it has caught up",
   { node },
   (api, { json, node }) =>
     Effect.map(api.call("addMember", { node }), (result) =>
@@ -40,7 +40,7 @@ export const add = remote(
 )
 
 export const remove = remote(
-  "Remove a replica",
+  "remove a replica",
   { node, force: flag("force", "remove it even if no majority of the remaining voters runs") },
   (api, { force, json, node }) =>
     Effect.map(
@@ -53,7 +53,7 @@ export const remove = remote(
 )
 
 export const replace = remote(
-  "Remove a replica when a new one has caught up",
+  "remove a replica when a new one has caught up",
   { node: Options.argument("OLD"), by: Options.argument("NEW") },
   (api, { by, json, node }) =>
     Effect.map(
