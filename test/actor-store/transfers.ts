@@ -19,7 +19,7 @@ export const traffic = (pauseMillis: number) =>
       }
     }), { concurrency: "unbounded" })
 
-/** The reader is slow, so many steps commit between its pages. */
+/** The reader is slow, so that steps commit between its pages. */
 export const backup = (options: ActorArchive.BackupOptions = {}, pauseMillis = 5) =>
   ActorArchive.backupStream(options).pipe(
     Stream.tap(() => Effect.sleep(pauseMillis)),
