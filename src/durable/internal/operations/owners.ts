@@ -33,7 +33,7 @@ const call = ({ caller, env: { settings, store } }: Node, request: Request, time
 export const change = (node: Node, request: Request) =>
   Effect.map(call(node, request, node.env.settings.timeout), ({ _tag }) => _tag === "Done")
 
-/** Returns the report of an owner, or why there is none. */
+/** Returns the report of an owner, or why that is missing. */
 export const read = <A>(node: Node, request: Request): Effect.Effect<{ report: A | null; problem: string | null }> =>
   Effect.match(call(node, request, reportMillis), {
     onFailure: (error) => ({

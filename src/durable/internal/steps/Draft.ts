@@ -164,7 +164,7 @@ export class Draft {
     this.purge(this.row.lastEvent)
     if (this.row.firstEvent <= this.row.lastEvent) return
     this.isDeleted = this.isErased = true
-    this.row = { ...this.row, firstEvent: 1, lastEvent: 0 }
+    this.row = { ...this.row, firstEvent: 1, lastEvent: 0, eventOffsets: undefined }
     this.reminders.cancelAll(undefined)
   }
 
