@@ -1,7 +1,7 @@
 /** Counts durations. It runs for each step, where a metric of Effect would cost too much. */
 import type * as data from "../../../contract/actors/data.js"
 
-const boundsMillis = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 15_000, 60_000]
+const boundsMillis = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 20_000, 60_000]
 
 export class Histogram {
   private readonly counts = new Float64Array(boundsMillis.length + 1)
