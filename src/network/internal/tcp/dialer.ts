@@ -160,7 +160,7 @@ const open = (
     onClose: (wasEstablished) => {
       writer.close()
       if (outbound.get(peer) === writer) outbound.delete(peer)
-      if (!isConnected && !outbound.has(peer)) contacts.absent.add(peer)
+      if (!isConnected && !outbound.has(peer) && host.book.of(peer).length > 0) contacts.absent.add(peer)
       onClose(wasEstablished)
     }
   })
