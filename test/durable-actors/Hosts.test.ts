@@ -208,7 +208,7 @@ describe("health", () => {
   story("ends as a stop begins", function*({ host }) {
     const [a] = yield* hostsOf(host, "a")
     const node = yield* a.run(DurableActors.DurableActors)
-    yield* Effect.fork(a.run(Effect.ignore(call(Cell, "x", "hang"))))
+    yield* Effect.fork(Effect.ignore(a.run(call(Cell, "x", "hang"))))
     const stop = yield* Effect.delay(Effect.fork(a.stop), 100)
     yield* Effect.sleep(100)
     expect(healthOf(node)).toEqual({ isReady: false, isLive: true, problems: ["the node is stopping"] })
