@@ -6,7 +6,7 @@
  * Non-goal: the largest such set in each graph, which is the clique problem.
  */
 
-export interface Standing {
+export interface Candidate {
   readonly id: string
   readonly isServing: boolean
   /** The order in which hosts have first served, from 1. It is 0 for a host that has not, or does not tell. */
@@ -16,10 +16,10 @@ export interface Standing {
 }
 
 /** Calls need both directions, so the report of one side is enough. */
-export const areCut = (a: Standing, b: Standing): boolean => a.cuts.includes(b.id) || b.cuts.includes(a.id)
+export const areCut = (a: Candidate, b: Candidate): boolean => a.cuts.includes(b.id) || b.cuts.includes(a.id)
 
 /** Returns the hosts that should serve. New hosts have no say, so no number of them displaces one that serves. */
-export const chosenOf = <H extends Standing>(hosts: ReadonlyArray<H>): ReadonlyArray<H> => {
+export const chosenOf = <H extends Candidate>(hosts: ReadonlyArray<H>): ReadonlyArray<H> => {
   const known = hosts.filter(({ isServing, rank }) => isServing || rank > 0)
   const cuts = new Map(known.map((host) => [host, known.filter((other) => areCut(host, other)).length]))
   const order = known.toSorted((a, b) =>
@@ -32,7 +32,7 @@ export const chosenOf = <H extends Standing>(hosts: ReadonlyArray<H>): ReadonlyA
 }
 
 /** Whether a host that has served should do so now. It withdraws only when a chosen one serves. */
-export const shouldServe = (host: Standing, hosts: ReadonlyArray<Standing>): boolean => {
+export const shouldServe = (host: Candidate, hosts: ReadonlyArray<Candidate>): boolean => {
   const chosen = chosenOf(hosts)
   return chosen.includes(host) || (host.isServing && !chosen.some(({ isServing }) => isServing))
 }

@@ -9,7 +9,7 @@
  * The row of a host that waits says that it is leaving, so each version gives it no partitions. Its rank tells the two apart.
  */
 import type { Address } from "../../../network/TcpOptions.js"
-import type { Standing } from "../../../protocols/durable-actors/Cuts.js"
+import type { Candidate } from "../../../protocols/durable-actors/Cuts.js"
 import { hash } from "../../../protocols/durable-actors/Placement.js"
 import { isNote, type View, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { stored } from "../rows/records.js"
@@ -19,7 +19,7 @@ type V = Uint8Array
 export type Notes = ReadonlyMap<string, number>
 
 /** A host serves, waits or leaves. */
-export interface Host extends Standing {
+export interface Host extends Candidate {
   readonly beat: number
   /** Whether it is new or has withdrawn. */
   readonly isWaiting: boolean
