@@ -5,7 +5,7 @@ import { single } from "../services/internal/replica/status/metrics.js"
 import type { Family, Sample } from "../services/internal/replica/status/metrics.js"
 
 export type { Family } from "../services/internal/replica/status/metrics.js"
-export { single } from "../services/internal/replica/status/metrics.js"
+export { networkFamilies, single, statusFamilies } from "../services/internal/replica/status/metrics.js"
 
 /** A distribution: how many values were at most as large as each bound. */
 interface Distribution {

@@ -1,5 +1,6 @@
 /** What each route does. */
 import * as Response from "@effect/platform/HttpServerResponse"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -121,7 +122,11 @@ const atStore = <A, E extends { readonly message: string }>(
   call: Effect.Effect<A, E, ActorStore>
 ) =>
   Effect.onExit(Effect.provideService(call, ActorStore, env.store), (exit) => {
-    const result = exit._tag === "Failure" ? textOf(exit.cause) : exit.value === false ? "nothing to do" : "done"
+    const result = exit._tag === "Failure"
+      ? textOf(Cause.map(exit.cause, ({ message }) => message))
+      : exit.value === false
+      ? "nothing to do"
+      : "done"
     return Effect.logInfo(`durable actors: ${what}, by ${token.name}: ${result}`)
   })
 

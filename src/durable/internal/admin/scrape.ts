@@ -6,6 +6,7 @@ import * as Prometheus from "../../../http/prometheus.js"
 import * as Durations from "../../../time/Durations.js"
 import { healthOf } from "../hosts/health.js"
 import type { Node } from "../node.js"
+import { replicasOf } from "../stores/replicas.js"
 import type { Usage } from "../stores/types.js"
 import { sizesOf } from "./sizes.js"
 
@@ -27,10 +28,13 @@ export const makeScrape = (node: Node): Effect.Effect<Effect.Effect<string>, nev
         Effect.sync(() => dueAt = now() + measureMillis)
       )
     })
-    return Effect.forkIn(measure, scope).pipe(
-      Effect.flatMap((fiber) => Effect.timeoutOption(Effect.fromFiber(fiber), waitMillis)),
-      Effect.map(() => Prometheus.render(Prometheus.withProcess(familiesOf(node, tables))))
-    )
+    return Effect.gen(function*() {
+      yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)
+      const replicas = replicasOf(node.env.store)
+      const ofReplica = replicas === undefined ? [] : Prometheus.statusFamilies(yield* replicas.status)
+      const ofNetwork = Prometheus.networkFamilies(yield* node.env.store.network.stats)
+      return Prometheus.render(Prometheus.withProcess([...familiesOf(node, tables), ...ofReplica, ...ofNetwork]))
+    })
   })
 
 const familiesOf = (node: Node, tables: Usage["tables"]): ReadonlyArray<Prometheus.Family | Prometheus.Histogram> => {

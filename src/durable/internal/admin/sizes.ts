@@ -10,9 +10,7 @@ import type { ActorStoreError, ActorStoreService, Usage } from "../stores/types.
 const budget = { rows: 8_192, bytes: 2 * 1_048_576, pages: 128 }
 const pageRows = 256
 
-type Store = Pick<ActorStoreService, "partitions" | "scan"> & {
-  readonly sizes?: Effect.Effect<Usage["tables"], ActorStoreError>
-}
+type Store = Pick<ActorStoreService, "partitions" | "scan" | "sizes">
 
 /** Each run of the effect continues the count. Two runs must not overlap. */
 export const sizesOf = (store: Store): Effect.Effect<Usage["tables"], ActorStoreError> =>

@@ -28,7 +28,7 @@ export const single = (type: Family["type"], name: string, help: string, value: 
   samples: [{ value }]
 })
 
-export const replicaFamilies = (status: Status, stats: Stats): ReadonlyArray<Family> => [
+export const statusFamilies = (status: Status): ReadonlyArray<Family> => [
   {
     name: "synod_role",
     help: "1 for the role that the node has.",
@@ -53,7 +53,11 @@ export const replicaFamilies = (status: Status, stats: Stats): ReadonlyArray<Fam
     samples: status.peers.map(({ lag, node }) => ({ labels: { peer: node }, value: lag }))
   },
   ...sizesOf(status),
-  single("gauge", "synod_incarnation", "Starts of the node on its storage.", status.incarnation),
+  single("gauge", "synod_incarnation", "Starts of the node on its storage.", status.incarnation)
+]
+
+export const replicaFamilies = (status: Status, stats: Stats): ReadonlyArray<Family> => [
+  ...statusFamilies(status),
   single("counter", "synod_restarts_total", "Restarts by supervision after a crash.", stats.restarts),
   single("counter", "synod_steps_total", "Steps of the protocol.", stats.steps),
   single("counter", "synod_batches_total", "Batches of steps.", stats.batches),
