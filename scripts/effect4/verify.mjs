@@ -69,6 +69,7 @@ const quick = {
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
   "lab/testing": "ActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
+  "operations": "Api.live",
   "node": "ProtocolNode SlowClose"
 }
 
@@ -136,7 +137,7 @@ const tarball = once(async () => resolve(values.tarball ?? (await edition("pack"
 /** These tests use the built packages of both editions. */
 const liveTests = async () => {
   await applications()
-  return vitest(...editionTests(true), "test/collections/Conformance.live.test.ts")
+  return vitest(...editionTests(true), "test/collections/Conformance.live.test.ts", "test/postgres")
 }
 
 /** The folder of an application for each major version of Effect. */

@@ -1,0 +1,107 @@
+import { once } from "node:events"
+import { createServer } from "node:http"
+import { describe, expect, it, onTestFinished } from "vitest"
+import { ask } from "../durable-actors/bank.js"
+import { range, together } from "../durable-actors/stage.js"
+import { Account, Deposit, secretOf, served } from "../operations/served.js"
+import { call, refusal } from "./support.js"
+
+const start = async () => {
+  const node = await served()
+  const endpoint = `${node.url}/#token=${secretOf("admin")}`
+  const actors = (words, ...more) => call(["actors", ...words.split(" "), ...more, "--endpoint", endpoint])
+  const json = async (words) =>
+    (await actors(words, "--json")).stdout.split("\n").filter(Boolean).map((line) => JSON.parse(line))
+  return { ...node, endpoint, actors, json }
+}
+
+const mock = async (handle) => {
+  const server = createServer(handle).listen(0, "127.0.0.1")
+  await once(server, "listening")
+  onTestFinished(() => server.close().closeAllConnections())
+  return `http://127.0.0.1:${server.address().port}`
+}
+
+describe("synod actors", () => {
+  it("finds a stuck actor, frees it, repairs it and erases it", async () => {
+    const { actors, json } = await start()
+    expect(await actors(`ask Account ann Deposit {"amount":5}`)).toEqual({ status: 0, stdout: "5\n", stderr: "" })
+    expect(await actors(`ask Account ann Deposit {"amount":-1}`)).toMatchObject({ status: 1, stdout: `"negative"\n` })
+    await actors(`ask Account bob Stall {"id":"ann"}`)
+    await expect.poll(async () => (await actors("status")).stdout, { timeout: 20_000, interval: 500 }).toMatch(
+      /Stuck actors\n.*\n +Account ann/
+    )
+    const { stdout } = await actors("describe Account ann")
+    expect(await json(`interrupt Account ann ${/--step [^)]+/.exec(stdout)}`)).toEqual([{ changed: true }])
+    await expect.poll(() => json("dead-letters"), { timeout: 20_000 }).toHaveLength(1)
+    const [key] = (await actors("dead-letters")).stdout.split("\n")[1].split(" ")
+    expect(await json(`discard ${key} ${key}`)).toEqual([{ key, changed: true }, { key, changed: false }])
+    expect((await actors("pause Account ann")).stdout).toBe("Account ann is paused.\n")
+    const edit = `set-state Account ann {"balance":7} --revision ${/Revision +(\S+)/.exec(stdout)[1]}`
+    expect([(await actors(edit)).status, (await actors(edit.replace("7", "8"))).status]).toEqual([0, 1])
+    expect(await json("resume Account ann")).toEqual([{ changed: true }])
+    expect((await actors("find Account balance --from 6")).stdout).toBe(`ID   STATE\nann  {"balance":7}\n`)
+    expect(refusal(await actors("purge Account ann"))).toMatch(/--yes/)
+    expect(await json("describe Account ann --state")).toEqual([{ balance: 7 }])
+    await actors("purge Account ann --yes")
+    expect(await json("list Account --prefix a")).toEqual([])
+  })
+
+  it("lists each actor once, through pages and cursors", async () => {
+    const { actors, json, run } = await start()
+    const ids = range(1_050).map(String).sort()
+    await run(together(ids, (id) => ask(Account, id, new Deposit({ amount: 1 }))))
+    const { stderr, stdout } = await actors("list Account")
+    expect(stdout.trim().split("\n")).toHaveLength(101)
+    expect((await json(`list Account --all ${/--cursor \S+/.exec(stderr)}`)).map(({ id }) => id)).toEqual(
+      ids.slice(100)
+    )
+    expect((await json("list Account --all")).map(({ id }) => id)).toEqual(ids)
+  })
+
+  it("prints no control character of a user, and cuts no id", async () => {
+    const { actors, json } = await start()
+    const id = `\u001b[2J\u009b\u202e\r\nfake${"x".repeat(100)}`
+    await actors("ask Account", id, "Deposit", `{"amount":1}`)
+    for (
+      const words of [["list Account"], ["list Account --json"], ["describe Account", id], ["pause Account", id], [
+        "status"
+      ], ["list", id]]
+    ) {
+      const { stderr, stdout } = await actors(...words)
+      expect(stdout + stderr).toMatch(/^[ -~\n]+$/)
+      expect(stdout + stderr).toContain("\\u202e\\r\\nfake")
+    }
+    expect((await json("list Account"))[0].id).toBe(id)
+    expect(JSON.parse((await actors("list Account")).stdout.split("\n")[1].split(" ")[0])).toBe(id)
+  })
+
+  it("takes a read to the next node, and a change only if it was not sent", async () => {
+    const { actors, json } = await start()
+    const cutting = await mock((request) => request.socket.destroy())
+    const stopped = await served()
+    await stopped.close()
+    const deposit = `ask Account ann Deposit {"amount":1}`
+    const unknown = await actors(`${deposit} --endpoint ${cutting}`)
+    expect(unknown).toMatchObject({ status: 3, stderr: expect.stringMatching(/may have been executed/) })
+    expect(await actors(`list Account --endpoint ${cutting}`)).toMatchObject({ status: 0, stdout: "" })
+    const again = `${deposit} ${/--idempotency-key \S+/.exec(unknown.stderr)} --endpoint ${stopped.url}`
+    expect([...await json(again), ...await json(again)]).toMatchObject([{ json: "1" }, { json: "1" }])
+  })
+
+  it("says in one line what is wrong", async () => {
+    const { actors, url } = await start()
+    const at = (endpoint, words = "status") => call(["actors", "--endpoint", endpoint, ...words.split(" ")])
+    expect(refusal(await actors("stauts"))).toMatch(/unknown action "stauts"/)
+    expect(refusal(await actors("ask Account ann Withdraw"))).toMatch(/Deposit/)
+    expect(refusal(await at(url))).toMatch(/set SYNOD_TOKEN/)
+    expect(refusal(await at(`${url}#token=${secretOf("reader")}`, "pause Account ann"))).toMatch(/needs the role write/)
+    expect((await at(await mock((_, answer) => answer.end("<html>")))).stderr).toMatch(
+      /not from the API of durable actors/
+    )
+    expect(await at(await mock(() => {}), "status --timeout 0.1")).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(/no answer within/)
+    })
+  })
+})
