@@ -14,6 +14,7 @@ export const rareEvents = [
   "Overloaded",
   "OutboxFull",
   "Full",
+  "Paused",
   "KeyReused",
   "Deadline",
   "SessionExpired",
@@ -151,14 +152,17 @@ export class Calls {
     const executions = history.executionsOf(operation)
     const failed = executions.filter(({ hasFailed }) => hasFailed)
     const hasTimedOut = (one: Execution) => !one.hasEnded && now() - one.startedAt >= stepTimeout - clockLead
+    const isInterrupted = history.interrupted.has(operation.cell) && executions.some(({ hasEnded }) => !hasEnded)
     switch (reason) {
       case "StepFailed":
         return failed.some((execution) => execution.startedAt >= startedAt) ||
+          (message.includes("by the operator") && history.interrupted.has(operation.cell)) ||
           (message.includes("stepTimeout") && now() - startedAt >= stepTimeout - clockLead)
       case "Deadline":
         return now() - startedAt >= timeout - clockLead
       case "KeyReused":
-        return failed.length > 0 || (message.includes("dead letter") && executions.some(hasTimedOut)) ||
+        return failed.length > 0 ||
+          (message.includes("dead letter") && (isInterrupted || executions.some(hasTimedOut))) ||
           history.calls.some((other) => other.key === key && other.operation !== operation)
       default:
         return reason !== "TooLarge" && reason !== "Unsupported" && reason !== "Deadlock"

@@ -53,7 +53,9 @@ export class Cells {
     let isReady = type === "Cell"
     // without a second attempt, the other messages would come first
     let stumbles = !isReady && setting.attempts > 1 && draws.chance(0.1)
+    const enter = () => this.parts.onBegin(process.name, cell)
     const begin = (state: State, operation: Operation, cause: number): Execution => {
+      enter()
       if (!isReady) violation("onWake comes first", describe(operation))
       if (operation.cell !== cell) violation("a message reaches its actor", `${self.id} has ${describe(operation)}`)
       return this.begin(process, state, operation, cause)
@@ -62,14 +64,16 @@ export class Cells {
       Execute: (state: State, { cause, operation }: Execute) =>
         this.execute(process, self, state, begin(state, script.operations[operation]!, cause)),
       Forward: (state: State, { operation }: { readonly operation: number }) => {
+        enter()
         const to = script.operations[operation]!.cell
         self.send(types[to.type], to.id, new Execute({ operation, cause: 0 }))
         this.parts.onStep(process.name)
         return state
       },
-      Read: (state: State) => Actor.reply(state.last, state),
+      Read: (state: State) => (enter(), Actor.reply(state.last, state)),
       Pulse: (state: State) => ({ ...state, last: begin(state, script.plain(cell, "pulse"), 0).id }),
       Wake: (state: State) => {
+        enter()
         if (stumbles) {
           stumbles = false
           return Effect.zipRight(this.hold(process, self.id), Effect.die(new Error("a planted crash")))
@@ -97,7 +101,7 @@ export class Cells {
   }
 
   private execute(process: Process, self: Own, state: State, execution: Execution) {
-    const { actions, costMillis, mishap, waitMillis } = execution.operation
+    const { actions, costMillis, isStubborn, mishap, waitMillis } = execution.operation
     const fails = mishap !== undefined && this.parts.history.executionsOf(execution.operation).length <= mishap.runs
     const waits = actions.flatMap((action) => this.waitOf(self, execution, action) ?? [])
     const finish = () => {
@@ -107,12 +111,13 @@ export class Cells {
     }
     if (costMillis > 0) process.spend(costMillis)
     if (waits.length === 0 && waitMillis === 0) return finish()
-    return Effect.gen(function*() {
+    const handler = Effect.gen(function*() {
       for (const wait of waits) yield* wait
       if (waitMillis > 0) yield* Effect.sleep(waitMillis)
       const result = finish()
       return "next" in result ? result : yield* result
     })
+    return isStubborn === true ? Effect.uninterruptible(handler) : handler
   }
 
   /** Returns what an action does before the other ones, if it needs a fiber. */

@@ -158,7 +158,7 @@ export class Clients {
   /** Removes the dead letters of the well-behaved actors. Most are sent again, by two calls at once. */
   readonly tidy: Effect.Effect<unknown> = this.anywhere(Effect.gen(this, function*() {
     const letters = yield* Effect.orElseSucceed(Stream.runCollect(DurableActors.deadLetters), () => [])
-    const own = [...letters].filter(({ type }) => type !== "Rogue")
+    const own = [...letters].filter(({ type }) => type !== "Rogue" && type !== "Guest")
     yield* together(own.map((letter) => this.remove(letter)))
   }))
 
@@ -190,10 +190,14 @@ export class Clients {
   private isDeserved({ cause, message }: DurableActors.DeadLetter, operation: Operation | undefined): boolean {
     const {
       parts: { history },
-      stage: { setting: { attempts, options: { maxJobAttempts = 20, stepTimeout = Infinity } } }
+      stage: { setting: { options: { maxJobAttempts = 20, stepTimeout = Infinity } } }
     } = this
     if (/outboxCapacity|maxOutboxBytes/.test(cause)) return true
     if (operation === undefined) return false
+    // an interruption also ends the delay after a crash
+    const isInterrupted = history.interrupted.has(operation.cell)
+    if (cause.includes("by the operator")) return isInterrupted
+    const attempts = isInterrupted ? 1 : this.stage.setting.attempts
     // a handler that waits may be too slow, for other actors or in a pause, and a host may be lost three times while a message runs
     const runs = history.executionsOf(operation).length + (history.attempts.get(operation) ?? 0)
     const waits = operation.waitMillis > 0 ||

@@ -14,8 +14,8 @@ import * as Nodes from "../../lab/testing/Nodes.js"
 import type { Stage } from "./Setting.js"
 import type { SharedStore } from "./SharedStore.js"
 
-/** The crashes that the application plants, and those with which the runtime enforces a limit. */
-const expectedCrash = /planted|stepTimeout|maxStepBytes|outboxCapacity|maxOutboxBytes/
+/** The crashes that the application plants or the operator causes, and those with which the runtime enforces a limit. */
+const expectedCrash = /planted|by the operator|stepTimeout|maxStepBytes|outboxCapacity|maxOutboxBytes/
 
 export class Cluster {
   readonly nodes = new Map<string, Nodes.Node<DurableActors>>()

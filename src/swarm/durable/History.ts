@@ -56,9 +56,11 @@ export class History {
   readonly subscribers: Array<Subscriber> = []
   /** The executions that something outside of their actor has seen, and what that was. */
   readonly exposed = new Map<number, string>()
-  /** The operations whose messages were dead letters, and those of them that may have been discarded. */
+  /** The operations whose messages were dead letters, and those whose messages may have been discarded. */
   readonly dead = new Set<Operation>()
   readonly discarded = new Set<Operation>()
+  /** The actors of which the operator may have interrupted a step. */
+  readonly interrupted = new Set<Cell>()
   /** The number of attempts of the job that returns each operation. */
   readonly attempts = new Map<Operation, number>()
   /** When the job that returns each operation has first succeeded. */

@@ -49,6 +49,7 @@ export class Jobs {
     return Effect.gen(this, function*() {
       const attempts = 1 + (history.attempts.get(next) ?? 0)
       stage.tell(`${process.name} begins attempt ${attempts} of the job for ${describe(next)}, with the key ${key}`)
+      this.parts.onBegin(process.name, next.cell)
       history.attempts.set(next, attempts)
       history.expose(cause, "its job")
       this.judgeKey(`${operation} from ${cause}`, key)

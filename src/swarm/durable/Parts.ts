@@ -2,7 +2,7 @@
 import type { Calls } from "./Calls.js"
 import type { History } from "./History.js"
 import type { Types } from "./messages.js"
-import type { Script } from "./Script.js"
+import type { Cell, Script } from "./Script.js"
 
 export interface Parts {
   readonly script: Script
@@ -10,4 +10,6 @@ export interface Parts {
   readonly types: Types
   readonly calls: Calls
   readonly onStep: (node: string) => void
+  /** Called by each handler and each attempt of a job. */
+  readonly onBegin: (node: string, cell: Cell) => void
 }

@@ -54,6 +54,8 @@ export interface Operation {
   /** The processor time of its handler, and the time for which it then waits. */
   costMillis: number
   waitMillis: number
+  /** Whether its handler ignores an interruption. */
+  isStubborn?: boolean
   /** Its first runs end in this way, after all of their actions. */
   mishap?: { readonly kind: Mishap; readonly runs: number }
 }

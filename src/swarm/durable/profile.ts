@@ -22,6 +22,7 @@ import { Cells, rareEvents as ofCells } from "./Cells.js"
 import { Clients, rareEvents as ofClients } from "./Clients.js"
 import { Cluster } from "./Cluster.js"
 import { Faults, rareEvents as ofFaults } from "./Faults.js"
+import { Guest } from "./Guests.js"
 import { History } from "./History.js"
 import { incidents, type Scene } from "./incidents.js"
 import { rareEvents as ofJobs } from "./Jobs.js"
@@ -32,6 +33,7 @@ import { misreport } from "./judges/listings.js"
 import { type Calendar, judgeReminders, missingReminders } from "./judges/reminders.js"
 import { type Allowance, excess, leftovers } from "./judges/size.js"
 import { declare, guardedJobs } from "./messages.js"
+import { Operator, rareEvents as ofOperator } from "./Operator.js"
 import type { Parts } from "./Parts.js"
 import { Probes } from "./Probes.js"
 import { rareEvents as ofRollouts, Rollouts, settingOfRollouts } from "./releases/Rollouts.js"
@@ -49,6 +51,7 @@ export const durable = {
     ...ofClients,
     ...ofFaults,
     ...ofJobs,
+    ...ofOperator,
     ...ofStore,
     ...ofShelves,
     ...ofRollouts,
@@ -101,6 +104,7 @@ class Trial {
   private readonly scene: Scene
   private readonly siege: Siege
   private readonly shelves: Shelves | undefined
+  private readonly operator: Operator | undefined
   private unsubscribe = (): void => {}
 
   constructor(
@@ -120,12 +124,20 @@ class Trial {
       }
     })
     const calls = new Calls(stage, history, types)
-    const parts = this.parts = { calls, history, script, types, onStep: (node: string) => faults.onStep(node) }
+    const parts: Parts = this.parts = {
+      calls,
+      history,
+      script,
+      types,
+      onStep: (node) => faults.onStep(node),
+      onBegin: (node, cell) => this.operator?.onBegin(node, cell)
+    }
     const clients = this.clients = new Clients(stageOf("clients"), cluster, parts)
     const rogues = this.rogues = new Rogues(stageOf("rogues"), cluster)
     this.cells = new Cells(stageOf("cells"), parts)
     this.scene = { stage: stageOf("scene"), cluster, store, clients, probes: new Probes(stage, parts, clients) }
     this.siege = new Siege(this.scene, rogues)
+    this.operator = stage.allows("operator") ? new Operator(stageOf("operator"), cluster, store, parts) : undefined
     this.shelves = stage.allows("collections")
       ? new Shelves(stageOf("shelves"), cluster, store, parts.onStep)
       : undefined
@@ -158,6 +170,7 @@ class Trial {
       const behaviors = [
         ...this.cells.behaviorsOf(process),
         this.rogues.behaviorOf(process),
+        ...this.operator ? [Guest] : [],
         ...this.shelves ? [this.shelves.behaviorOf(process.name)] : []
       ]
       return hosts.includes(process.name)
@@ -172,16 +185,22 @@ class Trial {
   })
 
   private readonly storm = Effect.gen(this, function*() {
-    const { clients, faults, shelves, stage: { draws, eventually, now, setting: { isLong, tempo }, tell, used } } = this
+    const {
+      clients,
+      faults,
+      operator,
+      shelves,
+      stage: { draws, eventually, now, setting: { isLong, tempo }, tell, used }
+    } = this
     const duration = tempo * draws.between(15, 30)
     if (isLong) used("days")
     else yield* this.subscribe // each subscriber polls every few seconds
-    const requests = draws.size(30, 120)
-    const load = yield* Effect.forkScoped(
-      shelves
-        ? together([clients.load(requests >> 1, duration), shelves.load(15 + (requests >> 2), duration)])
-        : clients.load(requests, duration)
-    )
+    const requests = draws.size(30, 120) - (operator ? 12 : 0)
+    const load = yield* Effect.forkScoped(together([
+      clients.load(shelves ? requests >> 1 : requests, duration),
+      ...shelves ? [shelves.load(15 + (requests >> 2), duration)] : [],
+      ...operator ? [operator.load(duration)] : []
+    ]))
     const tidying = yield* Effect.forkScoped(Effect.forever(Effect.delay(clients.tidy, 5 * tempo)))
     yield* faults.inject(duration)
     shelves?.unify()
@@ -192,6 +211,7 @@ class Trial {
     yield* Effect.sleep(faults.lateMillis)
     yield* eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
     yield* eventually("all nodes become ready", this.unreadiness)
+    if (operator) yield* operator.settle
   })
 
   private readonly unreadiness = Effect.gen(this, function*() {
@@ -313,6 +333,7 @@ class Trial {
         chains.lost(),
         judgeCalls(chains, keyLifetime),
         judgeEffects(chains),
+        this.operator?.judge(chains) ?? [],
         judgeReminders(chains, calendar)
       ]
       for (const findings of judges) for (const finding of findings) violation(...finding)

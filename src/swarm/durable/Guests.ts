@@ -1,0 +1,71 @@
+/** The actors that the operator purges. All rows of one have its id, in their keys or in their values. */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
+import * as Actor from "../../actor/Actor.js"
+import * as Supervision from "../../actor/Supervision.js"
+import * as DurableActor from "../../durable/DurableActor.js"
+import { ownedTables } from "../../protocols/durable-actors/Rows.js"
+import { day, type Stage } from "./Setting.js"
+import type { SharedStore } from "./SharedStore.js"
+
+class Fill extends Actor.Message("Fill", { size: Schema.Int, millis: Schema.Int }) {}
+class Touch extends Actor.Message("Touch") {}
+class Crash extends Actor.Message("Crash") {}
+class Errand extends Actor.Message("Errand", { millis: Schema.Int }) {}
+
+export const Guest = DurableActor.make("Guest", {
+  messages: [Fill, Touch, Crash],
+  jobs: [Errand],
+  state: Schema.Int,
+  events: Schema.Int,
+  collections: { rows: DurableActor.map(Schema.Int, Schema.String) },
+  initial: () => 0,
+  supervision: Supervision.resume
+}).on((self) => ({
+  Fill: (steps, { millis, size }) => {
+    for (let i = 0; i < size; i++) {
+      self.publish(i)
+      self.collections.rows.set(size * steps + i, self.id)
+      self.remind(`${self.id} ${steps} ${i}`, { after: 30 * day }, new Touch())
+    }
+    self.remind("touch", { after: 2 * millis }, new Touch())
+    self.remind("crash", { after: millis }, new Crash())
+    self.run(new Errand({ millis }))
+    return steps + 1
+  },
+  Touch: (steps) => steps + 1,
+  Crash: () => Effect.die(new Error("a planted crash"))
+}), { Errand: ({ millis }) => Effect.as(Effect.sleep(millis), new Touch()) })
+
+export class Guests {
+  /** The ids that no purge has answered for. */
+  readonly present = new Set<string>()
+  private count = 0
+
+  constructor(private readonly stage: Stage, private readonly store: SharedStore) {}
+
+  /** Fills a new actor, and returns its id. */
+  readonly arrive = Effect.gen(this, function*() {
+    const { draws, setting: { tempo } } = this.stage
+    const id = `guest-${++this.count}`
+    const ref = yield* DurableActor.ref(Guest, id)
+    this.present.add(id)
+    for (let left = draws.between(1, 3); left > 0; left--) {
+      yield* DurableActor.execute(
+        ref,
+        new Fill({ size: draws.pick([1, 8]), millis: draws.size(tempo / 16, 2 * tempo) })
+      )
+    }
+    return id
+  })
+
+  /** The first row of a guest in the store. */
+  get remains(): string | undefined {
+    for (const table of ownedTables) {
+      const row = this.store.rowsOf(table).find(([key, value]) => `${key}${Buffer.from(value)}`.includes("guest-"))
+      if (row !== undefined) return `${table} has the row ${row[0]}`
+    }
+    return undefined
+  }
+}
