@@ -15,9 +15,6 @@ import type { Stage } from "./Setting.js"
 export const rareEvents = ["burst", "shared key", "repeated key", "EventsLost", "dead letter", "discarded message"]
 
 export class Clients {
-  /** The dead letters that a call has removed. */
-  private readonly removed = new Set<string>()
-
   /** The number of keys of each actor. */
   private readonly keys = new Map<Cell, number>()
 
@@ -163,7 +160,7 @@ export class Clients {
   }))
 
   private remove(letter: DurableActors.DeadLetter) {
-    const { parts: { history, script }, removed, stage: { count, draws, tell, violation } } = this
+    const { parts: { history, history: { removed }, script }, stage: { count, draws, tell, violation } } = this
     const { cause, key, message } = letter
     const id: unknown = message && Reflect.get(message, "operation")
     const operation = typeof id === "number" ? script.operations[id] : undefined

@@ -39,18 +39,17 @@ export const Guest = DurableActor.make("Guest", {
 }), { Errand: ({ millis }) => Effect.as(Effect.sleep(millis), new Touch()) })
 
 export class Guests {
-  /** The ids that no purge has answered for. */
-  readonly present = new Set<string>()
-  private count = 0
+  readonly purged = new Set<string>()
+  private readonly ids: Array<string> = []
 
   constructor(private readonly stage: Stage, private readonly store: SharedStore) {}
 
   /** Fills a new actor, and returns its id. */
   readonly arrive = Effect.gen(this, function*() {
     const { draws, setting: { tempo } } = this.stage
-    const id = `guest-${++this.count}`
+    const id = `guest-${this.ids.length}`
+    this.ids.push(id)
     const ref = yield* DurableActor.ref(Guest, id)
-    this.present.add(id)
     for (let left = draws.between(1, 3); left > 0; left--) {
       yield* DurableActor.execute(
         ref,
@@ -59,6 +58,10 @@ export class Guests {
     }
     return id
   })
+
+  get present(): ReadonlyArray<string> {
+    return this.ids.filter((id) => !this.purged.has(id))
+  }
 
   /** The first row of a guest in the store. */
   get remains(): string | undefined {

@@ -65,6 +65,12 @@ export class History {
   readonly attempts = new Map<Operation, number>()
   /** When the job that returns each operation has first succeeded. */
   readonly successes = new Map<Operation, number>()
+  /** The keys of the dead letters that a call has removed. */
+  readonly removed = new Set<string>()
+  /** The messages that the operator has certainly discarded. */
+  readonly dropped: Array<readonly [Operation, cause: number]> = []
+  /** The last execution before a restore. */
+  restoredAfter = Infinity
   private readonly byOperation = new Map<Operation, Array<Execution>>()
   private readonly floors = new Map<Cell, number>()
 
@@ -100,6 +106,20 @@ export class History {
     if (cell === undefined || this.exposed.has(id)) return
     this.exposed.set(id, witness)
     this.floors.set(cell, Math.max(id, this.floorOf(cell)))
+  }
+
+  /** Returns a function that forgets what is seen from now on. The executions stay, and the chains branch off them. */
+  mark(): () => void {
+    const [exposed, dropped] = [[...this.exposed], this.dropped.length]
+    const ended = new Set(this.calls.filter(({ outcome }) => outcome !== "unknown"))
+    return () => {
+      for (const all of [this.exposed, this.floors, this.removed]) all.clear()
+      for (const [id, witness] of exposed) this.expose(id, `before the backup, ${witness}`)
+      for (const call of this.calls) if (!ended.has(call)) call.outcome = "unknown"
+      this.readings.length = this.subscribers.length = 0
+      this.dropped.length = dropped
+      this.restoredAfter = this.executions.length
+    }
   }
 
   floorOf(cell: Cell): number {

@@ -17,7 +17,7 @@ import { Guests } from "./Guests.js"
 import type { Call } from "./History.js"
 import type { Chains, Finding } from "./judges/Chains.js"
 import type { Parts } from "./Parts.js"
-import { type Cell, describe, nameOf, type Operation } from "./Script.js"
+import { type Cell, describe, nameOf } from "./Script.js"
 import type { Stage } from "./Setting.js"
 import type { SharedStore } from "./SharedStore.js"
 
@@ -59,7 +59,6 @@ export class Operator {
   private readonly paused = new Set<Cell>()
   private readonly resumptions = new Map<Cell, number>()
   private readonly interrupted: Array<number> = []
-  private readonly discarded: Array<readonly [Operation, cause: number]> = []
 
   constructor(
     private readonly stage: Stage,
@@ -90,7 +89,7 @@ export class Operator {
     for (const id of this.interrupted) {
       if (chains.has(id)) yield ["an interrupted step commits nothing", `execution ${id} is committed`]
     }
-    for (const [operation, cause] of this.discarded) {
+    for (const [operation, cause] of chains.history.dropped) {
       if (chains.of(operation).some((one) => one.cause === cause)) {
         yield ["a discarded message never arrives", describe(operation)]
       }
@@ -107,7 +106,7 @@ export class Operator {
     for (const obstacle of [writes, resume, this.perform(draws.pick(tasks))]) yield* eventually(law, obstacle)
     yield* eventually(
       law,
-      Effect.suspend(() => obstacleOf(Effect.forEach([...guests.present], (id) => this.purgeGuest(id))))
+      Effect.suspend(() => obstacleOf(Effect.forEach(guests.present, (id) => this.purgeGuest(id))))
     )
     yield* eventually(law, resume)
     yield* eventually("a purged actor leaves no row", Effect.sync(() => guests.remains))
@@ -283,7 +282,7 @@ export class Operator {
       if (!isDiscarded) return
       count(`a discarded ${kind}`)
       history.discarded.add(operation)
-      this.discarded.push([operation, cause])
+      history.dropped.push([operation, cause])
     })
   }
 
@@ -298,7 +297,7 @@ export class Operator {
   private purgeGuest(id: string) {
     return Effect.map(this.call(`purge ${id}`, (calls) => calls.purge({ type: "Guest", id })), () => {
       if (!this.stage.isHealed()) this.stage.count("a purge during faults")
-      this.guests.present.delete(id)
+      this.guests.purged.add(id)
     })
   }
 }

@@ -53,6 +53,12 @@ export class SharedStore {
         const limit = allows("full store") ? maxBytes : undefined
         const made = yield* makeMemory({ ...own, maxBytes: limit, maxCommitBytes: 2 * maxBytes })
         const memory = this.memory ??= made
+        const scanOf = ({ scan }: Pick<ActorStoreService, "scan">): ActorStoreService["scan"] => (ranges) =>
+          this.call(
+            process,
+            false,
+            () => scan(ranges.map((range) => ({ ...range, limit: Math.min(range.limit, this.pageRows) })))
+          )
         const store: ActorStoreService = {
           ...memory,
           ...own,
@@ -66,11 +72,11 @@ export class SharedStore {
               }))
           },
           get: (keys) => this.call(process, false, () => memory.get(keys)),
-          scan: (ranges) =>
-            this.call(
-              process,
-              false,
-              () => memory.scan(ranges.map((range) => ({ ...range, limit: Math.min(range.limit, this.pageRows) })))
+          scan: scanOf(memory),
+          snapshot: (level) =>
+            Effect.zipRight(
+              this.call(process, false, () => Effect.void),
+              Effect.map(memory.snapshot(level), (snapshot) => ({ ...snapshot, scan: scanOf(snapshot) }))
             )
         }
         if (remote.length > 0) yield* serve(store)
@@ -113,6 +119,15 @@ export class SharedStore {
   limit(bytes: number | undefined): void {
     const value = bytes === undefined ? undefined : new Uint8Array(maxBytes - bytes)
     this.look((memory) => memory.coordinate([{ table: "schemas", key: "~ballast", value }], []))
+  }
+
+  /** Gives the nodes that start from now on a new store, which `fill` fills. */
+  replace<E>(fill: Effect.Effect<void, E, ActorStore>): Effect.Effect<void, E | ActorStoreError> {
+    return Effect.gen(this, function*() {
+      this.memory = yield* makeMemory(this.memory!) // a node has started
+      yield* Effect.provideService(fill, ActorStore, this.memory)
+      this.limit(undefined)
+    })
   }
 
   keysOf(table: Table): ReadonlyArray<string> {

@@ -3,6 +3,7 @@
  *
  * ```
  * draw -> load and faults -> heal -> settle -> one abuse -> settle -> idle -> judge -> stop the nodes
+ *      -> restore a backup -> settle -> judge -> stop the nodes
  * ```
  *
  * One seed in five deploys releases instead: see `releases/Rollouts.ts`.
@@ -17,6 +18,7 @@ import type { Simulation } from "../../lab/testing/internal/Simulator.js"
 import type { Draws } from "../Draws.js"
 import type { Observations } from "../Observations.js"
 import { together } from "../workloads/callers.js"
+import { Backup, rareEvents as ofBackup } from "./Backup.js"
 import { Calls, rareEvents as ofCalls } from "./Calls.js"
 import { Cells, rareEvents as ofCells } from "./Cells.js"
 import { Clients, rareEvents as ofClients } from "./Clients.js"
@@ -46,6 +48,7 @@ import { maxReceipts, Siege } from "./Siege.js"
 
 export const durable = {
   rareEvents: () => [
+    ...ofBackup,
     ...ofCalls,
     ...ofCells,
     ...ofClients,
@@ -105,6 +108,7 @@ class Trial {
   private readonly siege: Siege
   private readonly shelves: Shelves | undefined
   private readonly operator: Operator | undefined
+  private readonly backup: Backup | undefined
   private unsubscribe = (): void => {}
 
   constructor(
@@ -141,6 +145,9 @@ class Trial {
     this.shelves = stage.allows("collections")
       ? new Shelves(stageOf("shelves"), cluster, store, parts.onStep)
       : undefined
+    this.backup = stage.allows("backups") && stage.draws.fork("backups").chance(0.5)
+      ? new Backup({ ...this.scene, stage: stageOf("backup") }, history, this.shelves?.model)
+      : undefined
   }
 
   /** The run ends after the first phase with a violation. */
@@ -161,7 +168,9 @@ class Trial {
     ]
     const idle = this.stage.setting.isLong || this.stage.allows("idle store") ? [this.rest({})] : []
     const start = shelves ? [this.start, shelves.prepare] : [this.start]
-    return [...start, this.storm, ...settle, ...struck, ...besieged, ...idle, this.judge, this.stop]
+    const restored = [this.restore, ...this.operator ? [this.operator.settle] : [], ...settle, this.judge, this.stop]
+      .map((phase) => Effect.suspend(() => this.backup?.isTaken === true ? phase : Effect.void))
+    return [...start, this.storm, ...settle, ...struck, ...besieged, ...idle, this.judge, this.stop, ...restored]
   }
 
   private readonly start = Effect.suspend(() => {
@@ -199,6 +208,7 @@ class Trial {
     const load = yield* Effect.forkScoped(together([
       clients.load(shelves ? requests >> 1 : requests, duration),
       ...shelves ? [shelves.load(15 + (requests >> 2), duration)] : [],
+      ...this.backup ? [this.backup.take(duration)] : [],
       ...operator ? [operator.load(duration)] : []
     ]))
     const tidying = yield* Effect.forkScoped(Effect.forever(Effect.delay(clients.tidy, 5 * tempo)))
@@ -340,6 +350,13 @@ class Trial {
       return []
     })
   )
+
+  private readonly restore = Effect.suspend(() => {
+    this.unsubscribe()
+    this.healing.at = this.stage.now()
+    this.operator?.guests.purged.clear()
+    return this.backup!.restore // it is taken
+  })
 
   private readonly stop = Effect.suspend(() => {
     const stops = together([...this.cluster.nodes.values()].map((node) => node.stop))

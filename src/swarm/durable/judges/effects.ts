@@ -105,7 +105,13 @@ export const eventsOf = (chains: Chains, cell: Cell): ReadonlyArray<readonly [nu
 
 function* judgeEvents(chains: Chains, cell: Cell): Iterable<Finding> {
   const events = eventsOf(chains, cell)
-  const wrong = events.findIndex(([number], i) => number !== i + 1)
+  const { executions, restoredAfter } = chains.history
+  // the first event after a restore passes all numbers that a subscriber may have seen
+  const first = events.findIndex(([, id]) => id > restoredAfter)
+  const seen = executions.slice(0, restoredAfter).flatMap((one) => one.operation.cell === cell ? one.events : [])
+  const wrong = events.findIndex(([number], i) =>
+    i === first ? number <= Math.max(...seen) : number !== (events[i - 1]?.[0] ?? 0) + 1
+  )
   if (wrong >= 0) {
     yield ["events have no gap", `event ${wrong + 1} of ${nameOf(cell)} has the number ${events[wrong]![0]}`]
   }

@@ -29,7 +29,7 @@ export class Model {
   losses = 0
   private readonly steps: Array<Step> = [{ number: 0, id: "", before: empty, after: empty }]
   /** The latest step of each actor that a caller has seen. */
-  private readonly floors = new Map<string, Step>()
+  private floors = new Map<string, Step>()
 
   constructor(private readonly stage: Stage, readonly ids: ReadonlyArray<string>) {}
 
@@ -43,6 +43,12 @@ export class Model {
 
   floorOf(id: string): Step {
     return this.floors.get(id) ?? { ...this.steps[0]!, id }
+  }
+
+  /** Returns a function that forgets what callers see from now on. */
+  mark(): () => void {
+    const floors = new Map(this.floors)
+    return () => this.floors = floors
   }
 
   /** Returns all that an actor may have held since a step. */

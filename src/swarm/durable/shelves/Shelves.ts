@@ -39,7 +39,7 @@ interface Start {
 type Task = Effect.Effect<string | undefined, Error, DurableActors.DurableActors>
 
 export class Shelves {
-  private readonly model: Model
+  readonly model: Model
   private readonly plans: Array<Plan> = []
   private readonly starts = new Map<string, Start>()
   /** What all nodes have after the faults. */
