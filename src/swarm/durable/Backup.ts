@@ -38,12 +38,13 @@ export class Backup {
     return this.taken !== undefined
   }
 
-  /** Begins it within a time. Only a fault may let it fail. */
+  /** Begins it within a time, if possible while a send is pending. Only a fault may let it fail. */
   take(duration: number): Effect.Effect<void> {
-    const { clients, stage: { count, draws, isHealed, setting: { tempo }, tell, violation } } = this.scene
+    const { clients, stage: { count, draws, isHealed, setting: { tempo }, tell, violation }, store } = this.scene
     return Effect.gen(this, function*() {
       for (let i = 0; i < attempts && !this.isTaken; i++) {
-        yield* Effect.sleep(i === 0 ? draws.between(duration >> 2, duration) : 2 * tempo)
+        yield* Effect.sleep(i === 0 ? draws.between(0, duration) : 2 * tempo)
+        while (!isHealed() && store.keysOf("outbox").length === 0) yield* Effect.sleep(tempo >> 3)
         const [marks, isAfterFaults] = [[this.history.mark(), this.model?.mark()], isHealed()]
         const rewind = () => marks.forEach((forget) => forget?.())
         tell("a backup begins")

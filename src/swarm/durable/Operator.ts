@@ -81,7 +81,9 @@ export class Operator {
   /** Begins some tasks within a time, and waits for them. */
   load(duration: number): Effect.Effect<void> {
     const { draws } = this.stage
-    const all = this.tasks.flatMap((task) => Effect.replicate(this.perform(task), draws.between(1, 3)))
+    const all = this.tasks.flatMap((task) =>
+      Effect.replicate(this.perform(task), draws.between(1, task === "look" || task === "purge" ? 2 : 5))
+    )
     return together(all.map((task) => Effect.delay(task, draws.between(0, duration))))
   }
 
@@ -177,7 +179,7 @@ export class Operator {
     slow.isStubborn = slow.mishap?.kind !== "hang" && draws.chance(0.3)
     const latest = () => history.executions.findLast(({ operation }) => operation.cell === cell)
     const interruption = Effect.gen(this, function*() {
-      yield* Effect.sleep(draws.between(0, tempo))
+      for (let i = 0; i < 20 && latest()?.hasEnded !== false; i++) yield* Effect.sleep(tempo >> 2)
       const execution = latest()
       const step = (yield* this.describe(cell)).activity?.step
       if (step?.description.includes("of Execute") !== true) return
@@ -246,11 +248,11 @@ export class Operator {
     const [operation, receiver] = [script.plain(cell, "call"), draws.pick(script.cells)]
     const work = {
       isGuarded: false,
-      millis: draws.size(tempo / 8, tempo),
+      millis: draws.size(tempo / 4, 2 * tempo),
       failures: draws.pick([0, 2]),
       ask: undefined
     }
-    const send = () => Object.assign(script.plain(receiver, "send", operation), { waitMillis: work.millis >> 1 })
+    const send = () => Object.assign(script.plain(receiver, "send", operation), { waitMillis: work.millis >> 2 })
     operation.actions = [
       { _tag: "Job", name: undefined, next: Object.assign(script.plain(cell, "job", operation), { work }) },
       { _tag: "Send", next: send() },
@@ -265,7 +267,7 @@ export class Operator {
     return Effect.gen(this, function*() {
       yield* this.giveWork(cell)
       const { incoming, jobs, sends } = yield* this.describe(cell)
-      const [item] = draws.shuffled([...jobs.items, ...sends.items, ...incoming.items])
+      const [item] = draws.shuffled(draws.chance(0.5) ? jobs.items : [...sends.items, ...incoming.items])
       if (item === undefined) return
       const { cause, operation: id } = JSON.parse(item.json!) // it is small
       const [operation, kind] = [script.operations[id], item.key.split("/")[0]]

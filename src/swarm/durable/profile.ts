@@ -204,7 +204,7 @@ class Trial {
     const duration = tempo * draws.between(15, 30)
     if (isLong) used("days")
     else yield* this.subscribe // each subscriber polls every few seconds
-    const requests = draws.size(30, 120) - (operator ? 12 : 0)
+    const requests = operator ? draws.size(20, 90) : draws.size(30, 120)
     const load = yield* Effect.forkScoped(together([
       clients.load(shelves ? requests >> 1 : requests, duration),
       ...shelves ? [shelves.load(15 + (requests >> 2), duration)] : [],
