@@ -154,6 +154,18 @@ describe("a purge", () => {
     expect(yield* Fiber.join(subscriber)).toBe("EventsLost")
   }, { partitions: 1 })
 
+  story("gives a way forward for a paused actor whose job has ended", function*({ host, keys }) {
+    const Shop = puppet("Shop", { run: (self) => self.run(work("slow")), slow: () => Effect.as(Effect.sleep(500), "") })
+    const a = yield* host("a", [Shop])
+    const operator = operatorAt(a)
+    yield* a.run(call(Shop, "x", "run"))
+    yield* Effect.delay(operator.pause(x), 100)
+    expect((yield* Effect.flip(Effect.delay(operator.purge(x), 10_000))).message).toMatch(/while it is paused/)
+    yield* operator.discard((yield* operator.describe(x)).sends.items[0])
+    yield* Effect.delay(operator.purge(x), 10_000)
+    expect(yield* keys("actors")).toEqual([])
+  })
+
   story("refuses an actor whose payment is on its way, and leaves it running", function*({ host }) {
     const a = yield* host("a", [Shop])
     yield* operatorAt(a).pause({ ...x, id: "y" })

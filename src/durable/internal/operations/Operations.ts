@@ -180,7 +180,8 @@ export class Operations {
         !actor.isPaused
           ? `${name} was resumed during its purge; repeat the purge`
           : epoch.owned?.backlog.has(key) === true
-          ? `${name} has unfinished sends; wait for them, or discard them`
+          ? `${name} has unfinished sends; wait for them, or discard them. ` +
+            "Its sends to itself and the results of its jobs do not arrive while it is paused"
           : undefined,
       edit: (draft) => {
         for (const job of jobs.countOf(key) === 0 ? [] : jobs.all(epoch)) {
