@@ -1,7 +1,7 @@
 import { Effect, Schema } from "effect"
 import { Actor, ActorStore, DurableActor } from "synod/durable"
 
-export class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+class Add extends Actor.Request("Add", { success: Schema.Int }) {}
 export class Hang extends Actor.Request("Hang", { success: Schema.Int }) {}
 
 export const Counter = DurableActor.make("Counter", { messages: [Add, Hang], state: Schema.Int, initial: () => 0 }).on({

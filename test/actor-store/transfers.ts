@@ -29,7 +29,7 @@ export const backup = (options: ActorArchive.BackupOptions = {}, pauseMillis = 5
 
 export const restore = (bytes: Uint8Array, options = {}) => ActorArchive.importStream(Stream.make(bytes), options)
 
-export const hasSends = (bytes: Uint8Array) =>
+const hasSends = (bytes: Uint8Array) =>
   new Decoder().push(bytes).some((frame) => frame._tag === "Rows" && frame.table === "outbox")
 
 /** Returns a backup with unfinished transfers. The account "last" has got 1 just before it. */

@@ -70,6 +70,16 @@ describe("a stuck actor", () => {
     }
   )
 
+  story("has no defect if its handler uses self after the interruption has cut it off", function*({ host }) {
+    const Shop = shop({
+      deaf: (self) => Effect.uninterruptible(Effect.map(Effect.sleep(9_000), () => self.publish("")))
+    })
+    const a = yield* host("a", [Shop])
+    yield* Effect.fork(a.run(outcomeOf(call(Shop, "x", "deaf"))))
+    yield* Effect.delay(operatorAt(a).interrupt(x), 100)
+    expect((yield* Effect.delay(operatorAt(a).describe(x), 10_000)).events.items).toEqual([])
+  })
+
   story("is freed although its handler ignores the interruption", function*({ host }) {
     const Shop = shop({ deaf: () => Effect.uninterruptible(Effect.as(Effect.sleep(12_000), "late")) })
     const a = yield* host("a", [Shop])

@@ -124,9 +124,6 @@ export class OperationRefused extends Data.TaggedError("OperationRefused")<{
   }
 }
 
-export const unfinishedImport =
-  "an import into the store is not complete. If it has failed, stop the hosts and run it again"
-
 const maxTextLength = 2_000
 
 /** Returns the text of anything that was thrown, with those of its causes. */

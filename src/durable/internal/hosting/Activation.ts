@@ -200,7 +200,10 @@ export class Activation implements Actor, Runnable {
     begin: (resume: () => void) => AnyFiber | undefined | void,
     then: () => void
   ): void {
-    this.become("Waiting", () => `the wait of ${item.message?.tag} at ${this.name}`)
+    this.become("Waiting", () => {
+      const reason = this.interrupt === undefined ? "the store or the quarantine" : "a finalizer or its next attempt"
+      return `the wait of ${item.message?.tag ?? "a task"} at ${this.name} for ${reason}`
+    })
     const { wait } = this
     const fiber = begin(() => {
       if (this.status === "Stopped") return
@@ -610,7 +613,7 @@ export class Activation implements Actor, Runnable {
     const { counters, tasks } = epoch.env
     const tag = item.message?.tag ?? "a task"
     counters.crashes++
-    tasks.crashed(this.key, `${tag} has crashed`, cause)
+    if (item.isInterrupted !== true) tasks.crashed(this.key, `${tag} has crashed`, cause)
     if (isAsk(item)) {
       this.finish(item)
       item.reservation?.release()

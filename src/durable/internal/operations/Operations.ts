@@ -89,7 +89,7 @@ export class Operations {
     if (actor?.interrupt !== undefined) actor.interrupt(`it was interrupted by ${by}`)
     else if (!this.host.stops.leave(key)) {
       return step
-        ? conflict(call, `${step.description} runs no handler, and waits for the store or the quarantine`)
+        ? conflict(call, `${step.description} runs no code of the application`)
         : answer(call, false)
     }
     this.note(call)

@@ -38,7 +38,9 @@ export const read = <A>(node: Node, request: Request): Effect.Effect<{ report: A
   Effect.match(call(node, request, reportMillis), {
     onFailure: (error) => ({
       report: null,
-      problem: error._tag === "OutcomeUnknown" ? `the owner has not answered within ${reportMillis} ms` : error.detail
+      problem: error._tag === "OutcomeUnknown" || error.reason === "Unreachable"
+        ? `the host has not answered within ${reportMillis} ms`
+        : error.detail
     }),
     onSuccess: (outcome) => ({ report: outcome._tag === "Report" ? JSON.parse(outcome.json) : null, problem: null })
   })

@@ -1,5 +1,6 @@
 /** The `self` of an actor. It passes each call to the running step, if the calling code belongs to that step. */
 import * as Context from "effect/Context"
+import * as Data from "effect/Data"
 import * as Option from "effect/Option"
 import { contextHere } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
@@ -11,11 +12,18 @@ import { currentOwner } from "./asyncContext.js"
 import type { Draft } from "./Draft.js"
 import type { Subject } from "./Subject.js"
 
+/** Ends a handler that has ignored its interruption. It has made no mistake, so a simulation reports no defect. */
+class StepCutOff extends Data.TaggedError("synod/StepCutOff")<{ readonly message: string }> {}
+
+const originHere = () => {
+  const context = contextHere()
+  return context && Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+}
+
 /** While a step waits, the fibers, promises and timers of earlier steps may run. */
 const isInside = (draft: Draft): boolean => {
   if (draft.origin === undefined) return true
-  const context = contextHere()
-  const origin = context && Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+  const origin = originHere()
   return origin === undefined ? (currentOwner() ?? draft.owner) === draft.owner : origin === draft.origin
 }
 
@@ -25,6 +33,9 @@ export const selfOf = (
   const current = (): Draft => {
     const { draft, type } = steps
     if (draft !== undefined && isInside(draft)) return draft
+    if (originHere()?.isCutOff === true) {
+      throw new StepCutOff({ message: `the step of ${type.name} has been interrupted` })
+    }
     throw new Error(`self of ${type.name} was used outside of a step. Tell the actor a message instead`)
   }
   return {

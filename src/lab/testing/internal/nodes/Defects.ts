@@ -58,6 +58,8 @@ export class Defects {
   /** `calls` are the calls of `run` that have not ended. */
   add(cause: Cause.Cause<unknown>, source: string, calls: Iterable<object> = []): void {
     for (const defect of defectsOf(cause)) {
+      // a durable actor ends a handler in this way that has ignored its interruption
+      if (isObject(defect) && "_tag" in defect && defect._tag === "synod/StepCutOff") continue
       if (this.hasLostDisk && defect instanceof DiskRefused) continue
       if (this.isDiskFaulty && chainOf(defect).some(isOfStorage)) continue
       if (this.suspects.some((suspect) => Object.is(suspect.defect, defect))) continue
