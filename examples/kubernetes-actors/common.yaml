@@ -1,0 +1,63 @@
+# An application of durable actors: apply this file with postgres.yaml or raft.yaml. See docs/guide/runbook.md.
+# The image starts the application with `node` itself, so that it gets SIGTERM. Its PATH has the command synod.
+# tokens.json gives the role admin to the token in the file backup-token. Only postgres.yaml needs postgres-url.
+#   kubectl create secret generic bank --from-literal=secret="$(openssl rand -hex 24)" --from-file=tokens.json \
+#     --from-literal=backup-token="$(cat backup-token)" --from-literal=postgres-url="$(cat postgres-url)"
+# Tokens and states cross the network of the pods as plain text. docs/reference/actor-node.md has the settings for TLS.
+apiVersion: v1
+kind: Service
+metadata: { name: bank }
+spec:
+  selector: { app: bank }
+  ports:
+    - { name: app, port: 3000 } # the application's own server
+    - { name: admin, port: 8080 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: bank }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: bank } }
+---
+# Copy these files out of the cluster too.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: bank-backups }
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: { requests: { storage: 100Gi } }
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: bank-backup }
+spec:
+  schedule: "17 * * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      activeDeadlineSeconds: 3000
+      template:
+        # with the label of the nodes, this pod would get their traffic
+        metadata: { labels: { app: bank-backup } }
+        spec:
+          restartPolicy: Never
+          enableServiceLinks: false
+          securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
+          containers:
+            - name: backup
+              image: registry.example/bank:1
+              workingDir: /backups
+              command:
+                - sh
+                - -ec
+                # files older than a day go only after a new one is whole
+                - |
+                  synod actors backup "bank-$(date -u +%Y%m%dT%H%M%SZ).actors"
+                  find . -maxdepth 1 -name 'bank-*.actors' -mmin +1440 -delete
+              env:
+                - { name: SYNOD_ENDPOINTS, value: "http://bank:8080" }
+                - { name: SYNOD_TOKEN, valueFrom: { secretKeyRef: { name: bank, key: backup-token } } }
+              volumeMounts: [{ name: backups, mountPath: /backups }]
+          volumes: [{ name: backups, persistentVolumeClaim: { claimName: bank-backups } }]

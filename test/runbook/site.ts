@@ -1,0 +1,216 @@
+/** The machines of the runbook, as folders and ports of this one. Their commands come from the page. */
+import { build } from "esbuild"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import { join } from "node:path"
+import process from "node:process"
+import { fileURLToPath } from "node:url"
+import { expect, vi } from "vitest"
+import { freePorts } from "../../benchmarks/harness/Ports.js"
+
+const root = fileURLToPath(new URL("../..", import.meta.url))
+const token = "the-token-of-the-operator"
+
+/** These processes end before optimized code repays its cost. */
+const flags = ["--no-opt", "--single-threaded-gc", "--min-semi-space-size=16"]
+
+type Variables = Readonly<Record<string, string | undefined>>
+
+/** The limit only ends a test that hangs. */
+export const until = <A>(check: () => A | Promise<A>): Promise<A> =>
+  vi.waitFor(check, { timeout: 120_000, interval: 500 })
+
+/** Returns a folder with `bank.js` and `synod`. As bundles they start in a third of the time. */
+export const buildPrograms = async (): Promise<string> => {
+  const outdir = fs.mkdtempSync(join(root, "build/runbook-"))
+  await build({
+    absWorkingDir: root,
+    entryPoints: { bank: "test/runbook/bank.fixture.ts", main: "build/src/cli/main.js" },
+    outdir,
+    bundle: true,
+    splitting: true,
+    minifyWhitespace: true,
+    platform: "node",
+    format: "esm",
+    alias: { synod: "./build/src" },
+    external: ["esbuild", "lmdb", "pg"],
+    banner: {
+      js: `import { createRequire as requireOf } from "node:module"; const require = requireOf(import.meta.url);`
+    },
+    logLevel: "error"
+  })
+  fs.writeFileSync(
+    join(outdir, "synod"),
+    `#!/bin/sh\nexec "${process.execPath}" ${flags.join(" ")} "${outdir}/main.js" "$@"\n`,
+    {
+      mode: 0o755
+    }
+  )
+  return outdir
+}
+
+/** The commands of each section of the page. */
+const procedures = new Map(
+  fs.readFileSync(join(root, "docs/guide/runbook.md"), "utf8").split(/^## /m).map((section) => [
+    /\w.*/.exec(section)![0],
+    [...section.matchAll(/```sh\n(.*?)```/gs)].flatMap(([, block]) => block!.match(/^\w.*/gm)!)
+  ])
+)
+
+const assignmentsOf = (line: string): Variables =>
+  Object.fromEntries([...line.matchAll(/\b(SYNOD_\w+)=(\S+)/g)].map(([, name, value]) => [name, value]))
+
+export type Site = Awaited<ReturnType<typeof makeSite>>
+
+export const makeSite = async (programs: string, database: string, lostAfter: number) => {
+  const folder = fs.mkdtempSync(join(programs, "site-"))
+  const outage = join(folder, "outage")
+  const ports = new Map<string, ReadonlyArray<number>>()
+  for (const machine of "abcde") {
+    fs.mkdirSync(join(folder, machine))
+    ports.set(machine, await freePorts(3))
+  }
+  const portOf = (machine: string, port: number) => ports.get(machine)![[3000, 7000, 8080].indexOf(port)]
+  const local = (text: string) =>
+    text.replaceAll(/bank-(\w+):(\d+)/g, (_, machine, port) => `127.0.0.1:${portOf(machine, Number(port))}`)
+      .replaceAll("postgres://app@db/bank", database)
+
+  const log: Array<string> = []
+  const note = (who: string, text: string) => log.push(`${who}: ${text.trimEnd()}`)
+  const closing = new AbortController()
+  const ends: Array<Promise<unknown>> = []
+  const launch = (machine: string, program: string, args: ReadonlyArray<string>, env: Variables) => {
+    closing.signal.throwIfAborted()
+    const child = spawn(program, args, { cwd: join(folder, machine), env })
+    let output = ""
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.setEncoding("utf8").on("data", (text: string) => {
+        output += text
+        note(machine, text)
+      })
+    }
+    const kill = () => child.kill("SIGKILL")
+    closing.signal.addEventListener("abort", kill)
+    const ended = once(child, "close").then(([status]) => {
+      closing.signal.removeEventListener("abort", kill)
+      return { status, output }
+    })
+    ends.push(ended)
+    return { child, ended }
+  }
+
+  const exported = assignmentsOf(local(procedures.get("Runbook")!.join(" ")))
+  const running = new Map<string, ReturnType<typeof launch>>()
+
+  const start = (machine: string, line = "") => {
+    note(machine, `$ ${line}`)
+    const given = { ...exported, ...assignmentsOf(local(line)) }
+    running.set(
+      machine,
+      launch(machine, process.execPath, [...flags, join(programs, "bank.js")], {
+        ...given,
+        SYNOD_SECRET: (given["SYNOD_PEERS"] ?? given["SYNOD_POSTGRES_URL"]) && "the secret of the bank",
+        SYNOD_ADVERTISE: given["SYNOD_POSTGRES_URL"] && local(`bank-${machine}:7000`),
+        SYNOD_HTTP: local(`bank-${machine}:8080`),
+        SYNOD_TOKENS: JSON.stringify([{ name: "operator", token, grants: [{ role: "admin" }] }]),
+        BANK_PORT: String(portOf(machine, 3000)),
+        BANK_LOST_AFTER: String(lostAfter),
+        BANK_OUTAGE: outage
+      })
+    )
+  }
+
+  const stop = async (machine: string, signal: "SIGTERM" | "SIGKILL" = "SIGTERM") => {
+    note(machine, signal)
+    const { child, ended } = running.get(machine)!
+    running.delete(machine)
+    child.kill(signal)
+    expect((await ended).status, `the exit status of ${machine}`).toBe(signal === "SIGTERM" ? 0 : null)
+  }
+
+  /** Runs a script on the machine `a`. It must succeed. */
+  const shell = async (script: string): Promise<string> => {
+    note("a", `$ ${script}`)
+    const env = { ...exported, PATH: `${programs}:${process.env["PATH"]}`, SYNOD_TOKEN: token }
+    const { output, status } = await launch("a", "sh", ["-ec", local(script)], env).ended
+    expect(status, `${script}\n${output}`).toBe(0)
+    return output
+  }
+
+  /** The story must run each command of the section, in the order of the page. */
+  const follow = async (title: string, story: (page: Page) => Promise<void>) => {
+    const lines = [...procedures.get(title)!]
+    const takeExports = () => {
+      while (lines[0]?.startsWith("export ")) Object.assign(exported, assignmentsOf(local(lines.shift()!)))
+    }
+    const next = (command: string) => {
+      takeExports()
+      expect(lines[0], `the next command of "${title}"`).toContain(command)
+      return lines.shift()!
+    }
+    await story({
+      start: (...machines) => {
+        const line = next("node bank.js")
+        for (const machine of machines) start(machine, line)
+      },
+      run: (action, { check, fill = {} } = {}) => {
+        const line = Object.entries(fill).reduce(
+          (text, [name, value]) => text.replace(name, () => value),
+          next(`synod actors ${action}`)
+        )
+        const attempt = async () => {
+          const output = await shell(line)
+          check?.(output)
+          return output
+        }
+        return line.includes("# until") ? until(attempt) : attempt()
+      }
+    })
+    takeExports()
+    expect(lines, `the rest of "${title}"`).toEqual([])
+  }
+
+  const request = (machine: string, port: number, path: string, method = "GET") =>
+    fetch(`http://127.0.0.1:${portOf(machine, port)}/${path}`, {
+      method,
+      headers: { authorization: `Bearer ${token}` }
+    })
+
+  /** Waits poll the API, because a process for each look would cost more than the rest of the test. */
+  const look = async (path: string, machine = [...running.keys()][0]!) =>
+    (await request(machine, 8080, `api/${path}`)).json()
+
+  const probe = async (machine: string, path: string) => (await request(machine, 8080, path)).status
+
+  const close = async () => {
+    closing.abort()
+    await Promise.all(ends)
+  }
+
+  return {
+    folder,
+    outage,
+    log,
+    note,
+    running,
+    closed: closing.signal,
+    start,
+    stop,
+    shell,
+    follow,
+    request,
+    look,
+    probe,
+    close
+  }
+}
+
+export interface Page {
+  readonly start: (...machines: ReadonlyArray<string>) => void
+  /** Repeats the command only where the page says "until". `fill` has the values of its placeholders. */
+  readonly run: (
+    action: string,
+    options?: { readonly check?: (output: string) => void; readonly fill?: Readonly<Record<string, string>> }
+  ) => Promise<string>
+}
