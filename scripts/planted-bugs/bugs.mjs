@@ -350,7 +350,7 @@ export const bugs = [
   },
   {
     name: "removed-member-stays-silent",
-    file: "src/server/removal.ts",
+    file: "src/services/internal/replica/members/removal.ts",
     at: "() => «removedAt === undefined» ? undefined : sentence",
     bug: "true",
     needs: ["http", "members", "removed member runs on"]

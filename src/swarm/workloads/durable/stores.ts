@@ -50,7 +50,8 @@ export const inMemory = (run: Run, partitions: number) => {
           coordinate: (writes, claims) => far(memory.coordinate(writes, claims)),
           commit: (batches) => far(memory.commit(batches)),
           get: (keys) => far(memory.get(keys)),
-          scan: (ranges) => far(memory.scan(ranges))
+          scan: (ranges) => far(memory.scan(ranges)),
+          snapshot: memory.snapshot
         }
         yield* serve(store)
         return store
