@@ -320,7 +320,7 @@ export const resume = (target: Ref<never> | "store"): Change<boolean> =>
 
 /**
  * Erases an actor with its collections, reminders, jobs, events and dead letters. It refuses one that has unfinished sends.
- * After another failure the actor may stay paused: repeat the call.
+ * A purge that has begun ends without its caller, so a job can purge its own actor. Calls get `Paused` meanwhile.
  *
  * @since 0.4.0
  * @category operations

@@ -138,7 +138,7 @@ describe("the members", () => {
         reason: "Incomplete"
       })
       yield* c.restart()
-      yield* soon(a.run(ActorStore.removeMember("b"))) // an entry without a majority may be lost
+      yield* soon(Effect.asVoid(a.run(ActorStore.removeMember("b")))) // an entry without a majority may be lost
       yield* soon(a.run(rosterIs("a c")))
     })))
 

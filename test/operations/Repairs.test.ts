@@ -1,5 +1,6 @@
-import { Effect, Either, Fiber, Option, Schema, Stream } from "effect"
+import { Effect, Either, Option, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
+import { purgedKey } from "synod/durable/internal/rows/rowKeys"
 import { describe, expect } from "vitest"
 import { ask } from "../durable-actors/bank.js"
 import { call, message, notes, outcomeOf, post, puppet, range, story, work } from "../durable-actors/stage.js"
@@ -87,6 +88,14 @@ describe("setState", () => {
     expect(yield* a.run(swap("x", value))).toEqual({ ...value, cents: 6 })
   })
 
+  story("repairs a negative zero", function*({ host }) {
+    const { Shop, swap } = box(Schema.Number, 1)
+    const a = yield* host("a", [Shop])
+    yield* a.run(swap("x", -0))
+    yield* edit(operatorAt(a), () => "2")
+    expect(yield* a.run(swap("x", 0))).toBe(2)
+  })
+
   story("refuses a state that JSON would change", function*({ host }) {
     const { Shop, swap } = box(Schema.Union(Schema.String, Schema.BigIntFromSelf), "")
     const a = yield* host("a", [Shop])
@@ -144,15 +153,41 @@ describe("a purge", () => {
       items: [{ key: "29", value: `"seat 29"` }],
       cursor: null
     })
-    const events = Stream.flatMap(DurableActor.ref(Shop, "x"), (ref) => DurableActor.events(ref, { after: 250 }))
-    const subscriber = yield* Effect.fork(a.run(outcomeOf(Stream.runHead(events))))
+
     yield* Effect.delay(a.run(purge), 100)
-    expect(yield* Effect.delay(rows, 2_000)).toEqual(before)
+    const [actors, ...others] = yield* Effect.delay(rows, 2_000)
+    expect([actors.filter((key) => key !== purgedKey("Shop/x")), ...others]).toEqual(before)
     expect(yield* operatorAt(a).describe(x)).toMatchObject({ isPaused: false, activity: { recentSteps: [] } })
     yield* a.run(call(Shop, "x", "fill"))
     expect(yield* a.run(notes(Shop, "x"))).toEqual(["secret"])
-    expect(yield* Fiber.join(subscriber)).toBe("EventsLost")
   }, { partitions: 1 })
+
+  story("ends without its caller and its host, and no number of an event returns", function*({ host, keys }) {
+    const a = yield* host("a", [Shop])
+    for (const _ of range(4)) yield* a.run(call(Shop, "x", "fill"))
+    yield* a.run(post(Shop, "x", "fail"))
+    yield* Effect.fork(Effect.exit(a.run(purge)))
+    while ((yield* keys("events")).length === 1_000) yield* Effect.sleep(1)
+    expect(yield* outcomeOf(operatorAt(a).resume(x))).toBe("Conflict")
+    yield* a.kill
+    expect(yield* keys("dead_letters")).toHaveLength(1)
+    const b = yield* host("b", [Shop])
+    expect(yield* Effect.delay(b.run(notes(Shop, "x")), 8_000)).toEqual([])
+    expect(yield* keys("dead_letters")).toEqual([])
+    yield* b.stop
+    const c = yield* host("c", [Shop])
+    yield* c.run(call(Shop, "x", "fill"))
+    const next = (after) =>
+      c.run(
+        outcomeOf(
+          Effect.flatMap(DurableActor.ref(Shop, "x"), (ref) => Stream.runHead(DurableActor.events(ref, { after })))
+        )
+      )
+    expect([yield* next(3), yield* next(1_000)]).toEqual([
+      "EventsLost",
+      Option.some({ number: 1_001, event: "event 0" })
+    ])
+  })
 
   story("gives a way forward for a paused actor whose job has ended", function*({ host, keys }) {
     const Shop = puppet("Shop", { run: (self) => self.run(work("slow")), slow: () => Effect.as(Effect.sleep(500), "") })

@@ -28,6 +28,8 @@ const plainOf = ({ fields, head, parts, shape }: Tree): unknown => {
         ...shape.fields.map(({ name }, i) => [name, fields[i] && plainOf(fields[i])]),
         ...pairsOf(values).map(([key, value]) => [String(key), value])
       ])
+    case "number":
+      return new Reader(head).number() + 0 // JSON has no negative zero
     default:
       return leafOf(new Reader(head), { shape })
   }

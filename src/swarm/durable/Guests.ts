@@ -69,6 +69,7 @@ export class Guests {
       const row = this.store.rowsOf(table).find(([key, value]) => `${key}${Buffer.from(value)}`.includes("guest-"))
       if (row !== undefined) return `${table} has the row ${row[0]}`
     }
-    return undefined
+    const left = this.store.keysOf("actors").filter((key) => key.startsWith("%p/")).length
+    return left > this.purged.size ? `${this.purged.size} purges have left ${left} numbers of events` : undefined
   }
 }

@@ -20,7 +20,7 @@ import { invariant, textOf } from "../errors.js"
 import { Subscribers } from "../events/Subscribers.js"
 import type { History } from "../operations/History.js"
 import * as records from "../rows/records.js"
-import { reminderNames, timeOfReminder } from "../rows/rowKeys.js"
+import { purgedKey, reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
 import { tooEarly } from "../runtime/Membership.js"
@@ -216,13 +216,15 @@ export class Activation implements Actor, Runnable {
 
   /** Reads the row of the actor. */
   load(): void {
-    const { epoch: { env, partition }, key } = this
-    const onValue = (value: Uint8Array | undefined): void => {
+    const { epoch: { env, partition, pauses }, key } = this
+    const read = (key: string, onValue: (value: Uint8Array | undefined) => void): void =>
+      env.reads.get({ key: { table: "actors", partition, key }, reader: this, onValue })
+    const onRow = (value: Uint8Array | undefined): void => {
       this.stored = value
       this.become("Loaded")
     }
     this.predecessor = undefined
-    env.reads.get({ key: { table: "actors", partition, key }, reader: this, onValue })
+    read(key, (value) => value === undefined && pauses.hasPurges ? read(purgedKey(key), onRow) : onRow(value))
   }
 
   turn(): void {
@@ -251,7 +253,8 @@ export class Activation implements Actor, Runnable {
         this.become("Loading", () => `the wake of ${this.name}`)
         return reads.insist(epoch, schemas, () => this.status === "Loading" && this.become("Loaded"))
       }
-      this.steps.setRow(row, stored?.length ?? 0)
+      if (row.id === this.id) this.steps.setRow(row, stored?.length ?? 0)
+      else this.steps.setRow({ ...row, id: this.id }, 0) // what a purge has left
       this.hasRow = true
       if (!types.has(type.name)) throw new TypeError("its type is not in DurableActors.layer")
       this.steps.start()

@@ -147,6 +147,7 @@ export class Hosting implements ActorServices, Observer {
     this.startBuilds(this.partitions.get(number)!)
     reminders.pullBack()
     this.jobs.open(epoch, jobs)
+    this.operations.open(epoch)
     for (const [type, id] of singletons) this.wake(number, type, id)?.call()
   }
 

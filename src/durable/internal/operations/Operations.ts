@@ -8,16 +8,15 @@ import { readable } from "../rows/listings.js"
 import type * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
-import { type Delivery, removal } from "../runtime/Epoch.js"
+import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
 import { nameOf } from "../runtime/Waits.js"
+import { erase, type Eraser } from "./erase.js"
 import { maxPauses, pauseKey } from "./Pauses.js"
 import { activityOf, type Partition, type Sources, stepOf, stuckOf } from "./reports.js"
 import { listLength, revisionOf } from "./values.js"
 
-interface Host extends Sources {
+interface Host extends Sources, Eraser {
   readonly stops: Stops
-  wake(partition: number, type: string, id: string): Activation | undefined
-  stop(actor: Activation): void
 }
 
 interface Call extends Partition, records.BodyOf<"Operate"> {
@@ -47,7 +46,9 @@ export class Operations {
       stepSeconds: history.durations.snapshot(),
       busiest: history.busiest().slice(0, limit / 5),
       stuck: stuckOf(this.host).slice(0, limit),
-      paused: [...partitions.values()].flatMap(({ epoch }) => [...epoch.pauses.actors.values()]).slice(0, limit)
+      paused: [...partitions.values()].flatMap(({ epoch }) =>
+        Array.from(epoch.pauses.actors.values(), ({ id, type }) => ({ type, id }))
+      ).slice(0, limit)
     }
   }
 
@@ -96,25 +97,31 @@ export class Operations {
     answer(call, true)
   }
 
+  private obstacleToPause({ epoch: { partition, pauses }, key }: Call): string | undefined {
+    if (!pauses.has(key) && pauses.actors.size >= maxPauses) {
+      return `${maxPauses} actors of the partition ${partition} are paused; resume one`
+    }
+    return this.env.membership.upgrade() ? undefined : "a host of Synod 0.3.0 would ignore a pause; upgrade all hosts"
+  }
+
   private pause(call: Call): void {
     const { actors, delivery, epoch, key } = call
     if (epoch.pauses.has(key)) return answer(call, false)
-    if (epoch.pauses.actors.size >= maxPauses) {
-      return conflict(call, `${maxPauses} actors of the partition ${epoch.partition} are paused; resume one`)
-    }
-    if (!this.env.membership.upgrade()) {
-      return conflict(call, "a host of Synod 0.3.0 would ignore a pause; upgrade all hosts")
-    }
+    const obstacle = this.obstacleToPause(call)
+    if (obstacle !== undefined) return conflict(call, obstacle)
     epoch.step({ delivery, writes: [epoch.pauses.set(call, true)], onCommitted: () => this.note(call) })
     const actor = actors.get(key)
     for (const item of actor?.mailbox.extract(({ message }) => message !== undefined) ?? []) actor!.hold(item)
   }
 
   private resume(call: Call): void {
-    const { delivery, epoch, key, target } = call
+    const { delivery, epoch, key, name } = call
+    if (epoch.pauses.actors.get(key)?.isPurging === true) {
+      return conflict(call, `${name} is being purged, and resumes after that`)
+    }
     if (!epoch.pauses.has(key)) return answer(call, false)
     const onCommitted = (): void => {
-      if (target !== "purge") this.note(call)
+      this.note(call)
       this.host.jobs.resume(epoch)
     }
     epoch.step({ delivery, writes: [epoch.pauses.set(call, false)], onCommitted })
@@ -171,32 +178,26 @@ export class Operations {
     }))
   }
 
-  /** One round of a purge. The caller repeats it until the actor has no row. */
+  /** Begins a purge between two steps. From its commit on, each owner continues it. */
   private purge(call: Call): void {
     const { epoch, key, name } = call
-    const { history, jobs } = this.host
-    this.offer(call, (actor) => ({
+    const isBegun = () => epoch.pauses.actors.get(key)?.isPurging === true
+    this.offer(call, () => ({
       conflict: () =>
-        !actor.isPaused
-          ? `${name} was resumed during its purge; repeat the purge`
-          : epoch.owned?.backlog.has(key) === true
+        epoch.owned?.backlog.has(key) === true && !isBegun()
           ? `${name} has unfinished sends; wait for them, or discard them. ` +
             "Its sends to itself and the results of its jobs do not arrive while it is paused"
-          : undefined,
-      edit: (draft) => {
-        for (const job of jobs.countOf(key) === 0 ? [] : jobs.all(epoch)) {
-          if (job.actorKey === key) epoch.step({ writes: jobs.removalOf(job), onCommitted: jobs.cancel(job) })
-        }
-        // the numbers of its events begin again
-        actor.subscribers?.expire(Infinity)
-        actor.subscribers = undefined
-        draft.erase()
-      },
-      onEnd: (problem) => {
-        if (problem !== undefined) return
-        history.forget(key)
-        if (actor.canSleep) this.host.stop(actor)
+          : this.obstacleToPause(call),
+      edit: () => {
+        if (isBegun()) return
+        epoch.step({ writes: [epoch.pauses.set(call, true, true)] })
+        erase(this.host, epoch, call)
       }
     }))
+  }
+
+  /** Continues the purges that earlier owners have begun. */
+  open(epoch: Epoch): void {
+    for (const actor of epoch.pauses.actors.values()) if (actor.isPurging) erase(this.host, epoch, actor)
   }
 }

@@ -6,6 +6,8 @@ import { actorKey } from "../rows/rowKeys.js"
 /** A restore can write this row. It holds all jobs and reminders of its partition. */
 export const pauseKey = "~paused"
 
+export const purgesKey = "~purged"
+
 export const pauseKeyOf = (actorKey: string): string => `${pauseKey}/${actorKey}`
 
 /** Maximum number of paused actors in a partition. */
@@ -18,11 +20,14 @@ export interface Address {
 
 export class Pauses {
   holdsAll: boolean
-  readonly actors = new Map<string, Address>()
+  readonly actors = new Map<string, Address & { readonly isPurging: boolean }>()
+  /** Whether a new actor must look for the numbers of a purged one. */
+  hasPurges: boolean
 
   constructor(notes: ReadonlyMap<string, Uint8Array>) {
     const prefix = pauseKeyOf("")
     this.holdsAll = notes.has(pauseKey)
+    this.hasPurges = notes.has(purgesKey)
     for (const [key, value] of notes) {
       if (key.startsWith(prefix)) this.actors.set(key.slice(prefix.length), pauseRow.decode(value))
     }
@@ -37,10 +42,14 @@ export class Pauses {
   }
 
   /** Returns the write that makes the change durable. */
-  set({ id, type }: Address, isPaused: boolean): Write<Uint8Array> {
+  set({ id, type }: Address, isPaused: boolean, isPurging = false): Write<Uint8Array> {
     const key = actorKey(type, id)
-    if (isPaused) this.actors.set(key, { type, id })
+    if (isPaused) this.actors.set(key, { type, id, isPurging })
     else this.actors.delete(key)
-    return { table: "counters", key: pauseKeyOf(key), value: isPaused ? pauseRow.encode({ type, id }) : undefined }
+    return {
+      table: "counters",
+      key: pauseKeyOf(key),
+      value: isPaused ? pauseRow.encode({ type, id, isPurging }) : undefined
+    }
   }
 }

@@ -19,7 +19,7 @@ import { listLength, presentJson, revisionOf, storedJson, typeNamed } from "./va
 /** Sends, jobs and dead letters are not ordered by their actors. A description looks at this many of each. */
 const maxSearchedRows = 50_000
 
-export const rangeOf = (table: Table, partition: number, prefix = "", limit = 256): Range => ({
+const rangeOf = (table: Table, partition: number, prefix = "", limit = 256): Range => ({
   table,
   partition,
   after: prefix,
@@ -146,6 +146,7 @@ export const describe = (node: Node, { id, type: name }: Address) =>
       activity: report,
       problems: [
         problem,
+        pause && records.pauseRow.decode(pause).isPurging && "its purge has not ended",
         value && !row && "its row is damaged, or a later version of Synod has written it",
         state?.problem && `${store.node} cannot read its state: ${state.problem}`
       ].filter((one) => typeof one === "string"),

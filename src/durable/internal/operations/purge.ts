@@ -1,44 +1,25 @@
-/** Erases an actor. It stays paused meanwhile, so no message meets a part of it, also if the purge must be repeated. */
+/** Asks the owner of an actor for its purge, and waits for the end. The purge does not need this caller. */
 import * as Effect from "effect/Effect"
-import { removeDeadLetter } from "../calls/inspection.js"
-import { discard } from "../deploys/operations.js"
+import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Node } from "../node.js"
-import { readable } from "../rows/listings.js"
-import { deadLetterRow } from "../rows/records.js"
-import { actorKey, keptKey, partitionOf } from "../rows/rowKeys.js"
-import type { Page, Range } from "../stores/types.js"
-import { rangeOf } from "./describe.js"
+import { pauseRow } from "../rows/records.js"
+import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import { change } from "./owners.js"
-import { rowOf } from "./pages.js"
-import type { Address } from "./Pauses.js"
+import { type Address, pauseKeyOf } from "./Pauses.js"
 
-const forEachRow = <E>({ env }: Node, range: Range, f: (key: string, value: Uint8Array) => Effect.Effect<unknown, E>) =>
-  Effect.gen(function*() {
-    for (let after: string | undefined = range.after; after !== undefined;) {
-      const { hasMore, rows }: Page = (yield* env.store.scan([{ ...range, after }]))[0]!
-      yield* Effect.forEach(rows, (row) => f(...row), { concurrency: 16, discard: true })
-      after = hasMore ? rows.at(-1)![0] : undefined
-    }
-  })
+const pollMillis = 50
 
 export const purge = (node: Node, { id, type }: Address, by: string) =>
   Effect.gen(function*() {
+    const { settings, store, tasks } = node.env
     const key = actorKey(type, id)
-    const partition = partitionOf(key, node.env.store.partitions)
-    const round = change(node, { action: "purge", type, id, by })
-    const resume = change(node, { action: "resume", type, id, by, target: "purge" })
-    const wasRunning = yield* change(node, { action: "pause", type, id, by })
-    yield* Effect.tapError(round, ({ _tag }) => wasRunning && _tag !== "OutcomeUnknown" ? resume : Effect.void)
-    while ((yield* rowOf(node.env, { type, id })) !== undefined) yield* round
-    yield* forEachRow(node, rangeOf("actors", partition, keptKey(key, "")), (row) =>
-      discard(node, `state/${partition}/${row}`))
-    yield* forEachRow(node, rangeOf("dead_letters", partition), (row, value) =>
-      readable(() =>
-          deadLetterRow.decode(value)
-        ).some((one) =>
-          one.type === type && one.id === id
-        )
-        ? removeDeadLetter(node, `${partition}/${row}`, false)
-        : Effect.void)
-    yield* resume
+    const read = store.get([{ table: "counters", partition: partitionOf(key, store.partitions), key: pauseKeyOf(key) }])
+    yield* change(node, { action: "purge", type, id, by })
+    for (const deadline = tasks.now() + settings.timeout; tasks.now() < deadline;) {
+      const [value] = yield* Effect.zipRight(store.coordinate([], []), read)
+      if (value === undefined || !pauseRow.decode(value).isPurging) return
+      yield* tasks.isOnTestClock ? tasks.nextTurn : Durations.sleep(pollMillis)
+    }
+    return yield* new OutcomeUnknown({ reason: "Deadline" })
   })

@@ -407,9 +407,9 @@ export type Served = typeof Served.Type
 export const servedRow = layoutOf(Served, 2)
 
 /** A row `~paused/type/id` of `counters`. */
-export const pauseRow = layoutOf(Struct(actor), 2)
+export const pauseRow = layoutOf(Struct({ ...actor, isPurging: Flag }), 2)
 
-/** A row `~discard/session/number` or `~paused` of `counters`. */
+/** A row `~discard/session/number`, `~paused` or `~purged` of `counters`. */
 export const markRow = layoutOf(Struct({}), 2)
 
 /** A row `~migration/type` of `counters`: the conversion for a `request` continues in a `table`, `after` a key. */

@@ -69,3 +69,6 @@ export const generationPrefix = (generation: string): string => `%r/${generation
 export const reminderNames = ""
 
 export const entryKey = (entry: string, id: string): string => `${entry}/${part(id)}`
+
+/** The row of `actors` in which a purged actor leaves the numbers of its events, so that they never repeat. */
+export const purgedKey = (actorKey: string): string => `%p/${hashed(actorKey)}`

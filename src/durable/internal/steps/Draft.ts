@@ -11,7 +11,7 @@ import { type Derived, isSameDerived } from "../indexes/derived.js"
 import { ReminderChanges } from "../reminders/ReminderChanges.js"
 import { scheduleOf } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
-import { entryKey, eventKey, hashed, keptKey, part, timeOfReminder } from "../rows/rowKeys.js"
+import { entryKey, eventKey, hashed, keptKey, part, purgedKey, timeOfReminder } from "../rows/rowKeys.js"
 import { assertListed } from "../runtime/Environment.js"
 import { removal, type Row, type Send, sizeOf } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
@@ -159,12 +159,21 @@ export class Draft {
     this.reminders.cancelAll(first?.[0])
   }
 
-  /** Removes some events. If none is left, it deletes the actor with the numbers of its events. */
+  /** Removes some events. If none is left, it deletes the actor, and keeps only their numbers. */
   erase(): void {
     this.purge(this.row.lastEvent)
     if (this.row.firstEvent <= this.row.lastEvent) return
     this.isDeleted = this.isErased = true
-    this.row = { ...this.row, firstEvent: 1, lastEvent: 0, eventOffsets: undefined }
+    const { eventOffsets, firstEvent, lastEvent } = this.row = { ...this.row }
+    const value = records.actorRow.encode({
+      id: "",
+      state: undefined,
+      reminders: [],
+      firstEvent,
+      lastEvent,
+      eventOffsets
+    })
+    if (lastEvent > 0) this.replace(purgedKey(this.subject.key), value, 0)
     this.reminders.cancelAll(undefined)
   }
 
@@ -291,7 +300,7 @@ export class Draft {
     if (this.row === this.before) return
     const isEmpty = state === undefined && this.row.lastEvent === 0 && this.row.reminders.length === 0 &&
       this.row.collections === undefined
-    const value = isEmpty ? undefined : records.actorRow.encode(this.row)
+    const value = isEmpty || this.isErased ? undefined : records.actorRow.encode(this.row)
     this.rowBytes = value?.length ?? 0
     this.rows.push({ table: "actors", key, value })
   }

@@ -1,6 +1,7 @@
 /** The laws of an idle cluster: the store returns to the size of its states, and the nodes forget their work. */
 import * as Effect from "effect/Effect"
 import { DurableActors } from "../../../durable/DurableActors.js"
+import { purgesKey } from "../../../durable/internal/operations/Pauses.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
 import { isAskOfJob, isDeletion, type Operation } from "../Script.js"
 import type { Stage } from "../Setting.js"
@@ -58,6 +59,7 @@ export const excess = (
   if (stored < kept) return `events has ${stored} rows, and must keep ${kept}`
   for (const table of [...ownedTables, "members"] as const) {
     const rows = store.keysOf(table).filter((key) => !(stage.allows("collections") && shelfRows.test(key)))
+      .filter((key) => !key.startsWith("%p/") && key !== purgesKey) // `Guests` counts what purges leave
     const most = (needed[table] ?? 0) + (abuse[table] ?? 0)
     if (rows.length > most) return `${table} has ${rows.length} rows, and needs ${most}: ${rows.slice(0, 5).join(", ")}`
   }

@@ -102,11 +102,10 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       const [row] = yield* run(statements.coordinate, waitMillis, ...columnsOf(rows), ...claimed)
       const view = viewOf(row)
       const found = identityIn(view)
-      // an import or an accepted loss has begun another history
-      const isNew = expected === undefined || found > expected
-      const isLost = !isNew && (found < expected || view.partitions.some((one, i) => lacks(one, before[i])))
+      // another identity is another store, which has lost nothing. A node that has served stops when it sees one
+      const isLost = found === expected && view.partitions.some((one, i) => lacks(one, before[i]))
       if (isLost && !view.partitions.every(({ owner }) => isImporter(owner))) return yield* seal(view, before)
-      if (isLost || found > (identity ?? -1)) [identity, seen] = [found, []]
+      if (isLost || found < (expected ?? 0) || found > (identity ?? -1)) [identity, seen] = [found, []]
       for (const [partition, { epoch, owner }] of found === identity ? view.partitions.entries() : []) {
         if (owner === rolledBack) continue // the newer data may come back
         if (epoch > (seen[partition]?.epoch ?? -1)) seen[partition] = { epoch, owner: printable(owner), sequence: 0 }
