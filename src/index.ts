@@ -123,14 +123,10 @@ export * as SnapshotProtocol from "./protocols/snapshot/Snapshot.js"
 export * as TerminationProtocol from "./protocols/termination/index.js"
 /** @since 0.1.0 */
 export * as TwoPhaseCommitProtocol from "./protocols/two-phase-commit/index.js"
-/** @since 0.4.0 */
-export * as ActorAdmin from "./durable/ActorAdmin.js"
 /** @since 0.3.0 */
 export * as ActorArchive from "./durable/ActorArchive.js"
 /** @since 0.4.0 */
 export * as ActorChange from "./durable/ActorChange.js"
-/** @since 0.4.0 */
-export * as ActorNode from "./durable/ActorNode.js"
 /** @since 0.3.0 */
 export * as ActorStore from "./durable/ActorStore.js"
 /** @since 0.1.0 */
