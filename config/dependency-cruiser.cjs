@@ -128,7 +128,7 @@ const shared = {
   ],
   "durable/internal/actor-node/simulated": ["lab/testing/"],
   "durable/internal/(actor-node/(?!simulated)|stores/archive/)": ["swarm/", "cli/internal/actors/"],
- "durable/internal/(?!actor-node/|stores/archive/)": ["swarm/", "lab/testing/internal/Globals"],
+  "durable/internal/(?!actor-node/|stores/archive/)": ["swarm/", "lab/testing/internal/Globals"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],

@@ -118,8 +118,8 @@ const inFolder = (
     if (store._tag === "Raft") return opened
     // Raft accepts the first list of a node that began alone, and any list of one that has joined
     const { members } = yield* replicasOf(opened)!.status
-const isAlone = members.every(({ node, role }) => node === id || role === "learner")
-return isAlone ? opened : yield* ofCluster(members.map(({ node }) => node))
+    const isAlone = members.every(({ node, role }) => node === id || role === "learner")
+    return isAlone ? opened : yield* ofCluster(members.map(({ node }) => node))
   })
 
 const ofAnother = (folder: string, error: StorageForeign): InvalidSettings | StorageForeign => {
