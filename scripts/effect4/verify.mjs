@@ -69,7 +69,7 @@ const quick = {
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
   "lab/testing": "ActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
-  "operations": "Api.live",
+  "operations": "Api.live Stuck",
   "node": "ProtocolNode SlowClose"
 }
 

@@ -206,7 +206,11 @@ export class Clients {
     if (message instanceof Job) {
       return Math.min(operation.work!.failures, history.attempts.get(operation) ?? 0) >= maxJobAttempts
     }
-    const crashes = history.executionsOf(operation).filter(({ hasFailed }) => hasFailed).length
+    // an earlier attempt may have timed out before it came to its crash
+    const crashes =
+      history.executionsOf(operation).filter(({ hasFailed, startedAt }, i, all) =>
+        hasFailed || (waits && (all[i + 1]?.startedAt ?? startedAt) - startedAt >= stepTimeout)
+      ).length
     return message instanceof Execute && crashes >= (operation.mishap?.kind === "failure" ? 1 : attempts)
   }
 }
