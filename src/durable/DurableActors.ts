@@ -166,10 +166,7 @@ export const resend = (key: string): Effect.Effect<boolean, Refused | OutcomeUnk
  * @category inspection
  */
 export const discard = (key: string): Effect.Effect<boolean, Refused | OutcomeUnknown, DurableActors> =>
-  Effect.flatMap(
-    DurableActors,
-    (node) => deploys.isKeyOfDeploy(key) ? deploys.discard(node, key) : inspection.removeDeadLetter(node, key, false)
-  )
+  Effect.flatMap(DurableActors, (node) => deploys.discard(node, key))
 
 const listed = ({ env }: Node, { declared }: Type<never>): ActorType => {
   const type = typeOf(declared)

@@ -73,7 +73,7 @@ const printPages = <A>(
       count += page.items.length
       cursor = page.cursor ?? undefined
     } while (cursor !== undefined && count < most)
-    if (count === 0 && !given.json) Output.printNote("There are none.")
+    if (count === 0 && !given.json) Output.printNote("The list is empty.")
     yield* noteRest
   })
 

@@ -7,6 +7,7 @@ import { isUndeclared } from "../../../codec/translation/edits.js"
 import { nodeOf, sessionOf } from "../../../protocols/durable-actors/Types.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
+import { removeDeadLetter } from "../calls/inspection.js"
 import { Refused } from "../errors.js"
 import type { Node } from "../node.js"
 import { messageIn, readable, rowsOf, storedMessages, tableOf } from "../rows/listings.js"
@@ -127,8 +128,12 @@ const keyPattern = /^(send|job|reminder|state)\/(\d{1,9})\/([ -~]{1,1024})$/
 
 export const isKeyOfDeploy = (name: string): boolean => keyPattern.test(name)
 
+/** Removes whatever a key names. */
+export const discard = (node: Node, key: string): Effect.Effect<boolean, Refused | OutcomeUnknown> =>
+  isKeyOfDeploy(key) ? discardStored(node, key) : removeDeadLetter(node, key, false)
+
 /** Removes a waiting message or a kept state at the owner of its actor. */
-export const discard = ({ caller, env }: Node, name: string): Effect.Effect<boolean, Refused | OutcomeUnknown> =>
+const discardStored = ({ caller, env }: Node, name: string): Effect.Effect<boolean, Refused | OutcomeUnknown> =>
   Effect.gen(function*() {
     const { settings, store, tasks } = env
     const [, word, digits, key] = keyPattern.exec(name)!

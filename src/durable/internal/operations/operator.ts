@@ -116,7 +116,7 @@ export const operatorOf = (node: Node, by: string) => {
     discard: ({ key }: { readonly key: string }) =>
       logged(
         `discard ${JSON.stringify(key.slice(0, 200))}`,
-        isKeyOfDeploy(key) ? discard(node, key) : removeDeadLetter(node, key, false)
+        discard(node, key)
       ),
     retry: ({ key }: { readonly key: string }) => logged(`retry ${JSON.stringify(key.slice(0, 200))}`, retry(node, key))
   }
