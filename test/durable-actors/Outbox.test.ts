@@ -3,6 +3,7 @@ import { ActorStore, DurableActors } from "synod"
 import { it, Nodes } from "synod/testing"
 import { describe, expect } from "vitest"
 import { Account, ask, Balance, database, remote } from "./bank.js"
+import { call, message, notes, puppet, range, story } from "./stage.js"
 import { all, Do, Read, worker } from "./worker.js"
 
 /** A host whose accounts cannot wake while a latch is closed, so sends to them stay unfinished. */
@@ -82,4 +83,16 @@ describe("a call from an actor stays behind its earlier sends", () => {
       expect(yield* node.run(ask(Worker, "x", new Read()))).toEqual(["Unreachable"])
     })
   )
+})
+
+story("sends that found a mailbox full follow each other without a further wait", function*({ host }) {
+  const latch = yield* Effect.makeLatch()
+  const texts = range(40).map(String)
+  const Shop = puppet("Shop", {
+    wait: () => latch.await,
+    flood: (self) => ["wait", ...texts.map((n) => `note ${n}`)].forEach((words) => self.send(Shop, "y", message(words)))
+  })
+  const a = yield* host("a", [Shop], { mailboxCapacity: 1 })
+  yield* Effect.all([a.run(call(Shop, "x", "flood")), Effect.sleep(10_000), latch.open, Effect.sleep(5_000)])
+  expect(yield* a.run(notes(Shop, "y"))).toEqual(texts)
 })

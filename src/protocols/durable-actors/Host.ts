@@ -110,6 +110,7 @@ const answered = <V>(config: Config<V>, state: State<V>, answer: Answer<V>, out:
   const { partition, sequence } = answer
   const next = Lanes.remove(state, lane, sequence)
   if (lane.source >= 0) {
+    if (sequence === lane.floor) Lanes.catchUp(config, next, lane, out)
     out.emit({ _tag: "Delivered", partition: lane.source, call })
     return withOwned(next, Owner.delivered(next.owned[lane.source]!, { partition, sequence, call }))
   }

@@ -88,6 +88,22 @@ export const remove = <V>(state: State<V>, lane: Lane<V>, sequence: number): Sta
   return withLane(state, { session, source, partition, calls, floor, next, told, overdue, wait, delay })
 }
 
+/**
+ * Call it when the first send of a lane has been answered. If the lane is far behind, the owner has probably declined the next
+ * one, and now has room. So that one does not wait for the next repetition.
+ */
+export const catchUp = <V>(
+  config: Config<V>,
+  state: State<V>,
+  { delay, partition, session }: Lane<V>,
+  out: Out<V>
+): void => {
+  if (delay <= 2 * config.minResendTicks) return
+  const lane = laneOf(state, session, partition)!
+  const call = lane.calls.get(String(lane.floor))
+  if (call !== undefined) transmit(state, lane, lane.floor, call, true, out)
+}
+
 /** Returns the lane and the call that wait for this answer. */
 export const awaiting = <V>(state: State<V>, answer: Answer<V>): readonly [Lane<V>, Pending<V>] | undefined => {
   const lane = laneOf(state, answer.session, answer.partition)
