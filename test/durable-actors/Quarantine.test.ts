@@ -80,6 +80,15 @@ story("the log names a suspect before it is quarantined", function*(stage) {
   expect(first).toMatch(/the job Work of Shop "bad" was running when its host was lost, and now runs alone/)
 })
 
+story("a suspect still runs alone if the host that took it over has handed it on", function*(stage) {
+  const { Shop, a } = yield* begin(stage, { handoverTimeout: 1 })
+  yield* a.run(together(range(30), (n) => call(Shop, `${n}`, "job hang")))
+  yield* Effect.all([a.restart(), Effect.sleep(1_800), a.restart(), Effect.sleep(1_500), a.stop])
+  const before = stage.logged(/runs alone/).length
+  yield* Effect.all([a.restart(), Effect.sleep(500)])
+  expect(stage.logged(/runs alone/).length).toBeGreaterThan(before)
+})
+
 describe("an innocent message", () => {
   story("does not run alone after one loss and a handover", function*(stage) {
     const { Shop, a } = yield* begin(stage, { handoverTimeout: 1 })

@@ -57,8 +57,9 @@ export class Quarantine {
     const suspects = new Map<string, Suspect>()
     for (const [key, value] of epoch.inheritance.notes) {
       if (!key.startsWith(prefix)) continue
-      const counts = suspectRow.decode(value)
-      const isMarkedOnly = !epoch.inheritance.isUnclean && counts.losses === 0
+      const { trustedUntil, ...counts } = suspectRow.decode(value)
+      // the host that took over from a lost one may have handed the partition on, so a clean handover proves nothing
+      const isMarkedOnly = !epoch.inheritance.isUnclean && epoch.epoch <= trustedUntil
       suspects.set(key, { epoch, key, status: isMarkedOnly ? "new" : "inherited", ...counts, ticket: 0 })
     }
     this.suspects.set(epoch, suspects)
@@ -112,10 +113,11 @@ export class Quarantine {
   private mark(
     epoch: Epoch,
     key: string,
-    counts: Pick<Suspect, "losses" | "timeouts">,
+    counts: Pick<Suspect, "losses" | "timeouts"> & { readonly trustedUntil?: number },
     onCommitted?: () => void
   ): number {
-    return epoch.step({ writes: [{ table: "counters", key, value: suspectRow.encode(counts) }], onCommitted })
+    const value = suspectRow.encode({ trustedUntil: 0, ...counts })
+    return epoch.step({ writes: [{ table: "counters", key, value }], onCommitted })
   }
 
   /** Says whether a message may begin. After `wait` it calls `proceed`, and the message asks again. */
@@ -196,10 +198,18 @@ export class Quarantine {
     })
   }
 
-  /** A handover is no loss. */
+  /** A handover is no loss. It takes two epochs if no host is there. A handover, a loss and another handover take three. */
   drain(epoch: Epoch): void {
-    const suspect = this.alone?.suspect
-    if (suspect?.epoch !== epoch || suspect.status === "cleared") return
-    this.mark(epoch, suspect.key, { losses: suspect.losses, timeouts: suspect.timeouts })
+    for (const suspect of this.suspects.get(epoch)!.values()) {
+      const { key, losses, status, timeouts } = suspect
+      if (suspect === this.alone?.suspect) this.mark(epoch, key, { losses, timeouts })
+      else if (status === "new" || status === "admitted") {
+        this.mark(epoch, key, {
+          losses: 0,
+          timeouts: timeouts + (status === "new" ? 0 : 1),
+          trustedUntil: epoch.epoch + 2
+        })
+      }
+    }
   }
 }

@@ -336,7 +336,15 @@ export const clockRow = layoutOf(Struct({ age: Num, time: Num }), 2)
  * A row `~suspect/name` of `counters`: a stored message has begun after an unclean takeover. `losses` counts the hosts
  * that were lost while it ran alone, and `timeouts` how often it has outlasted its time alone.
  */
-export const suspectRow = layoutOf(Struct({ losses: Num, timeouts: Num }), 2)
+export const suspectRow = layoutOf(
+  Struct({
+    losses: Num,
+    timeouts: Num,
+    /** After a handover without a suspicion, the last epoch that may follow it without a loss. Otherwise 0. */
+    trustedUntil: Num
+  }),
+  2
+)
 
 /** A row `~failures/key` of `counters`: the failed attempts of a job, the ages of the partition at the first and the last, and its delay. */
 const Failures = Struct({ count: Num, firstAt: Num, lastAt: Num, delay: Num })
