@@ -1,6 +1,5 @@
 /**
- * An actor that is awake. In each turn it gives one message to its `Steps`, without waiting for their commits. It decides
- * what becomes of a message that has no step: it is tried again, declined, or becomes a dead letter.
+ * An actor that is awake. In each turn it gives one message to its `Steps`, without waiting for their commits.
  *
  * ```
  * Loading -> Loaded -> Idle <-> Running    a handler has returned an Effect, or its step reads rows
@@ -11,7 +10,6 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
-import { Restarts } from "../../../actor/internal/Restarts.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Durations from "../../../time/Durations.js"
 import { runIdOf } from "../calls/Origin.js"
@@ -23,7 +21,6 @@ import * as records from "../rows/records.js"
 import { purgedKey, reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
-import { tooEarly } from "../runtime/Membership.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -33,16 +30,9 @@ import type { Subject } from "../steps/Subject.js"
 import { isAbandoned, runWithin, type Timeout } from "../steps/timeouts.js"
 import type { Code } from "../types.js"
 import { Mailbox } from "./Mailbox.js"
-import {
-  callIdOf,
-  deliveryOf,
-  identityOf,
-  isAsk,
-  type MailboxItem,
-  type ReminderItem,
-  type TaskItem
-} from "./MailboxItem.js"
+import { callIdOf, deliveryOf, identityOf, type MailboxItem, type ReminderItem, type TaskItem } from "./MailboxItem.js"
 import { type Quarantine, quarantined } from "./Quarantine.js"
+import { giveUp, settle } from "./settlement.js"
 
 type Status = "Loading" | "Loaded" | "Idle" | "Running" | "Waiting" | "Stopped"
 
@@ -63,14 +53,10 @@ export interface ActorServices extends StepServices {
   readonly backlogged: Set<Activation>
 }
 
-/** A send becomes a dead letter if its actor has found its own outbox full for this long. That ends a deadlock. */
-const outboxPatienceMillis = 60_000
 const wakeRetryMillis = 5_000
 const markedAtOnce = 32
 /** The names of this many waiting reminders are read together, if the cache has room for them. */
 const namesAtOnce = 255
-/** A repeated reminder that was quarantined leaves out its times for this long. */
-const quarantineMillis = 86_400_000
 /** A handler that holds the event loop for longer is logged. */
 const blockingMillis = 1_000
 /** Operators see an actor as stuck after this time in one step. */
@@ -98,7 +84,7 @@ export class Activation implements Actor, Runnable {
   /** Ends the wait of a stop for a handler. */
   private onLeftBehind: (() => void) | undefined = undefined
   status: Status = "Loading"
-  private readonly steps: Steps
+  readonly steps: Steps
   /** The stored row while the status is `Loaded`, and the polls that have come before it. */
   private stored: Uint8Array | undefined = undefined
   private earlyPolls: Array<readonly [Delivery, number | undefined]> | undefined = undefined
@@ -366,7 +352,7 @@ export class Activation implements Actor, Runnable {
   }
 
   /** Forgets an item that has its step or its refusal. */
-  private finish(item: MailboxItem): void {
+  finish(item: MailboxItem): void {
     this.mailbox.finish(item)
     this.services.quarantine.clear(item.suspect)
   }
@@ -412,7 +398,7 @@ export class Activation implements Actor, Runnable {
   private pass(item: MailboxItem): void {
     const detail = item._tag === "Task" ? item.conflict?.(this.steps.row) : undefined
     if (detail !== undefined) this.epoch.reply(deliveryOf(item)!, { _tag: "Conflict", detail })
-    else this.follow(item, this.steps.pass(item), (result) => this.settle(item, result))
+    else this.follow(item, this.steps.pass(item), (result) => settle(this, item, result))
   }
 
   private loadFor(item: TaskItem, load: NonNullable<TaskItem["load"]>): void {
@@ -441,7 +427,7 @@ export class Activation implements Actor, Runnable {
       const detail = `${subject} cannot run: ${quarantined}`
       epoch.env.tasks.log(detail)
       this.decline(item, "Unsupported", detail)
-    } else this.giveUp(item, quarantined)
+    } else giveUp(this, item, quarantined)
     return false
   }
 
@@ -530,14 +516,14 @@ export class Activation implements Actor, Runnable {
         this.record(item, result, beganAt, tasks.now())
         const cleanUp = result._tag === "Succeeded" ? undefined : resources?.discard(isLeft)
         if (result._tag === "Succeeded" && item._tag === "Wake") resources?.keepForWake()
-        if (cleanUp === undefined) return this.settle(item, result)
+        if (cleanUp === undefined) return settle(this, item, result)
         this.waitFor(
           item,
           (resume) => runWithin(epoch, cleanUp, this.timeoutOf(item), resume),
-          () => this.settle(item, result)
+          () => settle(this, item, result)
         )
       })
-    } else this.settle(item, begun)
+    } else settle(this, item, begun)
     const millis = tasks.now() - beganAt
     if (begun._tag !== "Running") this.record(item, begun, beganAt, beganAt + millis)
     if (millis >= Math.min(blockingMillis, settings.warnAfter)) {
@@ -562,7 +548,7 @@ export class Activation implements Actor, Runnable {
     } catch (error) {
       const detail = `${message.tag} for ${type.name} cannot be read at ${store.node}: ${textOf(error)}`
       tasks.warn(`message ${type.name} ${message.tag}`, detail)
-      if (item._tag !== "Call" && unknown.isLost(type, message)) this.giveUp(item, detail)
+      if (item._tag !== "Call" && unknown.isLost(type, message)) giveUp(this, item, detail)
       else {
         const isGone = hasRemoved(type.manifest, message.tag) && !releases.canRead(type, "message", message)
         this.decline(item, format === undefined || isGone ? "Unsupported" : "Unknown", detail)
@@ -571,98 +557,25 @@ export class Activation implements Actor, Runnable {
     }
   }
 
-  private settle(item: MailboxItem, result: Result): void {
-    switch (result._tag) {
-      case "Succeeded":
-      case "Failed":
-        return this.finish(item)
-      case "StoreFull":
-        if (item._tag === "Send") this.epoch.env.capacity.noteSend(callIdOf(item.delivery.call), result.bytes)
-        return item._tag === "Wake" ? this.giveUp(item, fullDetail) : this.decline(item, "Full", fullDetail)
-      case "TooEarly":
-        this.epoch.env.tasks.warn("too early", tooEarly)
-        return item._tag === "Wake" ? this.giveUp(item, tooEarly) : this.decline(item, "Unknown", tooEarly)
-      case "Stalled": {
-        const detail = `the store has not given ${this.name} its rows in time (stepTimeout)`
-        this.epoch.env.tasks.warn("stalled", detail)
-        return item._tag === "Wake" ? this.giveUp(item, detail) : this.decline(item, "Overloaded", detail)
-      }
-      case "OutboxFull":
-        return this.postpone(item, result)
-      case "Unheard":
-        return this.giveUp(item, result.detail)
-      case "Crashed":
-        return this.crash(item, result.cause)
-    }
+  /** Lets `onWake` run again after a while. */
+  retryWake(item: MailboxItem): void {
+    this.wakeTimer = this.epoch.run(Durations.sleep(wakeRetryMillis), () => {
+      if (this.status === "Stopped") return
+      this.mailbox.retry(item)
+      this.epoch.env.scheduler.add(this)
+    })
   }
 
-  /** The message waits with its sender or in the store, because those behind it may be the ones that make room. */
-  private postpone(item: MailboxItem, { detail, isOwn }: Result & { readonly _tag: "OutboxFull" }): void {
-    const { epoch: { env: { tasks } }, steps } = this
-    tasks.warn(`outbox ${this.type.name}`, `${item.message?.tag} for ${this.name} finds no room: ${detail}`)
-    if (item._tag === "Wake") return this.giveUp(item, detail)
-    if (
-      item._tag !== "Send" || !isOwn || tasks.now() - (steps.outboxFullSince ??= tasks.now()) < outboxPatienceMillis
-    ) {
-      return this.decline(item, "OutboxFull", detail)
-    }
-    steps.outboxFullSince = undefined
-    this.giveUp(item, detail)
-  }
-
-  /** An asker gets the crash as its answer. Any other message is tried again as the supervision says. */
-  private crash(item: MailboxItem, cause: Cause.Cause<unknown>): void {
-    const { epoch, type: { supervision } } = this
-    const { counters, tasks } = epoch.env
-    const tag = item.message?.tag ?? "a task"
-    counters.crashes++
-    if (item.isInterrupted !== true) tasks.crashed(this.key, `${tag} has crashed`, cause)
-    if (isAsk(item)) {
-      this.finish(item)
-      item.reservation?.release()
-      return epoch.answer(item.delivery, {
-        _tag: "Crashed",
-        detail: `${tag} for ${this.name} crashed: ${textOf(cause)}`
-      })
-    }
-    if (item.message === undefined) return this.decline(item, "Unsupported", textOf(cause))
-    if (item.isInterrupted === true) return this.giveUp(item, textOf(cause))
-    const crashes = item.crashes = (item.crashes ?? 0) + 1
-    const delay = Effect.suspend(() =>
-      crashes <= supervision.intensity && supervision.decide(cause) === "restart"
-        ? Effect.zipLeft((item.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
-        : Effect.succeed(false)
-    )
+  /** Waits for `delay`, which an operator can interrupt. The item is then the next if that says so. */
+  retryAfter(item: MailboxItem, delay: Effect.Effect<boolean>, otherwise: () => void): void {
     let isRetried = false
     this.waitFor(item, (resume) =>
-      epoch.run(delay, (exit) => {
+      this.epoch.run(delay, (exit) => {
         isRetried = exit._tag === "Success" && exit.value
         resume()
-      }), () => isRetried ? this.mailbox.retry(item) : this.giveUp(item, textOf(cause)))
+      }), () => isRetried ? this.mailbox.retry(item) : otherwise())
     const { fiber } = this
     if (fiber !== undefined) this.interrupt = () => interrupt(fiber)
-  }
-
-  /** Lets the mailbox continue. The message becomes a dead letter, except that of `onWake`, which returns later. */
-  private giveUp(item: MailboxItem, text: string): void {
-    const { epoch, type } = this
-    const { scheduler, tasks } = epoch.env
-    if (item._tag === "Wake") {
-      this.finish(item)
-      tasks.warn(`wake ${type.name}`, `onWake of ${this.name} is tried again: ${text}`)
-      this.wakeTimer = epoch.run(Durations.sleep(wakeRetryMillis), () => {
-        if (this.status === "Stopped") return
-        this.mailbox.retry(item)
-        scheduler.add(this)
-      })
-      return
-    }
-    const result = this.steps.deadLetter(item, text, text === quarantined ? quarantineMillis : 0)
-    if (result._tag === "Succeeded") return this.finish(item)
-    const detail = result._tag === "Crashed" ? textOf(result.cause) : fullDetail
-    tasks.warn(`dead letter ${type.name}`, `a dead letter of ${type.name} cannot be stored: ${detail}`)
-    if (text === quarantined) item.suspect = undefined // its mark must stay
-    this.decline(item, result._tag === "Crashed" ? "Overloaded" : "Full", detail)
   }
 
   /** Interrupts the handler, and closes the Scopes. Returns what is left to do for that. */
