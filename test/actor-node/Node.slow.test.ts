@@ -119,6 +119,26 @@ describe("the members", () => {
       seed
     ))
 
+  it.each(seeds)("complete each change that is repeated under faults, seed %i", (seed) =>
+    simulated(
+      Effect.gen(function*() {
+        const { a, b, c, cluster } = yield* three
+        const end = yield* traffic(a)
+        const d = yield* cluster.start("d", joining("a", "b", "c", "d"))
+        const faults = yield* Effect.fork(cluster.nemesis({ duration: "10 seconds" }))
+        const { addMember, removeMember, replaceMember } = ActorStore
+        for (const change of [replaceMember("c", "d"), addMember("c"), removeMember("d")]) {
+          const attempt = Effect.suspend(() => [a, b][cluster.choice.below(2, "node")]!.run(change))
+          yield* Effect.delay(soon(Effect.asVoid(attempt)), 1_000)
+        }
+        yield* Fiber.join(faults)
+        for (const node of [a, b, c]) yield* soon(node.run(rosterIs("a b c")))
+        yield* Effect.all([b.kill, d.kill])
+        yield* end
+      }),
+      seed
+    ))
+
   it("keep a running majority, unless a change is forced", () =>
     simulated(Effect.gen(function*() {
       const { a, b, c } = yield* three
@@ -266,6 +286,20 @@ describe("a full disk", () => {
       }),
       seed
     ))
+
+  it("fails a start with that cause, and loses nothing", () =>
+    simulated(Effect.gen(function*() {
+      const node = yield* (yield* Nodes.make()).start("a", nodeOf())
+      for (const [i, options] of [{ disk: "blank" } as const, {}].entries()) {
+        yield* node.stop
+        yield* node.setDiskFaults(full)
+        yield* node.restart(options)
+        expect((yield* Effect.flip(node.run(add()))).message).toContain("the disk is full")
+        yield* node.setDiskFaults({})
+        yield* node.restart()
+        expect(yield* node.run(add())).toBe(1 + i)
+      }
+    })))
 
   it("never lets a read go back", () =>
     simulated(Effect.gen(function*() {

@@ -1,4 +1,4 @@
-/** Restate and workerd, from the folder in SYNOD_PEERS. Both listen on loopback only, and keep their data on disk. */
+/** Restate and workerd, from the folder in BENCH_PEERS. Both listen on loopback only, and keep their data on disk. */
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { temporaryFolder } from "../../harness/Machine.js"
@@ -9,9 +9,9 @@ import { measured, pause, type Shape } from "./workload.js"
 
 export const hint =
   "npm install workerd @restatedev/restate-server @restatedev/restate-sdk in a folder, and name it in " +
-  "SYNOD_PEERS; the SDK needs Node.js 22, which SYNOD_PEERS_NODE can name"
+  "BENCH_PEERS; the SDK needs Node.js 22, which BENCH_PEERS_NODE can name"
 
-const modules = join(process.env["SYNOD_PEERS"] ?? ".", "node_modules")
+const modules = join(process.env["BENCH_PEERS"] ?? ".", "node_modules")
 
 /** Empty if the package is not installed. */
 export const peerVersion = (name: string): string => {
@@ -109,7 +109,7 @@ bind-address = "127.0.0.1:${admin}"
   )
   const stop = stopping(folder, [
     spawnLeashed("env", ["DO_NOT_TRACK=1", program, "--config-file", join(folder, "restate.toml")]),
-    spawnLeashed(process.env["SYNOD_PEERS_NODE"] ?? process.execPath, [join(folder, "service.mjs")])
+    spawnLeashed(process.env["BENCH_PEERS_NODE"] ?? process.execPath, [join(folder, "service.mjs")])
   ])
   const register = () =>
     fetch(`http://127.0.0.1:${admin}/deployments`, {

@@ -111,7 +111,8 @@ const checkEach = (given: Given): void => {
   for (const name of names.filter(has)) {
     const needed = prerequisites[name]
     if (needed.length === 0 || needed.some(has)) continue
-    given.refuse(`${given.name(name)} is set, but ${needed.map(given.name).join(" or ")} is missing`)
+    const [set, missing] = [given.name(name), needed.map(given.name).join(" or ")]
+    given.refuse(`${set} is set, but ${missing} is missing: add that, or remove ${set}`)
   }
   for (const both of conflicts) {
     if (both.every(has)) given.refuse(`${both.map(given.name).join(" and ")} exclude each other: remove one`)
