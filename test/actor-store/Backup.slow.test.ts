@@ -1,5 +1,5 @@
 import { Effect, Fiber, Layer, Schema, Stream } from "effect"
-import { Actor, ActorArchive, ActorStore, DurableActor, DurableActors, Raft } from "synod"
+import { Actor, ActorArchive, ActorNode, ActorStore, DurableActor, DurableActors, Raft } from "synod/durable"
 import * as DiskActorStore from "synod/durable/DiskActorStore"
 import { identityIn } from "synod/durable/internal/stores/lineage"
 import { Nodes } from "synod/testing"
@@ -115,6 +115,28 @@ describe("a backup", () => {
 })
 
 describe("a move", () => {
+  story("keeps the format of the store, and its conversions", function*() {
+    const status = Effect.zipRight(DurableActors.ready, DurableActors.migrationStatus(Account))
+    const [, , before, bytes] = yield* inMemory(hosting(
+      Effect.all([openAccounts, Stream.runDrain(DurableActors.migrate(Account)), status, backup({ seal: true })])
+    ))
+    expect(yield* restored(bytes, status)).toEqual({ ...before, isFinished: true })
+  })
+
+  story("is known at once to the node that begins or cancels it", function*(cluster) {
+    const program = Effect.gen(function*() {
+      yield* deposit("ann")
+      yield* Effect.delay(Stream.runDrain(ActorArchive.backupStream({ seal: true })), 5_250)
+      expect(yield* DurableActors.health).toMatchObject({ isReady: false, problems: [expect.stringMatching(/sealed/)] })
+      expect(yield* refusal(deposit("ann"))).toContain("sealed")
+      yield* ActorArchive.unseal
+      expect(yield* DurableActors.health).toMatchObject({ isReady: true })
+      expect(yield* balance("ann")).toBe(1)
+    })
+    yield* inMemory(hosting(program))
+    yield* (yield* cluster.start("a", ActorNode.layer([Account], { partitions: 4, timeout: 2_000 }))).run(program)
+  })
+
   story("has the last answered step, can be repeated, and keeps its source until it is cancelled", function*(cluster) {
     const store = yield* cluster.start("store", database())
     expect(yield* refusal(store.run(backup({ seal: true })))).toContain("no node has used")
@@ -144,6 +166,64 @@ describe("a move", () => {
     yield* a.run(expectAllMoney)
     expect(yield* a.run(balance("last"))).toBe(last)
   })
+})
+
+describe.each(seedsTo(1))("law: under faults (seed %i)", (seed) => {
+  const soon = (effect) => Nodes.eventually(effect, { within: "3 minutes", interval: 500 })
+  const always = (effect, millis) => Effect.forever(Effect.delay(Effect.ignore(effect), millis))
+
+  /** Three nodes, with transfers and counted deposits. `operate` runs again and again while the faults last. */
+  function* storm(cluster, operate) {
+    const layer = ActorNode.layer([Account], { peers: nodes, partitions: 4, timeout: 2_000 })
+    const all = yield* Effect.forEach(nodes, (node) => cluster.start(node, layer))
+    const anywhere = (effect) => Effect.suspend(() => all[cluster.choice.below(3, "node")].run(effect))
+    yield* Effect.delay(anywhere(openAccounts), 5_000)
+    for (const node of all) yield* node.run(backup()) // each replica has the accounts
+    const count = { answered: 0 }
+    const clients = yield* Effect.fork(Effect.all([
+      always(anywhere(traffic(600)), 100),
+      always(Effect.map(anywhere(deposit("last")), () => count.answered++), 200),
+      always(Effect.suspend(() => operate(anywhere, count)), 1_000)
+    ], { concurrency: "unbounded" }))
+    yield* Effect.raceFirst(cluster.nemesis({ duration: "10 seconds" }), Fiber.join(clients))
+    yield* Fiber.interrupt(clients)
+    return { all, anywhere, count }
+  }
+
+  story("a move has each answered step, and can be completed or cancelled afterwards", function*(cluster) {
+    const taken = []
+    let isCancelled = false
+    const move = (anywhere, count) =>
+      Effect.gen(function*() {
+        const bytes = yield* anywhere(backup({ seal: true }))
+        yield* Effect.sleep(500)
+        taken.push({ bytes, least: count.answered })
+      })
+    const { anywhere, count } = yield* storm(
+      cluster,
+      (anywhere, count) => (isCancelled = !isCancelled) ? anywhere(ActorArchive.unseal) : move(anywhere, count)
+    )
+    yield* soon(move(anywhere, count))
+    for (const { bytes, least } of taken) expect(yield* audit(bytes)).toBeGreaterThanOrEqual(least)
+    yield* soon(Effect.asVoid(anywhere(ActorArchive.unseal)))
+    expect(yield* soon(anywhere(Effect.zipRight(expectAllMoney, balance("last")))))
+      .toBe(yield* audit(taken.at(-1).bytes))
+  }, seed)
+
+  story("a stale backup is one moment, and of any two survivors one has each answered step", function*(cluster) {
+    const taken = []
+    const stale = backup({ stale: true }, 40)
+    const { all, count } = yield* storm(cluster, (anywhere) => Effect.map(anywhere(stale), (one) => taken.push(one)))
+    for (const node of all) yield* node.kill
+    for (const bytes of taken) yield* audit(bytes)
+    const found = []
+    for (const node of all) {
+      yield* node.restart()
+      found.push(yield* audit(yield* node.run(stale)))
+      yield* node.kill
+    }
+    expect(found.filter((last) => last < count.answered).length).toBeLessThan(2)
+  }, seed)
 })
 
 class Say extends Actor.Request("Say", { payload: { text: Schema.String }, success: Schema.Number }) {}

@@ -35,6 +35,7 @@ import { TimeOfDay } from "./runtime/TimeOfDay.js"
 import { Waits } from "./runtime/Waits.js"
 import { Formats } from "./schemas/Formats.js"
 import { equalLimitsOf, limitedBy, type Settings } from "./settings.js"
+import { attach } from "./stores/ownNode.js"
 import { ActorStore } from "./stores/types.js"
 
 /**
@@ -359,6 +360,11 @@ export const make = (
     })
     driver.endpoint = lineage.marking(endpoint)
     yield* Effect.addFinalizer(() => parts.stop(isHost))
+    yield* attach(store, () => {
+      if (!parts.isStarted || tasks.isStopped) return []
+      driver.request({ _tag: "Announce" })
+      return driver.state.routes
+    })
     env.ticker.start()
     parts.start(isHost)
     return node

@@ -7,12 +7,11 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { isIncomplete, isSeal, moved, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import type { Ownership, View } from "../../../../protocols/durable-actors/Rows.js"
-import { eventOffsetKey } from "../lineage.js"
 import type { ActorStoreService, SnapshotLevel } from "../types.js"
 import type { Failure, Source } from "./access.js"
 import { areEqual, claim, idle, incomplete, inUse, pagesOf, persistently, viewOf } from "./access.js"
 import { ActorArchiveError } from "./error.js"
-import { type Frame, makeEncoder, outlivedKey } from "./format.js"
+import { type Frame, isArchivedNote, makeEncoder, outlivedKey } from "./format.js"
 import { seal } from "./seal.js"
 
 export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Failure> =>
@@ -65,7 +64,7 @@ const archiveOf = (
   isOutlived: boolean,
   check: Effect.Effect<void, Failure>
 ) => {
-  const rows = view.members.filter(([key]) => key === eventOffsetKey)
+  const rows = view.members.filter(([key]) => isArchivedNote(key))
   if (isOutlived) rows.push([outlivedKey, Uint8Array.of(1)])
   const head: Array<Frame> = [{ _tag: "Epochs", epochs: view.partitions.map(({ epoch }) => epoch) }]
   if (rows.length > 0) head.push({ _tag: "Rows", table: "schemas", partition: 0, rows })

@@ -29,6 +29,9 @@ export const archivedTables: ReadonlyArray<Table> = [...ownedTables, "schemas"]
  */
 export const outlivedKey = "#outlived"
 
+/** The notes of `members` that describe the rows. The others describe the source and its hosts. */
+export const isArchivedNote = (key: string): boolean => /^#(caughtUp$|events$|format$|migrate\/)/.test(key)
+
 const magic = Buffer.from("synod actors\n")
 const version = 1
 const checksumBytes = 32

@@ -26,7 +26,7 @@ import {
   viewOf
 } from "./access.js"
 import { ActorArchiveError } from "./error.js"
-import { Decoder, decoding, outlivedKey } from "./format.js"
+import { Decoder, decoding, isArchivedNote, outlivedKey } from "./format.js"
 
 /** A batch ends after this many bytes, so that a slow store commits it in time. */
 const batchBytes = 1_048_576
@@ -60,7 +60,9 @@ export const importInto = <E, R>(
     }
     const before = numberOf(notes.get(eventOffsetKey))
     const offset = notes.has(outlivedKey) ? yield* successorOf(before) : before
-    yield* target!.finish(offset > 0 || isPaused ? [note(eventOffsetKey, offset), upgrade()] : [])
+    const kept = [...notes].filter(([key]) => isArchivedNote(key)).map(([key, value]) => note(key, numberOf(value)))
+    const added = offset > 0 || isPaused ? [note(eventOffsetKey, offset), upgrade()] : []
+    yield* target!.finish([...kept.filter(({ key }) => added.every((one) => one.key !== key)), ...added])
   })
 
 interface Target {

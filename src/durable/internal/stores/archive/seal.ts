@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { isIncomplete, isSeal, moved, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import type { View } from "../../../../protocols/durable-actors/Rows.js"
 import { eventOffsetKey, identityIn, identityKey, note, noteIn, successorOf } from "../lineage.js"
+import { inform } from "../ownNode.js"
 import type { ActorStoreService } from "../types.js"
 import { type Failure, incomplete, inUse, persistently, upgrade, viewOf } from "./access.js"
 
@@ -18,7 +19,10 @@ export const seal = (store: ActorStoreService): Effect.Effect<void, Failure> =>
     for (let round = 0; round < maxRounds; round++) {
       if (view.partitions.some(({ owner }) => isIncomplete(owner))) return yield* incomplete
       const claims = claimsOf(view, (owner) => !isSeal(owner), moved)
-      if (claims.length === 0) return yield* Effect.logWarning("durable actors: the store is sealed for a move")
+      if (claims.length === 0) {
+        yield* Effect.logWarning("durable actors: the store is sealed for a move")
+        return yield* inform(store, view.partitions)
+      }
       view = yield* persistently(store.coordinate([], claims))
     }
     return yield* inUse
@@ -38,5 +42,6 @@ export const unseal = (store: ActorStoreService): Effect.Effect<boolean, Failure
     const { partitions } = yield* persistently(store.coordinate(notes, claims))
     if (partitions.some(({ owner }) => isSeal(owner))) return yield* inUse
     yield* Effect.logWarning("durable actors: the store is no longer sealed")
+    yield* inform(store, partitions)
     return true
   })
