@@ -2,7 +2,8 @@
 # 1. After a lost majority, first back up a survivor: run the Job of common.yaml with the further options
 #    --stale --endpoint http://POD.bank-members:8080. Replace each lost volume by an empty one.
 # 2. kubectl scale statefulset bank --replicas=0, and wait until the pods have ended.
-# 3. In the ConfigMap, set SYNOD_JOIN to "true", and SYNOD_DATA to a new folder such as /data/restored.
+# 3. In the ConfigMap, set SYNOD_JOIN to "true", SYNOD_DATA to a new folder such as /data/restored, and
+#    SYNOD_CLUSTER to a new name such as bank-2.
 # 4. Name the file below, run kubectl create -f restore.yaml, and wait until the Job is complete.
 # 5. kubectl scale statefulset bank --replicas=3
 # 6. Discard the jobs and reminders that must not run again, and run synod actors resume-store.

@@ -102,6 +102,15 @@ describe("a backup", () => {
     expect(yield* refusal(store.run(backup({}, 130_000)))).toContain("nobody has read it")
   })
 
+  story("through a lone survivor fails with advice, and keeps no place", function*(cluster) {
+    const [, b, c] = yield* Effect.forEach(nodes, (node) => cluster.start(node, replica("memory", node)))
+    const x = yield* cluster.start("x", ActorStore.layerRemote({ node: "x", replicas: nodes }))
+    yield* x.run(hosting(openAccounts))
+    yield* Effect.delay(Effect.all([b.kill, c.kill]), 1_000)
+    for (let i = 0; i < 2; i++) expect(yield* refusal(x.run(backup()))).toContain("the option stale")
+    yield* audit(yield* x.run(backup({ stale: true })))
+  })
+
   story("never continues at a replica that has restarted", function*(cluster) {
     const store = yield* cluster.start("store", database())
     const x = yield* cluster.start("x", remote("x"))
@@ -192,7 +201,7 @@ describe.each(seedsTo(1))("law: under faults (seed %i)", (seed) => {
 
   story("a move has each answered step, and can be completed or cancelled afterwards", function*(cluster) {
     const taken = []
-    let isCancelled = false
+    let turn = 0
     const move = (anywhere, count) =>
       Effect.gen(function*() {
         const bytes = yield* anywhere(backup({ seal: true }))
@@ -201,7 +210,7 @@ describe.each(seedsTo(1))("law: under faults (seed %i)", (seed) => {
       })
     const { anywhere, count } = yield* storm(
       cluster,
-      (anywhere, count) => (isCancelled = !isCancelled) ? anywhere(ActorArchive.unseal) : move(anywhere, count)
+      (anywhere, count) => turn++ % 2 === 0 ? anywhere(ActorArchive.unseal) : move(anywhere, count)
     )
     yield* soon(move(anywhere, count))
     for (const { bytes, least } of taken) expect(yield* audit(bytes)).toBeGreaterThanOrEqual(least)

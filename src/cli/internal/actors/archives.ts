@@ -3,10 +3,12 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
 import type { ActorArchiveError } from "../../../durable/internal/stores/archive/error.js"
-import { Decoder, decoding } from "../../../durable/internal/stores/archive/format.js"
+import { clusterKey, Decoder, decoding } from "../../../durable/internal/stores/archive/format.js"
 import { status } from "../../Output.js"
 
 export interface Summary {
+  /** The name of the source, if that was a Raft cluster. */
+  readonly cluster: string | undefined
   readonly partitions: number
   readonly bytes: number
   readonly sha256: string
@@ -29,19 +31,21 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
     const [decoder, hash] = [new Decoder(), createHash("sha256")]
     const rows: Record<string, number> = {}
     let [partitions, bytes] = [0, 0]
+    let cluster: string | undefined
     const take = (piece: Uint8Array) => {
       bytes += piece.length
       hash.update(piece)
       for (const frame of decoder.push(piece)) {
         if (frame._tag === "Epochs") partitions = frame.epochs.length
-        if (frame._tag !== "Rows" || frame.table === "schemas") continue
-        rows[frame.table] = (rows[frame.table] ?? 0) + frame.rows.length
+        if (frame._tag !== "Rows") continue
+        if (frame.table !== "schemas") rows[frame.table] = (rows[frame.table] ?? 0) + frame.rows.length
+        else for (const [key, value] of frame.rows) if (key === clusterKey) cluster = new TextDecoder().decode(value)
       }
     }
     const shown = withProgress(pieces, (count) => `${count} bytes checked`)
     yield* Stream.runForEach(shown, (piece) => decoding(() => take(piece)))
     yield* decoding(() => decoder.end())
-    return { partitions, bytes, sha256: hash.digest("hex"), rows }
+    return { cluster, partitions, bytes, sha256: hash.digest("hex"), rows }
   })
 
 export const lineOf = (file: string, { bytes, partitions, rows }: Summary): string =>

@@ -29,7 +29,7 @@ export const verify = local(
 const target = {
   data: maybe("data", "the folder of a new node; defaults to SYNOD_DATA"),
   id: maybe("id", "the name of that node; defaults to SYNOD_ID, or a"),
-  cluster: maybe("cluster", "the name of its cluster; defaults to SYNOD_CLUSTER, or synod"),
+  cluster: maybe("cluster", "a new name for its cluster; defaults to SYNOD_CLUSTER, or synod"),
   postgresUrl: maybe("postgres-url", "a database, in place of a folder; defaults to SYNOD_POSTGRES_URL"),
   postgresSchema: maybe("postgres-schema", "its schema; defaults to SYNOD_POSTGRES_SCHEMA, or synod_actors")
 }
@@ -44,6 +44,11 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
     const summary = yield* check(file) // a damaged file leaves nothing behind
     if (!statSync(file).isFile()) {
       return yield* new BadInput({ message: `${file}: a restore reads its file twice, so it takes no pipe` })
+    }
+    if (plan.store._tag !== "Postgres" && plan.cluster === summary.cluster) {
+      const message = `the backup is of the cluster ${word(plan.cluster)}; give the new one another name with ` +
+        "--cluster or SYNOD_CLUSTER, so that no old node can connect to it"
+      return yield* new BadInput({ message })
     }
     // the other actions start faster without the stores
     const { storeOf } = yield* Effect.promise(() => import("../../../durable/internal/actor-node/store.js"))
@@ -67,7 +72,7 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
       store._tag === "Postgres"
         ? "It is restored. Start the hosts."
         : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +
-          `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with empty folders.`,
+          `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with that SYNOD_CLUSTER and empty folders.`,
       ...paused ? ["Jobs and reminders wait for `synod actors resume-store`."] : []
     ])
   }))

@@ -115,7 +115,7 @@ const inFolder = (
         : error._tag === "RecoveryFailed" && error.members !== undefined
         ? ofCluster(error.members.remembered)
         : error)
-    if (store._tag === "Raft") return opened
+    if (store._tag === "Raft") return { ...opened, cluster }
     // Raft accepts the first list of a node that began alone, and any list of one that has joined
     const { members } = yield* replicasOf(opened)!.status
     const isAlone = members.every(({ node, role }) => node === id || role === "learner")

@@ -35,6 +35,9 @@ const maxPatienceMillis = 8_000
 /** The largest request or reply of a read, unless it has only one row. */
 const portionBytes = 1_048_576
 
+/** It outlasts the default deadline of a replica's read. */
+const openMillis = 15_000
+
 const startPauseMillis = 100
 const warningMillis = 10_000
 
@@ -83,11 +86,15 @@ class Caller {
     for (const id of this.waiters.keys()) this.fail(id, "this node has stopped")
   }
 
-  call<C extends Call>(callOf: (server: NodeId) => C, only?: NodeId): Effect.Effect<AnswerTo<C>, ActorStoreError> {
+  call<C extends Call>(
+    callOf: (server: NodeId) => C,
+    only?: NodeId,
+    millis?: number
+  ): Effect.Effect<AnswerTo<C>, ActorStoreError> {
     return Effect.suspend(() => {
       const server = only ?? this.choose()
       const call = callOf(server)
-      const patience = this.patience.get(call._tag) ?? minPatienceMillis
+      const patience = millis ?? this.patience.get(call._tag) ?? minPatienceMillis
       const begun = this.now()
       const answered = Durations.patiently(Effect.timeoutTo(this.request(server, call), {
         duration: patience,
@@ -210,12 +217,17 @@ const readsOf = (caller: Caller, maxBytes: number, now: () => number) =>
 const snapshotOf = (caller: Caller, level: SnapshotLevel, maxBytes: number, now: () => number) =>
   Effect.gen(function*() {
     const [server, name] = [caller.choose(), caller.unique()]
-    const ask = (action: SnapshotLevel | "close") =>
-      caller.call(() => ({ _tag: "Get", upToDate: undefined, maxBytes, keys: [snapshotRow(action, name)] }), server)
+    const ask = (action: SnapshotLevel | "close", millis?: number) =>
+      caller.call(
+        () => ({ _tag: "Get", upToDate: undefined, maxBytes, keys: [snapshotRow(action, name)] }),
+        server,
+        millis
+      )
     // a timeout needs an interruptible fiber, and this one may have been interrupted
     const close = Effect.interruptible(Effect.ignore(Effect.retry(ask("close"), { times: 1 })))
     yield* Effect.addFinalizer(() => Effect.flatMap(Effect.forkDaemon(close), Fibers.exitOf))
-    const { values: [value] } = yield* ask(level)
+    // the server may wait for a majority, and keeps a place until it has answered
+    const { values: [value] } = yield* ask(level, openMillis)
     if (value === undefined) {
       const detail = `the replica ${JSON.stringify(server)} runs Synod 0.3.0, which has no snapshots; upgrade that node`
       return yield* new ActorStoreError({ detail })

@@ -90,6 +90,8 @@ export interface ActorStoreService {
   readonly maxCommitBytes: number
   /** True only if no other node can use the store while this service is open. */
   readonly isExclusive?: boolean
+  /** The name of the Raft cluster of an `ActorNode`. Its backups record it. */
+  readonly cluster?: string
   /** It is cheap. A store without a maximum lacks it, or gives `undefined`, as does one that cannot tell now. */
   readonly usage?: Effect.Effect<Usage | undefined, ActorStoreError>
   /** The bytes of each table, at a cost that does not grow with the rows. A store that cannot tell lacks it. */

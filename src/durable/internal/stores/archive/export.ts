@@ -11,7 +11,7 @@ import type { ActorStoreService, SnapshotLevel } from "../types.js"
 import type { Failure, Source } from "./access.js"
 import { areEqual, claim, idle, incomplete, inUse, pagesOf, persistently, viewOf } from "./access.js"
 import { ActorArchiveError } from "./error.js"
-import { type Frame, isArchivedNote, makeEncoder, outlivedKey } from "./format.js"
+import { clusterKey, type Frame, isArchivedNote, makeEncoder, outlivedKey } from "./format.js"
 import { seal } from "./seal.js"
 
 export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Failure> =>
@@ -42,7 +42,7 @@ const snapshotAttempts = 3
 const open = (store: ActorStoreService, level: SnapshotLevel) =>
   Effect.gen(function*() {
     const { scan, view } = yield* persistently(store.snapshot(level), snapshotAttempts)
-    const source: Source = { partitions: view.partitions.length, scan }
+    const source: Source = { ...store, partitions: view.partitions.length, scan }
     yield* expectData(source, view.partitions)
     return { source, view }
   })
@@ -66,6 +66,7 @@ const archiveOf = (
 ) => {
   const rows = view.members.filter(([key]) => isArchivedNote(key))
   if (isOutlived) rows.push([outlivedKey, Uint8Array.of(1)])
+  if (source.cluster !== undefined) rows.push([clusterKey, new TextEncoder().encode(source.cluster)])
   const head: Array<Frame> = [{ _tag: "Epochs", epochs: view.partitions.map(({ epoch }) => epoch) }]
   if (rows.length > 0) head.push({ _tag: "Rows", table: "schemas", partition: 0, rows })
   return Stream.fromIterable(head).pipe(

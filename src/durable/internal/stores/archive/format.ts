@@ -29,6 +29,9 @@ export const archivedTables: ReadonlyArray<Table> = [...ownedTables, "schemas"]
  */
 export const outlivedKey = "#outlived"
 
+/** This one has the name of the source's cluster. Its nodes may return, so a restored cluster needs another name. */
+export const clusterKey = "#cluster"
+
 /** The notes of `members` that describe the rows. The others describe the source and its hosts. */
 export const isArchivedNote = (key: string): boolean => /^#(caughtUp$|events$|format$|migrate\/)/.test(key)
 
