@@ -46,9 +46,8 @@ import type {
   RowConversions
 } from "./internal/collections/types.js"
 import type { EventsLost, Refused, StepFailed } from "./internal/errors.js"
+import * as subscriptions from "./internal/events/subscriptions.js"
 import { DurableActors } from "./internal/node.js"
-import { actorKey, partitionOf } from "./internal/rows/rowKeys.js"
-import { assertListed } from "./internal/runtime/Environment.js"
 import { typeOf } from "./internal/schemas/ActorType.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
 import type { Behavior, Code, Declared, JobContext, JobOptions, NotAState, SelfWith, Type } from "./internal/types.js"
@@ -264,20 +263,7 @@ export const ref = <M, S, Event>(
   type: Type<M, S, Event>,
   id: string
 ): Effect.Effect<Ref<M, Event>, never, DurableActors> =>
-  Effect.map(DurableActors, (node) => {
-    const { name } = type
-    const known = typeOf(type.declared)
-    if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
-    assertListed(node.env, known)
-    const key = actorKey(name, id)
-    return new RefImpl(name, id, {
-      node,
-      type: known,
-      id,
-      key,
-      partition: partitionOf(key, node.env.store.partitions)
-    })
-  })
+  Effect.map(DurableActors, (node) => new RefImpl(type.name, id, calls.targetOf(node, type, id)))
 
 const isDataFirst = (args: IArguments): boolean => args[0] instanceof RefImpl
 
@@ -369,7 +355,7 @@ export const events = <Event>(
   ref: Ref<never, Event>,
   options: { readonly after?: number | undefined; readonly skipUnknown?: boolean | undefined } = {}
 ): Stream.Stream<calls.Numbered<Event>, EventsLost | Refused> =>
-  calls.events(RefImpl.targetOf(ref), options.after, options.skipUnknown ?? true) as Stream.Stream<never> // they were decoded with their Schema
+  subscriptions.events(RefImpl.targetOf(ref), options.after, options.skipUnknown ?? true) as Stream.Stream<never> // they were decoded with their Schema
 
 /**
  * Reads the stored state of an actor as JSON text, in the encoded form of its Schema. It does not wake the actor.

@@ -90,7 +90,11 @@ export interface Self<in M, in Event, in Job> {
 }
 
 /** The `self` that handlers get. */
-export type SelfWith<M, Event, Job, C> = Self<M, Event, Job> & { readonly collections: Collections<C> }
+export type SelfWith<M, Event, Job, C> = Self<M, Event, Job> & {
+  readonly collections: Collections<C>
+  /** The user who has sent this message through a gateway, or the `caller` of its call. Sends, reminders and views have none. */
+  readonly caller: string | undefined
+}
 
 /**
  * The actor that started a job, and a key that is the same for each attempt and differs for each job.

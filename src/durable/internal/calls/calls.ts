@@ -1,26 +1,24 @@
-/** Asks, tells and subscriptions: they encode a message, call its owner, and decode the outcome. */
+/** Asks and tells: they encode a message, call its owner, and decode the outcome. */
 import * as Cause from "effect/Cause"
-import * as Chunk from "effect/Chunk"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
-import { bare } from "../../../codec/description/typeNames.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { OutcomeUnknown, ResultUnreadable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
-import { EventsLost, Refused, StepFailed, textOf } from "../errors.js"
-import { pollMillis } from "../events/Subscribers.js"
+import { Refused, StepFailed, textOf } from "../errors.js"
 import { deadLetterOf } from "../keys/Keys.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
-import { nameOf } from "../runtime/Waits.js"
-import type { ActorType } from "../schemas/ActorType.js"
-import { type Kind, refusedPath, sideOf } from "../schemas/manifests.js"
+import { actorKey, partitionOf } from "../rows/rowKeys.js"
+import { assertListed } from "../runtime/Environment.js"
+import { type ActorType, typeOf } from "../schemas/ActorType.js"
+import type { Kind } from "../schemas/manifests.js"
 import { maxNameLength } from "../settings.js"
+import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
 import { CurrentOrigin } from "./Origin.js"
 
@@ -43,11 +41,22 @@ export interface CallOptions {
    * like that one, for `keyLifetime`.
    */
   readonly key?: string | undefined
+  /** The user for whom `ask` or `execute` calls. The handler reads it as `self.caller`. Each user has keys of their own. */
+  readonly caller?: string | undefined
   /** Defaults to the `timeout` of the layer. */
   readonly timeout?: Duration.DurationInput | undefined
 }
 
-const tooLarge = (what: string, size: number, most: number, unit: string) =>
+/** Throws unless the node has the type. */
+export const targetOf = (node: Node, { declared, name }: Type<never>, id: string): Target => {
+  const type = typeOf(declared)
+  if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
+  assertListed(node.env, type)
+  const key = actorKey(name, id)
+  return { node, type, id, key, partition: partitionOf(key, node.env.store.partitions) }
+}
+
+export const tooLarge = (what: string, size: number, most: number, unit: string) =>
   Effect.fail(new Refused({ reason: "TooLarge", detail: `${what} has ${size} ${unit}, and the maximum is ${most}` }))
 
 /** Decodes a value. It first reads the Schemas of another release, if that wrote it. */
@@ -55,13 +64,13 @@ export const readValue = ({ env: { formats } }: Node, type: ActorType, kind: Kin
   Effect.map(formats.fetch(type, value), (format) => type.read(kind, value, format, id))
 
 const valuesIn = (outcome: records.Outcome, mode: Mode): ReadonlyArray<records.Value> => {
-  if (outcome._tag === "Events") return outcome.values
-  if (outcome._tag === "Success" && mode === "ask") return [outcome.value]
+  if (outcome._tag === "Events" || outcome._tag === "Changes") return outcome.values
+  if (outcome._tag === "View" || (outcome._tag === "Success" && mode === "ask")) return [outcome.value]
   return outcome._tag === "Failure" && mode !== "tell" ? [outcome.value] : []
 }
 
 /** An outcome has arrived only when the node has the Schemas of its values. They may have to come from the store. */
-const exchange = (
+export const exchange = (
   { node: { caller, env: { formats, reads, tasks } }, type }: Target,
   mode: Mode,
   outgoing: OutgoingCall
@@ -88,7 +97,7 @@ const exchange = (
   })
 }
 
-const answerOf = ({ node, type }: Target, kind: Kind, value: records.Value): Effect.Effect<unknown> =>
+export const answerOf = ({ node, type }: Target, kind: Kind, value: records.Value): Effect.Effect<unknown> =>
   value.format === type.format
     ? Effect.succeed(type.read(kind, value, undefined))
     : readValue(node, type, kind, value).pipe(
@@ -96,12 +105,25 @@ const answerOf = ({ node, type }: Target, kind: Kind, value: records.Value): Eff
       Effect.catchAllDefect((error) => Effect.die(new ResultUnreadable({ detail: textOf(error) })))
     )
 
-/** `execute` is an ask that needs no answer. */
-export type Mode = "ask" | "tell" | "execute"
+/** `execute` is an ask that needs no answer. `view` is one that only reads, and returns `Viewed`. */
+export type Mode = "ask" | "tell" | "execute" | "view"
 
-const checkOptions = (options: CallOptions | undefined): void => {
-  const unknown = options && Object.keys(options).find((name) => name !== "key" && name !== "timeout")
-  if (unknown !== undefined) throw new TypeError(`a call has the options key and timeout, and no ${unknown}`)
+/** The answer of a view, and the number of the last event before it. */
+export interface Viewed {
+  readonly number: number
+  readonly view: unknown
+}
+
+const checkOptions = (options: CallOptions | undefined, mode: Mode): void => {
+  const unknown = options &&
+    Object.keys(options).find((name) => name !== "key" && name !== "timeout" && name !== "caller")
+  if (unknown !== undefined) throw new TypeError(`a call has the options key, timeout and caller, and no ${unknown}`)
+  if (options?.caller !== undefined) {
+    if (typeof options.caller !== "string" || options.caller === "") {
+      throw new TypeError("a caller is a non-empty string")
+    }
+    if (mode === "tell") throw new TypeError("a tell has no caller, which its dead letter would lose: use execute")
+  }
   if (options?.key !== undefined && (typeof options.key !== "string" || options.key === "")) {
     throw new TypeError("a key is a non-empty string")
   }
@@ -114,6 +136,9 @@ const resultOf = (
   outcome: records.Outcome
 ): Effect.Effect<unknown, unknown> => {
   if (mode === "tell") return Effect.void
+  if (outcome._tag === "View") {
+    return Effect.map(answerOf(target, "success", outcome.value), (view): Viewed => ({ number: outcome.number, view }))
+  }
   if (outcome._tag === "Success") return mode === "ask" ? answerOf(target, "success", outcome.value) : Effect.void
   if (outcome._tag === "Failure") return Effect.flatMap(answerOf(target, "failure", outcome.value), Effect.fail)
   if (outcome._tag === "Crashed") return Effect.fail(new StepFailed({ detail: outcome.detail }))
@@ -130,8 +155,8 @@ export const call = (
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
     const { id, node: { env: { releases, settings, tasks } }, partition, type } = target
-    const [tag, given, isAsk] = [request._tag, options?.key, mode !== "tell"]
-    checkOptions(options)
+    const [tag, given, caller, isAsk] = [request._tag, options?.key, options?.caller, mode !== "tell"]
+    checkOptions(options, mode)
     if (mode === "ask" && !type.has("success", tag) && type.has("message", tag)) {
       throw new TypeError(`${tag} has no answer: use tell`)
     }
@@ -142,6 +167,9 @@ export const call = (
     if (given !== undefined && given.length > maxNameLength) {
       return tooLarge("the key", given.length, maxNameLength, "characters")
     }
+    if (caller !== undefined && caller.length > maxNameLength) {
+      return tooLarge("the caller", caller.length, maxNameLength, "characters")
+    }
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
     if (current?.isCutOff === true) {
@@ -150,9 +178,15 @@ export const call = (
     const origin = current?.isEnded === false ? current : undefined
     // a forked fiber may call its own actor, and is then served after the step
     const isOwn = origin?.isOwnActor(target) === true
-    if (isOwn && origin.isHandler(fiber)) throw new Error(`${type.name} would wait for itself. Use self.send instead`)
+    if (isOwn && origin.isHandler(fiber)) {
+      throw new Error(`${type.name} would wait for itself. Use self.send instead`)
+    }
     const derived = isOwn ? undefined : origin?.keyFor(target, message, timeout)
-    const text = given ?? derived?.text
+    const text = given === undefined
+      ? derived?.text
+      : caller === undefined
+      ? given
+      : `\0${JSON.stringify([caller, given])}`
     const later = given === undefined ? { stable: derived?.stable, minLifetime: origin?.minKeyLifetime } : undefined
     const key = text === undefined
       ? undefined
@@ -167,7 +201,9 @@ export const call = (
       isAsk,
       key,
       trace,
-      origin: undefined
+      origin: undefined,
+      caller,
+      isView: mode === "view" || undefined
     })
     const blocked = current?.blockedBy(fiber, isAsk)
     const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
@@ -196,71 +232,3 @@ export interface Numbered<out Event> {
   readonly number: number
   readonly event: Event
 }
-
-/** Polls until it has an outcome. Only a refusal that lasts ends it. */
-const poll = (target: Target, after: number | undefined): Effect.Effect<records.Outcome, Refused> => {
-  const { id, node: { caller, env: { settings } }, partition, type } = target
-  if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
-  const body = records.body.encode({ _tag: "Poll", type: type.name, id, after })
-  return Effect.catchAll(
-    exchange(target, "ask", { partition, body, timeout: pollMillis + settings.timeout }),
-    (error: Refused | OutcomeUnknown) =>
-      caller.problem === undefined && error.reason !== "Unsupported"
-        ? Effect.flatMap(Durations.sleep(200), () => poll(target, after))
-        : Effect.fail(caller.problem ?? error as Refused)
-  ) // no other error has this reason
-}
-
-const skipped = Symbol("skipped")
-
-/** Whether another release has published a member of its union that this one does not have. */
-const isUnknownEvent = ({ node: { env: { formats } }, type }: Target, value: records.Value): boolean => {
-  const written = formats.of(type, value)?.manifest
-  return written !== undefined && bare(sideOf(written, "event")!.node).base.shape.kind === "union" &&
-    refusedPath(written, type.manifest, "event", value) === ""
-}
-
-const eventOf = (
-  target: Target,
-  value: records.Value,
-  number: number,
-  skipsUnknown: boolean
-): Effect.Effect<unknown, Refused> =>
-  Effect.catchAllDefect(Effect.suspend(() => answerOf(target, "event", value)), (error) => {
-    const { id, node: { env: { tasks } }, type: { name } } = target
-    const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
-    if (!skipsUnknown || !isUnknownEvent(target, value)) {
-      return Effect.fail(
-        new Refused({ reason: "Unsupported", detail: `this node cannot read an event of ${name}: ${cause}` })
-      )
-    }
-    tasks.warn(
-      `event ${name}`,
-      `a subscriber skips the event ${number} of ${nameOf(name, id)}, which it does not know: ${cause}`
-    )
-    return Effect.succeed(skipped)
-  })
-
-export const events = (
-  target: Target,
-  start: number | undefined,
-  skipsUnknown: boolean
-): Stream.Stream<Numbered<unknown>, EventsLost | Refused> =>
-  Stream.unfoldChunkEffect(start, (after) =>
-    Effect.gen(function*() {
-      if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
-        return yield* Effect.die(new RangeError(`after must be 0 or the number of an event, got ${after}`))
-      }
-      const outcome = yield* poll(target, after)
-      if (outcome._tag !== "Events") {
-        const { first, last } = outcome as records.Outcome & { _tag: "Lost" } // a poll has these two outcomes
-        return yield* new EventsLost({ after: after ?? 0, first, last })
-      }
-      const numberOf = (i: number) => outcome.after + i + 1
-      const values = yield* Effect.forEach(outcome.values, (value, i) =>
-        eventOf(target, value, numberOf(i), skipsUnknown))
-      const numbered = values.flatMap((event, i) =>
-        event === skipped ? [] : [{ number: numberOf(i), event }]
-      )
-      return Option.some([Chunk.unsafeFromArray(numbered), outcome.after + values.length] as const)
-    }))

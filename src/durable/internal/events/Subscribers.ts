@@ -3,13 +3,14 @@
  * waits for the next step that publishes, or for `pollMillis`. So an owner keeps nothing for a subscriber that has left.
  * The latest events stay in memory, and subscribers that ask for the same older ones share a read.
  * Polls and answers have numbers, and all else has places (`numbers.ts`).
+ *
+ * A `Watch` is a poll that also learns of changes without events. It lets the actor sleep: this object outlives activations.
  */
 import * as Effect from "effect/Effect"
 import { textOf } from "../errors.js"
 import * as records from "../rows/records.js"
 import { endOf, eventKey } from "../rows/rowKeys.js"
-import type { Delivery } from "../runtime/Epoch.js"
-import type { Subject } from "../steps/Subject.js"
+import type { Delivery, Epoch } from "../runtime/Epoch.js"
 import type { Page } from "../stores/types.js"
 import { numberAt, placeOf } from "./numbers.js"
 
@@ -19,69 +20,98 @@ const maxRecentBytes = 262_144
 
 const sizeOf = ({ bytes }: records.Value): number => bytes.length + 32
 
+export interface Poll {
+  readonly delivery: Delivery
+  readonly body: records.BodyOf<"Poll" | "Watch">
+}
+
+type Kept = Pick<records.ActorRow, "eventOffsets" | "firstEvent" | "lastEvent">
+
+const keptOf = ({ eventOffsets, firstEvent, lastEvent }: Kept): Kept => ({ eventOffsets, firstEvent, lastEvent })
+
+/** Returns the outcome for a poll. It encodes each form once. */
+type Answer = (poll: Poll) => Uint8Array
+
 export class Subscribers {
-  private waiting: Array<{ readonly delivery: Delivery; readonly after: number; readonly until: number }> = []
-  /** The polls that wait for a read, by the number after which it begins. */
-  private readonly reading = new Map<number, Array<Delivery>>()
+  /** All of them have had the last event. */
+  private readonly waiting = {
+    Poll: new Array<Poll & { readonly until: number }>(),
+    Watch: new Array<Poll & { readonly until: number }>()
+  }
+  /** The polls that wait for a read, by the place after which it begins. */
+  private readonly reading = new Map<number, Array<Poll>>()
   /** The events up to the last one of the actor. */
   private readonly recent: Array<records.Value> = []
   private recentBytes = 0
   private usedAt = 0
   /** The last answer from memory. Subscribers that keep up all get the same. */
-  private cached: { readonly after: number; readonly last: number; readonly outcome: Uint8Array } | undefined =
-    undefined
+  private cached: { readonly after: number; readonly answer: Answer } | undefined = undefined
+  private kept: Kept
+  private revision: records.Revision
 
-  constructor(private readonly subject: Subject, private readonly row: () => records.ActorRow) {}
+  constructor(readonly epoch: Epoch, private readonly key: string, row: Kept) {
+    this.kept = keptOf(row)
+    this.revision = { generation: epoch.unique(), changes: 0 }
+  }
 
-  get isEmpty(): boolean {
-    return this.waiting.length + this.reading.size === 0
+  get keepsAwake(): boolean {
+    return this.waiting.Poll.length > 0
   }
 
   isUnused(now: number): boolean {
-    return this.isEmpty && now - this.usedAt > 2 * pollMillis
+    return this.reading.size === 0 && now - this.usedAt > 2 * pollMillis
   }
 
-  poll(delivery: Delivery, number: number | undefined): void {
-    const { epoch } = this.subject
-    const { eventOffsets, firstEvent: first, lastEvent: last } = this.row()
-    const after = number === undefined ? undefined : placeOf(eventOffsets, number)
+  poll(poll: Poll): void {
+    const { epoch, kept: { eventOffsets, firstEvent: first, lastEvent: last } } = this
+    const { body, delivery } = poll
+    const after = body.after === undefined ? last : placeOf(eventOffsets, body.after)
+    const mayWait = body._tag === "Poll" ? body.after !== undefined : isSameRevision(body.revision, this.revision)
     this.usedAt = epoch.env.tasks.now()
-    if (after === undefined) epoch.answer(delivery, { _tag: "Events", after: this.numberAt(last), values: [] })
-    else if (after + 1 < first || after > last) epoch.answer(delivery, this.lost())
-    else if (after === last) this.waiting.push({ delivery, after, until: this.usedAt + pollMillis })
-    else if (last - after > this.recent.length) this.read(delivery, after)
+    if (after + 1 < first || after > last) epoch.answer(delivery, this.lost())
+    else if (after === last && mayWait) this.waiting[body._tag].push({ ...poll, until: this.usedAt + pollMillis })
+    else if (last - after > this.recent.length) this.read(poll, after)
     else {
-      if (this.cached?.after !== after || this.cached.last !== last) {
-        this.cached = { after, last, outcome: this.outcomeOf(after, this.recent.slice(after - last)) }
+      if (this.cached?.after !== after) {
+        this.cached = { after, answer: this.answerOf(after, this.recent.slice(this.recent.length + after - last)) }
       }
-      epoch.step({ delivery, outcome: this.cached.outcome })
+      this.send([poll], this.cached.answer)
     }
   }
 
+  private send(polls: ReadonlyArray<Poll>, answer: Answer): void {
+    for (const poll of polls) this.epoch.step({ delivery: poll.delivery, outcome: answer(poll) })
+  }
+
   private numberAt(place: number): number {
-    return numberAt(this.row().eventOffsets, place)
+    return numberAt(this.kept.eventOffsets, place)
   }
 
   private lost(): records.Outcome {
-    const { firstEvent, lastEvent } = this.row()
-    return { _tag: "Lost", first: this.numberAt(firstEvent), last: this.numberAt(lastEvent) }
+    return { _tag: "Lost", first: this.numberAt(this.kept.firstEvent), last: this.numberAt(this.kept.lastEvent) }
   }
 
-  /** Encodes as many of these events as fit into an answer, and have consecutive numbers. */
-  private outcomeOf(after: number, all: ReadonlyArray<records.Value>): Uint8Array {
+  /** Answers with as many of these events as fit, and have consecutive numbers. */
+  private answerOf(place: number, all: ReadonlyArray<records.Value>): Answer {
     let bytes = 0
-    const most = this.subject.epoch.env.settings.maxStepBytes / 2
-    const first = this.numberAt(after + 1)
+    const most = this.epoch.env.settings.maxStepBytes / 2
+    const after = all.length === 0 ? this.numberAt(place) : this.numberAt(place + 1) - 1
     const values = all.filter((value, i) =>
-      ((bytes += sizeOf(value)) <= most || i === 0) && this.numberAt(after + 1 + i) === first + i
+      ((bytes += sizeOf(value)) <= most || i === 0) && this.numberAt(place + 1 + i) === after + 1 + i
     )
-    return records.outcome.encode({ _tag: "Events", after: first - 1, values })
+    const encoded: Partial<Record<Poll["body"]["_tag"], Uint8Array>> = {}
+    return ({ body: { _tag } }) =>
+      encoded[_tag] ??= records.outcome.encode(
+        _tag === "Poll"
+          ? { _tag: "Events", after, values }
+          : { _tag: "Changes", after, values, revision: this.revision }
+      )
   }
 
-  private read(delivery: Delivery, after: number): void {
+  private read(poll: Poll, after: number): void {
     const others = this.reading.get(after)
-    if (others !== undefined) return void others.push(delivery)
-    const { epoch, key } = this.subject
+    if (others !== undefined) return void others.push(poll)
+    const { epoch, key } = this
     const { env: { reads, store }, partition } = epoch
     const range = {
       table: "events",
@@ -91,13 +121,13 @@ export class Subscribers {
       limit: eventsAtOnce
     } as const
     const rows = Effect.map(Effect.suspend(() => store.scan([range])), ([page]) => page!.rows)
-    this.reading.set(after, [delivery])
-    epoch.step({ onCommitted: () => reads.insist(epoch, rows, (found) => this.answer(after, found)) })
+    this.reading.set(after, [poll])
+    epoch.step({ onCommitted: () => reads.insist(epoch, rows, (found) => this.onRead(after, found)) })
   }
 
-  private answer(after: number, rows: Page["rows"]): void {
-    const { epoch, key } = this.subject
-    const deliveries = this.reading.get(after)!
+  private onRead(after: number, rows: Page["rows"]): void {
+    const { epoch, key } = this
+    const polls = this.reading.get(after)!
     const values: Array<records.Value> = []
     this.reading.delete(after)
     try {
@@ -107,17 +137,17 @@ export class Subscribers {
       }
     } catch (error) {
       const detail = `the event ${after + 1} cannot be read: ${textOf(error)}`
-      if (values.length === 0) return deliveries.forEach((delivery) => epoch.decline(delivery, "Unsupported", detail))
+      if (values.length === 0) return polls.forEach(({ delivery }) => epoch.decline(delivery, "Unsupported", detail))
     }
-    const outcome = values.length === 0
-      ? records.outcome.encode(this.lost())
-      : this.outcomeOf(after, values)
-    for (const delivery of deliveries) epoch.step({ delivery, outcome })
+    this.send(polls, values.length === 0 ? () => records.outcome.encode(this.lost()) : this.answerOf(after, values))
   }
 
-  /** Answers with the events of a step that has been submitted. */
-  notify(values: ReadonlyArray<records.Value>): void {
-    const { recent, waiting } = this
+  /** Takes a step that has been submitted, and has changed the actor. `isReplaced` says that no event tells how. */
+  notify(row: Kept, values: ReadonlyArray<records.Value>, isReplaced: boolean): void {
+    const { epoch, kept: { lastEvent: before }, recent, revision: { changes, generation }, waiting } = this
+    this.kept = keptOf(row)
+    this.cached = undefined
+    this.revision = { generation: isReplaced ? epoch.unique() : generation, changes: changes + 1 }
     for (const value of values) {
       recent.push(value)
       this.recentBytes += sizeOf(value)
@@ -125,16 +155,29 @@ export class Subscribers {
     while (recent.length > eventsAtOnce || this.recentBytes > maxRecentBytes) {
       this.recentBytes -= sizeOf(recent.shift()!)
     }
-    if (waiting.length === 0) return
-    this.waiting = []
-    const outcome = this.outcomeOf(waiting[0]!.after, values)
-    for (const { delivery } of waiting) this.subject.epoch.step({ delivery, outcome })
+    const polls = [...values.length > 0 ? waiting.Poll.splice(0) : [], ...waiting.Watch.splice(0)]
+    if (polls.length > 0) this.send(polls, this.answerOf(before, values))
   }
 
+  /** Frees the latest events, whose memory counts with that of an actor that is awake. */
+  onSleep(): void {
+    this.recent.length = this.recentBytes = 0
+    this.cached = undefined
+  }
+
+  /** Ends the polls that have waited long enough. A watcher learns nothing new from that, so it needs no commit. */
   expire(now: number): void {
-    const count = this.waiting.findIndex(({ until }) => until > now)
-    for (const { after, delivery } of this.waiting.splice(0, count < 0 ? Infinity : count)) {
-      this.subject.epoch.answer(delivery, { _tag: "Events", after: this.numberAt(after), values: [] })
+    const { epoch, kept: { lastEvent }, revision } = this
+    for (const polls of [this.waiting.Poll, this.waiting.Watch]) {
+      const count = polls.findIndex(({ until }) => until > now)
+      for (const { body, delivery } of polls.splice(0, count < 0 ? Infinity : count)) {
+        const after = this.numberAt(lastEvent)
+        if (body._tag === "Poll") epoch.answer(delivery, { _tag: "Events", after, values: [] })
+        else epoch.reply(delivery, { _tag: "Changes", after, values: [], revision })
+      }
     }
   }
 }
+
+export const isSameRevision = (a: records.Revision | undefined, b: records.Revision | undefined): boolean =>
+  a?.generation === b?.generation && a?.changes === b?.changes

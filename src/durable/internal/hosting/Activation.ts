@@ -15,16 +15,16 @@ import * as Durations from "../../../time/Durations.js"
 import { runIdOf } from "../calls/Origin.js"
 import { undeclaredIn } from "../collections/undeclared.js"
 import { invariant, textOf } from "../errors.js"
-import { Subscribers } from "../events/Subscribers.js"
+import { type Poll, Subscribers } from "../events/Subscribers.js"
 import type { History } from "../operations/History.js"
 import * as records from "../rows/records.js"
 import { purgedKey, reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
-import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
+import { type Epoch, removal } from "../runtime/Epoch.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { hasRemoved } from "../schemas/manifests.js"
+import { cached, hasRemoved } from "../schemas/manifests.js"
 import { type Actor, type Result, type Running, Steps, type StepServices } from "../steps/Steps.js"
 import type { Subject } from "../steps/Subject.js"
 import { isAbandoned, runWithin, type Timeout } from "../steps/timeouts.js"
@@ -69,7 +69,6 @@ export class Activation implements Actor, Runnable {
   readonly key: string
   readonly mailbox: Mailbox
   lastUsed = 0
-  subscribers: Subscribers | undefined = undefined
   /** Why this node cannot run the actor. */
   problem: string | undefined = undefined
   /** Whether its row has been decoded. Steps without a handler need no more. */
@@ -87,7 +86,7 @@ export class Activation implements Actor, Runnable {
   readonly steps: Steps
   /** The stored row while the status is `Loaded`, and the polls that have come before it. */
   private stored: Uint8Array | undefined = undefined
-  private earlyPolls: Array<readonly [Delivery, number | undefined]> | undefined = undefined
+  private earlyPolls: Array<Poll> | undefined = undefined
   /** The fiber and the wait of the present status. */
   private fiber: AnyFiber | undefined = undefined
   wait: Wait | undefined = undefined
@@ -136,8 +135,7 @@ export class Activation implements Actor, Runnable {
   /** Whether the store has all that the actor is. */
   get canSleep(): boolean {
     const isResting = this.status === "Idle" || (this.status === "Loading" && this.earlyPolls === undefined)
-    return isResting && this.mailbox.length === 0 && this.steps.ticket <= this.epoch.committed &&
-      this.subscribers?.isEmpty !== false
+    return isResting && this.mailbox.length === 0 && this.steps.ticket <= this.epoch.committed
   }
 
   blocked(): Iterable<string> {
@@ -160,10 +158,6 @@ export class Activation implements Actor, Runnable {
 
   get isOpen(): boolean {
     return this.status !== "Stopped"
-  }
-
-  onEvents(events: ReadonlyArray<records.Value>): void {
-    this.subscribers?.notify(events)
   }
 
   abort(): void {
@@ -250,7 +244,7 @@ export class Activation implements Actor, Runnable {
     if (this.isCalled && this.problem === undefined) this.offerWake()
     this.stored = undefined
     this.become("Idle")
-    for (const [delivery, after] of this.earlyPolls?.splice(0) ?? []) this.poll(delivery, after)
+    for (const poll of this.earlyPolls?.splice(0) ?? []) this.poll(poll)
   }
 
   /** Lets `onWake` run before the first message. The runtime also loads an actor for its own work, which is no wake. */
@@ -320,11 +314,12 @@ export class Activation implements Actor, Runnable {
   }
 
   /** A subscriber needs only the row, so it does not wait behind the mailbox. */
-  poll(delivery: Delivery, after: number | undefined): void {
-    this.call()
-    if (this.status === "Loading" || this.status === "Loaded") (this.earlyPolls ??= []).push([delivery, after])
-    else if (this.problem !== undefined) this.epoch.decline(delivery, this.refusal, this.problem)
-    else (this.subscribers ??= new Subscribers(this, () => this.steps.row)).poll(delivery, after)
+  poll(poll: Poll): void {
+    const { epoch, key, services: { subscribers } } = this
+    if (poll.body._tag === "Poll") this.call()
+    if (this.status === "Loading" || this.status === "Loaded") (this.earlyPolls ??= []).push(poll)
+    else if (this.problem !== undefined) epoch.decline(poll.delivery, this.refusal, this.problem)
+    else cached(subscribers, key, () => new Subscribers(epoch, key, this.steps.row)).poll(poll)
   }
 
   /** The callers of an actor that has a problem wait if another release can read its state. */

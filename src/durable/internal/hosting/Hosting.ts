@@ -7,6 +7,7 @@ import { RowCache } from "../collections/RowCache.js"
 import { Conversions } from "../deploys/Conversions.js"
 import { Discards } from "../deploys/Discards.js"
 import { invariant, textOf } from "../errors.js"
+import type { Subscribers } from "../events/Subscribers.js"
 import { Build } from "../indexes/Build.js"
 import { Jobs } from "../jobs/Jobs.js"
 import { Keys, type Reservation } from "../keys/Keys.js"
@@ -65,7 +66,7 @@ export class Hosting implements ActorServices, Observer {
   private readonly awake = new Set<Activation>()
   private awakeBytes = 0
   private retriedAt = 0
-  private readonly polled = new Set<Activation>()
+  readonly subscribers = new Map<string, Subscribers>()
   readonly stops: Stops
   private readonly conversions: Conversions
   private readonly reminders: DueRows
@@ -220,10 +221,11 @@ export class Hosting implements ActorServices, Observer {
     const type = unknown.typeOf(body.type)
     // during a handover there is no actor, and the sender turns to the next owner
     const wake = (id: string) => this.wake(epoch.partition, type.name, id)
-    if (body._tag === "Poll") {
-      const actor = wake(body.id)
-      if (actor !== undefined) this.polled.add(actor)
-      return actor?.poll(delivery, body.after)
+    if (body._tag === "Poll" || body._tag === "Watch") {
+      const known = body._tag === "Watch" && epoch.status === "serving"
+        ? this.subscribers.get(actorKey(type.name, body.id))
+        : undefined
+      return (known ?? wake(body.id))?.poll({ delivery, body })
     }
     const { id, key, message } = body
     const { blocked, timeout = Infinity } = delivery.call
@@ -275,6 +277,7 @@ export class Hosting implements ActorServices, Observer {
     const wasDraining = partition.epoch.status === "draining"
     partition.epoch.close()
     for (const actor of partition.actors.values()) this.stop(actor)
+    for (const [key, { epoch }] of this.subscribers) if (!epoch.isOpen) this.subscribers.delete(key)
     this.partitions.delete(number)
     if (wasDraining) this.env.driver.hurry()
   }
@@ -282,7 +285,7 @@ export class Hosting implements ActorServices, Observer {
   stop(actor: Activation): void {
     this.partitions.get(actor.epoch.partition)!.actors.delete(actor.key)
     this.awake.delete(actor)
-    this.polled.delete(actor)
+    this.subscribers.get(actor.key)?.onSleep()
     this.backlogged.delete(actor)
     this.stops.stop(actor)
   }
@@ -298,7 +301,7 @@ export class Hosting implements ActorServices, Observer {
     for (const actor of this.awake) {
       const isCrowded = this.awake.size > maxAwakeActors || this.awakeBytes + this.cache.bytes > maxAwakeBytes
       if (!isCrowded && actor.lastUsed + sleepAfter > now) return actor.lastUsed + sleepAfter - now
-      if (actor.canSleep) this.stop(actor)
+      if (actor.canSleep && this.subscribers.get(actor.key)?.keepsAwake !== true) this.stop(actor)
       else {
         // it gets another turn behind the others
         this.awake.delete(actor)
@@ -313,17 +316,14 @@ export class Hosting implements ActorServices, Observer {
   tick(): number {
     const now = this.env.tasks.now()
     this.shed(shortMailbox)
-    let isBusy = this.backlogged.size + this.polled.size > 0
+    let isBusy = this.backlogged.size + this.subscribers.size > 0
     for (const partition of this.partitions.values()) {
       isBusy ||= partition.epoch.status === "draining"
       this.handOver(partition)
     }
-    for (const actor of this.polled) {
-      actor.subscribers?.expire(now)
-      if (actor.subscribers?.isUnused(now) ?? actor.canSleep) {
-        actor.subscribers = undefined
-        this.polled.delete(actor)
-      }
+    for (const [key, subscribers] of this.subscribers) {
+      subscribers.expire(now)
+      if (subscribers.isUnused(now)) this.subscribers.delete(key)
     }
     const due = this.env.time.isSettled ? Math.min(this.reminders.tick(), this.expiry.tick()) : 0
     return Math.min(isBusy ? 0 : due, this.putToSleep(), this.spentKeys.tick())

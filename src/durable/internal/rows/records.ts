@@ -102,8 +102,21 @@ const Body = Union(
   TaggedStruct("Remove", { key: Text, isResent: Flag })
 )
 
+/** Names the state of a watched actor. A new `generation` says that its events may not explain how it has changed. */
+const Revision = Struct({ generation: Text, changes: Num })
+export type Revision = typeof Revision.Type
+
 const LaterBody = Union(
-  TaggedStruct("Message", { ...message, key: UndefinedOr(Key), trace: UndefinedOr(Trace) }),
+  /** The step of a view changes nothing, and answers with `View`. */
+  TaggedStruct("Message", {
+    ...message,
+    key: UndefinedOr(Key),
+    trace: UndefinedOr(Trace),
+    caller: optional(Text),
+    isView: optional(Flag)
+  }),
+  /** Like `Poll`. It waits only while the actor has this revision, and gets `Changes`. */
+  TaggedStruct("Watch", { ...actor, after: UndefinedOr(Num), revision: UndefinedOr(Revision) }),
   /** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
   TaggedStruct("Forget", { rows: List(Text) }),
   /** Deletes a waiting message or a kept state. The `key` of a send is its session and its number. */
@@ -119,12 +132,14 @@ const LaterBody = Union(
 )
 export type Body = Exclude<typeof Body.Type, { readonly _tag: "Message" }> | typeof LaterBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
+const [hasLaterKey, hasLaterCall] = [hasAny("stable", "minLifetime"), hasAny("caller", "isView")]
 export const body: Layout<Body> = twoLayouts(
   Body,
   LaterBody,
   (one) =>
-    one._tag === "Forget" || one._tag === "Discard" || one._tag === "Operate" ||
-    (one._tag === "Message" && one.key !== undefined && hasAny("stable", "minLifetime")(one.key))
+    one._tag === "Message"
+      ? (one.key !== undefined && hasLaterKey(one.key)) || hasLaterCall(one) :
+      one._tag !== "Poll" && one._tag !== "Remove"
 )
 
 const refusals = ["Unreachable", "Overloaded", "OutboxFull", "Full", "TooLarge", "KeyReused", "Unsupported"] as const
@@ -143,7 +158,10 @@ const LaterOutcome = Union(
   /** After `Unknown` the caller waits for the next owner, which may run another release. */
   TaggedStruct("Refused", { reason: Schema.Literal("Deadlock", "Unknown", "Paused"), detail: Text }),
   TaggedStruct("Report", { json: Text }),
-  TaggedStruct("Conflict", { detail: Text })
+  TaggedStruct("Conflict", { detail: Text }),
+  TaggedStruct("Changes", { after: Num, values: List(Value), revision: Revision }),
+  /** The answer of a view, and the number of the last event before it. */
+  TaggedStruct("View", { value: Value, number: Num })
 )
 export type Outcome = typeof Outcome.Type | typeof LaterOutcome.Type
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
@@ -153,7 +171,7 @@ export const outcome = twoLayouts(
   (one) =>
     one._tag === "Refused"
       ? !refusals.some((reason) => reason === one.reason)
-      : one._tag === "Report" || one._tag === "Conflict"
+      : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View"
 )
 
 /** A collection that has rows. None has a sort key above `last`. The release with `format` has written it last. */

@@ -79,6 +79,12 @@ export class Draft {
     return this.ownChanges ??= this.subject.openChanges()
   }
 
+  /** Whether its handler has used `self` for anything but reads. */
+  get hasEffects(): boolean {
+    return this.rows.length + this.sends.length + this.jobs.length + this.cancelledJobs.length > 0 ||
+      this.ownReminders !== undefined || this.ownChanges?.hasWrites === true
+  }
+
   get usesCollections(): boolean {
     return this.ownChanges !== undefined || this.before.collections !== undefined
   }

@@ -61,6 +61,14 @@ export class State {
     this.set(bytes, value)
   }
 
+  /** Whether a handler has returned the present state, and has not changed it in place. */
+  equals(returned: unknown): boolean {
+    return [...new Set([returned, this.value])].every((value) => {
+      const bytes = this.subject.type.uncheckedBytes(value)
+      return bytes !== undefined && isSame(bytes, this.bytes)
+    })
+  }
+
   /** Checks the state that a handler has returned. Throws if it does not satisfy its Schema. */
   changeTo(
     returned: unknown,

@@ -12,6 +12,8 @@ import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Ori
 import { ActorCollections, type CollectionServices, type Plan } from "../collections/ActorCollections.js"
 import type { Changes } from "../collections/Changes.js"
 import { invariant, textOf } from "../errors.js"
+import { numberAt } from "../events/numbers.js"
+import type { Subscribers } from "../events/Subscribers.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
@@ -40,12 +42,13 @@ export interface StepServices extends CollectionServices {
   readonly jobs: Jobs
   readonly outbox: Outbox
   readonly spentKeys: SpentKeys
+  /** By the keys of their actors. */
+  readonly subscribers: Map<string, Subscribers>
   pullBackReminders(): void
 }
 
 export interface Actor extends Subject, Blocker {
   readonly isOpen: boolean
-  onEvents(events: ReadonlyArray<records.Value>): void
 }
 
 /** How an attempt has ended. Only the first two have submitted a step. The others have changed nothing. */
@@ -291,6 +294,16 @@ export class Steps implements Subject {
     const isReply = returned instanceof Answered
     if (returned instanceof Promise) throw new TypeError("the handler returned a Promise. Wrap it in Effect.promise")
     if (type.has("success", tag) && (!isReply || isLater(returned))) throw new TypeError("a request needs Actor.reply")
+    if (isReply && item._tag === "Call" && item.body.isView === true) {
+      if (draft.hasEffects || !this.state.equals(returned.next)) {
+        throw new TypeError(`${tag} is a view, so its handler may only read`)
+      }
+      const [value, number] = [
+        type.write("success", tag, returned.value),
+        numberAt(this.row.eventOffsets, this.row.lastEvent)
+      ]
+      return { outcome: records.outcome.encode({ _tag: "View", value, number }), change: unchanged }
+    }
     const isWanted = item._tag === "Call" && (item.body.isAsk || item.reservation !== undefined)
     const outcome = isReply && isWanted && type.has("success", tag)
       ? records.outcome.encode({ _tag: "Success", value: type.write("success", tag, returned.value) })
@@ -360,7 +373,10 @@ export class Steps implements Subject {
     this.ticket = epoch.step({ writes, sends, delivery: deliveryOf(item), outcome, mayGrow, onCommitted })
     if (scheduledAt > epoch.latestTime + skewMillis) epoch.latestTime = scheduledAt
     if (scheduledAt > -Infinity && scheduledAt > time.now() + skewMillis) this.services.pullBackReminders()
-    if (events.length > 0) this.actor.onEvents(events)
+    if (draft.row !== draft.before || draft.ownChanges?.hasWrites === true) {
+      const isReplaced = draft.isDeleted || (item._tag === "Task" && item.state !== undefined)
+      this.services.subscribers.get(key)?.notify(draft.row, events, isReplaced)
+    }
     return succeeded
   }
 

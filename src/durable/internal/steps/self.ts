@@ -38,8 +38,12 @@ export const selfOf = (
     }
     throw new Error(`self of ${type.name} was used outside of a step. Tell the actor a message instead`)
   }
-  return {
+  const self: ReturnType<typeof selfOf> = {
     id: steps.id,
+    get caller() {
+      const { item } = current()
+      return item._tag === "Call" ? item.body.caller : undefined
+    },
     collections: Object.fromEntries(
       Object.keys(steps.type.declared.collections ?? {}).map((name) => [
         name,
@@ -54,4 +58,6 @@ export const selfOf = (
     cancelJob: (name) => current().cancelJob(name),
     delete: () => current().delete()
   }
+  // a spread of `self` outside of a step must not throw
+  return Object.defineProperty(self, "caller", { enumerable: false })
 }

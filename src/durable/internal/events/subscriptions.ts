@@ -1,0 +1,98 @@
+/** The side of a subscriber: it polls the owner of an actor, and decodes the events. */
+import * as Chunk from "effect/Chunk"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { bare } from "../../../codec/description/typeNames.js"
+import { type OutcomeUnknown, ResultUnreadable } from "../../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
+import { answerOf, exchange, type Numbered, type Target, tooLarge } from "../calls/calls.js"
+import { EventsLost, Refused, textOf } from "../errors.js"
+import * as records from "../rows/records.js"
+import { nameOf } from "../runtime/Waits.js"
+import { refusedPath, sideOf } from "../schemas/manifests.js"
+import { maxNameLength } from "../settings.js"
+import { pollMillis } from "./Subscribers.js"
+
+export type Changes = Extract<records.Outcome, { readonly _tag: "Changes" }>
+
+/** Polls until it has an outcome. Only a refusal that lasts ends it. */
+const poll = (target: Target, request: records.BodyOf<"Poll" | "Watch">): Effect.Effect<records.Outcome, Refused> => {
+  const { id, node: { caller, env: { settings } }, partition } = target
+  if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
+  const body = records.body.encode(request)
+  return Effect.catchAll(
+    exchange(target, "ask", { partition, body, timeout: pollMillis + settings.timeout }),
+    (error: Refused | OutcomeUnknown) =>
+      caller.problem === undefined && error.reason !== "Unsupported"
+        ? Effect.flatMap(Durations.sleep(200), () => poll(target, request))
+        : Effect.fail(caller.problem ?? error as Refused)
+  ) // no other error has this reason
+}
+
+const lost = (after: number | undefined, outcome: records.Outcome): Effect.Effect<never, EventsLost> => {
+  const { first, last } = outcome as records.Outcome & { _tag: "Lost" } // a poll has no third outcome
+  return Effect.fail(new EventsLost({ after: after ?? 0, first, last }))
+}
+
+const skipped = Symbol("skipped")
+
+/** Whether another release has published a member of its union that this one does not have. */
+const isUnknownEvent = ({ node: { env: { formats } }, type }: Target, value: records.Value): boolean => {
+  const written = formats.of(type, value)?.manifest
+  return written !== undefined && bare(sideOf(written, "event")!.node).base.shape.kind === "union" &&
+    refusedPath(written, type.manifest, "event", value) === ""
+}
+
+export const eventOf = (
+  target: Target,
+  value: records.Value,
+  number: number,
+  skipsUnknown: boolean
+): Effect.Effect<unknown, Refused> =>
+  Effect.catchAllDefect(Effect.suspend(() => answerOf(target, "event", value)), (error) => {
+    const { id, node: { env: { tasks } }, type: { name } } = target
+    const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
+    if (!skipsUnknown || !isUnknownEvent(target, value)) {
+      return Effect.fail(
+        new Refused({ reason: "Unsupported", detail: `this node cannot read an event of ${name}: ${cause}` })
+      )
+    }
+    tasks.warn(
+      `event ${name}`,
+      `a subscriber skips the event ${number} of ${nameOf(name, id)}, which it does not know: ${cause}`
+    )
+    return Effect.succeed(skipped)
+  })
+
+export const events = (
+  target: Target,
+  start: number | undefined,
+  skipsUnknown: boolean
+): Stream.Stream<Numbered<unknown>, EventsLost | Refused> =>
+  Stream.unfoldChunkEffect(start, (after) =>
+    Effect.gen(function*() {
+      if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
+        return yield* Effect.die(new RangeError(`after must be 0 or the number of an event, got ${after}`))
+      }
+      const outcome = yield* poll(target, { _tag: "Poll", type: target.type.name, id: target.id, after })
+      if (outcome._tag !== "Events") return yield* lost(after, outcome)
+      const numberOf = (i: number) => outcome.after + i + 1
+      const values = yield* Effect.forEach(outcome.values, (value, i) =>
+        eventOf(target, value, numberOf(i), skipsUnknown))
+      const numbered = values.flatMap((event, i) =>
+        event === skipped ? [] : [{ number: numberOf(i), event }]
+      )
+      return Option.some([Chunk.unsafeFromArray(numbered), outcome.after + values.length] as const)
+    }))
+
+/** Waits while the actor has this revision and no event after this number, for `pollMillis` at most. The actor may sleep. */
+export const changes = (
+  target: Target,
+  after: number | undefined,
+  revision?: records.Revision
+): Effect.Effect<Changes, EventsLost | Refused> =>
+  Effect.flatMap(
+    poll(target, { _tag: "Watch", type: target.type.name, id: target.id, after, revision }),
+    (outcome) => outcome._tag === "Changes" ? Effect.succeed(outcome) : lost(after, outcome)
+  )

@@ -1,0 +1,183 @@
+/** The one subscription of a gateway to an actor. Its readers only have a position, so a slow one holds nobody back. */
+import * as Effect from "effect/Effect"
+import type { Tagged } from "../../../actor/internal/types.js"
+import { call, type Target, type Viewed } from "../../../durable/internal/calls/calls.js"
+import { type EventsLost, Refused, StepFailed, textOf } from "../../../durable/internal/errors.js"
+import { isSameRevision } from "../../../durable/internal/events/Subscribers.js"
+import { type Changes, changes, eventOf } from "../../../durable/internal/events/subscriptions.js"
+import type { Revision } from "../../../durable/internal/rows/records.js"
+import { hashed } from "../../../durable/internal/rows/rowKeys.js"
+import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
+import { Backlog, type Room } from "./Backlog.js"
+import { type Fork, SharedReads } from "./SharedReads.js"
+import { type Declared, type Events, lastOf, type Source, type View, type Watched } from "./types.js"
+
+export type ViewError = Refused | StepFailed | Declared
+
+export interface Snapshot {
+  readonly view: View
+  readonly hash: string
+  /** The view is at least as new as this. */
+  readonly revision: Revision
+}
+
+const retryMillis = 1_000
+const passing: ReadonlyArray<Refused["reason"]> = ["Unreachable", "Overloaded", "Paused"]
+
+/** A view has no effect, so its outcome is never unknown. */
+export const readView = (target: Target, request: Tagged): Effect.Effect<Viewed, ViewError> =>
+  // this mode has that result
+  Effect.mapError(call(target, request, "view", undefined) as Effect.Effect<Viewed, unknown>, (failure): ViewError => {
+    if (failure instanceof OutcomeUnknown) {
+      return new Refused({ reason: "Unreachable", detail: "the actor has not answered in time" })
+    }
+    return failure instanceof Refused || failure instanceof StepFailed ? failure : { _tag: "Declared", failure }
+  })
+
+export class Feed {
+  /** What the owner has reported last. It is the same object while the actor does not change. */
+  revision: Revision | undefined = undefined
+  /** Why it has ended. */
+  problem: Refused | undefined = undefined
+  private position: number | undefined = undefined
+  private waiting = new Set<(effect: Effect.Effect<void, Refused>) => void>()
+  private readonly backlog: Backlog
+  private readonly views: SharedReads<Snapshot, ViewError>
+  private readonly pages: SharedReads<Events, EventsLost | Refused>
+
+  constructor(
+    private readonly target: Target,
+    private readonly encodeEvent: Source["encodeEvent"],
+    room: Room,
+    fork: Fork
+  ) {
+    this.backlog = new Backlog(room)
+    this.views = new SharedReads(fork)
+    this.pages = new SharedReads(fork)
+    fork(
+      Effect.forever(Effect.suspend(() => this.poll())).pipe(
+        Effect.catchAllDefect((error) => Effect.fail(new Refused({ reason: "Unsupported", detail: textOf(error) }))),
+        Effect.catchAll((problem) => Effect.sync(() => this.end(problem)))
+      )
+    )
+  }
+
+  end(problem: Refused): void {
+    this.problem = problem
+    this.backlog.clear()
+    this.views.end(problem)
+    this.pages.end(problem)
+    this.signal(Effect.fail(problem))
+  }
+
+  private signal(effect: Effect.Effect<void, Refused>): void {
+    const { waiting } = this
+    this.waiting = new Set()
+    for (const resume of waiting) resume(effect)
+  }
+
+  /** Returns a wait that ends when the feed has moved on from where it is now. */
+  private movement(): Effect.Effect<void, Refused> {
+    const { waiting } = this
+    return Effect.async((resume) => {
+      if (this.problem !== undefined) return resume(Effect.fail(this.problem))
+      if (waiting !== this.waiting) return resume(Effect.void)
+      waiting.add(resume)
+      return Effect.sync(() => void waiting.delete(resume))
+    })
+  }
+
+  /** Waits until the actor has changed. */
+  changeOf(revision: Revision | undefined): Effect.Effect<void, Refused> {
+    return Effect.suspend(() =>
+      this.revision === revision ? Effect.zipRight(this.movement(), this.changeOf(revision)) : Effect.void
+    )
+  }
+
+  /** The feed leaps over events that are lost or unreadable. Only the readers that need those then fail. */
+  private poll(): Effect.Effect<void, Refused> {
+    const { position, revision, target } = this
+    const leap = Effect.map(Effect.suspend(() => changes(target, undefined)), (found) => {
+      this.backlog.clear()
+      this.move(found.after, found.revision)
+    })
+    const follow = Effect.flatMap(
+      changes(target, this.encodeEvent && position, revision),
+      (found) =>
+        Effect.map(this.encode(found), (update) => {
+          const isIdle = update.events.length === 0 && isSameRevision(found.revision, revision)
+          // a new generation may be a purge
+          if (isIdle || found.revision.generation !== revision?.generation) this.backlog.clear()
+          if (update.events.length > 0) this.backlog.add(position!, update)
+          if (!isIdle) this.move(lastOf(update), found.revision)
+        })
+    )
+    // a poll without a position loses nothing
+    return Effect.catchAll(follow, () => Effect.catchTag(leap, "EventsLost", Effect.die))
+  }
+
+  private move(position: number, revision: Revision): void {
+    this.position = position
+    if (!isSameRevision(revision, this.revision)) this.revision = revision
+    this.signal(Effect.void)
+  }
+
+  /** Encodes the events before the first that this release cannot read. It fails if there are none. */
+  private encode({ after, values }: Changes): Effect.Effect<Events, Refused> {
+    const { encodeEvent, target } = this
+    const events: Array<string> = []
+    return Effect.forEach(
+      encodeEvent === undefined ? [] : values,
+      (value, i) =>
+        Effect.map(eventOf(target, value, after + i + 1, false), (event) => events.push(encodeEvent!(event))),
+      { discard: true }
+    ).pipe(
+      Effect.catchAllDefect((error) =>
+        Effect.fail(
+          new Refused({
+            reason: "Unsupported",
+            detail: `an event of ${target.type.name} has no JSON: ${textOf(error)}`
+          })
+        )
+      ),
+      Effect.catchAll((error) => events.length > 0 ? Effect.void : Effect.fail(error)),
+      Effect.as({ _tag: "Events", after, events } as const)
+    )
+  }
+
+  /** Asks the owner for the events after a number, without waiting for any. Without a number it gives that of the last. */
+  page(after: number | undefined): Effect.Effect<Events, EventsLost | Refused> {
+    return this.pages.get(
+      String(after),
+      Effect.flatMap(Effect.suspend(() => changes(this.target, after)), (found) => this.encode(found))
+    )
+  }
+
+  /** Returns the next events after a number. If there are none, it waits for any change, and may then return none. */
+  eventsAfter(number: number): Effect.Effect<ReadonlyArray<Events>, EventsLost | Refused> {
+    const known = this.backlog.after(number)
+    if (known.length > 0) return Effect.succeed(known)
+    const later = Effect.map(this.movement(), () => this.backlog.after(number))
+    if (this.position === number || this.position === undefined) return later
+    return Effect.flatMap(this.page(number), (update) => update.events.length > 0 ? Effect.succeed([update]) : later)
+  }
+
+  /** Reads a view. It waits through outages and pauses. */
+  snapshot(watched: Watched): Effect.Effect<Snapshot, ViewError> {
+    const read = Effect.suspend(() => {
+      const revision = this.revision!
+      return Effect.map(readView(this.target, watched.request), ({ number, view }): Snapshot => {
+        const json = watched.encode(view)
+        return { view: { _tag: "View", number, json }, hash: hashed(json), revision }
+      })
+    })
+    return Effect.catchAll(
+      Effect.zipRight(this.changeOf(undefined), this.views.get(watched.key, read)),
+      (error) =>
+        error._tag === "Refused" && passing.includes(error.reason) && this.problem === undefined
+          ? Effect.flatMap(Durations.sleep(retryMillis), () => this.snapshot(watched))
+          : Effect.fail(error)
+    )
+  }
+}

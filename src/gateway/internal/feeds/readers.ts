@@ -1,0 +1,53 @@
+/** The three ways to read a feed. A reader takes its next updates only when its client has room for them. */
+import * as Effect from "effect/Effect"
+import type { EventsLost, Refused } from "../../../durable/internal/errors.js"
+import type { Revision } from "../../../durable/internal/rows/records.js"
+import type { Feed, ViewError } from "./Feed.js"
+import { type Events, lastOf, type Update, type Watched } from "./types.js"
+
+/** Returns the next updates, which may be none. */
+export type Reader<E> = () => Effect.Effect<ReadonlyArray<Update>, E>
+
+export const eventReader = (feed: Feed, after: number | undefined): Reader<EventsLost | Refused> => {
+  let position = after
+  const advance = (updates: ReadonlyArray<Events>) => {
+    if (updates.length > 0) position = lastOf(updates.at(-1)!)
+    return updates
+  }
+  return () =>
+    position === undefined
+      ? Effect.map(feed.page(undefined), (start) => advance([start]))
+      : Effect.map(feed.eventsAfter(position), advance)
+}
+
+/** Reads the view again after each change, and leaves it out if it is the same. */
+export const viewReader = (feed: Feed, watched: Watched): Reader<ViewError> => {
+  let last: { readonly hash: string; readonly revision: Revision } | undefined
+  return () =>
+    Effect.map(
+      Effect.flatMap(feed.changeOf(last?.revision), () => feed.snapshot(watched)),
+      ({ hash, revision, view }) => {
+        const updates = hash === last?.hash ? [] : [view]
+        last = { hash, revision }
+        return updates
+      }
+    )
+}
+
+/** Follows a view with events. It takes a fresh one where those are lost, or do not explain a change. */
+export const incrementalReader = (feed: Feed, watched: Watched, after: number | undefined): Reader<ViewError> => {
+  let events = after === undefined ? undefined : eventReader(feed, after)
+  let generation: string | undefined
+  const restart: Reader<ViewError> = () =>
+    Effect.map(feed.snapshot(watched), ({ revision, view }) => {
+      generation = revision.generation
+      events = eventReader(feed, view.number)
+      return [view]
+    })
+  return () => {
+    generation ??= feed.revision?.generation
+    return events === undefined || generation !== feed.revision?.generation
+      ? restart()
+      : Effect.catchAll(events(), restart)
+  }
+}

@@ -1,0 +1,43 @@
+/** What the feeds of a gateway take and give. */
+import type { Tagged } from "../../../actor/internal/types.js"
+import type { Type } from "../../../durable/internal/types.js"
+
+export interface Source {
+  readonly type: Type<never>
+  readonly id: string
+  /** Absent if the events are not exposed. */
+  readonly encodeEvent?: ((event: unknown) => string) | undefined
+}
+
+export interface Watched {
+  readonly request: Tagged
+  /** Equal for equal requests. */
+  readonly key: string
+  readonly encode: (view: unknown) => string
+  /** Whether the reader applies events to the view. */
+  readonly isIncremental: boolean
+}
+
+/** `number` is that of the last event before it. */
+export interface View {
+  readonly _tag: "View"
+  readonly number: number
+  readonly json: string
+}
+
+/** The event at the index i has the number `after + i + 1`. */
+export interface Events {
+  readonly _tag: "Events"
+  readonly after: number
+  readonly events: ReadonlyArray<string>
+}
+
+export type Update = View | Events
+
+/** A failure that the request of a view has declared. */
+export interface Declared {
+  readonly _tag: "Declared"
+  readonly failure: unknown
+}
+
+export const lastOf = ({ after, events }: Events): number => after + events.length
