@@ -3,7 +3,7 @@ import { ActorStore, DurableActors } from "synod"
 import { it, Nodes } from "synod/testing"
 import { describe, expect } from "vitest"
 import { Account, ask, Balance, database, remote } from "./bank.js"
-import { call, message, notes, puppet, range, story } from "./stage.js"
+import { call, message, metric, notes, puppet, range, story, work } from "./stage.js"
 import { all, Do, Read, worker } from "./worker.js"
 
 /** A host whose accounts cannot wake while a latch is closed, so sends to them stay unfinished. */
@@ -96,3 +96,20 @@ story("sends that found a mailbox full follow each other without a further wait"
   yield* Effect.all([a.run(call(Shop, "x", "flood")), Effect.sleep(10_000), latch.open, Effect.sleep(5_000)])
   expect(yield* a.run(notes(Shop, "y"))).toEqual(texts)
 })
+
+story(
+  "the ages of sends and jobs count from their steps, also while others pass or attempts fail",
+  function*({ host }) {
+    const Shop = puppet("Shop", {
+      slow: () => Effect.sleep(1_000),
+      fail: () => Effect.fail("down"),
+      flood: (self) => range(30).forEach(() => self.send(Shop, "y", message("slow"))),
+      job: (self) => self.run(work("fail"))
+    })
+    const a = yield* host("ageing", [Shop])
+    const ages = Effect.forEach(["send", "job"], (kind) => metric("ageing", `oldest_${kind}_seconds`))
+    yield* Effect.all([a.run(call(Shop, "x", "flood")), a.run(call(Shop, "x", "job")), Effect.sleep(20_000)])
+    expect((yield* ages).map((age) => Math.round(age / 10))).toEqual([2, 2])
+    expect((yield* Effect.delay(ages, 15_000))[0]).toBe(0)
+  }
+)

@@ -15,7 +15,7 @@ const gauges = {
   outboxBytes: gauge("outbox_bytes", "What the unfinished sends and jobs count for maxOutboxBytes."),
   keysInUse: gauge("keys_in_use", "Keys whose first message has not been committed."),
   step: gauge("oldest_step_seconds", "Age of the oldest step that has not ended."),
-  job: gauge("oldest_job_seconds", "Age of the oldest attempt of a job, or of the longest wait for a place."),
+  job: gauge("oldest_job_seconds", "Age of the oldest job that has not ended."),
   send: gauge("oldest_send_seconds", "Age of the oldest send that has not been handled."),
   stop: gauge("oldest_stop_seconds", "Age of the oldest stop of an actor whose finalizers have not ended."),
   storeSilence: gauge("store_silence_seconds", "Time since the store has last answered a heartbeat."),

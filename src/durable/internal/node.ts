@@ -105,8 +105,8 @@ class Parts implements Node, Listener {
       outboxBytes: hosting.outbox.bytes,
       keysInUse: [...hosting.partitions.values()].reduce((sum, { locks }) => sum + locks.size, 0),
       step: waits.oldest("step"),
-      job: waits.oldest("job"),
-      send: waits.oldest("send"),
+      job: Math.max(hosting.jobs.age, waits.oldest("job")),
+      send: hosting.outbox.age,
       stop: waits.oldest("stop"),
       storeFill: capacity.fill,
       storeSilence: driver.link.silence

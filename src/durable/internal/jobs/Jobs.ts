@@ -30,6 +30,8 @@ export interface Job extends Attempted, Placed {
   readonly key: string
   /** `waiting` is for its commit, a delay or the quarantine. `queued` is for a place. */
   status: "waiting" | "queued" | "paused" | "running" | "removed"
+  /** The monotonic time since which this node has it. */
+  readonly since: number
   isDelayed?: boolean
   startedAt?: number
   lastError?: string
@@ -77,6 +79,12 @@ export class Jobs implements Runnable {
   constructor(private readonly env: Environment, private readonly services: Services) {
     this.places = new Places(env)
     this.continuations = new Continuations(env, this.group)
+  }
+
+  /** The age of the oldest job, in seconds. */
+  get age(): number {
+    const now = this.env.tasks.now()
+    return [...this.epochs.values()].reduce((most, [first]) => Math.max(most, now - (first?.since ?? now)), 0) / 1_000
   }
 
   countOf(actorKey: string): number {
@@ -153,6 +161,7 @@ export class Jobs implements Runnable {
         : records.failuresRow.decode(failures),
       status: "waiting",
       fiber: undefined,
+      since: this.env.tasks.now(),
       isEarly,
       suspect: undefined
     }

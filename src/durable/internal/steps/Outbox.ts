@@ -51,13 +51,23 @@ export const chargeOfJob = (actorKey: string, { id, job, type }: records.JobRow)
 })
 
 const total = ""
+const maxMarks = 128
 
 export class Outbox {
   bytes = 0
   private readonly epochs = new Map<Epoch, Map<string, number>>()
   private readonly oldest = new Map<string, { readonly floor: number; readonly wait: Wait }>()
 
+  /** For each lane with sends: those below a number have existed since a time. */
+  private marks = new Map<string, ReadonlyArray<readonly [below: number, since: number]>>()
+
   constructor(private readonly env: Environment) {}
+
+  /** The age of the oldest send at the last `watch`, in seconds. */
+  get age(): number {
+    const now = this.env.tasks.now()
+    return [...this.marks.values()].reduce((most, [first]) => Math.max(most, now - first![1]), 0) / 1_000
+  }
 
   /** Counts the sends that an epoch has taken over. */
   open(epoch: Epoch): void {
@@ -134,7 +144,8 @@ export class Outbox {
 
   /** Follows the oldest send of each lane. Returns the number of all sends. */
   watch(): number {
-    const { driver, waits } = this.env
+    const { env: { driver, tasks, waits }, marks } = this
+    this.marks = new Map()
     const { lanes } = driver.state
     let count = 0
     for (const [key, { floor, wait }] of this.oldest) {
@@ -146,6 +157,10 @@ export class Outbox {
     for (const [key, lane] of lanes) {
       if (lane.source < 0 || lane.calls.size === 0) continue
       count += lane.calls.size
+      const kept = (marks.get(key) ?? []).filter(([below], i, all) =>
+        below > lane.floor && (all.length < maxMarks || i % 2 === 0)
+      )
+      this.marks.set(key, kept.at(-1)?.[0] === lane.next ? kept : [...kept, [lane.next, tasks.now()]])
       if (!this.oldest.has(key)) this.oldest.set(key, { floor: lane.floor, wait: waits.begin("send", describer(lane)) })
     }
     return count
