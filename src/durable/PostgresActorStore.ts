@@ -46,7 +46,7 @@ import { Runner } from "../postgres/runner.js"
 import { checkedSchema } from "../postgres/schema.js"
 import { sessionsOf } from "../postgres/sessions.js"
 import * as Durations from "../time/Durations.js"
-import { checkPartitions } from "./internal/stores/arguments.js"
+import { checkPartitions, defaultSchema } from "./internal/stores/arguments.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { prepareJson } from "./internal/stores/postgres/json.js"
 import { callsOf, failure } from "./internal/stores/postgres/store.js"
@@ -214,7 +214,7 @@ const service = "postgres actor store"
 
 const checked = (options: Pick<Options, "partitions" | "schema">, ...others: ReadonlyArray<string>) => {
   assertKnown(service, options, ["node", "partitions", "schema", "timeout", ...others])
-  const { partitions, schema = "synod_actors" } = options
+  const { partitions, schema = defaultSchema } = options
   const refusal = checkPartitions(partitions)
   if (refusal !== undefined) throw new RangeError(`${service}: ${refusal.detail}`)
   return { partitions, schema: checkedSchema(service, schema) }

@@ -44,6 +44,7 @@ import type { SpawnError } from "../actor/ActorError.js"
 import type { NodeId } from "../core/NodeId.js"
 import { onEach } from "../edition/Instances.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
+import { joinSetting } from "../node/internal/identity/policy.js"
 import type { RecoveryFailed } from "../node/NodeError.js"
 import type { Change, Refusal } from "../protocols/replication/Types.js"
 import type { OpenError } from "../storage/StorageError.js"
@@ -181,7 +182,7 @@ export class AdministrationRefused extends Data.TaggedError("AdministrationRefus
     const advice = this.silent === undefined ? "" : `, because ${this.silent.join(", ")} did not answer; start or ` +
       "remove these first, or force the change (--force, or the option force)"
     const blank = this.foreign === undefined ? "" : `; move the data folder of ${this.foreign.join(", ")} away, and ` +
-      "start it with --join (the option `joins`)"
+      `start it with ${joinSetting}`
     return `the members and the leader have not changed: ${refusals[this.reason]}${advice}${blank}`
   }
 }

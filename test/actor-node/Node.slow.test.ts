@@ -139,6 +139,16 @@ describe("the members", () => {
       seed
     ))
 
+  it("name the setting that a new node lacks, and admit it with that", () =>
+    simulated(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      yield* (yield* cluster.start("a", nodeOf())).run(add())
+      const b = yield* cluster.start("b", nodeOf({ peers: ["a", "b"] }))
+      expect((yield* b.run(Effect.delay(problem, 3_000)))?.detail).toContain("SYNOD_JOIN=true")
+      yield* b.restart({ layer: joining("a", "b") })
+      yield* soon(b.run(rosterIs("a b")))
+    })))
+
   it("keep a running majority, unless a change is forced", () =>
     simulated(Effect.gen(function*() {
       const { a, b, c } = yield* three

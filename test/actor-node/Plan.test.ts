@@ -103,7 +103,9 @@ describe("the plan of a node", () => {
   it("is described without a password", () => {
     const said = (rest: string) =>
       sentenceOf(plan({ ...postgres, SYNOD_POSTGRES_URL: `postgres://${rest}` }) as Plan, String)
-    expect(said("app:hunter@db:5432/bank?ssl=true")).toContain("PostgreSQL at db:5432/bank;")
+    expect(said("app:hunter@db:5432/bank?ssl=true")).toContain(
+      "PostgreSQL at db:5432/bank, in the schema synod_actors;"
+    )
     for (const rest of ["app:a@hunter@db/x", "app:hunter?@db/x", "db/x?password=a@hunter", "db?password=hunter"]) {
       expect(said(rest)).not.toContain("hunter")
     }

@@ -155,7 +155,8 @@ describe("what a replica logs", () => {
       yield* start("b", abc)
       yield* Effect.sleep("4 seconds")
       expect(of("a").at(-1)).toBe(
-        "WARN a: cannot serve: waiting until the leader of c admits this node: this node has a new disk, and they run already; " +
+        "WARN a: cannot serve: waiting until the leader of c admits this node: this node has a new disk, and they run already. " +
+          "A new member needs --join (the option `joins`; SYNOD_JOIN=true for an ActorNode); " +
           "if this lasts, compare the lists of nodes that the members were started with. " +
           "If most members have lost their disks, recover from a survivor: see Lost majority in the manual"
       )

@@ -4,7 +4,7 @@ import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import { statSync } from "node:fs"
 import process from "node:process"
-import { planOf } from "../../../durable/internal/actor-node/plan.js"
+import { databaseOf, planOf } from "../../../durable/internal/actor-node/plan.js"
 import { InvalidSettings, type Name, variableOf } from "../../../durable/internal/actor-node/settings.js"
 import * as Files from "../../../durable/internal/stores/archive/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
@@ -70,7 +70,7 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
     report(json, { file, ...summary, paused }, [
       lineOf(file, summary),
       store._tag === "Postgres"
-        ? "It is restored. Start the hosts."
+        ? `It is restored into ${databaseOf(store)}. Start the hosts.`
         : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +
           `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with that SYNOD_CLUSTER and empty folders.`,
       ...paused ? ["Jobs and reminders wait for `synod actors resume-store`."] : []

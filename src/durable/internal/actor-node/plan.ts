@@ -4,7 +4,7 @@ import { isNodeId } from "../../../core/NodeId.js"
 import { formatAddress, isLoopback, parseAddress } from "../../../input/address.js"
 import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../../input/peers.js"
 import type { Address } from "../../../network/Network.js"
-import { checkPartitions } from "../stores/arguments.js"
+import { checkPartitions, defaultSchema } from "../stores/arguments.js"
 import {
   InvalidSettings,
   type Name,
@@ -224,10 +224,13 @@ export const sentenceOf = ({ id, store, tcp }: Plan, whole: (folder: string) => 
       return `${id} is a node of the Raft cluster ${store.nodes.join(", ")}, with its data in ${
         whole(store.data)
       }${port}`
-    case "Postgres": {
-      // the login and the query may have a password
-      const server = /^\w+:\/\/(?:[^?]*@)?([^?@]*)(?:\?[^@]*)?$/.exec(Redacted.value(store.url))?.[1]
-      return `${id} is a host on PostgreSQL${server ? ` at ${server}` : ""}${port}`
-    }
+    case "Postgres":
+      return `${id} is a host on ${databaseOf(store)}${port}`
   }
+}
+
+export const databaseOf = ({ schema = defaultSchema, url }: Extract<Plan["store"], { _tag: "Postgres" }>): string => {
+  // the login and the query may have a password
+  const server = /^\w+:\/\/(?:[^?]*@)?([^?@]*)(?:\?[^@]*)?$/.exec(Redacted.value(url))?.[1]
+  return `PostgreSQL${server ? ` at ${server}` : ""}, in the schema ${schema}`
 }

@@ -6,6 +6,8 @@ import { ActorStoreError, type ActorStoreService } from "./types.js"
 
 export const defaultPartitions = 64
 
+export const defaultSchema = "synod_actors"
+
 const maxPartitions = 1_024
 
 type Limits = Pick<ActorStoreService, "maxCommitBytes" | "partitions">

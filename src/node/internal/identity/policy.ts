@@ -40,9 +40,12 @@ export interface DiskPolicy<P extends Vocabulary> {
   readonly history?: () => History
 }
 
+/** One setting, as `synod node`, a layer of consensus and `ActorNode` name it. */
+export const joinSetting = "--join (the option `joins`; SYNOD_JOIN=true for an ActorNode)"
+
 export const ofSoleVoter = {
   _tag: "Stop",
-  advice: "start it on a blank disk, with --join (the option `joins`) and the other members"
+  advice: `start it on a blank disk, with ${joinSetting} and the other members`
 } as const
 
 /** The variable of the environment with the tokens of the disks that an operator has accepted. */

@@ -23,6 +23,7 @@ import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { Reason } from "../../../actor/DeathWatch.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import { Network } from "../../../network/Network.js"
+import { joinSetting } from "../../../node/internal/identity/policy.js"
 import { RecoveryFailed } from "../../../node/NodeError.js"
 import * as Node from "../../../node/ProtocolNode.js"
 import type { Storage } from "../../../storage/Storage.js"
@@ -228,7 +229,7 @@ const warnOfUnknown = (
   const others = nodes.filter((id) => !members.includes(id))
   return members.length === 0 || !nodes.includes(node) || others.length === 0 ? Effect.void : Effect.logWarning(
     `${node}: its data do not have ${others.join(", ")} as members, and a restart adds none; add ` +
-      "members while the cluster runs"
+      `members while the cluster runs, and start them with ${joinSetting}`
   )
 }
 

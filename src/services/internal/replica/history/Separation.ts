@@ -14,7 +14,7 @@ import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
 import { Network } from "../../../../network/Network.js"
-import { foreignData } from "../../../../node/internal/identity/policy.js"
+import { foreignData, joinSetting } from "../../../../node/internal/identity/policy.js"
 import { areApart, type History } from "../../../../node/internal/identity/rules.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Change } from "../../../../protocols/replication/Types.js"
@@ -35,7 +35,7 @@ const isWork = (message: unknown): boolean => {
 }
 
 const advice = "Keep the data folder, because it may have writes that the other cluster lacks. To make a node a " +
-  "member of the other cluster, move its folder away, and start it with --join (the option `joins`) and the members"
+  `member of the other cluster, move its folder away, and start it with ${joinSetting} and the members`
 
 const lookMillis = 1_000
 
@@ -117,7 +117,7 @@ export class Separation<P extends Vocabulary> {
     this.hasHinted = true
     this.log.warn(
       "the cluster has grown, and the options of this node name only itself: after the loss of its disk it would " +
-        "begin another cluster. Start it with --join (the option `joins`) and the other members from now on"
+        `begin another cluster. Start it with ${joinSetting} and the other members from now on`
     )
   }
 

@@ -8,6 +8,7 @@ import type { Reason } from "../../../../actor/DeathWatch.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Quorum from "../../../../core/Quorum.js"
 import type { Endpoint } from "../../../../network/Network.js"
+import { joinSetting } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { StorageFailed } from "../../../../storage/StorageError.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
@@ -61,7 +62,7 @@ export const obstacleOf = (
     return `waiting for ${names(waiting.silent)}: the cluster is new, and begins when ${count} answered`
   }
   if (waiting?._tag === "Admission") {
-    const hint = waiting.isMember ? `: this node has a new disk, and they run already; ${compare}` : ""
+    const hint = waiting.isMember ? `: this node has a new disk, and they run already. ${ofNewMember}; ${compare}` : ""
     return `waiting until the leader of ${names(waiting.by)} admits this node${hint}`
   }
   if (hasNodeList && members.length > 0 && !members.some((member) => member.node === node)) {
@@ -75,6 +76,8 @@ export const obstacleOf = (
     ? `no ${quorum === undefined ? "majority" : "quorum"}: ${names(voters.filter((id) => !isConnected(id)))}`
     : `no leader is elected, although ${names(others)} can be reached; ${compare}`
 }
+
+const ofNewMember = `A new member needs ${joinSetting}`
 
 const compare = "if this lasts, compare the lists of nodes that the members were started with. " +
   "If most members have lost their disks, recover from a survivor: see Lost majority in the manual"
