@@ -53,11 +53,13 @@ export const purge = ({ id, type }: Address): Change => ({
   verb: "Purge",
   title: "Erase this actor?",
   subject: nameOf({ type, id }),
-  text: "A purge erases its state, collections, keys, jobs, reminders, events and dead letters. You cannot undo it.",
+  text:
+    "A purge erases its state, collections, stored answers, jobs, reminders, events and dead letters. You cannot undo it.",
   isDestructive: true,
   word: /^[!-~]{1,40}$/.test(id) ? id : "purge",
   call: (api) => api.change("purge", { type, id }),
-  done: "The actor was erased."
+  done: "The actor was erased.",
+  needless: "The store had no such actor. Check the id."
 })
 
 export const discard = (noun: string, actor: Address, stored: Stored): Change => ({

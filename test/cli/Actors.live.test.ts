@@ -34,6 +34,7 @@ describe("synod actors", () => {
     const { stdout } = await actors("describe Account ann")
     expect(await json(`interrupt Account ann ${/--step [^)]+/.exec(stdout)}`)).toEqual([{ changed: true }])
     await expect.poll(() => json("dead-letters"), { timeout: 20_000 }).toHaveLength(1)
+    expect((await actors("status")).stdout).toMatch(/Dead letters: 1\./)
     const [key] = (await actors("dead-letters")).stdout.split("\n")[1].split(" ")
     expect(await json(`discard ${key} ${key}`)).toEqual([{ key, changed: true }, { key, changed: false }])
     expect((await actors("pause Account ann")).stdout).toBe("Account ann is paused.\n")
@@ -44,6 +45,8 @@ describe("synod actors", () => {
     expect(refusal(await actors("purge Account ann"))).toMatch(/--yes/)
     expect(await json("describe Account ann --state")).toEqual([{ balance: 7 }])
     await actors("purge Account ann --yes")
+    expect((await actors("pause Account annn")).stderr).toMatch(/no actor Account annn/)
+    expect((await actors("purge Account annn --yes")).stdout).toMatch(/no actor Account annn/)
     expect(await json("list Account --prefix a")).toEqual([])
   })
 

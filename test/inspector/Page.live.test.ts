@@ -192,6 +192,7 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     await open("once")
     await button("Send a message").click()
     await page.locator("dialog select").selectOption("Append")
+    await sees(`"text": string`, "dialog")
     await page.getByLabel("Fields as JSON").fill(`{"text": "x"}`)
     await page.route("**/api/ask", (route) => route.fetch().then(() => route.abort()), { times: 1 })
     await button("Send", "dialog").click()
@@ -228,10 +229,15 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
   it("names a silent store, a silent host, and the pause after a restore", async () => {
     await page.route("**/api/overview", async (route) => {
       const real = await (await route.fetch()).json()
-      const hosts = [{ ...real.hosts[0], node: "b", report: null, problem: "b is silent" }]
-      await route.fulfill({ json: { ...real, hosts, problem: "no majority", isPaused: true } })
+      const hosts = [{ ...real.hosts[0], node: "b", report: null, problem: "b is silent" }, {
+        ...real.hosts[0],
+        node: "c"
+      }]
+      await route.fulfill({ json: { ...real, node: "c", hosts, problem: "no majority", isPaused: true } })
     })
-    for (const words of ["no majority", "b is silent", "No report from 1 host", "4 without a host"]) await sees(words)
+    for (const words of ["no majority", "no store", "b is silent", "No report from 1 host", "4 without a host"]) {
+      await sees(words)
+    }
     await confirm("Resume all")
     await page.unrouteAll({ behavior: "wait" })
   })

@@ -1,9 +1,11 @@
 import { Effect, Either, Option, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
-import { purgedKey } from "synod/durable/internal/rows/rowKeys"
+import * as records from "synod/durable/internal/rows/records"
+import { ordered, purgedKey } from "synod/durable/internal/rows/rowKeys"
+import { allRows } from "synod/durable/internal/runtime/Reads"
 import { describe, expect } from "vitest"
 import { ask } from "../durable-actors/bank.js"
-import { call, message, notes, outcomeOf, post, puppet, range, story, work } from "../durable-actors/stage.js"
+import { call, message, notes, outcomeOf, post, puppet, range, story, together, work } from "../durable-actors/stage.js"
 import { operatorAt } from "./operator.js"
 
 const x = { type: "Shop", id: "x" }
@@ -161,6 +163,72 @@ describe("a purge", () => {
     yield* a.run(call(Shop, "x", "fill"))
     expect(yield* a.run(notes(Shop, "x"))).toEqual(["secret"])
   }, { partitions: 1 })
+
+  story("erases the answers of its keys and no others, and no key runs again", function*({ host, keys, store }) {
+    const a = yield* host("a", [Shop], { keyLifetime: "1 minute" })
+    const keyed = (id, key) => a.run(outcomeOf(call(Shop, id, `note of-${id}`, { key })))
+    const others = together(range(200), (i) => keyed(`y${i}`, "k"))
+    const answers = yield* others
+    yield* together(range(300), (i) => keyed("x", `k${i}`))
+    yield* a.run(purge)
+    expect((yield* allRows(store, "keys", 0)).filter(([, value]) => Buffer.from(value).includes("of-x"))).toEqual([])
+    expect([yield* keyed("x", "k7"), yield* a.run(notes(Shop, "x"))]).toEqual(["KeyReused", []])
+    expect(yield* others).toEqual(answers)
+    expect(yield* Effect.delay(keys("keys"), 70_000)).toEqual([])
+  }, { partitions: 1 })
+
+  story("erases the answer of a key of 0.3.0", function*({ host, store }) {
+    const outcome = records.outcome.encode({
+      _tag: "Success",
+      value: { format: "f", tag: "Ask", bytes: Buffer.from("secret") }
+    })
+    const key = "Shop/x/kold"
+    const writes = [
+      { table: "keys", key, value: records.namedKeyRow.encode({ layout: "", tag: "Ask", digest: "", outcome }) },
+      { table: "expiry", key: `${ordered(8e15)}/1`, value: records.expiryRow.encode(key) }
+    ]
+    yield* store.commit([{ partition: 0, epoch: 0, sequence: 1, writes }])
+    const a = yield* host("a", [Shop])
+    yield* a.run(purge)
+    expect(String(Buffer.from((yield* allRows(store, "keys", 0))[0][1]))).not.toContain("secret")
+    expect((yield* a.run(Effect.flip(call(Shop, "x", "pass", { key: "old" })))).detail).toMatch(/erased its answer/)
+  }, { partitions: 1 })
+
+  story("does not bring back a key that expires meanwhile", function*({ host, keys }) {
+    const a = yield* host("a", [Shop], { keyLifetime: "1 minute" })
+    yield* a.run(call(Shop, "x", "note secret", { key: "k" }))
+    yield* Effect.delay(a.run(purge), 59_000)
+    expect(yield* Effect.delay(keys("keys"), 10_000)).toEqual([])
+  }, {
+    wrap: (store) => ({
+      ...store,
+      get: (rows) => Effect.tap(store.get(rows), ([row]) => Effect.sleep(row && rows[0].table === "keys" ? 4_000 : 0))
+    })
+  })
+
+  story("ends the activation of an actor that has a subscriber", function*({ host }) {
+    const seen = []
+    const wake = () => (seen.push("wake"), Effect.addFinalizer(() => Effect.sync(() => seen.push("end"))))
+    const Shop = puppet("Shop", { wake, say: (self) => self.publish("again") }, { onWake: () => message("wake") })
+    const a = yield* host("a", [Shop])
+    yield* a.run(call(Shop, "x", "note one"))
+    const events = Stream.flatMap(Stream.fromEffect(DurableActor.ref(Shop, "x")), (ref) => DurableActor.events(ref))
+    yield* Effect.fork(a.run(Stream.runForEach(events, ({ event }) => Effect.sync(() => seen.push(event)))))
+    yield* Effect.delay(operatorAt(a).purge(x), 1_000)
+    yield* a.run(call(Shop, "x", "say"))
+    yield* Effect.sleep(1_000)
+    expect(seen).toEqual(["wake", "end", "wake", "again"])
+  })
+
+  story("says whether there was such an actor", function*({ host }) {
+    const a = yield* host("a", [Shop])
+    yield* a.run(Effect.zipRight(call(Shop, "x", "note one"), post(Shop, "y", "fail")))
+    expect(yield* Effect.forEach(["x", "y", "z"], (id) => operatorAt(a).purge({ ...x, id }))).toEqual([
+      true,
+      true,
+      false
+    ])
+  })
 
   story("ends without its caller and its host, and no number of an event returns", function*({ host, keys }) {
     const a = yield* host("a", [Shop])

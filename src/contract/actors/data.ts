@@ -36,8 +36,8 @@ export const Overview = Struct({
   node: Text,
   /** Why the store has not answered. The rest is then what the node has last known. */
   problem: NullOr(Text),
-  /** Whether jobs and reminders are paused after a restore. */
-  isPaused: Flag,
+  /** Whether jobs and reminders are paused after a restore. Null if the store has not answered. */
+  isPaused: NullOr(Flag),
   partitions: List(Struct({ owner: NullOr(Text), epoch: Num })),
   /** A host that owns no partition, or that has a `problem`, has no report. */
   hosts: List(Struct({
@@ -48,7 +48,15 @@ export const Overview = Struct({
     report: NullOr(HostReport),
     problem: NullOr(Text)
   })),
-  types: List(Struct({ name: Text, version: Num, messages: List(Text), collections: List(Text), indexes: List(Text) }))
+  types: List(Struct({
+    name: Text,
+    version: Num,
+    messages: List(Text),
+    /** The fields of these messages. `expected` describes a value for a person. */
+    fields: List(Struct({ message: Text, name: Text, expected: Text, isOptional: Flag })),
+    collections: List(Text),
+    indexes: List(Text)
+  }))
 })
 export type Overview = typeof Overview.Type
 
@@ -68,12 +76,13 @@ export type Step = typeof Step.Type
 /** What only the owner knows of an actor. */
 export const Activity = Struct({
   status: Literal("asleep", "loading", "idle", "running", "waiting"),
+  isPaused: Flag,
   /** Why the owner cannot run the actor. */
   problem: NullOr(Text),
   /** The present step, or what the actor waits for. */
   step: NullOr(Struct({ id: Text, description: Text, seconds: Num })),
   mailbox: Struct({ length: Num, first: List(Struct({ source: Source, tag: Text })) }),
-  jobs: List(Struct({ key: Text, status: Text, failures: Num, lastError: NullOr(Text) })),
+  jobs: List(Struct({ key: Text, tag: Text, status: Text, failures: Num, lastError: NullOr(Text) })),
   /** The latest comes first. The owner has them in memory only. */
   recentSteps: List(Step)
 })
@@ -90,21 +99,23 @@ export const Description = Struct({
   ...actor,
   partition: Num,
   owner: NullOr(Text),
-  /** Whether the store has a row of the actor. */
-  isStored: Flag,
-  isPaused: Flag,
+  /** Whether the store has a row of the actor. Null if the store has not answered: the state and the lists are then missing. */
+  isStored: NullOr(Flag),
+  /** Null if neither the store nor the owner has answered. */
+  isPaused: NullOr(Flag),
   /** Null if the owner has not answered. */
   activity: NullOr(Activity),
   /** Why a part is missing. */
   problems: List(Text),
   state: Json,
-  /** It changes with the stored state. `setState` requires it. */
+  /** It changes with the stored state. `setState` requires it. It is empty if the store has not answered. */
   revision: Text,
   collections: List(Struct({ name: Text, size: Num })),
   /** Its unfinished sends with their receivers, and those to it with their senders. */
   sends: firstOf(Struct({ ...stored, ...actor })),
   incoming: firstOf(Struct({ ...stored, ...actor })),
   jobs: firstOf(Struct(stored)),
+  /** The earliest comes first. */
   reminders: firstOf(Struct({ ...stored, name: Text, due: Num, repeats: Flag })),
   /** The latest comes first. */
   events: firstOf(Struct({ number: Num, json: Json })),

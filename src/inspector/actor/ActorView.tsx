@@ -21,7 +21,7 @@ export const ActorView = ({ params, types }: { types: Overview["types"]; params:
     <Loaded reading={useReading("describe", { type, id }, 2_000)}>
       {(actor) => (
         <>
-          <Summary actor={actor} messages={types.find(({ name }) => name === type)?.messages ?? []} />
+          <Summary actor={actor} declared={types.find(({ name }) => name === type)} />
           <Troubles actor={actor} />
           <div class="actor-parts">
             <State actor={actor} />
@@ -33,7 +33,7 @@ export const ActorView = ({ params, types }: { types: Overview["types"]; params:
   )
 }
 
-const Summary = ({ actor, messages }: { actor: Description; messages: ReadonlyArray<string> }) => {
+const Summary = ({ actor, declared }: { actor: Description; declared: Overview["types"][number] | undefined }) => {
   const { activity, id, isPaused, owner, partition, type } = actor
   const text = (
     <>
@@ -45,7 +45,7 @@ const Summary = ({ actor, messages }: { actor: Description; messages: ReadonlyAr
   return (
     <Heading title={<ActorName type={type} id={id} />} text={text}>
       <DialogButton verb="Send a message">
-        <SendMessage type={type} id={id} messages={messages} />
+        <SendMessage type={type} id={id} messages={declared?.messages ?? []} fields={declared?.fields ?? []} />
       </DialogButton>
       <ChangeButton {...isPaused ? changes.resume(actor) : changes.pause(actor)} />
       <ChangeButton {...changes.purge(actor)} />

@@ -62,7 +62,13 @@ export const Tabs = ({ actor, params }: { actor: Description; params: Params }) 
       {open.count === undefined
         ? <Empty title="The owner has not answered" />
         : open.count === 0
-        ? <Empty title={`${open.title}: nothing to show`} />
+        ? (
+          <Empty
+            title={open.hasMore && actor.isStored === null
+              ? "The store has not answered"
+              : `${open.title}: nothing to show`}
+          />
+        )
         : open.body}
       {open.hasMore && <footer class="quiet">The actor may have more than this list shows.</footer>}
     </Card>

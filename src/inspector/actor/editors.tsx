@@ -1,6 +1,6 @@
 /** The dialogs in which an operator writes JSON. The node checks it with the Schemas of the application. */
 import { useRef, useState } from "preact/hooks"
-import type { Answer, Description } from "../../contract/actors/data.js"
+import type { Answer, Description, Overview } from "../../contract/actors/data.js"
 import type { Address } from "../data/api.js"
 import { useInspector } from "../data/context.js"
 import { indented } from "../data/text.js"
@@ -33,8 +33,12 @@ export const EditState = ({ actor: { id, revision, state, type } }: { actor: Des
 const newKey = () => `inspector-${crypto.getRandomValues(new BigUint64Array(2)).join("-")}`
 
 /** A message keeps its key until it has an answer, so a second attempt after an error takes effect at most once. */
-export const SendMessage = ({ id, messages, type }: Address & { messages: ReadonlyArray<string> }) => {
+export const SendMessage = (
+  { fields, id, messages, type }: Address & Pick<Overview["types"][number], "fields" | "messages">
+) => {
   const { api } = useInspector()
+  const [chosen, choose] = useState(messages[0])
+  const own = fields.filter(({ message }) => message === chosen)
   const key = useRef<string>(null)
   const [answer, setAnswer] = useState<Answer | null>(null)
   const submit = async ({ json = "", tag = "" }: Fields) => {
@@ -49,11 +53,22 @@ export const SendMessage = ({ id, messages, type }: Address & { messages: Readon
         <ActorName type={type} id={id} />
       </div>
       <Field label="Message">
-        <select name="tag" required>{options(messages)}</select>
+        <select name="tag" required onChange={({ currentTarget }) => choose(currentTarget.value)}>
+          {options(messages)}
+        </select>
       </Field>
       <Field label="Fields as JSON">
         <textarea {...verbatim} name="json" rows={5} required defaultValue="{}" />
       </Field>
+      <div class="quiet" role="note">
+        {own.length === 0 && "This message has no fields."}
+        {own.map(({ expected, isOptional, name }) => (
+          <div>
+            <code>{JSON.stringify(name)}</code>: {expected}
+            {isOptional && ", optional"}
+          </div>
+        ))}
+      </div>
       {answer && (
         <output class="subject">
           <Badge tone={answer.outcome === "succeeded" ? "good" : "warn"}>{answer.outcome}</Badge>

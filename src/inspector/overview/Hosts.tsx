@@ -9,7 +9,7 @@ const colours = 6
 
 const colourAt = (index: number) => ({ background: `var(--c${index % colours})` })
 
-const statusOf = ({ partitions, problem, takesActors }: Host) =>
+const statusOf = (overview: Overview, { node, partitions, problem, takesActors }: Host) =>
   problem !== null
     ? (
       <>
@@ -17,6 +17,8 @@ const statusOf = ({ partitions, problem, takesActors }: Host) =>
         <p class="quiet">{problem}</p>
       </>
     )
+    : overview.problem !== null
+    ? node === overview.node ? <Badge tone="bad">no store</Badge> : <Badge tone="warn">unknown</Badge>
     : !takesActors
     ? <Badge tone="warn">takes no actors</Badge>
     : partitions === 0
@@ -26,19 +28,19 @@ const statusOf = ({ partitions, problem, takesActors }: Host) =>
 const figure = (name: string, format: (value: number) => string) => ({ report }: Host) =>
   report?.figures[name] === undefined ? "–" : format(report.figures[name])
 
-export const Hosts = ({ hosts }: Pick<Overview, "hosts">) => (
+export const Hosts = (overview: Overview) => (
   <Card title="Hosts">
     <Table
-      rows={hosts}
+      rows={overview.hosts}
       empty={<Empty title="No hosts">Calls wait until a host joins the store.</Empty>}
       columns={[
         ["Host", (host) => (
           <span class="id">
-            <i class="swatch" style={colourAt(hosts.indexOf(host))} />
+            <i class="swatch" style={colourAt(overview.hosts.indexOf(host))} />
             {host.node}
           </span>
         )],
-        ["Status", statusOf],
+        ["Status", (host) => statusOf(overview, host)],
         ["Release", ({ release }) => <code class="quiet">{release}</code>],
         ["Partitions", ({ partitions }) => partitions, "number"],
         ["Awake", figure("awake", number), "number"],

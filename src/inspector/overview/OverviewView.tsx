@@ -55,7 +55,7 @@ export const OverviewView = ({ overview, samples }: { overview: Overview; sample
         <Busiest reports={reports} />
       </div>
       <div class="thirds wide-first">
-        <Hosts hosts={hosts} />
+        <Hosts {...overview} />
         <Partitions {...overview} />
       </div>
       <Replicas />

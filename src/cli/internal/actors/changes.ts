@@ -3,9 +3,10 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import { readText } from "../../../input/files.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
+import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { actor, flag, maybe, remote } from "./action.js"
-import { nameOf, report, word } from "./text.js"
+import { nameOf, report, safe, word } from "./text.js"
 
 /** JSON, or where it is: `@FILE`, or `-` for standard input. */
 const jsonOf = (text: string): Effect.Effect<string, BadInput> =>
@@ -13,6 +14,8 @@ const jsonOf = (text: string): Effect.Effect<string, BadInput> =>
 
 const saying = (json: boolean, changed: string, unchanged = changed) =>
   Effect.map((answer: { readonly changed: boolean }) => report(json, answer, [answer.changed ? changed : unchanged]))
+
+const notStored = (given: Parameters<typeof nameOf>[0]) => `The store had no actor ${nameOf(given)}. Check the id.`
 
 export const ask = remote("send a message, and print the answer; JSON has its fields, and may be @FILE or -", {
   ...actor,
@@ -47,7 +50,7 @@ export const purge = remote(
   { ...actor, yes: flag("yes", "confirm it; a purge cannot be undone") },
   (api, given) =>
     given.yes
-      ? api.call("purge", given).pipe(saying(given.json, `${nameOf(given)} is erased.`))
+      ? api.call("purge", given).pipe(saying(given.json, `${nameOf(given)} is erased.`, notStored(given)))
       : new BadInput({ message: `a purge of ${nameOf(given)} cannot be undone; confirm it with --yes` })
 )
 
@@ -67,7 +70,10 @@ export const pause = remote(
   actor,
   (api, given) =>
     api.call("pause", given).pipe(
-      saying(given.json, `${nameOf(given)} is paused.`, `${nameOf(given)} was already paused.`)
+      saying(given.json, `${nameOf(given)} is paused.`, `${nameOf(given)} was already paused.`),
+      Effect.zipRight(Effect.ignore(Effect.map(api.call("describe", given), ({ isStored }) => {
+        if (isStored === false) Output.printNote(safe(notStored(given)))
+      })))
     )
 )
 

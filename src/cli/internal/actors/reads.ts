@@ -18,7 +18,16 @@ export const status = remote(
       const overview = yield* api.call("overview", {})
       const health = yield* api.call("health", {})
       const problems = [...new Set([...health.problems, ...problemsOf(overview)])]
-      report(json, { ...overview, problems }, overviewLines(overview, problems))
+      const deadLetters = overview.problem !== null ?
+        null :
+        yield* Effect.match(api.call("deadLetters", { limit: 100 }), {
+          onFailure: ({ message }) => {
+            problems.push(`the dead letters cannot be read: ${message}`)
+            return null
+          },
+          onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
+        })
+      report(json, { ...overview, problems, deadLetters }, overviewLines(overview, problems, deadLetters))
       if (problems.length > 0) return yield* new CheckFailed({ message: safe(problems[0]!) })
     })
 )

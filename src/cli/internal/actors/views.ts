@@ -37,22 +37,52 @@ export const problemsOf = ({ hosts, partitions, problem }: Overview): Lines => {
   ]
 }
 
-export const overviewLines = ({ hosts, isPaused, node, partitions, types }: Overview, problems: Lines): Lines => {
+export const overviewLines = (
+  overview: Overview,
+  problems: Lines,
+  letters: { readonly count: number; readonly isComplete: boolean } | null
+): Lines => {
+  const { hosts, isPaused, node, partitions, types } = overview
   const reports = hosts.flatMap(({ report }) => report ?? [])
   const busiest = reports.flatMap(({ busiest }) => busiest).sort((a, b) => b.stepsPerSecond - a.stepsPerSecond)
   const stuck = reports.flatMap(({ stuck }) => stuck).sort((a, b) => b.seconds - a.seconds)
-  const headings = ["HOST", "RELEASE", "STATUS", "UP", "PARTITIONS", "AWAKE", "STEPS", "CRASHES", "P99"]
+  const headings = [
+    "HOST",
+    "RELEASE",
+    "STATUS",
+    "UP",
+    "PARTITIONS",
+    "AWAKE",
+    "SENDS",
+    "JOBS",
+    "STEPS",
+    "CRASHES",
+    "P99"
+  ]
   return [
     `${word(node)} sees ${hosts.length} ${hosts.length === 1 ? "host" : "hosts"} and ${partitions.length} partitions.`,
     ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
+    ...letters?.count
+      ? [
+        `Dead letters: ${letters.count}${
+          letters.isComplete ? "" : " or more"
+        }. \`synod actors dead-letters\` lists them.`
+      ]
+      : [],
     ...section("Problems", problems, [], (problem) => [problem]),
     ...section("Hosts", hosts, headings, ({ node, partitions, problem, release, report, takesActors }) => [
       word(node),
       release || undefined,
-      problem !== null ? "failing" : takesActors ? "serving" : "withdrawn",
+      problem !== null
+        ? "failing"
+        : overview.problem !== null
+        ? node === overview.node ? "no store" : "unknown"
+        : takesActors
+        ? "serving"
+        : "withdrawn",
       report && duration(report.uptime),
       partitions,
-      ...["awake", "steps", "crashes"].map((name) => report?.figures[name]),
+      ...["awake", "sends", "jobs", "steps", "crashes"].map((name) => report?.figures[name]),
       report && p99(report.stepSeconds)
     ]),
     ...section(
@@ -88,8 +118,8 @@ export const descriptionLines = (actor: Description): Lines => {
       ["Status", actor.isPaused ? `paused, ${status}` : status],
       ...step ? [["Step", `${step.description}, for ${duration(step.seconds)} (--step ${step.id})`]] : [],
       ["Mailbox", waiting.length === 0 ? mailbox?.length : `${mailbox?.length}: ${waiting.join(", ")}`],
-      ["Revision", word(actor.revision)],
-      ["State", `${actor.state ?? "-"}${actor.isStored ? "" : " (not stored)"}`]
+      ["Revision", actor.isStored === null ? "unknown" : word(actor.revision)],
+      ["State", actor.isStored === null ? "unknown" : `${actor.state ?? "-"}${actor.isStored ? "" : " (not stored)"}`]
     ]),
     ...section("Problems", [...problem ? [problem] : [], ...actor.problems], [], (one) => [one]),
     ...section("Collections", actor.collections, ["NAME", "ROWS"], ({ name, size }) => [word(name), size]),

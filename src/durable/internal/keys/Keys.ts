@@ -49,8 +49,13 @@ const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDeri
 const stableNameOf = ({ actorKey, key }: KeyedCall): string =>
   nameOf(actorKey, { ...key, text: key.stable ?? key.text })
 
+/** Leads a purge to the answers of an actor. Its first character begins their keys, and the others are in their rows. */
+const markOf = (actorKey: string): string => hashed(actorKey).slice(0, 9)
+
+const hashOf = (mark: string, name: string): string => mark[0] + hashed(name).slice(1)
+
 export const hashOfDerived = (actorKey: string, text: string): string =>
-  hashed(nameOf(actorKey, { isDerived: true, text }))
+  hashOf(markOf(actorKey), nameOf(actorKey, { isDerived: true, text }))
 
 const digestOfBytes = ({ bytes }: records.Value): string =>
   createHash("sha256").update(bytes).digest("base64url").slice(0, 16)
@@ -62,6 +67,8 @@ const boundOfSecond = (second: number): string => (firstSecond + Math.max(0, sec
 const [never, always] = [-1e15, 8.64e15]
 /** The outcome in the row of a key whose message has become a dead letter. */
 const deadLettered = () => records.outcome.encode({ _tag: "Absent" })
+/** The outcome that a purge leaves in place of an answer. */
+const erased = () => records.outcome.encode({ _tag: "Refused", reason: "KeyReused", detail: "" })
 const nothing = new Uint8Array(0)
 
 export class Keys {
@@ -71,7 +78,14 @@ export class Keys {
   constructor(private readonly epoch: Epoch, private readonly locks: RowLocks, expiry: DueRows) {
     const { settings: { keyLifetime }, time } = epoch.env
     const expire = (key: string, row: string, onEnd: (isDone: boolean) => void): void =>
-      void epoch.step({ writes: [removal("expiry", key), removal("keys", row)], onCommitted: () => onEnd(true) })
+      // without the lock, a purge could write the row again, and it would never expire
+      locks.hold({ table: "keys", name: row, keys: () => [] }, (_, release) => {
+        const onCommitted = (): void => {
+          release()
+          onEnd(true)
+        }
+        epoch.step({ writes: [removal("expiry", key), removal("keys", row)], onCommitted })
+      })
     const common = { table: "expiry", group: "keys" } satisfies Partial<Timeline>
     this.byAge = expiry.open(epoch, {
       ...common,
@@ -112,7 +126,7 @@ export class Keys {
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void): void {
     const { epoch } = this
     const name = nameOf(call.actorKey, call.key)
-    const hash = hashed(stableNameOf(call))
+    const hash = hashOf(markOf(call.actorKey), stableNameOf(call))
     const onExpired = () => epoch.decline(call.delivery, "Overloaded", "its key could not be read before the deadline")
     const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name]
     this.locks.hold(
@@ -134,17 +148,22 @@ export class Keys {
                 `the message or the answer of this key cannot be read: ${result}`
               )
             } else if (!result.isSame) epoch.decline(call.delivery, "KeyReused", reuseOf(call))
-            else if (Buffer.compare(result.outcome, deadLettered()) !== 0) {
-              epoch.step({
-                delivery: call.delivery,
-                outcome: result.outcome
-              })
-            } else if (call.isAsk) epoch.decline(call.delivery, "KeyReused", deadLetterOf(call.message.tag))
-            else epoch.step({ delivery: call.delivery })
+            else this.repeat(call, result.outcome)
           }
         )
       }
     )
+  }
+
+  private repeat({ delivery, isAsk, message: { tag } }: KeyedCall, outcome: Uint8Array): void {
+    const loss = Buffer.compare(outcome, deadLettered()) === 0
+      ? deadLetterOf(tag)
+      : Buffer.compare(outcome, erased()) === 0
+      ? `the key belongs to an earlier ${tag}, which was executed. A purge has erased its answer`
+      : undefined
+    if (loss === undefined) this.epoch.step({ delivery, outcome })
+    else if (isAsk) this.epoch.decline(delivery, "KeyReused", loss)
+    else this.epoch.step({ delivery })
   }
 
   private firstByHash({ message, type }: KeyedCall, value: Uint8Array) {
@@ -176,6 +195,7 @@ export class Keys {
       const row = {
         digest,
         format,
+        actor: format === undefined ? markOf(call.actorKey).slice(1) : undefined,
         second: key.isDerived ? second : undefined,
         outcome: isDeadLetter ? deadLettered() : outcome
       }
@@ -196,6 +216,23 @@ export class Keys {
     }
   }
 
+  /** Erases the answer in a row, if it is one of this actor. The key stays, so its message is never executed again. */
+  eraseAnswer(actorKey: string, key: string, seen: Uint8Array): Effect.Effect<void> {
+    const { epoch } = this
+    const rest = (value: Uint8Array | undefined) => readable(() => value && withoutAnswer(actorKey, key, value))[0]
+    return rest(seen) === undefined ? Effect.void : Effect.async((resume) => {
+      const onClose = () => resume(Effect.interrupt)
+      if (!epoch.isOpen) return onClose()
+      epoch.onClose.add(onClose)
+      this.locks.hold({ table: "keys", name: key, keys: () => [key] }, ([present], release) => {
+        const value = rest(present)
+        epoch.step({ writes: value === undefined ? [] : [{ table: "keys", key, value }], onCommitted: release })
+        epoch.onClose.delete(onClose)
+        resume(Effect.void)
+      })
+    })
+  }
+
   /** Deletes automatic keys before they expire. */
   forget(hashes: ReadonlyArray<string>, delivery: Delivery): void {
     const { epoch } = this
@@ -209,6 +246,21 @@ export class Keys {
     }
     epoch.step({ delivery })
   }
+}
+
+/** Returns what the rows of an actor's keys begin with. Rows of other actors may begin so too. */
+export const keyPrefixesOf = (actorKey: string): ReadonlyArray<string> => [markOf(actorKey)[0]!, `${actorKey}/`]
+
+const withoutAnswer = (actorKey: string, key: string, value: Uint8Array): Uint8Array | undefined => {
+  if (value[0] === 1) {
+    const row = records.namedKeyRow.decode(value)
+    const isOwn = key.startsWith(`${actorKey}/`) && formatOf(row.outcome) !== undefined
+    return isOwn ? records.namedKeyRow.encode({ ...row, outcome: erased() }) : undefined
+  }
+  const { actor, ...row } = records.keyRow.decode(value)
+  return actor === markOf(actorKey).slice(1)
+    ? records.keyRow.encode({ ...row, format: formatOf(row.outcome), outcome: erased() })
+    : undefined
 }
 
 /** Whether the message itself is what this node cannot read. */

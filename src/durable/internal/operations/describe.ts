@@ -10,13 +10,18 @@ import { messageIn, readable, type Row } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { actorKey, generationPrefix, partitionOf, reminderNames, timeOfReminder, unescaped } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
+import type { ActorType } from "../schemas/ActorType.js"
 import { afterAllKeys, type Range } from "../stores/types.js"
+import { inTime } from "./overview.js"
 import * as owners from "./owners.js"
 import { allPartitions, deadLetterIn } from "./pages.js"
 import { type Address, pauseKeyOf } from "./Pauses.js"
 import { listLength, presentJson, revisionOf, storedJson, typeNamed } from "./values.js"
 
-/** Sends, jobs and dead letters are not ordered by their actors. A description looks at this many of each. */
+/**
+ * Sends, jobs and dead letters are not ordered by their actors, nor the names of reminders by time. A description
+ * looks at this many of each.
+ */
 const maxSearchedRows = 50_000
 
 const rangeOf = (table: Table, partition: number, prefix = "", limit = 256): Range => ({
@@ -28,11 +33,16 @@ const rangeOf = (table: Table, partition: number, prefix = "", limit = 256): Ran
 })
 
 /** Returns the first rows that match. */
-const search = ({ store, tasks }: Environment, first: ReadonlyArray<Range>, matches: (value: Uint8Array) => boolean) =>
+const search = (
+  { store, tasks }: Environment,
+  first: ReadonlyArray<Range>,
+  matches: (value: Uint8Array) => boolean,
+  most = listLength
+) =>
   Effect.gen(function*() {
     const rows: Array<Row> = []
     let [ranges, searched] = [first, 0]
-    while (ranges.length > 0 && searched < maxSearchedRows && rows.length <= listLength) {
+    while (ranges.length > 0 && searched < maxSearchedRows && rows.length <= most) {
       if (searched > 0) yield* tasks.nextTurn
       const pages = yield* store.scan(ranges)
       for (const page of pages) searched += page.rows.length
@@ -45,7 +55,7 @@ const search = ({ store, tasks }: Environment, first: ReadonlyArray<Range>, matc
         return page.hasMore ? [{ ...range, after: page.rows.at(-1)![0] }] : []
       })
     }
-    return { rows: rows.slice(0, listLength), isComplete: ranges.length === 0 && rows.length <= listLength }
+    return { rows: rows.slice(0, most), isComplete: ranges.length === 0 && rows.length <= most }
   })
 
 const listOf = <A, E>(
@@ -80,8 +90,8 @@ const remindersOf = (env: Environment, partition: number, { collections, reminde
     const head = collections?.find(({ name }) => name === reminderNames)
     const ranges = head === undefined
       ? []
-      : [rangeOf("actors", partition, generationPrefix(head.generation), listLength + 1)]
-    const named = yield* search(env, ranges, () => true)
+      : [rangeOf("actors", partition, generationPrefix(head.generation))]
+    const named = yield* search(env, ranges, () => true, maxSearchedRows)
     const all = [
       ...reminders.flatMap(([name, key]) => name.startsWith(":") ? [key] : []),
       ...named.rows.flatMap(([, , value]) => readable(() => records.reminderNameRow.decode(value)))
@@ -116,14 +126,13 @@ const eventsOf = (env: Environment, partition: number, key: string, offsets: Off
     return { items, isComplete: !page!.hasMore }
   })
 
-export const describe = (node: Node, { id, type: name }: Address) =>
+type Stored = Omit<Description, "activity" | "id" | "partition" | "type">
+
+const storedOf = (env: Environment, type: ActorType, id: string, partition: number) =>
   Effect.gen(function*() {
-    const { env, env: { store } } = node
-    const type = yield* typeNamed(env, name)
+    const [{ store }, { name }] = [env, type]
     const key = actorKey(name, id)
-    const partition = partitionOf(key, store.partitions)
-    const { problem, report } = yield* owners.read<Activity>(node, { action: "describe", type: name, id })
-    const { owner } = (yield* store.coordinate([], [])).partitions[partition]!
+    const { owner } = (yield* inTime(store.coordinate([], []))).partitions[partition]!
     const [value, pause] = yield* store.get([
       { table: "actors", partition, key },
       { table: "counters", partition, key: pauseKeyOf(key) }
@@ -136,18 +145,15 @@ export const describe = (node: Node, { id, type: name }: Address) =>
         return other.type === name && other.id === id
       })
     const outboxes = allPartitions(env).map((source) => rangeOf("outbox", source, `${partition}/`, 64))
-    const description: Description = {
-      type: name,
-      id,
-      partition,
+    const stored: Stored = {
       owner: isHost(owner) ? nodeOf(owner) : null,
       isStored: value !== undefined,
       isPaused: pause !== undefined,
-      activity: report,
       problems: [
-        problem,
         pause && records.pauseRow.decode(pause).isPurging && "its purge has not ended",
         value && !row && "its row is damaged, or a later version of Synod has written it",
+        row?.collections?.some(({ name, size }) => name === reminderNames && size > maxSearchedRows) &&
+        `it has more than ${maxSearchedRows} reminders, so the list may lack the earliest`,
         state?.problem && `${store.node} cannot read its state: ${state.problem}`
       ].filter((one) => typeof one === "string"),
       state: state?.json ?? null,
@@ -160,5 +166,39 @@ export const describe = (node: Node, { id, type: name }: Address) =>
       events: yield* eventsOf(env, partition, key, row?.eventOffsets),
       deadLetters: yield* listOf(yield* own("dead_letters", records.deadLetterRow), (one) => deadLetterIn(env, one))
     }
+    return stored
+  })
+
+const unread = { items: [], isComplete: false }
+
+/** `owner` is the last one that this node has known. */
+const withoutStore = (owner: string, activity: Activity | null, cause: string): Stored => ({
+  owner: isHost(owner) ? nodeOf(owner) : null,
+  isStored: null,
+  isPaused: activity?.isPaused ?? null,
+  problems: [`its state, collections, events and stored messages are missing: ${cause}`],
+  state: null,
+  revision: "",
+  collections: [],
+  sends: unread,
+  incoming: unread,
+  jobs: { ...unread, items: activity?.jobs.map(({ key, tag }) => ({ key, tag, json: null })) ?? [] },
+  reminders: unread,
+  events: unread,
+  deadLetters: unread
+})
+
+export const describe = (node: Node, { id, type: name }: Address) =>
+  Effect.gen(function*() {
+    const { env, env: { driver, settings, store } } = node
+    const type = yield* typeNamed(env, name)
+    const partition = partitionOf(actorKey(name, id), store.partitions)
+    const { problem, report: activity } = yield* owners.read<Activity>(node, { action: "describe", type: name, id })
+    const stored = yield* Effect.catchAll(
+      inTime(storedOf(env, type, id, partition), Math.max(settings.timeout, 10_000)),
+      ({ message }) => Effect.succeed(withoutStore(driver.state.routes[partition]!.owner, activity, message))
+    )
+    const problems = problem === null ? stored.problems : [problem, ...stored.problems]
+    const description: Description = { type: name, id, partition, activity, ...stored, problems }
     return description
   })

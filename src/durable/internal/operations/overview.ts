@@ -11,8 +11,14 @@ import type { ActorType } from "../schemas/ActorType.js"
 import * as owners from "./owners.js"
 import { allPartitions } from "./pages.js"
 import { pauseKey } from "./Pauses.js"
+import { fieldsOf } from "./values.js"
 
-const storeMillis = 2_000
+/** Ends the wait for a silent store. */
+export const inTime = <A, E>(read: Effect.Effect<A, E>, millis = 2_000) =>
+  Effect.raceFirst(
+    read,
+    Effect.zipRight(Durations.sleep(millis), Effect.fail({ message: `the store has not answered within ${millis} ms` }))
+  )
 
 /** An operator cannot send the private ones. */
 export const messagesOf = ({ declared }: ActorType): ReadonlyArray<string> =>
@@ -22,16 +28,10 @@ export const overview = (node: Node): Effect.Effect<Overview> =>
   Effect.gen(function*() {
     const { env, env: { driver: { state: { id: self, members, routes } }, store, types } } = node
     const pauses = store.get(allPartitions(env).map((partition) => ({ table: "counters", partition, key: pauseKey })))
-    const ofStore = Effect.raceFirst(
-      Effect.match(Effect.zipRight(store.coordinate([], []), pauses), {
-        onFailure: ({ message }) => ({ problem: message, isPaused: false }),
-        onSuccess: (values) => ({ problem: null, isPaused: values.some((value) => value !== undefined) })
-      }),
-      Effect.as(Durations.sleep(storeMillis), {
-        problem: `the store has not answered within ${storeMillis} ms`,
-        isPaused: false
-      })
-    )
+    const ofStore = Effect.match(inTime(Effect.zipRight(store.coordinate([], []), pauses)), {
+      onFailure: ({ message }) => ({ problem: message, isPaused: null }),
+      onSuccess: (values) => ({ problem: null, isPaused: values.some((value) => value !== undefined) })
+    })
     const ofHosts = Effect.forEach(members, ([, { id, isLeaving }]) => {
       const owned = allPartitions(env).filter((partition) => routes[partition]!.owner === id)
       const [partition] = owned
@@ -59,6 +59,7 @@ export const overview = (node: Node): Effect.Effect<Overview> =>
         name,
         version: type.manifest.version,
         messages: messagesOf(type),
+        fields: messagesOf(type).flatMap((tag) => fieldsOf(type, tag)),
         collections: Object.keys(type.declared.collections ?? {}),
         indexes: type.indexes.map((index) => index.name)
       }))

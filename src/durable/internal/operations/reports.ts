@@ -2,6 +2,7 @@
 import type { Activity, HostReport } from "../../../contract/actors/data.js"
 import { type Activation, stuckMillis } from "../hosting/Activation.js"
 import type { Job, Jobs } from "../jobs/Jobs.js"
+import type { Keys } from "../keys/Keys.js"
 import type { Epoch } from "../runtime/Epoch.js"
 import { type History, sourceOf } from "./History.js"
 
@@ -11,7 +12,7 @@ export interface Partition {
 }
 
 export interface Sources {
-  readonly partitions: ReadonlyMap<number, Partition>
+  readonly partitions: ReadonlyMap<number, Partition & { readonly keys: Keys }>
   readonly history: History
   readonly jobs: Jobs
 }
@@ -45,6 +46,7 @@ export const activityOf = (
   const waiting = actor?.mailbox.peek(Infinity) ?? []
   return {
     status: statuses[actor?.status ?? "Stopped"],
+    isPaused: epoch.pauses.has(key),
     problem: actor?.problem ?? null,
     step: actor === undefined ? null : stepOf(actor),
     mailbox: {
@@ -58,6 +60,7 @@ export const activityOf = (
     )
       .map((job) => ({
         key: `job/${epoch.partition}/${job.key}`,
+        tag: job.row.job.tag,
         status: job.isDelayed === true ? "delayed" : job.status,
         failures: job.failures?.count ?? 0,
         lastError: job.lastError ?? null
@@ -75,8 +78,17 @@ const troubleOf = ({ epoch, failures, lastError, row, startedAt = 0, status }: J
   return { reason, seconds: (failures.lastAt - failures.firstAt) / 1_000 }
 }
 
+/** An actor counts as stuck when its mailbox needs this long at the pace of its recent steps. */
+const backlogSeconds = 10
+
+const backlogOf = (history: History, key: string, length: number): string | undefined => {
+  const times = length < 2 ? [] : history.stepsOf(key).map(({ seconds }) => seconds).sort((a, b) => a - b)
+  const seconds = length * (times[(times.length - 1) >> 1] ?? 0)
+  return seconds < backlogSeconds ? undefined : `its mailbox has work for about ${Math.round(seconds)} seconds`
+}
+
 /** The oldest come first. */
-export const stuckOf = ({ jobs, partitions }: Sources): HostReport["stuck"] => {
+export const stuckOf = ({ history, jobs, partitions }: Sources): HostReport["stuck"] => {
   const stuck = new Map<string, HostReport["stuck"][number]>()
   for (const { actors, epoch } of partitions.values()) {
     const now = epoch.env.tasks.now()
@@ -86,7 +98,8 @@ export const stuckOf = ({ jobs, partitions }: Sources): HostReport["stuck"] => {
     }
     for (const { id, key, mailbox, problem, type, wait } of actors.values()) {
       const millis = now - (wait?.since ?? now)
-      const reason = problem ?? (millis >= stuckMillis ? `${wait!.describe()} has not ended` : undefined)
+      const reason = problem ??
+        (millis >= stuckMillis ? `${wait!.describe()} has not ended` : backlogOf(history, key, mailbox.length))
       if (reason !== undefined) {
         stuck.set(key, { type: type.name, id, reason, seconds: millis / 1_000, mailbox: mailbox.length })
       }

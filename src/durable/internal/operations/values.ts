@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { isRecord } from "effect/Predicate"
 import { Buffer } from "node:buffer"
 import { sideOf } from "../../../codec/description/composition.js"
-import { bare } from "../../../codec/description/typeNames.js"
+import { bare, say } from "../../../codec/description/typeNames.js"
 import { bytesOf, survivesJson } from "../../../codec/values/json.js"
 import { OperationRefused, textOf } from "../errors.js"
 import { jsonText } from "../rows/json.js"
@@ -83,6 +83,14 @@ export const presentJson = (env: Environment, type: ActorType, kind: Kind, value
 
 export const isExpressible = (type: ActorType, { bytes }: Value): boolean =>
   readable(() => survivesJson(sideOf(type.codec("state", "")).node, bytes))[0] === true
+
+/** Describes the fields that `parsed` takes for a message. */
+export const fieldsOf = (type: ActorType, message: string) => {
+  const [shape] = readable(() => bare(sideOf(type.codec("message", message)).node).base.shape)
+  return (shape?.kind === "struct" ? shape.fields : []).flatMap(({ name, of, optional }) =>
+    name === "_tag" ? [] : [{ message, name, expected: say(of), isOptional: optional === true }]
+  )
+}
 
 /** Reads a state or the fields of a message, and checks them with their Schema. */
 export const parsed = (

@@ -315,6 +315,8 @@ export interface KeyRow {
   readonly digest: Uint8Array
   /** The format of the release that has computed the digest, unless the outcome has a value of that format. */
   readonly format: string | undefined
+  /** Six bytes of the hash of its actor, if the outcome has a value. A purge finds the row by them. */
+  readonly actor?: string | undefined
   /** The age of the partition when an automatic key was made. It leads to its row of `expiry`. */
   readonly second: number | undefined
   readonly outcome: Uint8Array
@@ -324,9 +326,13 @@ export interface KeyRow {
 const done = () => outcome.encode({ _tag: "Done" })
 
 const keyCodec: Codec.Codec<KeyRow> = {
-  encode: ({ digest, format, outcome, second }, writer) => {
-    writer.u8(digest.length | (format === undefined ? 0 : 64) | (second === undefined ? 0 : 128))
+  encode: ({ actor, digest, format, outcome, second }, writer) => {
+    writer.u8(
+      digest.length | (actor === undefined ? 0 : 32) | (format === undefined ? 0 : 64) |
+        (second === undefined ? 0 : 128)
+    )
     writer.raw(digest)
+    if (actor !== undefined) writer.raw(Buffer.from(actor, "base64url"))
     if (format !== undefined) writer.raw(Buffer.from(format, "base64url"))
     if (second !== undefined) writer.varint(second)
     if (format === undefined || Buffer.compare(outcome, done()) !== 0) writer.raw(outcome)
@@ -334,7 +340,8 @@ const keyCodec: Codec.Codec<KeyRow> = {
   decode: (reader) => {
     const head = reader.u8()
     return {
-      digest: reader.raw(head & 63),
+      digest: reader.raw(head & 31),
+      actor: head & 32 ? Buffer.from(reader.raw(6)).toString("base64url") : undefined,
       format: head & 64 ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
       second: head & 128 ? reader.varint() : undefined,
       outcome: reader.remaining === 0 ? done() : reader.raw(reader.remaining)
