@@ -1,5 +1,6 @@
 import { Effect } from "effect"
-import { descriptionLines, overviewLines } from "synod/cli/internal/actors/views"
+import { descriptionLines, missingVoters, overviewLines } from "synod/cli/internal/actors/views"
+import { ActorNode, ActorStore } from "synod/durable"
 import { describe, expect } from "vitest"
 import { call, message, puppet, range, story, work } from "../durable-actors/stage.js"
 import { operatorAt } from "./operator.js"
@@ -52,6 +53,21 @@ describe("an operator", () => {
     const stuck = Effect.map(operatorAt(a).report(), ({ stuck }) => stuck)
     expect(yield* Effect.delay(stuck, 4_500)).toMatchObject([{ ...x, reason: expect.stringMatching(/25 seconds/) }])
     expect(yield* Effect.delay(stuck, 20_000)).toEqual([])
+  })
+
+  story("sees a voter that has stopped, and that a lone survivor does not serve", function*({ cluster }) {
+    const peers = ["a", "b", "c"]
+    const [a, b, c] = yield* Effect.forEach(
+      peers,
+      (name) => cluster.start(name, ActorNode.layer([Shop], { partitions: 1, peers }))
+    )
+    const missing = Effect.map(a.run(ActorStore.members), (members) => missingVoters({ members }))
+    yield* a.run(call(Shop, "x", "pass"))
+    expect(yield* missing).toEqual([])
+    yield* c.stop
+    expect(yield* Effect.delay(missing, 5_000)).toEqual([expect.stringMatching(/voter c .* 2 of 3 are, .* needs 2/)])
+    yield* b.kill
+    expect(overviewLines(yield* operatorAt(a).overview(), []).join()).not.toMatch(/serving/)
   })
 
   story("learns the fields of each message", function*({ host }) {

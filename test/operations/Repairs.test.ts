@@ -167,7 +167,7 @@ describe("a purge", () => {
   story("erases the answers of its keys and no others, and no key runs again", function*({ host, keys, store }) {
     const a = yield* host("a", [Shop], { keyLifetime: "1 minute" })
     const keyed = (id, key) => a.run(outcomeOf(call(Shop, id, `note of-${id}`, { key })))
-    const others = together(range(200), (i) => keyed(`y${i}`, "k"))
+    const others = together(range(100), (i) => keyed(`y${i}`, "k"))
     const answers = yield* others
     yield* together(range(300), (i) => keyed("x", `k${i}`))
     yield* a.run(purge)

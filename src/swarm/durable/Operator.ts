@@ -150,7 +150,12 @@ export class Operator {
   private describe(cell: Cell) {
     const { history } = this.parts
     const floor = history.floorOf(cell)
-    return Effect.map(this.call(`describe ${nameOf(cell)}`, (calls) => calls.describe(cell)), (description) => {
+    const whole = Effect.filterOrFail(
+      this.call(`describe ${nameOf(cell)}`, (calls) => calls.describe(cell)),
+      ({ isStored }) => isStored !== null,
+      ({ problems }): Failure => ({ _tag: "Problem", message: problems.join("; ") })
+    )
+    return Effect.map(whole, (description) => {
       const last: number = description.state === null ? 0 : JSON.parse(description.state).last
       history.readings.push({ cell, floor, state: last })
       history.expose(last, "a description")

@@ -8,7 +8,7 @@ import { integer } from "../arguments/options.js"
 import { actor, flag, maybe, remote } from "./action.js"
 import type { Problem } from "./connection.js"
 import { type Cell, nameOf, report, safe, table, time, word } from "./text.js"
-import { descriptionLines, overviewLines, problemsOf } from "./views.js"
+import { descriptionLines, missingVoters, overviewLines, problemsOf } from "./views.js"
 
 export const status = remote(
   "show the hosts, and the stuck and the busiest actors",
@@ -17,7 +17,11 @@ export const status = remote(
     Effect.gen(function*() {
       const overview = yield* api.call("overview", {})
       const health = yield* api.call("health", {})
-      const problems = [...new Set([...health.problems, ...problemsOf(overview)])]
+      const ofMembers = yield* Effect.match(api.call("members", {}), {
+        onFailure: ({ message }) => [message],
+        onSuccess: missingVoters
+      })
+      const problems = [...new Set([...health.problems, ...problemsOf(overview), ...ofMembers])]
       const deadLetters = overview.problem !== null ?
         null :
         yield* Effect.match(api.call("deadLetters", { limit: 100 }), {

@@ -1,5 +1,6 @@
 /** The reports of `status` and `describe`, as lines for people. */
 import type { Description, Histogram, Overview } from "../../../contract/actors/data.js"
+import type { Members } from "../../../contract/actors/members.js"
 import { type Cell, duration, nameOf, table, time, word } from "./text.js"
 
 type Lines = ReadonlyArray<string>
@@ -35,6 +36,18 @@ export const problemsOf = ({ hosts, partitions, problem }: Overview): Lines => {
     ...unowned === 0 ? [] : [`no host owns ${unowned} of ${partitions.length} partitions`],
     ...hosts.flatMap(({ node, problem }) => problem === null ? [] : [`${node}: ${problem}`])
   ]
+}
+
+/** A node that has stopped is no host any longer, but the majority still counts it. */
+export const missingVoters = ({ members }: typeof Members.Type): Lines => {
+  const voters = members.filter(({ role }) => role === "voter")
+  const missing = voters.filter(({ isConnected }) => isConnected === false)
+  const count = `${voters.length - missing.length} of ${voters.length} are, and the store needs ${
+    (voters.length >> 1) + 1
+  }`
+  return missing.map(({ node }) =>
+    `the voter ${word(node)} is not connected: ${count}. Start it, or replace or remove that member`
+  )
 }
 
 export const overviewLines = (

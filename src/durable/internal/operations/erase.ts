@@ -36,7 +36,6 @@ const round = (host: Eraser, epoch: Epoch, { id, type }: Address): Effect.Effect
       onEnd: (problem) => {
         epoch.onClose.delete(onClose)
         if (problem !== undefined) return resume(Effect.succeed(problem))
-        actor.subscribers?.expire(Infinity) // they ask again
         if (actor.canSleep) host.stop(actor)
         resume(Effect.succeed(!actor.isOpen))
       }
