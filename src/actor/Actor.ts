@@ -9,23 +9,13 @@
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import type { Handlers, MessageClass, Reply } from "../declare/Actor.js"
+import type { NotAState, StateOf } from "../declare/internal/state.js"
 import type { Reason } from "./DeathWatch.js"
-import { Answered, later as makeLater } from "./internal/Envelope.js"
+import { later as makeLater } from "./internal/Envelope.js"
 import { whileAsked } from "./internal/interruption.js"
-import { makeClass } from "./internal/messageClass.js"
-import type { NotAState, StateOf } from "./internal/state.js"
 import { makeStreamClass } from "./internal/streams.js"
-import type {
-  AnyClass,
-  AnyRequest,
-  Asked,
-  Behavior,
-  Definition,
-  Failure,
-  Streamed,
-  Success,
-  Tagged
-} from "./internal/types.js"
+import type { AnyClass, Behavior, Definition, Streamed } from "./internal/types.js"
 import type { Self } from "./Self.js"
 
 /** @since 0.1.0 */
@@ -34,80 +24,10 @@ export type { AnyRequest, Asked, Failure, Success, Tagged } from "./internal/typ
 /** @since 0.3.0 */
 export type { Streamed } from "./internal/types.js"
 
-type Arguments<Fields extends Schema.Struct.Fields> = [keyof Fields] extends [never] ? []
-  : [fields: Schema.Struct.Type<Fields>]
-
-/**
- * The class of a message. Its constructor only assigns the fields, because validation costs 60 times as much. The codec
- * validates with `schema`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface MessageClass<Tag extends string, Fields extends Schema.Struct.Fields, Extra = unknown> {
-  new(...args: Arguments<Fields>): { readonly _tag: Tag } & Readonly<Schema.Struct.Type<Fields>> & Extra
-  readonly _tag: Tag
-  readonly schema: Schema.Struct<Fields>
-}
-
-/**
- * Creates the class of a message without an answer. `fields` are its Schema fields; by default it has none. The
- * constructor checks no value and applies no default of a field.
- *
- * @example
- * ```ts
- * import { Actor } from "synod"
- * import { Schema } from "effect"
- *
- * export class Deposit extends Actor.Message("Deposit", { amount: Schema.Int }) {}
- * ```
- *
- * @since 0.1.0
- * @category constructors
- */
-export const Message = <const Tag extends string, Fields extends Schema.Struct.Fields = {}>(
-  tag: Tag,
-  fields?: Fields
-): MessageClass<Tag, Fields> =>
-  // the class is built at runtime, so its static type must be declared
-  makeClass(tag, fields ?? {}) as MessageClass<Tag, Fields>
-
-/**
- * Creates the class of a request. `payload` contains its fields; `success` and `failure` are the Schemas of its answer.
- * By default a request has no fields and no declared failure.
- *
- * @example
- * ```ts
- * import { Actor } from "synod"
- * import { Schema } from "effect"
- *
- * export class Withdraw extends Actor.Request("Withdraw", {
- *   payload: { amount: Schema.Int },
- *   success: Schema.Int,
- *   failure: Schema.String
- * }) {}
- * ```
- *
- * @since 0.1.0
- * @category constructors
- */
-export const Request = <
-  const Tag extends string,
-  A,
-  I,
-  Fields extends Schema.Struct.Fields = {},
-  F = never,
-  FI = never
->(tag: Tag, options: {
-  readonly success: Schema.Schema<A, I, unknown>
-  readonly failure?: Schema.Schema<F, FI, unknown>
-  readonly payload?: Fields
-}): MessageClass<Tag, Fields, Asked<A, F>> =>
-  // the answer exists in the type only; no instance carries it
-  makeClass(tag, options.payload ?? {}, {
-    success: options.success,
-    failure: options.failure ?? Schema.Never
-  }) as MessageClass<Tag, Fields, Asked<A, F>>
+/** @since 0.1.0 */
+export { Message, reply, Request } from "../declare/Actor.js"
+/** @since 0.1.0 */
+export type { Handlers, MessageClass, Reply, Step } from "../declare/Actor.js"
 
 /**
  * Creates the class of a request whose answer is a stream. `success` is the Schema of one element. The handler replies
@@ -149,38 +69,6 @@ export const StreamRequest = <
     Fields,
     Streamed<A, F>
   >
-
-/**
- * The result of a request's handler: an answer and the next state. `later` returns one without an answer.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Reply<out A, out S> {
-  readonly value: A
-  readonly next: S
-}
-
-/**
- * Answers a request with `value` and sets the actor's next state.
- *
- * @example
- * ```ts
- * import { Effect, Schema } from "effect"
- * import { Actor } from "synod"
- *
- * class Next extends Actor.Request("Next", { success: Schema.Int, failure: Schema.String }) {}
- *
- * // numbers invoices, and refuses the request when the numbers are used up
- * export const Numbers = Actor.make("Numbers", { messages: [Next], initial: () => 1 }).on({
- *   Next: (next) => next > 9_999 ? Effect.fail("no number is left") : Actor.reply(next, next + 1)
- * })
- * ```
- *
- * @since 0.1.0
- * @category constructors
- */
-export const reply = <A, S>(value: A, next: S): Reply<A, S> => new Answered(value, next)
 
 /**
  * Sets the next state without an answer. The actor answers later with `self.reply(request, exit)`. If it stops or
@@ -235,30 +123,6 @@ export const later = <S>(next: S): Reply<never, S> => makeLater(next)
  * @category combinators
  */
 export const interruptible: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = whileAsked
-
-/**
- * The result of a handler for a message of type `M` in the state `S`. A plain value is the fastest. An Effect runs in
- * the actor's fiber while the mailbox waits; its Scope closes when the actor stops or restarts.
- *
- * @since 0.1.0
- * @category models
- */
-export type Step<S, M> = M extends AnyRequest | Streamed<unknown, unknown>
-  ? Reply<Success<M>, S> | Effect.Effect<Reply<Success<M>, S>, Failure<M>, unknown>
-  : S | Effect.Effect<S, never, unknown>
-
-/**
- * The handlers of an actor: one for each message tag.
- *
- * @since 0.1.0
- * @category models
- */
-export type Handlers<S, M extends Tagged> = {
-  readonly [Tag in M["_tag"]]: (
-    state: S,
-    message: Extract<M, { readonly _tag: Tag }>
-  ) => Step<S, Extract<M, { readonly _tag: Tag }>>
-}
 
 type ErrorOf<I> = I extends Effect.Effect<infer _S, infer E, infer _R> ? E : never
 type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never

@@ -42,6 +42,7 @@ import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { SpawnError } from "../actor/ActorError.js"
 import type { NodeId } from "../core/NodeId.js"
+import type { OutcomeUnknown } from "../declare/internal/errors.js"
 import { onEach } from "../edition/Instances.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import { joinSetting } from "../node/internal/identity/policy.js"
@@ -96,38 +97,8 @@ const reasons = {
   Full: "the state has reached its largest size; nothing was executed"
 }
 
-/**
- * The command was sent, and its outcome is unknown: it may have been executed, or may still be executed.
- *
- * @example
- * ```ts
- * import { Effect, Schema } from "effect"
- * import { ReplicatedStateMachine } from "synod"
- *
- * class Stock extends ReplicatedStateMachine.Tag<Stock>()("Stock", {
- *   command: Schema.Int,
- *   result: Schema.Int,
- *   state: Schema.Int,
- *   initial: 100,
- *   apply: (left, ordered) => [left - ordered, left - ordered]
- * }) {}
- * const order = (count: number) =>
- *   Effect.flatMap(Stock, (stock) => stock.propose(count)).pipe(
- *     // after `OutcomeUnknown` another attempt could order twice
- *     Effect.retry({ while: ({ _tag }) => _tag === "Unavailable", times: 3 })
- *   )
- * ```
- *
- * @since 0.1.0
- * @category errors
- */
-export class OutcomeUnknown extends Data.TaggedError("OutcomeUnknown")<{
-  readonly reason: "Deadline" | "SessionExpired" | "Stopped"
-}> {
-  override get message(): string {
-    return `whether the command was executed is unknown (${this.reason})`
-  }
-}
+/** @since 0.1.0 */
+export { OutcomeUnknown } from "../declare/internal/errors.js"
 
 /**
  * A defect: `apply` threw for this command. It does so at every replica, and the state does not change.

@@ -3,14 +3,12 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { requestMark } from "../../declare/internal/messageClass.js"
 
 /** A declared failure of a request's handler. */
 export class Declared {
   constructor(readonly error: unknown) {}
 }
-
-/** Marks the prototypes of the classes that `Actor.Request` creates. */
-export const requestMark = Symbol.for("synod/Request")
 
 /**
  * Returns whether a message is a request, and so can declare failures. This also holds for a request that was told: its

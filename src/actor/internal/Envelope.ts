@@ -4,15 +4,14 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { Answered } from "../../declare/internal/Answered.js"
 import type { Address, Terminated } from "../DeathWatch.js"
 import type { Deadlines } from "./Deadlines.js"
 import { isRequest } from "./DeclaredFailures.js"
 import type { Ring } from "./Ring.js"
 import type { Tagged } from "./types.js"
 
-export class Answered<A, S> {
-  constructor(readonly value: A, readonly next: S) {}
-}
+export { Answered }
 
 const none = Symbol("synod/later")
 
@@ -26,7 +25,6 @@ export const isLater = (answered: Answered<unknown, unknown>): boolean => answer
  * the hot path needs only one test.
  */
 export const isSpecial = (result: object): boolean => Effect.EffectTypeId in result
-Object.defineProperty(Answered.prototype, Effect.EffectTypeId, { value: undefined })
 
 export const askTag = "synod/Ask"
 export const noteTag = "synod/Note"

@@ -8,88 +8,18 @@ import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Schedule from "effect/Schedule"
-import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type * as NodeId from "../../core/NodeId.js"
+import type { AnyClass, AnyRequest, Failure, Streamed, Success, Tagged } from "../../declare/internal/messages.js"
+import type { Backoff, Supervision } from "../../declare/internal/supervision.js"
 import type { SpawnError, StashFull } from "../ActorError.js"
 import type { DeadLetter } from "../DeadLetters.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
 import type { Mailbox } from "../Mailbox.js"
 
-declare const Answer: unique symbol
-
-/**
- * A request: a message that the actor answers with an `A` or with the declared failure `F`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Asked<out A, out F> {
-  readonly _tag: string
-  /** A phantom: it exists in the type only. */
-  readonly [Answer]: readonly [A, F]
-}
-
-declare const Elements: unique symbol
-
-/**
- * A request that the actor answers with a stream of `A`, which can fail with `F`.
- *
- * @since 0.3.0
- * @category models
- */
-export interface Streamed<out A, out F> {
-  readonly _tag: string
-  /** A phantom: it exists in the type only. */
-  readonly [Elements]: readonly [A, F]
-}
-
-/**
- * Any message: an object with a `_tag`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Tagged {
-  readonly _tag: string
-}
-
-/**
- * The type of a request's answer. It is `never` for a message without an answer.
- *
- * @since 0.1.0
- * @category models
- */
-export type Success<M> = M extends Asked<infer A, infer _F> ? A
-  : M extends Streamed<infer A, infer F> ? Stream.Stream<A, F>
-  : M extends Schema.WithResult<infer A, infer _I, infer _F, infer _FI, infer _R> ? A
-  : never
-
-/**
- * The type of a request's declared failure. It is `never` for a message without an answer.
- *
- * @since 0.1.0
- * @category models
- */
-export type Failure<M> = M extends Asked<infer _A, infer F> ? F
-  : M extends Streamed<infer _A, infer F> ? F
-  : M extends Schema.WithResult<infer _A, infer _I, infer F, infer _FI, infer _R> ? F
-  : never
-
-/**
- * Any request, made by `Actor.Request` or by `Schema.TaggedRequest`.
- *
- * @since 0.1.0
- * @category models
- */
-export type AnyRequest =
-  | Asked<unknown, unknown>
-  // `WithResult<unknown, ...>` would not match, because a Schema is invariant in its type
-  | (Tagged & { readonly [Schema.symbolWithResult]: unknown })
-
-/** Any message class, also one made by `Schema.TaggedClass`. */
-export type AnyClass = abstract new(...args: never) => Tagged
+export type * from "../../declare/internal/messages.js"
+export type * from "../../declare/internal/supervision.js"
 
 /**
  * A named behaviour. It handles messages `M`, may fail to start with `E`, and requires the services `R`.
@@ -240,43 +170,6 @@ export interface Self<M> {
   /** Ends the watch of `ref`. Its notification is not handled any more, even if it is already in the mailbox. */
   readonly unwatch: (ref: ActorRef<never>) => void
   readonly timers: Timers<M>
-}
-
-/**
- * The reaction to a crash.
- *
- * - `resume`: the actor keeps the last state that a handler returned, and handles the next message.
- * - `restart`: the actor's children, timers and Scope end. Then `initial` returns a new state.
- * - `stop`: the actor terminates with the reason `Failed`.
- *
- * @since 0.1.0
- * @category models
- */
-export type Directive = "restart" | "resume" | "stop"
-
-/**
- * The delays before restarts. The schedule receives the cause of the crash. When the schedule ends, the actor
- * terminates. The schedule starts again after the actor has run for one period without a crash. The delay and
- * `initial` do not count towards this period.
- *
- * @since 0.1.0
- * @category models
- */
-export type Backoff = Schedule.Schedule<unknown, Cause.Cause<unknown>>
-
-/**
- * The supervision of an actor: a decision by the cause of the crash, and a limit. The actor terminates at crash number
- * `intensity + 1` within `periodMillis`, a sliding window on the Effect Clock. If `decide` throws, the actor
- * terminates, and its reason contains both causes.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Supervision {
-  readonly decide: (cause: Cause.Cause<unknown>) => Directive
-  readonly intensity: number
-  readonly periodMillis: number
-  readonly backoff: Backoff | undefined
 }
 
 /**

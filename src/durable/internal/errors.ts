@@ -2,72 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 
-export const refusals = [
-  "Unreachable",
-  "Overloaded",
-  "OutboxFull",
-  "Full",
-  "TooLarge",
-  "KeyReused",
-  "Unsupported",
-  "Deadlock",
-  "Paused"
-] as const
-
-/**
- * The message was not executed, and never will be. `detail` names the cause, and the limit if there is one.
- *
- * - `Unreachable`: no owner of the actor was reached before the deadline, or this node has stopped.
- * - `Overloaded`: too many messages wait, at this node or at the actor, or the deadline cannot be met.
- * - `OutboxFull`: too many sends and jobs of the actor, or of its node, are not done.
- * - `Full`: the store has reached its maximum size.
- * - `TooLarge`: the message, the id or the key is too large.
- * - `KeyReused`: the key belongs to another message, or to an earlier `tell` that has become a dead letter.
- * - `Unsupported`: the owner cannot read the state, or no owner could read the message before the deadline.
- * - `Deadlock`: the actor waits, directly or through others, for the step that has made this call.
- * - `Paused`: an operator has paused the actor.
- *
- * @since 0.3.0
- * @category errors
- */
-export class Refused extends Data.TaggedError("Refused")<{
-  readonly reason: (typeof refusals)[number]
-  readonly detail: string
-}> {
-  override get message(): string {
-    return `${this.detail}; the message was not executed`
-  }
-}
-
-/**
- * The handler crashed, or its result could not be stored. The step has changed nothing.
- *
- * @since 0.3.0
- * @category errors
- */
-export class StepFailed extends Data.TaggedError("StepFailed")<{ readonly detail: string }> {
-  override get message(): string {
-    return `${this.detail}; the step has changed nothing`
-  }
-}
-
-/**
- * The events after the number `after` are no longer kept, or the actor has never published that many. It keeps those
- * from `first` to `last`.
- *
- * @since 0.3.0
- * @category errors
- */
-export class EventsLost extends Data.TaggedError("EventsLost")<{
-  readonly after: number
-  readonly first: number
-  readonly last: number
-}> {
-  override get message(): string {
-    const kept = this.last < this.first ? "no events" : `the events ${this.first} to ${this.last}`
-    return `cannot continue after event ${this.after}: the actor has ${kept}. Read its state, and subscribe again`
-  }
-}
+export { EventsLost, refusals, Refused, StepFailed } from "../../declare/internal/errors.js"
 
 /**
  * The Schemas of an actor cannot read what another release has stored. The node hosts and calls no actors.

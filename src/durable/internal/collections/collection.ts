@@ -1,9 +1,9 @@
 /** A collection, as a handler uses it. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { Collection } from "../../../declare/internal/collections.js"
 import { intervalOf } from "../rows/sortKeys.js"
 import type { Changes } from "./Changes.js"
-import type { Collection } from "./types.js"
 
 /** `current` returns the changes of the running step, and throws outside of it. */
 export const collectionOf = (name: string, current: () => Changes): Collection<unknown, unknown> => {

@@ -1,6 +1,6 @@
 /** An index of a type at runtime. Each actor has at most one entry in it: the prefix of the index, and a sort key. */
 import * as Option from "effect/Option"
-import type { Index as Declared } from "../collections/types.js"
+import type { Index as Declared } from "../../../declare/internal/collections.js"
 import { hashed, part } from "../rows/rowKeys.js"
 import { beyondAll, type Interval, maxSortKeyLength, orderedText } from "../rows/sortKeys.js"
 

@@ -5,7 +5,9 @@
  */
 import * as Schema from "effect/Schema"
 import { isRequired } from "../../edition/Schemas.js"
-import { requestMark } from "./DeclaredFailures.js"
+
+/** Marks the prototypes of the classes that `Actor.Request` creates. */
+export const requestMark = Symbol.for("synod/Request")
 
 /** The method by which Node prints a value. Without it Node would omit the tag, which is on the prototype. */
 const inspect = Symbol.for("nodejs.util.inspect.custom")

@@ -1,0 +1,11 @@
+/**
+ * What a server and its clients share: `import { Actor, DurableActor } from "synod/declare"`. It imports only Effect, so
+ * it also runs in browsers.
+ *
+ * @since 0.4.0
+ */
+
+/** @since 0.4.0 */
+export * as Actor from "./declare/Actor.js"
+/** @since 0.4.0 */
+export * as DurableActor from "./declare/DurableActor.js"

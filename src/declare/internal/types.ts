@@ -1,0 +1,165 @@
+/** The interfaces of durable actors. `DurableActor` exports them. */
+import type * as Cron from "effect/Cron"
+import type * as DateTime from "effect/DateTime"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Schedule from "effect/Schedule"
+import type * as Schema from "effect/Schema"
+import type { Collections, CollectionSchemas, Index } from "./collections.js"
+import type { AnyClass, Tagged } from "./messages.js"
+import type { Supervision } from "./supervision.js"
+
+/**
+ * When a reminder fires: once `after` a delay or `at` a time, `every` interval, or by a `cron` expression. An interval
+ * begins with `after` if it is given.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export type When =
+  | { readonly after: Duration.DurationInput }
+  | { readonly at: Date | DateTime.DateTime }
+  | { readonly every: Duration.DurationInput; readonly after?: Duration.DurationInput | undefined }
+  | { readonly cron: Cron.Cron }
+
+/**
+ * A type of durable actors, as its callers know it: it accepts the messages `M`, has a state `S`, and publishes `Event`.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Type<in M, out S = unknown, out Event = unknown, out Indexes = unknown> {
+  readonly name: string
+  /** @internal */
+  readonly declared: Declared
+  /** These fields exist in the type only. */
+  readonly _M?: (message: M) => void
+  readonly _S?: S
+  readonly _Event?: Event
+  readonly _Indexes?: Indexes
+}
+
+/**
+ * A type of durable actors with its handlers, which require the services `R`.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Behavior<
+  in M,
+  out S = unknown,
+  out Event = unknown,
+  out R = never,
+  out Indexes = unknown,
+  out C = unknown
+> extends Type<M, S, Event, Indexes> {
+  /** @internal */
+  readonly code: Code
+  readonly hasHandlers: true
+  readonly _R?: R
+  readonly _Collections?: C
+}
+
+/**
+ * What a handler can do besides changing its state. Each call belongs to the running step: it takes effect when the step
+ * is committed, and not at all if the step fails. A call outside of a step throws.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Self<in M, in Event, in Job> {
+  readonly id: string
+  /** Sends a message to a durable actor. It is handled exactly once, after the earlier ones of this actor to that one. */
+  readonly send: <To>(type: Type<To>, id: string, message: NoInfer<To>) => void
+  /** Sets a reminder, which sends `message` to this actor. It replaces one of the same name. */
+  readonly remind: (name: string, when: When, message: M) => void
+  /** Removes a reminder. It does not fire afterwards, also if it is overdue. */
+  readonly cancel: (name: string) => void
+  /** Publishes an event, and returns its number. */
+  readonly publish: (event: Event) => number
+  /** Starts a job after the commit. It runs at least once. A job with a `name` replaces one of the same name. */
+  readonly run: {
+    (job: Job, options: { readonly name?: string | undefined }): void
+    (job: Job): void
+  }
+  /** Interrupts and removes the job of this name. If the job has already ended, its result still arrives. */
+  readonly cancelJob: (name: string) => void
+  /** Deletes the reminders so far, the state and the collections, whatever the handler returns. The next message finds the initial one. */
+  readonly delete: () => void
+}
+
+/** The `self` that handlers get. */
+export type SelfWith<M, Event, Job, C> = Self<M, Event, Job> & {
+  readonly collections: Collections<C>
+  /** The user who has sent this message through a gateway, or the `caller` of its call. Sends, reminders and views have none. */
+  readonly caller: string | undefined
+}
+
+/**
+ * The actor that started a job, and a key that is the same for each attempt and differs for each job.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface JobContext {
+  readonly id: string
+  readonly key: string
+}
+
+/**
+ * The limits of one class of jobs.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface JobOptions<in Job, out M> {
+  /** Maximum number of these jobs that run at one node at once. Defaults to a share of `maxRunningJobs`. */
+  readonly concurrency?: number | undefined
+  /** An attempt that takes longer is interrupted, and has failed. Defaults to no limit. */
+  readonly timeout?: Duration.DurationInput | undefined
+  /** The delays between the attempts. Its input is the error. Defaults to `maxJobAttempts` with growing delays. */
+  readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
+  /** Returns the message that the actor gets when the job is given up. The job then becomes no dead letter. */
+  readonly onGiveUp?: ((job: Job, cause: string) => M) | undefined
+}
+
+/** The options of `make`, without their type parameters. */
+export interface Declared {
+  readonly name: string
+  readonly messages: ReadonlyArray<AnyClass>
+  readonly private?: ReadonlyArray<AnyClass> | undefined
+  readonly jobs?: ReadonlyArray<AnyClass> | undefined
+  readonly jobOptions?: Readonly<Record<string, JobOptions<Tagged, Tagged> | undefined>> | undefined
+  readonly stepTimeout?: Duration.DurationInput | undefined
+  readonly state: Schema.Schema.Any
+  readonly initial: (id: string) => unknown
+  readonly collections?: CollectionSchemas | undefined
+  readonly indexes?: Readonly<Record<string, Index<unknown>>> | undefined
+  readonly sql?: boolean | undefined
+  readonly events?: Schema.Schema.Any | undefined
+  readonly keptEvents?: number | undefined
+  readonly singletons?: ReadonlyArray<string> | undefined
+  readonly onWake?: (() => Tagged) | undefined
+  readonly supervision?: Supervision | undefined
+  readonly removed?: ReadonlyArray<string> | undefined
+  readonly renamed?: Readonly<Record<string, string>> | undefined
+  readonly version?: number | undefined
+  readonly migration?: {
+    readonly from: Type<never>
+    readonly state: (state: unknown, id: string) => unknown
+    readonly message?: ((message: Tagged) => Tagged) | undefined
+    readonly collections?: Readonly<
+      Partial<Record<string, (state: unknown, id: string) => Iterable<readonly [unknown, unknown]>>>
+    >
+    readonly rows?: Readonly<Partial<Record<string, (value: unknown, key: unknown, id: string) => unknown>>>
+  } | undefined
+}
+
+export type Handlers = Readonly<Record<string, ((state: unknown, message: Tagged) => unknown) | undefined>>
+
+export interface Code {
+  readonly handlers: Handlers | ((self: Self<Tagged, unknown, Tagged>) => Handlers)
+  readonly jobs: Readonly<
+    Record<string, ((job: Tagged, context: JobContext) => Effect.Effect<Tagged | void, unknown>) | undefined>
+  >
+}
