@@ -77,6 +77,27 @@ describe("a node", () => {
       expect(yield* c.run(add())).toBe(3)
     })))
 
+  it("serves nothing as a cluster of one while a peer has other data, and a grown cluster goes on", () =>
+    simulated(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const start = (name: string) => Effect.tap(cluster.start(name, nodeOf()), (node) => node.run(add()))
+      const [a, b, c] = yield* Effect.all([start("a"), start("b"), start("c")])
+      const layer = nodeOf({ peers: ["a", "b", "c"], join: true, timeout: 5_000 })
+      for (const node of [a, b, c]) yield* node.restart({ layer })
+      const expectRefusal = (node: typeof a) =>
+        Effect.gen(function*() {
+          yield* Effect.flip(node.run(add("bob")))
+          const { isLive, isReady, problems } = yield* node.run(DurableActors.health)
+          expect([isLive, isReady, problems.join()]).toEqual([true, false, expect.stringContaining("another cluster")])
+        })
+      yield* Effect.forEach([a, b, c], expectRefusal, { concurrency: 3 })
+      yield* b.restart({ disk: "blank", layer: joining("a", "b") })
+      expect(yield* soon(b.run(add("ann", "once")))).toBe(2)
+      yield* expectRefusal(c)
+      yield* Effect.all([a.kill, b.kill])
+      expect(yield* soon(c.run(add("ann", "once")))).toBe(2)
+    })))
+
   it("refuses the folder of a cluster without its peers, whether it has founded, grown or joined it", () =>
     simulated(Effect.gen(function*() {
       const { a, cluster } = yield* three

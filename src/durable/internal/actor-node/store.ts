@@ -16,6 +16,7 @@ import * as DiskActorStore from "../../DiskActorStore.js"
 import { replicasOf } from "../stores/replicas.js"
 import { ActorStore, ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import type { Plan } from "./plan.js"
+import { isAlone, unlessRivalled } from "./rivals.js"
 import { InvalidSettings } from "./settings.js"
 import { SimulatedNode } from "./simulated.js"
 
@@ -115,11 +116,11 @@ const inFolder = (
         : error._tag === "RecoveryFailed" && error.members !== undefined
         ? ofCluster(error.members.remembered)
         : error)
-    if (store._tag === "Raft") return { ...opened, cluster }
+    const replicas = replicasOf(opened)! // a store on disk has a replica
+    if (store._tag === "Raft") return yield* unlessRivalled({ ...opened, cluster }, replicas, nodes)
     // Raft accepts the first list of a node that began alone, and any list of one that has joined
-    const { members } = yield* replicasOf(opened)!.status
-    const isAlone = members.every(({ node, role }) => node === id || role === "learner")
-    return isAlone ? opened : yield* ofCluster(members.map(({ node }) => node))
+    const status = yield* replicas.status
+    return isAlone(status) ? opened : yield* ofCluster(status.members.map(({ node }) => node))
   })
 
 const ofAnother = (folder: string, error: StorageForeign): InvalidSettings | StorageForeign => {

@@ -1,0 +1,47 @@
+/**
+ * Folders that were restored one by one, or began alone, are clusters of one. They are no members of each other, so Raft
+ * never compares them. Such a node therefore serves nothing while it reaches a peer with another history.
+ */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import * as NodeId from "../../../core/NodeId.js"
+import { foreignData } from "../../../node/internal/identity/policy.js"
+import * as Declarations from "../../../services/internal/replica/history/declarations.js"
+import type { Status } from "../../../services/ReplicatedStateMachine.js"
+import { machineName } from "../stores/machine.js"
+import type { Replicas, ReplicatedStore } from "../stores/replicas.js"
+import { ActorStoreError } from "../stores/types.js"
+
+export const isAlone = ({ members, node: self }: Status): boolean =>
+  members.every(({ node, role }) => node === self || role === "learner")
+
+const advice =
+  "Only one node of SYNOD_PEERS may begin with a restored or a single node's folder. Move the folders of " +
+  "the others away, and start them with SYNOD_JOIN=true. Keep those folders: they may have steps of their own"
+
+export const unlessRivalled = (
+  store: ReplicatedStore,
+  replicas: Replicas,
+  peers: ReadonlyArray<string>
+): Effect.Effect<ReplicatedStore, never, Scope.Scope> =>
+  Effect.map(Declarations.make(store.network, store.node, machineName), ({ isApart }): ReplicatedStore => {
+    const others = peers.filter((node) => node !== store.node).map((node) => NodeId.make(node))
+    const problem = Effect.suspend((): Effect.Effect<string | undefined> => {
+      const rivals = others.filter((node) => isApart(node) && replicas.removal?.isConnected(node) === true)
+      return rivals.length === 0
+        ? Effect.succeed(undefined)
+        : Effect.map(replicas.status, (status) => isAlone(status) ? `${foreignData(rivals)}. ${advice}` : undefined)
+    })
+    const guarded = <A>(call: Effect.Effect<A, ActorStoreError>) =>
+      Effect.flatMap(problem, (detail) => detail === undefined ? call : Effect.fail(new ActorStoreError({ detail })))
+    const status = Effect.flatMap(
+      replicas.status,
+      (own) => Effect.map(problem, (detail): Status => ({ ...own, problem: own.problem ?? detail }))
+    )
+    return {
+      ...store,
+      coordinate: (writes, claims) => guarded(store.coordinate(writes, claims)),
+      commit: (batches, identity) => guarded(store.commit(batches, identity)),
+      replicas: { ...replicas, status }
+    }
+  })
