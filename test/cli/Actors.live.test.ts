@@ -1,5 +1,8 @@
 import { once } from "node:events"
+import { mkdtempSync, rmSync } from "node:fs"
 import { createServer } from "node:http"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { ask } from "../durable-actors/bank.js"
 import { range, together } from "../durable-actors/stage.js"
@@ -90,6 +93,16 @@ describe("synod actors", () => {
     expect(await actors(`list Account --endpoint ${cutting}`)).toMatchObject({ status: 0, stdout: "" })
     const again = `${deposit} ${/--idempotency-key \S+/.exec(unknown.stderr)} --endpoint ${stopped.url}`
     expect([...await json(again), ...await json(again)]).toMatchObject([{ json: "1" }, { json: "1" }])
+  })
+
+  it("takes a backup from the next endpoint, unless it is stale or seals", async () => {
+    const { actors } = await start()
+    const folder = mkdtempSync(join(tmpdir(), "synod-backup-"))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const first = await mock((_, answer) => answer.writeHead(503).end(`{"_tag":"Unavailable","message":"no leader"}`))
+    for (const [words, status] of [["backup --stale", 1], ["backup --seal", 1], ["backup", 0]]) {
+      expect(await actors(words, join(folder, "file"), "--endpoint", first)).toMatchObject({ status })
+    }
   })
 
   it("says in one line what is wrong", async () => {

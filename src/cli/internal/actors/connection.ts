@@ -56,7 +56,7 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
             const reasons = [...earlier, explain(endpoint.url, error)]
             const message = reasons.join("; ")
             if (mistakes.includes(error._tag)) return new BadInput({ message })
-            if (route.method === "POST" && !isUnsent(error)) {
+            if (!isForAnyNode(route, input) && !isUnsent(error)) {
               return refusals.includes(error._tag)
                 ? new CheckFailed({ message })
                 : new Undecided({ message: `${message}; the request may have been executed` })
@@ -89,6 +89,11 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
           )))
     }
   })
+
+/** A backup is a read, unless it seals the store. A stale one means the replica of one node. */
+const isForAnyNode = (route: Route, input: unknown): boolean =>
+  route.method === "GET" ||
+  (route === routes.backup && Predicate.isRecord(input) && input["seal"] !== true && input["stale"] !== true)
 
 const mistakes = ["BadRequest", "Unauthorized", "Forbidden", "NotFound", "TooLarge"]
 const refusals = ["Conflict", "StepFailed", "Unavailable", "Foreign"]
