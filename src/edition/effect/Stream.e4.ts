@@ -17,6 +17,7 @@ import { make as makeQueue } from "./Queue.js"
 export * from "effect/Stream"
 export {
   catch as catchAll,
+  catchCause as catchAllCause,
   fromEffectDrain as execute,
   fromEffectRepeat as repeatEffect,
   unwrap as unwrapScoped

@@ -1,0 +1,15 @@
+import * as Effect from "effect/Effect"
+import type { Socket } from "effect/socket/Socket"
+
+export const writerOf = (socket: Socket) => Effect.map(socket.writer, ({ write }) => write)
+
+export const read = (
+  socket: Socket,
+  onOpen: () => void,
+  onFrame: (frame: string | Uint8Array) => Effect.Effect<void>
+): Effect.Effect<void, unknown> =>
+  Effect.scoped(Effect.flatMap(socket.reader, ({ pull }) => {
+    onOpen()
+    const next = Effect.flatMap(pull, (frames) => Effect.forEach(frames, onFrame, { discard: true }))
+    return Effect.forever(next, { disableYield: true })
+  }))

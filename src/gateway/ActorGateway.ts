@@ -1,0 +1,89 @@
+/**
+ * Lets browsers and other programs outside the cluster call durable actors, and watch them. The gateway is an app for
+ * your own HTTP server. It serves WebSockets, and plain JSON with server-sent events.
+ *
+ * @since 0.4.0
+ */
+import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
+import type { HttpServerResponse } from "@effect/platform/HttpServerResponse"
+import * as Response from "@effect/platform/HttpServerResponse"
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import type { Exposed } from "../declare/internal/exposed.js"
+import type { DurableActors } from "../durable/internal/node.js"
+import { appOf } from "./internal/app.js"
+import { makeSockets } from "./internal/rpc/sockets.js"
+import type { Rules } from "./internal/server/Access.js"
+import type { Limits } from "./internal/server/limits.js"
+import { originsOf } from "./internal/server/origins.js"
+import { makeServer } from "./internal/server/Server.js"
+
+export type { Limits } from "./internal/server/limits.js"
+
+/**
+ * Who a client is. `authenticate` may add fields for `authorize`.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface User {
+  /** Handlers read it as `self.caller`. Keys and limits belong to it. */
+  readonly id: string
+  /** When the credentials expire: a date, or milliseconds since 1970. Open streams end then. */
+  readonly expiresAt?: Date | number | undefined
+}
+
+/**
+ * What a user wants to do with the actor `id` of the type with the name `type`. A single read of a view is a `watch`.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export type Attempt<T extends Exposed, U = User> =
+  & { readonly user: U; readonly type: string; readonly id: string }
+  & (
+    | { readonly action: "call"; readonly message: NonNullable<T["_M"]> }
+    | { readonly action: "watch"; readonly message: NonNullable<T["_View"]> }
+    | { readonly action: "events"; readonly message: undefined }
+  )
+
+/**
+ * The rules of a gateway. Both functions run with the services of the request, and deny if they fail or throw.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface Options<T extends Exposed, U extends User, R1 = never, R2 = never> {
+  /** Returns the user, or undefined to refuse. `token` is that of the client, or of `Authorization: Bearer`. */
+  readonly authenticate: (
+    credentials: { readonly token: string | undefined; readonly request: HttpServerRequest }
+  ) => Effect.Effect<U | undefined, unknown, R1> | U | undefined
+  /** Only `true` allows. */
+  readonly authorize: (attempt: Attempt<T, U>) => Effect.Effect<boolean, unknown, R2> | boolean
+  /** Origins whose pages may use the gateway, besides its own. An example is `https://shop.example`. */
+  readonly origins?: ReadonlyArray<string> | undefined
+  readonly limits?: Limits | undefined
+}
+
+/**
+ * Returns an app to mount under any prefix. Its sockets and streams end with the Scope. A missing rule or a wrong
+ * option is a defect.
+ *
+ * @since 0.4.0
+ * @category constructors
+ */
+export const make = <const Types extends ReadonlyArray<Exposed>, U extends User, R1 = never, R2 = never>(
+  exposed: Types,
+  options: Options<NoInfer<Types[number]>, U, R1, R2>
+): Effect.Effect<
+  Effect.Effect<HttpServerResponse, never, HttpServerRequest | Scope | R1 | R2>,
+  never,
+  DurableActors | Scope
+> =>
+  Effect.gen(function*() {
+    const { authenticate, authorize, limits, origins, ...unknown } = { ...options }
+    for (const name of Object.keys(unknown)) throw new TypeError(`a gateway has no option ${name}`)
+    // `authorize` gets the users of `authenticate`, and messages of the exposed types
+    const server = yield* makeServer(exposed, { authenticate, authorize: authorize as Rules["authorize"], limits })
+    return appOf(originsOf(origins), yield* makeSockets(server), Effect.succeed(Response.empty({ status: 404 })))
+  })

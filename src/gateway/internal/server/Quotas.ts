@@ -1,0 +1,71 @@
+/** Counts what each user holds, and how fast they ask. A user who holds nothing is forgotten after a few seconds. */
+import { overLimit } from "./failures.js"
+import type { Settings } from "./limits.js"
+import type { Counts } from "./metrics.js"
+import type { Failure } from "./types.js"
+
+export type Kind = "Calls" | "Subscriptions" | "Sockets"
+
+const burstMillis = 3_000
+
+const maxRecentUsers = 100_000
+
+export class Quotas {
+  readonly totals: Record<Kind, number> = { Calls: 0, Subscriptions: 0, Sockets: 0 }
+  private readonly held: Record<Kind, Map<string, number>> = {
+    Calls: new Map(),
+    Subscriptions: new Map(),
+    Sockets: new Map()
+  }
+  /** When the leaky bucket of each user will be empty. */
+  private readonly emptyAt = new Map<string, number>()
+
+  constructor(private readonly limits: Settings, private readonly now: () => number, private readonly counts: Counts) {}
+
+  /** Takes a place, or returns why there is none. */
+  take(kind: Kind, user: string): Failure | undefined {
+    this.counts.requests++
+    const failure = this.lackOfRoom(kind, user) ?? this.pace(user)
+    if (failure === undefined) this.add(kind, user, 1)
+    else this.counts.limited++
+    return failure
+  }
+
+  release(kind: Kind, user: string): void {
+    this.add(kind, user, -1)
+  }
+
+  sweep(): void {
+    const now = this.now()
+    for (const [user, time] of this.emptyAt) if (time <= now) this.emptyAt.delete(user)
+  }
+
+  private lackOfRoom(kind: Kind, user: string): Failure | undefined {
+    const isOwn = (this.held[kind].get(user) ?? 0) >= this.limits[`max${kind}`]
+    if (!isOwn && this.totals[kind] < this.limits[`maxTotal${kind}`]) return undefined
+    const name = isOwn ? `max${kind}` as const : `maxTotal${kind}` as const
+    return overLimit(
+      `${isOwn ? "a user" : "the gateway"} has at most ${this.limits[name]} ${kind.toLowerCase()} at once (${name})`,
+      kind === "Calls" ? 100 : 1_000
+    )
+  }
+
+  private pace(user: string): Failure | undefined {
+    const [now, rate, before] = [this.now(), this.limits.maxRequestsPerSecond, this.emptyAt.get(user)]
+    if (before === undefined && this.emptyAt.size >= maxRecentUsers) {
+      return overLimit(`the gateway serves at most ${maxRecentUsers} users in a second`, 1_000)
+    }
+    const emptyAt = Math.max(before ?? now, now) + 1_000 / rate
+    const wait = Math.round(emptyAt - now - burstMillis)
+    if (wait > 0) return overLimit(`a user sends at most ${rate} requests a second (maxRequestsPerSecond)`, wait)
+    this.emptyAt.set(user, emptyAt)
+    return undefined
+  }
+
+  private add(kind: Kind, user: string, change: number): void {
+    const count = (this.held[kind].get(user) ?? 0) + change
+    if (count === 0) this.held[kind].delete(user)
+    else this.held[kind].set(user, count)
+    this.totals[kind] += change
+  }
+}

@@ -1,0 +1,209 @@
+/** The way of each request: it takes a place, is decoded and authorized, and then reaches its actor or a feed. */
+import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { Exposed, ExposedMessage } from "../../../declare/internal/exposed.js"
+import type { Tagged } from "../../../declare/internal/messages.js"
+import * as calls from "../../../durable/internal/calls/calls.js"
+import { DurableActors, type Node } from "../../../durable/internal/node.js"
+import * as Durations from "../../../time/Durations.js"
+import { type Feeds, makeFeeds } from "../feeds/Feeds.js"
+import type { Declared, Source, Update } from "../feeds/types.js"
+import type { Payload } from "../rpc/group.js"
+import { Access, type Attempt, expiryOf, type Rules } from "./Access.js"
+import { Failures, refusal } from "./failures.js"
+import { byName, decode, faultOf, type Fields, notExposed } from "./input.js"
+import { type Limits, type Settings, settingsOf } from "./limits.js"
+import { type Counts, reporter } from "./metrics.js"
+import { type Kind, Quotas } from "./Quotas.js"
+import type { Failure, Server, Session, Subscription } from "./types.js"
+
+/** A client that waits longer repeats its call. */
+const maxCallMillis = 60_000
+
+const sourceOf = ({ event, type }: Exposed, id: string): Source => ({ type, id, encodeEvent: event?.encode })
+
+const declared = ({ failure }: ExposedMessage, value: unknown): Effect.Effect<never, Failure> =>
+  Effect.failSync(() => ({ _tag: "Declared", json: failure.encode(value) }))
+
+export class Gateway implements Server {
+  readonly counts: Counts = { requests: 0, limited: 0, denied: 0, dropped: 0 }
+  readonly now: () => number
+  readonly quotas: Quotas
+  private readonly failures: Failures
+  private readonly access: Access
+
+  constructor(
+    private readonly node: Node,
+    private readonly types: ReadonlyMap<string, Exposed>,
+    private readonly feeds: Feeds,
+    readonly limits: Settings,
+    rules: Rules
+  ) {
+    this.now = node.env.tasks.now
+    this.quotas = new Quotas(limits, this.now, this.counts)
+    this.failures = new Failures(this.now)
+    this.access = new Access(rules, limits, node.env.tasks, this.failures, this.counts)
+  }
+
+  readonly authenticate = (token: string | undefined, request: HttpServerRequest) =>
+    Effect.catchAllDefect(this.access.authenticate({ token, request }), this.failures.broken)
+
+  readonly call: Server["call"] = (session, call, body = Effect.succeed(call.json)) => {
+    const { id, tag, type, user = session.user.id } = call
+    const run = (): Effect.Effect<string, Failure> => {
+      const exposed = this.types.get(type)
+      const codecs = exposed?.messages.get(tag)
+      if (exposed === undefined || codecs === undefined) return notExposed("message")
+      if (user !== session.user.id) return Effect.fail(refusal("Forbidden", "another user has begun this call"))
+      const begun = this.now() - (call.age ?? 0)
+      return body.pipe(
+        Effect.flatMap((json) => decode(codecs, json, this.limits.maxMessageBytes)),
+        Effect.tap((message) =>
+          this.access.authorize(session, { type, id, action: codecs.isView ? "watch" : "call", message })
+        ),
+        Effect.flatMap((message) =>
+          codecs.isView
+            ? Effect.matchEffect(this.feeds.read(sourceOf(exposed, id), message), {
+              onFailure: (error) => this.failureOfFeed(error, codecs),
+              onSuccess: (view) => Effect.succeed(codecs.success.encode(view))
+            })
+            : this.execute(exposed, codecs, message, { ...call, user, age: this.now() - begun })
+        )
+      )
+    }
+    return Effect.catchAllDefect(
+      Effect.acquireUseRelease(this.enter("Calls", session, call), run, () => this.leave("Calls", session)),
+      this.failures.broken
+    )
+  }
+
+  readonly events: Server["events"] = (session, request) =>
+    this.subscribe(session, request, (exposed) => {
+      const { after, id, type } = request
+      if (exposed?.event === undefined) return notExposed("events")
+      const attempt = { type, id, action: "events", message: undefined } as const
+      return this.guarded(session, [attempt], this.feeds.events(sourceOf(exposed, id), after))
+    })
+
+  readonly watch: Server["watch"] = (session, request) =>
+    this.subscribe(session, request, (exposed) => {
+      const { after, id, json, tag, type } = request
+      const codecs = exposed?.messages.get(tag)
+      if (exposed === undefined || codecs?.isView !== true) return notExposed("view")
+      return Effect.flatMap(decode(codecs, json, this.limits.maxMessageBytes), (message) => {
+        const isIncremental = request.isIncremental === true && codecs.apply !== undefined
+        const attempts: Array<Attempt> = [{ type, id, action: "watch", message }]
+        if (isIncremental) attempts.push({ type, id, action: "events", message: undefined })
+        const key = JSON.stringify(tag) + codecs.message.encode(message)
+        const watched = { request: message, key, encode: codecs.success.encode, isIncremental }
+        return this.guarded(session, attempts, this.feeds.watch(sourceOf(exposed, id), watched, after), codecs)
+      })
+    })
+
+  private execute(
+    { type }: Exposed,
+    codecs: ExposedMessage,
+    message: Tagged,
+    { age = 0, id, isTell, key, timeout, user }: Payload<"Call">
+  ): Effect.Effect<string, Failure> {
+    const { failures, node } = this
+    const { settings } = node.env
+    // the actor may forget the key of the first attempt before this one arrives
+    if (age > settings.keyLifetime / 2) return Effect.fail({ _tag: "OutcomeUnknown", reason: "SessionExpired" })
+    const isAsk = codecs.isRequest && isTell !== true
+    const millis = Math.min(timeout ?? settings.timeout, maxCallMillis, settings.keyLifetime / 2)
+    const options = { key, caller: user, timeout: millis }
+    return calls.call(calls.targetOf(node, type, id), message, isAsk ? "ask" : "execute", options).pipe(
+      Effect.matchEffect({
+        onSuccess: (answer) => Effect.succeed(isAsk ? codecs.success.encode(answer) : "null"),
+        onFailure: (error) => failures.sanitize(error) ?? declared(codecs, error)
+      }),
+      Effect.catchAllDefect((defect) =>
+        failures.hide(
+          { _tag: "OutcomeUnknown", reason: "Stopped" },
+          `${codecs.tag} of ${type.name}, or its answer, cannot be converted`,
+          Cause.die(defect)
+        )
+      )
+    )
+  }
+
+  private subscribe(
+    session: Session,
+    request: Fields,
+    open: (exposed: Exposed | undefined) => Effect.Effect<Subscription, Failure>
+  ): Effect.Effect<Subscription, Failure, Scope> {
+    return this.enter("Subscriptions", session, request).pipe(
+      (place) => Effect.acquireRelease(place, () => this.leave("Subscriptions", session)),
+      Effect.flatMap(() => open(this.types.get(request.type))),
+      Effect.catchAllDefect(this.failures.broken)
+    )
+  }
+
+  private guarded(
+    session: Session,
+    attempts: ReadonlyArray<Attempt>,
+    updates: Stream.Stream<Update, unknown>,
+    codecs?: ExposedMessage
+  ): Effect.Effect<Subscription, Failure> {
+    const { broken } = this.failures
+    const check = Effect.forEach(attempts, (attempt) => this.access.authorize(session, attempt), { discard: true })
+    // a check that takes long does not extend the credentials
+    const recheck = Effect.suspend(() =>
+      session.expiresIn() > 3 * this.limits.accessTimeout
+        ? check
+        : Effect.raceFirst(check, expiryOf(session))
+    )
+    const hide = (cause: Cause.Cause<unknown>) =>
+      Effect.failCause(cause).pipe(
+        Effect.catchAll((error) => this.failureOfFeed(error, codecs)),
+        Effect.catchAllDefect(broken),
+        Stream.fromEffect
+      )
+    return Effect.as(check, {
+      updates: Stream.catchAllCause(updates, hide),
+      guard: Effect.catchAllDefect(Effect.forever(Effect.zipRight(session.nextCheck, recheck)), broken)
+    })
+  }
+
+  /** Besides the errors of the runtime, a feed has only the declared failures of a view. */
+  private failureOfFeed(error: unknown, codecs: ExposedMessage | undefined): Effect.Effect<never, Failure> {
+    return this.failures.sanitize(error) ?? declared(codecs!, (error as Declared).failure)
+  }
+
+  private enter(kind: Kind, { user }: Session, fields: Fields): Effect.Effect<void, Failure> {
+    return Effect.suspend(() => {
+      const failure = faultOf(fields) ?? this.quotas.take(kind, user.id)
+      return failure === undefined ? Effect.void : Effect.fail(failure)
+    })
+  }
+
+  private leave(kind: Kind, { user }: Session): Effect.Effect<void> {
+    return Effect.sync(() => this.quotas.release(kind, user.id))
+  }
+}
+
+export const makeServer = (
+  exposed: ReadonlyArray<Exposed>,
+  options: Rules & { readonly limits?: Limits | undefined }
+): Effect.Effect<Gateway, never, DurableActors | Scope> =>
+  Effect.gen(function*() {
+    for (const name of ["authenticate", "authorize"] as const) {
+      if (typeof options?.[name] !== "function") throw new TypeError(`a gateway needs the function ${name}`)
+    }
+    const [node, types, limits] = [yield* DurableActors, byName(exposed), settingsOf(options.limits)]
+    for (const { type } of exposed) calls.targetOf(node, type, "") // throws unless the node has the type
+    const feeds = yield* makeFeeds({ maxActors: limits.maxTotalSubscriptions, maxBytes: limits.maxBufferedBytes })
+    const gateway = new Gateway(node, types, feeds, limits, options)
+    const report = reporter(node.env.store.node, gateway.counts)
+    const tick = Effect.map(Durations.sleep(1_000), () => {
+      gateway.quotas.sweep()
+      report(gateway.quotas.totals)
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(() => report({})))
+    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(tick)))
+    return gateway
+  })
