@@ -36,12 +36,13 @@ describe("a node", () => {
     const { port, stop, username } = await startPostgres()
     onTestFinished(() => void stop())
     const postgresUrl = `postgres://${username}@127.0.0.1:${port}/postgres`
-    const host = () => start({ postgresUrl, secret: "shared", listen: "127.0.0.1:0" })
+    const host = (cluster?: string) => start({ cluster, postgresUrl, secret: "shared", listen: "127.0.0.1:0" })
     const all = Effect.forEach([..."abcdefgh"], (id) => add(id), { concurrency: "unbounded" })
     const [first, second] = [host(), host()]
     for (const [i, node] of [first, second, first].entries()) {
       expect(new Set(await node.runPromise(all))).toEqual(new Set([i + 1]))
     }
+    await expect(host("green").runPromise(Effect.void)).rejects.toThrow(/with SYNOD_CLUSTER=synod:/)
     expect(await first.runPromise(ActorStore.members)).toEqual([])
     await expect(first.runPromise(ActorStore.removeMember("b"))).rejects.toThrow(/has no replica/)
   })

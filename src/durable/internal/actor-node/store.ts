@@ -15,6 +15,7 @@ import type { StorageForeign } from "../../../storage/StorageError.js"
 import * as DiskActorStore from "../../DiskActorStore.js"
 import { replicasOf } from "../stores/replicas.js"
 import { ActorStore, ActorStoreError, type ActorStoreService } from "../stores/types.js"
+import { recordCluster } from "./clusterName.js"
 import type { Plan } from "./plan.js"
 import { isAlone, unlessRivalled } from "./rivals.js"
 import { InvalidSettings } from "./settings.js"
@@ -76,13 +77,19 @@ const networkOf = ({ cluster, id, store, tcp }: Plan, lostAfter: number) =>
     )
   })
 
-const inPostgres = ({ id, partitions }: Plan, { schema, url }: Extract<Plan["store"], { _tag: "Postgres" }>) =>
+const inPostgres = (
+  { cluster, id, partitions, tcp }: Plan,
+  { schema, url }: Extract<Plan["store"], { _tag: "Postgres" }>
+) =>
   Effect.flatMap(
     Effect.tryPromise({
       try: () => import("../../PostgresActorStore.js"),
       catch: (cause) => new ActorStoreError({ detail: `install the peer dependency @effect/sql-pg: ${String(cause)}` })
     }),
     ({ layerConnect }) => built(ActorStore, layerConnect({ url }, { node: id, partitions, schema }))
+  ).pipe(
+    // a restore has no port, and leaves the name to the first host
+    Effect.tap((store) => tcp === undefined ? Effect.void : recordCluster(store, cluster))
   )
 
 const inFolder = (
