@@ -6,12 +6,12 @@
  */
 import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import type { HttpServerResponse } from "@effect/platform/HttpServerResponse"
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Exposed } from "../declare/internal/exposed.js"
 import type { DurableActors } from "../durable/internal/node.js"
 import { appOf } from "./internal/app.js"
+import { makeRoutes } from "./internal/routes/routes.js"
 import { makeSockets } from "./internal/rpc/sockets.js"
 import type { Rules } from "./internal/server/Access.js"
 import type { Limits } from "./internal/server/limits.js"
@@ -85,5 +85,5 @@ export const make = <const Types extends ReadonlyArray<Exposed>, U extends User,
     for (const name of Object.keys(unknown)) throw new TypeError(`a gateway has no option ${name}`)
     // `authorize` gets the users of `authenticate`, and messages of the exposed types
     const server = yield* makeServer(exposed, { authenticate, authorize: authorize as Rules["authorize"], limits })
-    return appOf(originsOf(origins), yield* makeSockets(server), Effect.succeed(Response.empty({ status: 404 })))
+    return appOf(originsOf(origins), yield* makeSockets(server), makeRoutes(exposed, server))
   })

@@ -1,0 +1,106 @@
+/** The HttpApi of the exposed types, and its OpenAPI document. */
+import * as OpenApi from "@effect/platform/OpenApi"
+import * as Schema from "effect/Schema"
+import { version } from "../../../core/internal/version.js"
+import type { Exposed, ExposedMessage } from "../../../declare/internal/exposed.js"
+import type { Json } from "../../../declare/internal/json.js"
+import type { Endpoint } from "../../../edition/Endpoints.js"
+import * as HttpApis from "../../../edition/HttpApis.js"
+import { untyped } from "../../../edition/Schemas.js"
+import { statuses } from "./responses.js"
+import { escaped, headerNames } from "./wire.js"
+
+type Named = readonly [name: string, Endpoint]
+
+export const openApiOf = (exposed: ReadonlyArray<Exposed>): unknown => {
+  const groups = Object.fromEntries(exposed.map((one) => [one.name, Object.fromEntries(endpointsOf(one))]))
+  const document = OpenApi.fromApi(HttpApis.make("gateway", { ...groups, "synod/gateway": { user } }))
+  return {
+    ...document,
+    info: { title: "Durable actors", version },
+    servers: [{ url: "." }], // it is also right under a prefix
+    components: { ...document.components, securitySchemes: { token: { type: "http", scheme: "bearer" } } }
+  }
+}
+
+const problem = Schema.Struct({
+  _tag: Schema.Literal("GatewayRefused", "Refused", "StepFailed", "OutcomeUnknown"),
+  reason: Schema.optionalWith(Schema.String, { exact: true }),
+  detail: Schema.optionalWith(Schema.String, { exact: true }),
+  retryAfter: Schema.optionalWith(Schema.Finite, { exact: true })
+})
+
+const errors = Object.values(statuses).filter((status) => status !== statuses.Declared)
+  .map((status) => [status, problem] as const)
+
+const parameter = (place: string, name: string, type: string, description: string) => ({
+  in: place,
+  name,
+  required: place === "path",
+  description,
+  schema: { type }
+})
+
+const id = parameter("path", "id", "string", "The id of the actor")
+const fields = parameter("query", "fields", "string", "The JSON that POST takes as its body")
+const incremental = parameter("query", "incremental", "boolean", "Whether events follow the view, instead of views")
+
+const ofCalls = [
+  parameter("header", headerNames.key, "string", "Calls of one user with the same key are executed once"),
+  parameter("header", headerNames.timeout, "number", "Milliseconds to wait for the actor")
+]
+
+const ofStreams = [
+  parameter("query", "after", "integer", "The number of the last event that the client has"),
+  parameter("header", "last-event-id", "integer", "Replaces after")
+]
+
+const operation = (summary: string, ...parameters: ReadonlyArray<object>) => ({
+  summary,
+  parameters,
+  security: [{ token: [] }, {}]
+})
+
+const user: Endpoint = {
+  method: "GET",
+  path: "/user",
+  success: Schema.Struct({ user: Schema.String }),
+  errors,
+  openApi: operation("Returns the id of the user")
+}
+
+const stream = { method: "GET", success: "text/event-stream", errors } as const
+
+function* endpointsOf({ event, messages, name }: Exposed): Iterable<Named> {
+  const actor = `/${escaped(name)}/:id` as const
+  for (const message of messages.values()) yield* endpointsOfMessage(`${actor}/${escaped(message.tag)}`, message)
+  if (event === undefined) return
+  yield ["events", { ...stream, path: `${actor}/events`, openApi: operation("Follows the events", id, ...ofStreams) }]
+}
+
+function* endpointsOfMessage(path: `/${string}`, exposed: ExposedMessage): Iterable<Named> {
+  const { failure, isView, message, success, tag } = exposed
+  const declared = failure.schema.ast._tag === Schema.Never.ast._tag
+    ? []
+    : [[statuses.Declared, Schema.TaggedStruct("Declared", { failure: described(failure) })] as const]
+  const call = { path, success: described(success), errors: [...errors, ...declared] }
+  const openApi = isView ? operation(`Reads ${tag}`, id) : operation(`Sends ${tag}`, id, ...ofCalls)
+  yield [`send${tag}`, { ...call, method: "POST", payload: described(message), openApi }]
+  if (!isView) return
+  yield [`read${tag}`, { ...call, method: "GET", openApi: operation(`Reads ${tag}`, id, fields) }]
+  yield [`watch${tag}`, {
+    ...stream,
+    path: `${path}/watch`,
+    openApi: operation(`Follows ${tag}`, id, fields, incremental, ...ofStreams)
+  }]
+}
+
+/** Effect cannot describe some Schemas, such as a recursive one without an identifier. Those appear as any JSON. */
+const described = ({ schema }: Pick<Json, "schema">): Json["schema"] => {
+  try {
+    OpenApi.fromApi(HttpApis.make("trial", { trial: { user: { ...user, errors: [], success: schema } } }))
+    return schema
+  } catch {
+    return untyped(Schema.Unknown)
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * Serves the endpoints of `httpApi.ts`: plain JSON, and server-sent events. The router of an HttpApi cannot find them,
+ * because it ignores the case of a tag, and limits an id to 100 characters. A stranger learns nothing of what exists.
+ */
+import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
+import * as Effect from "effect/Effect"
+import type { Exposed } from "../../../declare/internal/exposed.js"
+import type { App } from "../../../edition/Endpoints.js"
+import { refusal } from "../server/failures.js"
+import type { Failure, Server, Session } from "../server/types.js"
+import { readBody } from "./body.js"
+import { eventStream } from "./eventStream.js"
+import { openApiOf } from "./httpApi.js"
+import { routeOf, tokenOf } from "./requests.js"
+import { failed, json } from "./responses.js"
+import { bodyOf } from "./wire.js"
+
+const needsPost = bodyOf(refusal("Invalid", "only a view takes GET; send this message with POST"))
+
+export const makeRoutes = (exposed: ReadonlyArray<Exposed>, server: Server): App => {
+  const types = new Map(exposed.map((one) => [one.name, one]))
+  let document: ReturnType<typeof json> | undefined
+  const serve = (request: HttpServerRequest, session: Session): App<Failure> => {
+    const route = routeOf(request)
+    switch (route._tag) {
+      case "Call":
+        return Effect.map(server.call(session, route.payload, readBody(request, server.limits.maxMessageBytes)), json)
+      case "Read":
+        // a link on any page causes a GET, with the user's cookies and without an origin
+        return types.get(route.payload.type)?.messages.get(route.payload.tag)?.isView === false
+          ? Effect.succeed(json(needsPost, 405, { allow: "POST" }))
+          : Effect.map(server.call(session, route.payload), json)
+      case "Events":
+        return Effect.flatMap(server.events(session, route.payload), (events) => eventStream(events, request))
+      case "Watch":
+        return Effect.flatMap(server.watch(session, route.payload), (views) => eventStream(views, request))
+      case "User":
+        return Effect.succeed(json(JSON.stringify({ user: session.user.id })))
+      case "OpenApi":
+        return Effect.succeed(document ??= json(JSON.stringify(openApiOf(exposed))))
+      default:
+        return Effect.fail(route)
+    }
+  }
+  return Effect.flatMap(
+    HttpServerRequest,
+    (request) => Effect.flatMap(server.authenticate(tokenOf(request), request), (session) => serve(request, session))
+  ).pipe(Effect.catchAll((failure) => Effect.succeed(failed(failure))), Effect.interruptible)
+}
