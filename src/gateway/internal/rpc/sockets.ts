@@ -4,6 +4,7 @@ import type { Socket } from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Duplex } from "node:stream"
+import * as Fibers from "../../../edition/Fibers.js"
 import * as RpcSockets from "../../../edition/RpcSockets.js"
 import * as Durations from "../../../time/Durations.js"
 import { overLimit, refusal } from "../server/failures.js"
@@ -159,19 +160,23 @@ export const makeSockets = (server: Gateway): Effect.Effect<Serve, never, Scope>
         connections.add(connection)
         if (isStopped) stop(connection)
         let isOver = false
-        // the reader is a child of the scope, so that it outlives the last frame
-        yield* RpcSockets.read(socket, () => link.onOpen(), (data) => connection.onFrame(data)).pipe(
+        // nothing waits for the reader: Effect 3 cannot interrupt a handshake whose peer has left
+        const reader = yield* RpcSockets.read(socket, () => link.onOpen(), (data) => connection.onFrame(data)).pipe(
           Effect.interruptible,
           Effect.exit,
           Effect.map(() => {
             isOver = true
             link.close(1000, "")
           }),
-          Effect.forkScoped
+          Effect.forkDaemon
         )
         yield* Effect.exit(Effect.interruptible(link.ended.await))
         connections.delete(connection)
         yield* connection.release()
-        if (!isOver) yield* Effect.exit(Effect.interruptible(Effect.timeout(write(link.end!), 1_000)))
+        if (isOver) return
+        // this fiber may be interrupted, so another one writes the reason
+        const farewell = Effect.exit(Effect.interruptible(Effect.timeout(write(link.end!), 1_000)))
+        yield* Effect.flatMap(Effect.forkDaemon(farewell), Fibers.exitOf)
+        Fibers.interrupt(reader)
       }).pipe(Effect.scoped, Effect.ensuring(Effect.sync(() => raw?.destroy())), Effect.uninterruptible)
   })
