@@ -16,6 +16,7 @@ const operated = [...served, "contract", "input", "http"]
 const tested = [
   ...operated,
   "durable",
+  "gateway",
   ...searched,
   "catalogue",
   "lab/explorer",
@@ -37,6 +38,7 @@ const rooms = {
   node: shell,
   services: served,
   durable: operated,
+  gateway: [...operated, "durable"],
   // the laboratory: models, their search and simulation, and the checkers of histories
   "lab/consistency": ground,
   "lab/model": modelled,
@@ -101,7 +103,7 @@ const features = {
 /** The internal files that other rooms may import: the start of their path, and of the paths of those importers. */
 const shared = {
   "core/internal/": [""],
-  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/", "durable/"],
+  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/", "durable/", "gateway/"],
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
   "protocols/two-phase-commit/internal/(epochs|recovery)": ["services/internal/commit/", "catalogue/checked/"],
@@ -128,7 +130,8 @@ const shared = {
   ],
   "durable/internal/actor-node/simulated": ["lab/testing/"],
   "durable/internal/(actor-node/(?!simulated)|stores/archive/)": ["swarm/", "cli/internal/actors/"],
-  "durable/internal/(?!actor-node/|stores/archive/)": ["swarm/", "lab/testing/internal/Globals"],
+  "durable/internal/(?!actor-node/|stores/archive/)": ["swarm/", "gateway/", "lab/testing/internal/Globals"],
+  "gateway/internal/": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
@@ -157,6 +160,8 @@ const fiberOwners =
 
 /** Entities of Effect Cluster can be served by durable actors. No other file of `services` imports these two. */
 const entities = "^src/services/(ActorEntity|internal/cluster/durableEntity)\\.ts$"
+
+const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group))"
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
@@ -264,6 +269,13 @@ module.exports = {
       severity: "error",
       from: { path: "^src/(client|contract)/", pathNot: "^src/client/NodeHttp\\.ts$" },
       to: { path: ["^[^/.]+$", "^[^/.]+/promises$", "@effect/platform-node/"] }
+    },
+    {
+      name: "gateway-client",
+      comment: "The client of a gateway runs in browsers, so it must not import the server or the runtime.",
+      severity: "error",
+      from: { path: gatewayClient },
+      to: { pathNot: [gatewayClient, "^src/(core|declare|edition|time)/", "/(effect|@effect/(platform|rpc))/"] }
     },
     {
       name: "fiber-internals",

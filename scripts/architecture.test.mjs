@@ -11,7 +11,8 @@ const root = fileURLToPath(new URL("..", import.meta.url))
 
 const arrows = {
   cli: ["swarm"],
-  swarm: ["lab/testing", "catalogue", "client", "server", "durable"],
+  swarm: ["lab/testing", "catalogue", "client", "server", "gateway"],
+  gateway: ["durable"],
   server: ["http", "contract"],
   http: ["services", "input"],
   inspector: ["contract"],
@@ -91,6 +92,7 @@ for (const room of ["client", "contract"]) {
   file(`src/${room}/UsesNode.ts`, "node:buffer", "browser")
   file(`src/${room}/UsesNodePlatform.ts`, "@effect/platform-node/NodeHttpClient", "browser")
 }
+file("src/gateway/ActorClient.ts", "../durable/Room.js", "gateway-client")
 file("src/lab/simulation/worker/main.ts", "node:worker_threads")
 file("src/actor/internal/fiber.ts", "effect/Fiber")
 file("src/actor/internal/actorFiber.ts", "effect/Runtime")
