@@ -38,10 +38,12 @@ export const decode = (
   { message, tag }: ExposedMessage,
   json: string,
   maxBytes: number
-): Effect.Effect<Tagged, Failure> =>
-  Buffer.byteLength(json) > maxBytes
-    ? Effect.fail(refusal("TooLarge", `a message has at most ${maxBytes} bytes (maxMessageBytes)`))
-    : Either.match(Either.flatMap(parseJson(json), message.decode), {
-      onLeft: (problem) => Effect.fail(refusal("Invalid", `${tag}: ${problem}`)),
-      onRight: Effect.succeed
-    })
+): Effect.Effect<Tagged, Failure> => {
+  if (Buffer.byteLength(json) > maxBytes) {
+    return Effect.fail(refusal("TooLarge", `a message has at most ${maxBytes} bytes (maxMessageBytes)`))
+  }
+  const decoded = Either.flatMap(parseJson(json), message.decode)
+  return Either.isRight(decoded)
+    ? Effect.succeed(Either.getOrThrow(decoded))
+    : Effect.fail(refusal("Invalid", `${tag}: ${Either.getOrThrow(Either.flip(decoded))}`))
+}
