@@ -64,3 +64,6 @@ export const group = RpcGroup.make(
 export type Payload<Name extends keyof typeof payloads> = (typeof payloads)[Name]["Type"]
 
 export type Failure = (typeof failures)[number]["Type"]
+
+/** Any value that a gateway sends. */
+export const reply = Schema.Union(welcome, answer, update)

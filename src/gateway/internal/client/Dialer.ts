@@ -1,0 +1,99 @@
+/** Keeps at most one current session with a gateway. All calls and streams share each attempt to open one. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
+import type { Scope } from "effect/Scope"
+import * as Durations from "../../../time/Durations.js"
+import type { Payload } from "../rpc/group.js"
+import { closed, isUnauthenticated, lost, type Setback } from "./setbacks.js"
+
+/** A gateway that has accepted the credentials. */
+export interface Session {
+  readonly user: string
+  readonly isOpen: () => boolean
+  /** Returns the JSON of the answer. */
+  readonly call: (call: Payload<"Call">) => Effect.Effect<string, Setback>
+  /** Takes no more requests, and ends its streams. Its calls still get their answers. */
+  readonly retire: Effect.Effect<void>
+}
+
+export interface Gateways {
+  readonly urls: ReadonlyArray<string>
+  readonly token: (refresh: boolean) => Effect.Effect<string | undefined, Setback>
+  readonly scope: Scope
+  readonly isClosed: () => boolean
+}
+
+/** Waits longer after each failure in a row, and at least as long as the gateway has asked. */
+export const backOff = (failures: number, setback?: Setback): Effect.Effect<void> =>
+  Effect.flatMap(Random.next, (random) => {
+    const asked = setback?._tag === "GatewayRefused" ? Math.min(setback.retryAfter ?? 0, 60_000) : 0
+    return Durations.sleep(Math.ceil(asked + Math.min(100 * 2 ** failures, 5_000) * (1 + random) / 2))
+  })
+
+export class Dialer<S extends Session> {
+  private current: S | undefined
+  private opening: Deferred.Deferred<S, Setback> | undefined
+  private attempts = 0
+  private failures = 0
+  private needsFreshToken = false
+
+  constructor(
+    private readonly gateways: Gateways,
+    private readonly open: (url: string, token: string | undefined) => Effect.Effect<S, Setback>,
+    private readonly report: (status: "Connecting" | "Connected" | "Disconnected") => void = () => {}
+  ) {}
+
+  /** If it fails with `Unauthenticated`, a fresh token has been refused too. */
+  readonly session: Effect.Effect<S, Setback> = Effect.suspend(() =>
+    this.current?.isOpen() && !this.gateways.isClosed()
+      ? Effect.succeed(this.current)
+      : Effect.flatten(Effect.uninterruptible(Effect.flatMap(Deferred.make<S, Setback>(), (one) => this.join(one))))
+  )
+
+  /** Leaves a session if another gateway or a fresh token could avoid its setback. */
+  learn(session: Session, setback: Setback): Effect.Effect<void> {
+    if (!session.isOpen()) return Effect.void
+    this.needsFreshToken ||= isUnauthenticated(setback)
+    const isSuspect = setback._tag === "Lost" || setback._tag === "OutcomeUnknown" ||
+      setback._tag === "Refused" && ["Unreachable", "Unsupported"].includes(setback.reason)
+    return isSuspect || this.needsFreshToken ? session.retire : Effect.void
+  }
+
+  readonly close = Effect.suspend(() => this.opening ? Deferred.fail(this.opening, closed) : Effect.succeed(false))
+
+  /** Returns the wait for the attempt that is under way, which outlives the caller that has started it. */
+  private join(opening: Deferred.Deferred<S, Setback>): Effect.Effect<Effect.Effect<S, Setback>> {
+    if (this.gateways.isClosed()) return Effect.succeed(Effect.fail(closed))
+    if (this.current?.isOpen()) return Effect.succeed(Effect.succeed(this.current))
+    if (this.opening !== undefined) return Effect.succeed(Deferred.await(this.opening))
+    this.opening = opening
+    if (this.failures === 0) this.report("Connecting")
+    const { scope, urls } = this.gateways
+    const rounds = Math.floor(this.failures / urls.length)
+    const attempt = this.dial(urls[this.attempts++ % urls.length]!, rounds > 0 ? 15_000 : 5_000)
+    return Effect.zipRight(rounds > 0 ? backOff(Math.min(rounds - 1, 4)) : Effect.void, attempt).pipe(
+      Effect.exit,
+      Effect.flatMap((exit) => {
+        this.opening = undefined
+        this.current = exit._tag === "Success" ? exit.value : undefined
+        this.failures = this.current ? 0 : this.failures + 1
+        this.report(this.current ? "Connected" : "Disconnected")
+        return Deferred.done(opening, exit)
+      }),
+      Effect.interruptible,
+      Effect.forkIn(scope),
+      Effect.as(Deferred.await(opening))
+    )
+  }
+
+  private dial(url: string, duration: number): Effect.Effect<S, Setback> {
+    const refresh = this.needsFreshToken
+    this.needsFreshToken = false
+    const open = (isFresh: boolean) => Effect.flatMap(this.gateways.token(isFresh), (token) => this.open(url, token))
+    return Effect.timeoutFail(
+      Effect.catchAll(open(refresh), (one) => !refresh && isUnauthenticated(one) ? open(true) : Effect.fail(one)),
+      { duration, onTimeout: () => lost(`the token or the answer of ${url} has not come in time`) }
+    )
+  }
+}

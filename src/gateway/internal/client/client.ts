@@ -1,0 +1,125 @@
+/** Puts a client together from its options. */
+import * as Socket from "@effect/platform/Socket"
+import * as Cause from "effect/Cause"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import { isPromiseLike } from "effect/Predicate"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { Exposed } from "../../../declare/internal/exposed.js"
+import type { Tagged } from "../../../declare/internal/messages.js"
+import { sliding } from "../../../edition/Streams.js"
+import * as Durations from "../../../time/Durations.js"
+import { call } from "./calls.js"
+import { Cell } from "./Cell.js"
+import { Connection, type Sockets } from "./Connection.js"
+import { Dialer, type Gateways } from "./Dialer.js"
+import { openFetch } from "./fetching.js"
+import { lost } from "./setbacks.js"
+import { events, watch } from "./streams.js"
+import type { ActorClient, CallOptions, Options, Status } from "./types.js"
+import { encode, notExposed, orFail } from "./values.js"
+
+/** What a simulation replaces. All else follows the Clock and the Random of the fiber. */
+interface World {
+  readonly socket?: (url: string) => Effect.Effect<Socket.Socket>
+  readonly newKey?: Effect.Effect<string>
+}
+
+export type Client = ActorClient & { readonly statusCell: Cell<Status> }
+
+export const makeClient = (options: Options, world: World = {}): Effect.Effect<Client, never, Scope> =>
+  Effect.gen(function*() {
+    const urls = [options.url].flat()
+    if (urls.length === 0 || urls.some((url) => typeof url !== "string")) {
+      throw new TypeError("the url of a client must be a string, or a list with at least one")
+    }
+    const Class: Options["WebSocket"] = options.WebSocket ?? Reflect.get(globalThis, "WebSocket")
+    const { newKey = randomKey, socket = (url: string) => webSocket(Class, url) } = world
+    const [scope, now, status] = [yield* Effect.scope, yield* Durations.makeStopwatch, new Cell<Status>("Idle")]
+    let isClosed = false
+    const gateways: Gateways = { urls, token: tokenOf(options), scope, isClosed: () => isClosed }
+    const shared: Sockets = { make: socket, scope, now, report: status.set, silences: 0 }
+    const sockets = new Dialer(gateways, (url, token) => new Connection(shared, url).open(token), status.set)
+    const calls = options.fetch === undefined && (Class ?? world.socket) !== undefined
+      ? sockets
+      : new Dialer(gateways, (url, token) => openFetch(options.fetch ?? fetch, absolute(url), token))
+    yield* Effect.addFinalizer(() => {
+      isClosed = true
+      return Effect.map(Effect.zip(sockets.close, calls.close), () => status.set("Idle"))
+    })
+
+    const send = (isTell: boolean) => (type: Exposed, id: string, message: Tagged, own: CallOptions = {}) =>
+      Effect.gen(function*() {
+        const { answer, declared, isView, request } = yield* orFail(encode(type, id, message))
+        const keyed = isView ? request : { ...request, isTell, key: own.key ?? (yield* newKey) }
+        const json = yield* call(calls, keyed, Duration.toMillis(own.timeout ?? options.timeout ?? 30_000), declared)
+        return isTell ? undefined : yield* answer(json)
+      })
+
+    // the values have been decoded with the Schemas that the types of these functions name
+    return {
+      ask: send(false) as ActorClient["ask"],
+      tell: send(true) as ActorClient["tell"],
+      events: (type, id, { after } = {}) =>
+        Stream.suspend(() =>
+          type.event === undefined
+            ? Stream.fail(notExposed(type, "its events"))
+            : events(sockets, { type: type.name, id, ...after !== undefined && { after } }, type.event)
+        ) as Stream.Stream<never>,
+      watch: (type, id, view) =>
+        Stream.unwrap(
+          Effect.map(Effect.suspend(() => orFail(encode(type, id, view))), (one) => watch(sockets, one, type.event))
+        ) as Stream.Stream<never>,
+      status: sliding(16, (push) => {
+        push(status.getSnapshot())
+        return status.subscribe(push)
+      }),
+      statusCell: status
+    } satisfies Client
+  })
+
+/** `randomUUID` is missing on pages without TLS. */
+const randomKey = Effect.sync(() =>
+  Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-")
+)
+
+/** A function that fails is called again later, because its own server may be out of reach too. */
+const tokenOf = ({ token }: Options): Gateways["token"] => (refresh) =>
+  Effect.suspend((): Effect.Effect<unknown, unknown> => {
+    const result = typeof token === "function" ? token({ refresh }) : token
+    if (Effect.isEffect(result)) return result as Effect.Effect<unknown, unknown> // it needs no service
+    return isPromiseLike(result) ? Effect.promise(() => result) : Effect.succeed(result)
+  }).pipe(Effect.matchCauseEffect({
+    onFailure: (cause) => Effect.fail(lost(`the function token has failed: ${String(Cause.squash(cause))}`)),
+    onSuccess: (text) =>
+      typeof text === "string" || text === undefined || text === null
+        ? Effect.succeed(text || undefined)
+        : Effect.die(new TypeError(`a token must be a string, got ${typeof text}`))
+  }))
+
+/** It runs on first use, so that a server can load the modules of a page. */
+const absolute = (url: string): string => {
+  try {
+    const { href, origin, pathname } = new URL(url, Reflect.get(globalThis, "location")?.href)
+    if (/^(http|ws)s?:/.test(href) && href === origin + pathname) return href.replace(/^ws/, "http").replace(/\/$/, "")
+  } catch {
+    // the error below says more
+  }
+  throw new TypeError(
+    `the url of a client must be like "https://host/path", without a query or a password. Only a page may omit the host`
+  )
+}
+
+const webSocket = (Class: Options["WebSocket"], url: string): Effect.Effect<Socket.Socket> => {
+  if (Class === undefined) {
+    throw new TypeError(`events and watch need a WebSocket. Use Node.js 22, or pass { WebSocket } of the package "ws"`)
+  }
+  const address = `${absolute(url).replace(/^http/, "ws")}/socket`
+  return Socket.fromWebSocket(Effect.acquireRelease(
+    // the type of the option is wider, because the class of `ws` differs in details
+    Effect.sync(() => new Class(address) as WebSocket & { readonly terminate?: () => void }),
+    // `ws` would keep its process alive while it waits for a silent peer
+    (socket) => Effect.sync(() => socket.terminate ? socket.terminate() : socket.close(1000))
+  ))
+}

@@ -1,0 +1,58 @@
+/** Calls over the JSON routes. It first asks who the user is, so that no attempt of a call can run as another. */
+import * as Effect from "effect/Effect"
+import { failureIn, requestOf } from "../routes/wire.js"
+import type { Session } from "./Dialer.js"
+import { lost, type Setback } from "./setbacks.js"
+
+interface Post {
+  readonly method: "POST"
+  readonly headers: Record<string, string>
+  readonly body: string
+}
+
+export const openFetch = (
+  send: typeof fetch,
+  url: string,
+  token: string | undefined
+): Effect.Effect<Session, Setback> => {
+  // the error of `fetch` would quote it
+  if (/[^ -~]/.test(token ?? "")) throw new TypeError("a token in a header must be printable ASCII")
+  const exchange = async (path: string, post: Post | undefined, signal: AbortSignal) => {
+    const response = await send(url + path, {
+      ...post,
+      headers: { ...post?.headers, ...token !== undefined && { authorization: `Bearer ${token}` } },
+      // some serverless runtimes refuse this field
+      ..."location" in globalThis && { credentials: "include" },
+      redirect: "manual",
+      signal
+    })
+    const text = await response.text()
+    if (response.status !== 200) {
+      return failureIn(text) ?? lost(`${url} has answered ${response.status}, and not as a gateway`)
+    }
+    JSON.parse(text) // throws for the page of a proxy
+    return text
+  }
+  const request = (path: string, post?: Post) =>
+    Effect.tryPromise({
+      try: (signal) => exchange(path, post, signal),
+      catch: (error) => lost(`a request to ${url} has failed: ${String(Object(error).cause ?? error)}`)
+    }).pipe(Effect.flatMap((result) => typeof result === "string" ? Effect.succeed(result) : Effect.fail(result)))
+
+  let isOpen = true
+  const retire = Effect.sync(() => void (isOpen = false))
+  const call: Session["call"] = (payload) => {
+    const { headers, path } = requestOf(payload)
+    // the cookies may belong to another user by now
+    return Effect.tapError(
+      request(path, { method: "POST", headers, body: payload.json }),
+      (setback) => "reason" in setback && setback.reason === "Forbidden" ? retire : Effect.void
+    )
+  }
+  return Effect.flatMap(request("/user"), (json) => {
+    const user: unknown = JSON.parse(json)?.user
+    return typeof user === "string"
+      ? Effect.succeed({ user, call, retire, isOpen: () => isOpen })
+      : Effect.fail(lost(`${url} is no gateway`))
+  })
+}

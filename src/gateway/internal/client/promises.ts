@@ -1,0 +1,95 @@
+/** The client for code without Effect. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import { isPromiseLike } from "effect/Predicate"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { Exposed } from "../../../declare/internal/exposed.js"
+import type { Tagged } from "../../../declare/internal/messages.js"
+import { Cell, throwLater } from "./Cell.js"
+import type { Client } from "./client.js"
+import type { PromiseClient, Store } from "./types.js"
+import { encode } from "./values.js"
+
+interface Watched {
+  readonly view?: unknown
+  readonly error?: unknown
+}
+
+const empty: Watched = {}
+
+export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): PromiseClient => {
+  const scope = Effect.runSync(Scope.make())
+  const client = valueOf(Effect.runSyncExit(Scope.extend(make, scope)))
+  const subscriptions = new Set<() => void>()
+
+  /** No listener runs after the end. */
+  const listen = <A, E>(stream: Stream.Stream<A, E>, onValue: (value: A) => unknown, onError: (error: E) => void) => {
+    const end = (): void => {
+      if (subscriptions.delete(end)) Effect.runFork(Fiber.interrupt(fiber))
+    }
+    const fiber = Effect.runFork(Stream.runForEach(stream, (value) => {
+      const result = subscriptions.has(end) && onValue(value)
+      return isPromiseLike(result) ? Effect.promise(() => result) : Effect.void
+    }))
+    subscriptions.add(end)
+    fiber.addObserver((exit) =>
+      queueMicrotask(() => {
+        if (subscriptions.delete(end) && exit._tag === "Failure") onError(Cause.squash(exit.cause) as E) // or a defect
+      })
+    )
+    return end
+  }
+
+  const storeOf = (type: Exposed, id: string, request: Tagged) =>
+    new Cell(empty, ({ getSnapshot, set }) => {
+      const views = client.watch(type, id, request)
+      const end = listen(views, (view) => set({ view }), (error) => set({ ...getSnapshot(), error }))
+      return () => {
+        end()
+        set(empty)
+      }
+    })
+
+  const stores = new WeakMap<Exposed, ReturnType<typeof weakCache<Store<Watched>>>>()
+  return {
+    ask: (...call) => run(client.ask(...call)),
+    tell: (...call) => run(client.tell(...call)),
+    events: (type, id, { after, onError = throwLater, onEvent }) =>
+      listen(client.events(type, id, { after }), ({ event, number }) => onEvent(event, number), onError),
+    watch: (type, id, view) => {
+      const key = Either.getOrElse(Either.map(encode(type, id, view), ({ request }) => JSON.stringify(request)), String)
+      if (!stores.has(type)) stores.set(type, weakCache())
+      return stores.get(type)!(key, () => storeOf(type, id, view)) as Store<never> // its key has the tag of the view
+    },
+    status: client.statusCell,
+    close: () => {
+      for (const end of subscriptions) end()
+      return run(Scope.close(scope, Exit.void))
+    }
+  }
+}
+
+const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
+  if (exit._tag === "Failure") throw Cause.squash(exit.cause)
+  return exit.value
+}
+
+const run = <A>(effect: Effect.Effect<A, unknown>): Promise<A> => Effect.runPromiseExit(effect).then(valueOf)
+
+/** Keeps a value as long as anybody else does. A render asks for a store, and may never subscribe to it. */
+const weakCache = <A extends object>() => {
+  const values = new Map<string, WeakRef<A>>()
+  const registry = new FinalizationRegistry<string>((key) => values.get(key)?.deref() ?? values.delete(key))
+  return (key: string, make: () => A): A => {
+    let value = values.get(key)?.deref()
+    if (value === undefined) {
+      values.set(key, new WeakRef(value = make()))
+      registry.register(value, key)
+    }
+    return value
+  }
+}

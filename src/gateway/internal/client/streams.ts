@@ -1,0 +1,105 @@
+/** Streams that outlive their sockets. */
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Stream from "effect/Stream"
+import type { Json } from "../../../declare/internal/json.js"
+import { hasKnownKind } from "../../../edition/Discriminants.js"
+import * as Durations from "../../../time/Durations.js"
+import type { Payload } from "../rpc/group.js"
+import type { Connection, Update } from "./Connection.js"
+import { backOff, type Dialer } from "./Dialer.js"
+import { ClientOutdated, errorOf, isPassing, isUnauthenticated, type Setback } from "./setbacks.js"
+import { decode, type Encoded, orFail } from "./values.js"
+
+interface Reader<A> {
+  readonly request: () => Payload<"Events"> | Payload<"Watch">
+  /** Returns the values of an update, or undefined to subscribe again. */
+  readonly read: (update: Update) => Effect.Effect<ReadonlyArray<A> | undefined, unknown>
+  readonly declared: (json: string) => unknown
+}
+
+/** A subscription that has lasted so long starts a new row of failures. */
+const steadyMillis = 10_000
+
+/** During a deploy another gateway may read what this one cannot. The attempts take about a minute. */
+const maxUnsupported = 20
+
+/** Continues after the last event that it has seen. It skips only the kinds of events that it does not know. */
+export const events = (dialer: Dialer<Connection>, request: Payload<"Events">, codec: Json) => {
+  let { after } = request
+  return follow(dialer, {
+    request: () => after === undefined ? request : { ...request, after },
+    declared: (json) => new ClientOutdated({ reason: "Failure", json }),
+    read: (update) => {
+      if (update._tag !== "Events") return Effect.succeed([])
+      after = update.after + update.events.length
+      return Effect.succeed(update.events.flatMap((json, i) => {
+        const read = decode(codec, "Event", json)
+        if (Either.isLeft(read) && !hasKnownKind(codec.schema.ast, JSON.parse(json))) return []
+        return [Either.map(read, (event) => ({ number: update.after + i + 1, event }))]
+      }))
+    }
+  }).pipe(Stream.mapEffect(orFail))
+}
+
+/** Each subscription begins with a view, because no event tells of a deletion or a migration in the meantime. */
+export const watch = (
+  dialer: Dialer<Connection>,
+  { answer, apply, declared, request }: Encoded,
+  codec: Json | undefined
+) => {
+  /** `json` is absent once events have changed the view. */
+  let last: { readonly view: unknown; readonly json?: string } | undefined
+  let position = 0
+  let isIncremental = apply !== undefined
+  const advance = (update: Update & { readonly _tag: "Events" }) => {
+    if (apply === undefined || last === undefined || update.after !== position) return undefined
+    const known = Either.getOrUndefined(Either.all(update.events.map((json) => decode(codec!, "Event", json))))
+    // more such events will follow, so the gateway computes all further views
+    if (known === undefined) return void (isIncremental = false)
+    position += known.length
+    const view = known.reduce(apply, last.view)
+    return view === last.view ? [] : [(last = { view }).view]
+  }
+  return follow(dialer, {
+    request: () => ({ ...request, isIncremental }),
+    declared,
+    read: (update) => {
+      if (update._tag === "Events") return Effect.sync(() => advance(update))
+      const { json } = update
+      position = update.number
+      return json === last?.json
+        ? Effect.succeed([])
+        : Effect.map(answer(json), (view) => [(last = { view, json }).view])
+    }
+  })
+}
+
+const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream<A, unknown> => {
+  let [failures, unsupported] = [0, 0]
+  const fail = (setback: Setback) => Effect.fail(errorOf(setback, reader.declared))
+  const recover = (connection: Connection, setback: Setback, lasted: number) => {
+    if (lasted >= steadyMillis) failures = 0
+    const mayPass = isPassing(setback) || isUnauthenticated(setback) ||
+      setback._tag === "Refused" && setback.reason === "Unsupported" && ++unsupported < maxUnsupported
+    return mayPass ? Effect.zipRight(dialer.learn(connection, setback), backOff(failures++, setback)) : fail(setback)
+  }
+  const subscribe = (connection: Connection, elapsed: () => number) =>
+    connection.follow(reader.request()).pipe(
+      Stream.catchAll((setback) => Stream.execute(recover(connection, setback, elapsed()))),
+      Stream.mapEffect((update) => {
+        unsupported = 0
+        return reader.read(update)
+      }),
+      Stream.takeWhile((values) => values !== undefined),
+      Stream.mapConcat((values) => values ?? [])
+    )
+  const connect: Effect.Effect<Connection, unknown> = Effect.catchAll(
+    dialer.session,
+    (setback) => isPassing(setback) ? Effect.zipRight(backOff(0, setback), connect) : fail(setback)
+  )
+  return Stream.flatMap(
+    Stream.repeatEffect(Effect.zip(connect, Durations.makeStopwatch)),
+    ([connection, elapsed]) => subscribe(connection, elapsed)
+  )
+}

@@ -1,0 +1,16 @@
+import { build } from "esbuild"
+import { gzipSync } from "node:zlib"
+import { expect, it } from "vitest"
+
+it("the client and the declarations run in a browser, in at most 15 kB gzipped beyond Effect", async () => {
+  const { outputFiles } = await build({
+    stdin: { contents: `export * from "./gateway/ActorClient.js"; export * from "./declare.js"`, resolveDir: "src" },
+    bundle: true,
+    minify: true,
+    format: "esm",
+    platform: "browser",
+    external: ["effect", "@effect/*"],
+    write: false
+  })
+  expect(gzipSync(outputFiles[0].contents).length).toBeLessThan(15_000)
+})
