@@ -5,6 +5,7 @@ import * as LogLevel from "effect/LogLevel"
 import { parentPort } from "node:worker_threads"
 import { backups } from "./backups.js"
 import { frames } from "./frames.js"
+import { routes, sockets } from "./gateway.js"
 import type { Judge } from "./inputs.js"
 import { run } from "./inputs.js"
 import { journals } from "./journals.js"
@@ -17,6 +18,8 @@ const fuzzers = {
   journals,
   messages: Effect.succeed(messages),
   requests,
+  routes,
+  sockets,
   twins
 }
 

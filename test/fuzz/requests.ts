@@ -75,7 +75,7 @@ const numbers: Record<string, ReadonlyArray<string> | undefined> = {
   from: small
 }
 
-const oddTexts = [
+export const oddTexts = [
   "",
   "-1",
   "1.5",
@@ -89,7 +89,7 @@ const oddTexts = [
   "..",
   "x".repeat(2_000)
 ]
-const oddValues = [
+export const oddValues = [
   ..."null true -0 1e400 0.5 [] {} \"\" \"\\ud800\" {\"__proto__\":1} {\"_tag\":\"toString\"}".split(" "),
   "[".repeat(5_000) + "]".repeat(5_000),
   `${"{\"a\":".repeat(30)}0${"}".repeat(30)}`,

@@ -1,0 +1,113 @@
+import { Effect, Exit, Logger, LogLevel, Scope } from "effect"
+import { failureIn, requestOf } from "synod/gateway/internal/routes/wire"
+import { expect, it, onTestFinished, vi } from "vitest"
+import { DeskLive, Desks, message } from "./desk.js"
+import { served } from "./served.js"
+
+const until = (test) => vi.waitUntil(test, { timeout: 20_000, interval: 2 })
+
+const begin = async (options?) => {
+  const scope = Effect.runSync(Scope.make())
+  const stop = () => Effect.runPromise(Scope.close(scope, Exit.void))
+  const gateway = await Effect.runPromise(
+    Scope.extend(served(DeskLive, Desks, options), scope).pipe(Logger.withMinimumLogLevel(LogLevel.None))
+  )
+  onTestFinished(() => (gateway.server.closeAllConnections(), stop()))
+  const follow = async (path, headers?) => {
+    const answer = Object.assign(await gateway.open("GET", `/Desk/x/${path}`, undefined, headers), { text: "" })
+    answer.on("data", (data) => answer.text += data)
+    await until(() => answer.text.includes("data:"))
+    return answer
+  }
+  return { ...gateway, follow, stop, add: (by, headers?) => gateway.send("POST", "/Desk/x/Add", `{"by":${by}}`, headers) }
+}
+
+it("executes a key once for each user, and gives each outcome its status", async () => {
+  const { add, send } = await begin({ authorize: ({ id }) => id === "x" })
+  const key = { "Idempotency-Key": "k" }
+  expect([await add(1, key), await add(1, key)]).toEqual([[200, "ann 1"], [200, "ann 1"]])
+  expect(await add(1, { ...key, authorization: "bearer bob" })).toEqual([200, "bob 2"])
+  expect(await add(1, { ...key, "synod-tell": "true" })).toEqual([200, null])
+  expect(await add(-3)).toEqual([422, { _tag: "Declared", failure: -3 }])
+  const cases = [
+    [409, add(2, key)],
+    [401, add(1, { authorization: "" })],
+    [401, send("GET", "/openapi.json", "", { authorization: "" })],
+    [403, add(1, { "synod-user": "bob" })],
+    [403, send("GET", "/Desk/y/events")],
+    [504, add(1, { "synod-age": "99999999999" })],
+    [400, add(1, { "synod-timeout": "soon" })],
+    [400, add(1, { "idempotency-key": "" })],
+    [400, send("POST", "/Desk/x/Add?key=k", `{"by":1}`)],
+    [400, send("POST", "/Desk/x/Add", Buffer.from([255]))],
+    [400, send("GET", "/Desk/utf16,AA/Total")],
+    [400, send("GET", "/Desk/x/events?after=1&after=2")],
+    [405, send("GET", `/Desk/x/Add?fields={"by":1}`)],
+    [404, send("GET", "/Desk/x/Hidden")],
+    [404, send("POST", "/Desk/x/Reset")],
+    [404, send("PUT", "/Desk/x/Add", `{"by":1}`)],
+    [413, send("POST", "/Desk/x/Add", " ".repeat(70_000))],
+    [413, send("POST", "/Desk/x/Add", [" ".repeat(40_000), " ".repeat(40_000)])],
+    [200, send("POST", "/Desk/x/Echo", [`{"length"`, " ".repeat(60_000), ":1}"])],
+    [500, send("POST", "/Desk/x/Crash")]
+  ]
+  const answers = await Promise.all(cases.map(([, answer]) => answer))
+  expect(answers.map(([status]) => status)).toEqual(cases.map(([status]) => status))
+  expect(JSON.stringify(answers)).not.toMatch(/swordfish/)
+  expect([await send("GET", "/Desk/x/Total"), await send("GET", "/user")]).toEqual([[200, 2], [200, { user: "ann" }]])
+  expect(["<html>", "null", `{"_tag":"Other"}`].map(failureIn)).toEqual([undefined, undefined, undefined])
+})
+
+it("carries any id and key", async () => {
+  const seen = []
+  const { send, url } = await begin({ authorize: ({ id }) => seen.push(id) > 0 })
+  const plain = ["a/b", "%2F", "a b?#;+", "é😀", "events", "utf16,AGE", "x".repeat(4_096)]
+  const ids = [...plain, "", ".", "..", "\ud800", "\n", "語".repeat(4_096)]
+  for (const id of ids) {
+    const { headers, path } = requestOf(message("Add", {}, { id, key: ` ${id.slice(0, 9)}`, age: 1e-7 }))
+    const init = { method: "POST", body: `{"by":1}`, headers: { ...headers, authorization: "Bearer ann" } }
+    expect(await (await fetch(url + path, init)).json()).toBe("ann 1")
+  }
+  for (const id of plain) expect(await send("GET", `/Desk/${encodeURIComponent(id)}/Total`)).toEqual([200, 1])
+  expect(seen).toEqual([...ids, ...plain])
+})
+
+it("takes a body that authenticate has read", async () => {
+  const authenticate = ({ request }) => Effect.map(request.text, (text) => ({ id: `length ${text.length}` }))
+  const { add, send } = await begin({ authenticate })
+  expect([await add(1), await send("POST", "/Desk/x/Total", [""])]).toEqual([[200, "length 8 1"], [200, 1]])
+})
+
+it("streams events and views, and continues after the last id", async () => {
+  const { add, follow } = await begin()
+  await add(5)
+  await add(6)
+  const streams = await Promise.all([
+    follow("events"),
+    follow("events?after=0", { "Last-Event-ID": "1" }),
+    follow("Total/watch"),
+    follow("Total/watch?incremental=true")
+  ])
+  await add(7)
+  await until(() => streams.every(({ text }) => text.includes("id: 3")))
+  const [view, event] = ["event: view\nid: 2\ndata: 11\n\n", `id: 3\ndata: "7"\n\n`]
+  expect(streams.map(({ text }) => text.replaceAll(":\n\n", ""))).toEqual([
+    `event: position\nid: 2\ndata: 2\n\n${event}`,
+    `id: 2\ndata: "6"\n\n${event}`,
+    `${view}event: view\nid: 3\ndata: 18\n\n`,
+    view + event
+  ])
+  const lost = await follow("events?after=9")
+  await until(() => lost.complete)
+  expect(lost.text).toContain(`event: failure\ndata: {"_tag":"EventsLost"`)
+})
+
+it("frees the place of a reader that leaves, and stops while another reads", async () => {
+  const { follow, open, stop } = await begin({ limits: { maxSubscriptions: 1 } })
+  const first = await follow("events")
+  const again = async () => (await open("GET", "/Desk/x/events")).resume()
+  expect(await again()).toMatchObject({ statusCode: 429, headers: { "retry-after": expect.stringMatching(/^\d+$/) } })
+  first.destroy()
+  await until(async () => (await again()).statusCode === 200)
+  await stop()
+})

@@ -1,0 +1,33 @@
+/** A gateway on a port of this machine, with its actors in memory. */
+import { Effect, Layer } from "effect"
+import { createServer, request } from "node:http"
+import { text } from "node:stream/consumers"
+import { ActorStore, DurableActors } from "synod"
+import * as ActorGateway from "synod/gateway/ActorGateway"
+import { rules } from "./desk.js"
+import { listening } from "./listening.js"
+
+export const served = (behavior, exposed, options?) =>
+  Effect.gen(function*() {
+    const server = createServer()
+    const gateway = ActorGateway.make([exposed], { ...rules, limits: { maxRequestsPerSecond: 1e6 }, ...options })
+    yield* Layer.unwrapScoped(Effect.map(gateway, (app) => listening(server, app))).pipe(
+      Layer.provide(DurableActors.layer([behavior])),
+      Layer.provide(ActorStore.layerMemory),
+      Layer.build
+    )
+    const { port } = server.address()
+    /** A body in an array is sent in chunks. */
+    const open = (method, path, body?, more?) =>
+      new Promise((resolve, reject) => {
+        const headers = { authorization: "Bearer ann", ...more }
+        const out = request({ host: "127.0.0.1", port, method, path: `/actors${path}`, headers }, resolve)
+        if (Array.isArray(body)) body.forEach((piece) => out.write(piece))
+        out.on("error", reject).end(Array.isArray(body) ? undefined : body)
+      })
+    const send = async (...args) => {
+      const answer = await open(...args)
+      return [answer.statusCode, JSON.parse(await text(answer))]
+    }
+    return { open, send, server, url: `http://127.0.0.1:${port}/actors` }
+  })
