@@ -24,8 +24,14 @@ it("runs in a bundle without Node.js, the runtime, or code from strings", () => 
     const type = DurableActor.make("T", { messages: [Add], state: Schema.Int, initial: () => 0 })
     globalThis.text = DurableActor.expose(type, { messages: [Add] }).messages.get("Add").message.encode(new Add({ by: 1 }))`
   const resolveDir = fileURLToPath(new URL("../../src", import.meta.url))
-  const { metafile, outputFiles } = buildSync({ stdin: { contents, resolveDir }, bundle: true, write: false, metafile: true })
-  expect(Object.keys(metafile.inputs).filter((file) => !/node_modules|src\/(declare|edition)|stdin/.test(file))).toEqual([])
+  const { metafile, outputFiles } = buildSync({
+    stdin: { contents, resolveDir },
+    bundle: true,
+    write: false,
+    metafile: true
+  })
+  expect(Object.keys(metafile.inputs).filter((file) => !/node_modules|src\/(declare|edition)|stdin/.test(file)))
+    .toEqual([])
   const page = { TextDecoder, TextEncoder, URL, setTimeout, clearTimeout }
   runInNewContext(outputFiles[0].text, page, { contextCodeGeneration: { strings: false } })
   expect(page.text).toBe(`{"by":1}`)
@@ -119,6 +125,8 @@ it("refuses an unknown field of a message, and ignores one of an answer", () => 
 })
 
 it("gives no record the prototype that a client names", () => {
-  const { message } = codecsOf(Actor.Message("Put", { all: Schema.Record({ key: Schema.String, value: Schema.Unknown }) }))
+  const { message } = codecsOf(
+    Actor.Message("Put", { all: Schema.Record({ key: Schema.String, value: Schema.Unknown }) })
+  )
   expect(read(message, `{"all":{"__proto__":{"isAdmin":true}}}`).all?.isAdmin).toBeUndefined()
 })

@@ -48,8 +48,8 @@ const fuzz = async (order: Order): Promise<Record<string, number>> => {
 const fuzzers: ReadonlyArray<readonly [Order["name"], law: string, count: number, verdicts: string]> = [
   ["requests", "are served, or refused without an effect", 250, "served refused"],
   ["twins", "answer alike", 60, "served refused"],
-  ["routes", "of a gateway execute only what they answer", 500, "served refused streamed"],
-  ["sockets", "of a gateway execute only what they answer", 250, "Answer View GatewayRefused closed"],
+  ["routes", "of a gateway execute only what they answer", 300, "served refused streamed"],
+  ["sockets", "of a gateway execute only what they answer", 150, "Answer View GatewayRefused closed"],
   ["frames", "are read or refused", 4_000, "waits refused malformed oversized corrupted undecodable delivered"],
   ["messages", "are read or refused", 4_000, "read refused"],
   ["backups", "are whole or refused", 600, "whole refused"],

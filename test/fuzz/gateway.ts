@@ -12,7 +12,9 @@ import { oddTexts, oddValues } from "./requests.js"
 
 const Tree = Schema.Union(Schema.Int, Schema.Array(Schema.suspend(() => Tree)))
 const payload = { tree: Tree, at: Schema.Date, notes: Schema.Record({ key: Schema.String, value: Schema.String }) }
-const [Put, Get, Secret] = ["Put", "Get", "Secret"].map((tag) => Actor.Request(tag, { payload, success: Schema.String }))
+const [Put, Get, Secret] = ["Put", "Get", "Secret"].map((tag) =>
+  Actor.Request(tag, { payload, success: Schema.String })
+)
 const Box = DurableActor.make("Box", {
   messages: [Put, Get],
   private: [Secret],
@@ -60,7 +62,11 @@ export const routes = Effect.map(begin, ({ judge, open }): Judge => async (choic
   const method = often(choice, end === "Put" ? "POST" : "GET", ["GET", "POST", "PUT", "DELETE", "OPTIONS"])
   const path = ["Box", "x", end].map((part) => often(choice, part, names)).join("/")
   const fields = end.startsWith("Get") ? `fields=${encodeURIComponent(fieldsOf(choice)).slice(0, 4_000)}` : ""
-  const query = often(choice, fields, ["after", "incremental", "x"].map((name) => `${fields}&${name}=${pick(choice, names)}`))
+  const query = often(
+    choice,
+    fields,
+    ["after", "incremental", "x"].map((name) => `${fields}&${name}=${pick(choice, names)}`)
+  )
   const header = pick(choice, ["authorization", "last-event-id", "synod-user", "synod-tell", "origin", "content-type"])
   const body = method === "POST" ? bytesOf(fieldsOf(choice), choice) : undefined
   const headers = oneIn(4, choice) ? { [header]: pick(choice, names) } : {}

@@ -19,7 +19,12 @@ const begin = async (options?) => {
     await until(() => answer.text.includes("data:"))
     return answer
   }
-  return { ...gateway, follow, stop, add: (by, headers?) => gateway.send("POST", "/Desk/x/Add", `{"by":${by}}`, headers) }
+  return {
+    ...gateway,
+    follow,
+    stop,
+    add: (by, headers?) => gateway.send("POST", "/Desk/x/Add", `{"by":${by}}`, headers)
+  }
 }
 
 it("executes a key once for each user, and gives each outcome its status", async () => {

@@ -19,7 +19,9 @@ story("a silent stream sends comments, and ends with its access", function*() {
 
 story("a client that does not read holds one update, and loses its connection after its access", function*() {
   let number = 0
-  const updates = Stream.repeatEffect(Effect.map(Effect.sleep(100), () => ({ _tag: "View", number: ++number, json: "0" })))
+  const updates = Stream.repeatEffect(
+    Effect.map(Effect.sleep(100), () => ({ _tag: "View", number: ++number, json: "0" }))
+  )
   const socket = new PassThrough()
   yield* eventStream({ guard, updates }, { source: { socket } })
   yield* Effect.sleep(50_000)

@@ -14,7 +14,7 @@ export interface Json<A = unknown> {
   readonly schema: Schema.Schema<unknown, unknown>
   /** Returns the text. Throws for a value that the Schema refuses. */
   readonly encode: (value: A) => string
-  /** Takes the result of `JSON.parse`. Returns the value, or a short text on what is wrong. It never throws. */
+  /** Takes the result of `JSON.parse`. Returns the value, or a short text on what is wrong. */
   readonly decode: (json: unknown) => Either.Either<A, string>
 }
 
@@ -56,6 +56,7 @@ export const messageJsonOf = (Class: AnyClass, tag: string, subject: string): Js
     encode: (message) => isEmpty ? "{}" : encode(message),
     decode: (json) => {
       if (typeof json !== "object" || json === null || Array.isArray(json)) return Either.left("expected a JSON object")
+      if (namesPrototype(json)) return Either.left("__proto__: is unexpected")
       const { _tag = tag, ...given }: { readonly _tag?: unknown } = json
       if (_tag !== tag) return Either.left(`_tag: expected ${JSON.stringify(tag)}`)
       // a Struct without fields accepts any object
@@ -67,6 +68,11 @@ export const messageJsonOf = (Class: AnyClass, tag: string, subject: string): Js
     }
   }
 }
+
+/** Effect 3 would make such a field the prototype of a record. The rule for access would see it, and the handler not. */
+const namesPrototype = (json: unknown): boolean =>
+  typeof json === "object" && json !== null &&
+  (Object.hasOwn(json, "__proto__") || Object.values(json).some(namesPrototype))
 
 /** `JSON.stringify` would turn `NaN` and `Infinity` into `null`. */
 const textOf = (json: unknown): string => {

@@ -7,10 +7,12 @@ import * as Queue from "effect/Queue"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
+import { IncomingMessage } from "node:http"
 import { Duplex } from "node:stream"
 import * as Durations from "../../../time/Durations.js"
 import type { Update } from "../feeds/types.js"
 import type { Subscription } from "../server/types.js"
+import { serverStop } from "./serverStop.js"
 import { bodyOf } from "./wire.js"
 
 /** Proxies close a silent connection, and only a write finds a dead one. */
@@ -33,14 +35,16 @@ export const eventStream = (
   { source }: HttpServerRequest
 ): Effect.Effect<Response.HttpServerResponse, never, Scope> =>
   Effect.gen(function*() {
+    const socket: unknown = Reflect.get(Object(source), "socket")
     const queue = yield* Queue.bounded<Uint8Array | "end">(1)
     const send = (frame: Uint8Array | "end") => Queue.offer(queue, frame)
     const finish = (last: Uint8Array) =>
-      Effect.zipRight(Effect.forkScoped(dropLater(source)), Effect.zipRight(send(last), send("end")))
+      Effect.zipRight(Effect.forkScoped(dropLater(socket)), Effect.zipRight(send(last), send("end")))
     yield* send(comment) // the head leaves with the first bytes
     yield* Stream.runForEach(updates, (update) => send(frameOf(update))).pipe(
       Effect.raceFirst(Effect.forever(Effect.zipRight(Durations.sleep(keepAliveMillis), send(comment)))),
       Effect.raceFirst(guard),
+      Effect.raceFirst(serverStop(socket)),
       Effect.matchEffect({
         onSuccess: () => finish(comment),
         onFailure: (failure) => finish(Buffer.from(`event: failure\ndata: ${bodyOf(failure)}\n\n`))
@@ -51,13 +55,16 @@ export const eventStream = (
       Queue.take(queue),
       (frame) => frame === "end" ? Effect.fail(Option.none<never>()) : Effect.succeed(frame)
     )
-    return Response.stream(Stream.repeatEffectOption(next), { contentType: "text/event-stream", headers })
+    return Response.stream(Stream.repeatEffectOption(next), {
+      contentType: "text/event-stream",
+      // a server that stops would not answer the next request on this connection
+      headers: source instanceof IncomingMessage ? { ...headers, connection: "close" } : headers
+    })
   })
 
 /** A client that never reads would keep its place after its access has ended. */
-const dropLater = (source: unknown): Effect.Effect<void> =>
+const dropLater = (socket: unknown): Effect.Effect<void> =>
   Effect.map(Durations.sleep(graceMillis), () => {
-    const socket: unknown = Reflect.get(Object(source), "socket")
     if (socket instanceof Duplex) socket.destroy()
   })
 
