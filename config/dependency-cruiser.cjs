@@ -10,7 +10,7 @@ const modelled = [...judged, "protocols", "lab/model"]
 const searched = [...modelled, "lab/simulation", "lab/checker"]
 const grounded = [...ground, "edition", "time"]
 const wired = ["codec", "postgres", "network"]
-const shell = [...grounded, "actor", ...wired, "storage", "protocols"]
+const shell = [...grounded, "declare", "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
 const operated = [...served, "contract", "input", "http"]
 const tested = [
@@ -30,7 +30,8 @@ const rooms = {
   protocols: ground,
   edition: [],
   time: ["edition"],
-  actor: [...grounded, ...wired, "protocols"],
+  declare: ["edition"],
+  actor: [...grounded, "declare", ...wired, "protocols"],
   codec: [...ground, "edition"],
   postgres: grounded,
   network: [...grounded, ...wired],
@@ -103,6 +104,7 @@ const features = {
 /** The internal files that other rooms may import: the start of their path, and of the paths of those importers. */
 const shared = {
   "core/internal/": [""],
+  "declare/internal/": ["actor/", "services/ReplicatedStateMachine", "durable/", "gateway/", "swarm/"],
   "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/", "durable/", "gateway/"],
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
@@ -161,7 +163,7 @@ const fiberOwners =
 /** Entities of Effect Cluster can be served by durable actors. No other file of `services` imports these two. */
 const entities = "^src/services/(ActorEntity|internal/cluster/durableEntity)\\.ts$"
 
-const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group))"
+const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
@@ -240,6 +242,13 @@ module.exports = {
       severity: "error",
       from: { path: "^src/durable\\.ts$" },
       to: { pathNot: `^src/(${["durable", ...served].join("|")})/` }
+    },
+    {
+      name: "declarations",
+      comment: "Declarations run everywhere, so they import only Effect.",
+      severity: "error",
+      from: { path: "^src/declare[/.]" },
+      to: { pathNot: ["^src/", "(^|/)effect/"] }
     },
     {
       name: "entry-lab",

@@ -29,7 +29,8 @@ const arrows = {
   durable: ["http", "contract"],
   services: ["node", "protocols"],
   node: ["actor", "network", "storage"],
-  actor: ["network", "protocols"],
+  actor: ["network", "protocols", "declare"],
+  declare: ["edition"],
   network: ["codec", "postgres"],
   codec: ["core", "edition"],
   postgres: ["core", "time"],
@@ -93,6 +94,8 @@ for (const room of ["client", "contract"]) {
   file(`src/${room}/UsesNodePlatform.ts`, "@effect/platform-node/NodeHttpClient", "browser")
 }
 file("src/gateway/ActorClient.ts", "../durable/Room.js", "gateway-client")
+file("src/declare/UsesSchema.ts", "effect/Schema")
+file("src/declare/UsesNode.ts", "node:buffer", "declarations")
 file("src/lab/simulation/worker/main.ts", "node:worker_threads")
 file("src/actor/internal/fiber.ts", "effect/Fiber")
 file("src/actor/internal/actorFiber.ts", "effect/Runtime")

@@ -64,11 +64,12 @@ const quick = {
   "client": "Arguments",
   "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
   "collections": "Conformance.slow Declarations",
+  "declare": "Declare",
   "deploys": "ActorChange Additions Fields Migrate Start",
   "durable-actors":
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
-  "gateway": "Feeds Server Sockets.live",
+  "gateway": "Feeds Routes Routes.live Server Sockets.live",
   "lab/testing": "ActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "operations": "Api.live Stuck",
   "node": "ProtocolNode SlowClose"
