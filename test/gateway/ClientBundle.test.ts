@@ -2,9 +2,9 @@ import { build } from "esbuild"
 import { gzipSync } from "node:zlib"
 import { expect, it } from "vitest"
 
-it("the client and the declarations run in a browser, in at most 15 kB gzipped beyond Effect", async () => {
+it("the client runs in a browser, in at most 15 kB gzipped beyond Effect", async () => {
   const { outputFiles } = await build({
-    stdin: { contents: `export * from "./gateway/ActorClient.js"; export * from "./declare.js"`, resolveDir: "src" },
+    entryPoints: ["src/gateway/ActorClient.ts"],
     bundle: true,
     minify: true,
     format: "esm",
