@@ -69,7 +69,7 @@ const quick = {
   "durable-actors":
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
-  "gateway": "Client.live ClientCalls ClientStreams Feeds Routes Routes.live Server Sockets.live",
+  "gateway": "Client.live ClientBundle ClientCalls ClientStreams Feeds Routes Routes.live Server Sockets.live",
   "lab/testing": "ActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "operations": "Api.live Stuck",
   "node": "ProtocolNode SlowClose"
