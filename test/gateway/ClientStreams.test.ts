@@ -35,6 +35,15 @@ story("a stream notices a silent socket, and continues where it began even befor
   expect(events).toEqual([{ number: 2, event: 7 }])
 })
 
+story("a watcher leaves a gateway that has lost its cluster", function*(stage) {
+  const { direct, g1, host, page } = yield* begin(stage)
+  const sums = yield* collect((yield* page()).watch(Tills, "x", new Sum()))
+  yield* stage.cluster.cut(g1.node, host)
+  yield* direct(one)
+  yield* Effect.sleep(90_000)
+  expect(sums).toEqual([0, 1])
+})
+
 story("after a long outage a watcher gets a fresh view, and a reader of events an error", function*(stage) {
   const { direct, net, page } = yield* begin(stage)
   const client = yield* page()

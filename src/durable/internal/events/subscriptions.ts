@@ -16,18 +16,23 @@ import { pollMillis } from "./Subscribers.js"
 
 export type Changes = Extract<records.Outcome, { readonly _tag: "Changes" }>
 
-/** Polls until it has an outcome. Only a refusal that lasts ends it. */
+/**
+ * Polls until it has an outcome. Only a refusal that lasts ends it. A `Watch` also ends if its owner is silent for longer than a
+ * failover takes, because its clients can turn to another gateway.
+ */
 const poll = (target: Target, request: records.BodyOf<"Poll" | "Watch">): Effect.Effect<records.Outcome, Refused> => {
   const { id, node: { caller, env: { settings } }, partition } = target
   if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
   const body = records.body.encode(request)
-  return Effect.catchAll(
-    exchange(target, "ask", { partition, body, timeout: pollMillis + settings.timeout }),
-    (error: Refused | OutcomeUnknown) =>
-      caller.problem === undefined && error.reason !== "Unsupported"
-        ? Effect.flatMap(Durations.sleep(200), () => poll(target, request))
-        : Effect.fail(caller.problem ?? error as Refused)
-  ) // no other error has this reason
+  const isWatch = request._tag === "Watch"
+  const timeout = pollMillis + (isWatch ? 3 * settings.lostAfter : settings.timeout)
+  return Effect.catchAll(exchange(target, "ask", { partition, body, timeout }), (error: Refused | OutcomeUnknown) => {
+    if (caller.problem !== undefined) return Effect.fail(caller.problem)
+    if (error.reason === "Unsupported") return Effect.fail(error)
+    return isWatch && (error.reason === "Deadline" || error.reason === "Unreachable")
+      ? Effect.fail(new Refused({ reason: "Unreachable", detail: "the owner of the actor has not answered" }))
+      : Effect.flatMap(Durations.sleep(200), () => poll(target, request))
+  })
 }
 
 const lost = (after: number | undefined, outcome: records.Outcome): Effect.Effect<never, EventsLost> => {

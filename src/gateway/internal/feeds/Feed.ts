@@ -114,7 +114,13 @@ export class Feed {
         })
     )
     // a poll without a position loses nothing
-    return Effect.catchAll(follow, () => Effect.catchTag(leap, "EventsLost", Effect.die))
+    return Effect.catchAll(
+      follow,
+      (error) =>
+        error._tag === "Refused" && error.reason === "Unreachable"
+          ? Effect.fail(error)
+          : Effect.catchTag(leap, "EventsLost", Effect.die)
+    )
   }
 
   private move(position: number, revision: Revision): void {
