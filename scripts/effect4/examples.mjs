@@ -9,6 +9,12 @@ const renames = [
   ["Effect.fork(", "Effect.forkChild("],
   ["Effect.zipRight(", "Effect.andThen("],
   ["Queue.unsafeOffer(", "Queue.offerUnsafe("],
+  ["Config.string(", "Config.String("],
+  ["@effect/platform/HttpLayerRouter", "effect/http/HttpRouter"],
+  ["@effect/platform/Http", "effect/http/Http"],
+  [/Context\.Tag(\("\w+"\))(<\w+, \w+>\(\))/g, "Context.Service$2$1"],
+  [/Schema\.Literal\(("\w+"(?:, "\w+")+)\)/g, "Schema.Literals([$1])"],
+  [/Schedule\.intersect\((.*)\)/g, "Schedule.max([$1])"],
   ["Scope.extend(", "Scope.provide("],
   ["Logger, LogLevel,", "References,"],
   ["Logger, LogLevel }", "References }"],
@@ -21,7 +27,8 @@ const renames = [
 export const needsEffect3 = (text) => /from "@effect\/(cluster|experimental)\b/.test(text)
 
 export const writeExamples = () => {
-  for (const name of readdirSync(join(root, "examples")).filter((file) => file.endsWith(".ts"))) {
+  const names = readdirSync(join(root, "examples"), { recursive: true })
+  for (const name of names.filter((file) => file.endsWith(".ts"))) {
     const text = readFileSync(join(root, "examples", name), "utf8")
     if (needsEffect3(text)) continue
     write(`examples/${name}`, renames.reduce((code, [old, next]) => code.replaceAll(old, next), text))

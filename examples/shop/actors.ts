@@ -1,0 +1,147 @@
+/** The rules of the shop. Each handler is one step: its state, rows, sends, reminders and jobs commit together. */
+import { Clock, Context, Effect, Option, Stream } from "effect"
+import { Actor, DurableActors } from "synod/durable"
+import { Charge, Expired, Held, Hold, Refund, Refunded, Rejected, Release, Sell, Taken } from "./shared.ts"
+import { Customer, hall, maxTickets, Order, priceOf, programme, sectionOf, Show } from "./shared.ts"
+import type { Checkout, SeatStatus, Ticket } from "./shared.ts"
+
+/** A payment provider. It executes the calls with one key once. A call that fails may still have had its effect. */
+export interface Provider {
+  /** Begins a payment. The provider then repeats the webhook `Paid` or `Declined` until the shop has answered it. */
+  readonly charge: (charge: Charge, key: string) => Effect.Effect<void, unknown>
+  readonly refund: (refund: Refund, key: string) => Effect.Effect<void, unknown>
+}
+export class Payments extends Context.Tag("Payments")<Payments, Provider>() {}
+
+const holdMillis = 2 * 60_000
+
+export const ShowLive = Show.on((self) => {
+  const { taken } = self.collections
+  const mark = (order: string, seats: ReadonlyArray<number>, status: SeatStatus) => {
+    for (const seat of seats) {
+      if (status === "free") taken.remove(seat)
+      else taken.set(seat, { order, status })
+    }
+    self.publish({ seats, status })
+  }
+  const ownersOf = (seats: ReadonlyArray<number>) =>
+    Effect.forEach(seats, (seat) => Effect.map(taken.get(seat), (row) => Option.getOrUndefined(row)?.order))
+
+  return {
+    Hold: (vacancies, { order, seats }) =>
+      Effect.map(ownersOf(seats), (owners) => {
+        const areFree = owners.every((owner) => owner === undefined)
+        self.send(Order, order, areFree ? new Held() : new Taken())
+        if (!areFree) return vacancies
+        mark(order, seats, "held")
+        return vacancies.map((free, section) => free - countIn(section, seats))
+      }),
+    // only the order ends its hold, so the seats are still its own
+    Sell: (vacancies, { order, seats }) => {
+      mark(order, seats, "sold")
+      return vacancies
+    },
+    Release: (vacancies, { order, seats }) =>
+      Effect.map(ownersOf(seats), (owners) => {
+        if (owners.some((owner) => owner !== order)) return vacancies // this show has refused the hold
+        mark(order, seats, "free")
+        return vacancies.map((free, section) => free + countIn(section, seats))
+      }),
+    Vacancies: (vacancies) => Actor.reply(vacancies, vacancies),
+    SeatMap: (vacancies, { section }) =>
+      Effect.gen(function*() {
+        const from = section * hall.seatsInSection
+        const rows = new Map(yield* taken.range({ from, before: from + hall.seatsInSection }))
+        const map = Array.from({ length: hall.seatsInSection }, (_, at) => rows.get(from + at)?.status ?? "free")
+        return Actor.reply(map, vacancies)
+      })
+  }
+})
+
+export const OrderLive = Order.on((self) => {
+  const tellShows = (tickets: ReadonlyArray<Ticket>, Message: typeof Hold | typeof Sell | typeof Release) => {
+    for (const show of showsOf(tickets)) {
+      const seats = tickets.filter((ticket) => ticket.show === show).map(({ seat }) => seat)
+      self.send(Show, show, new Message({ order: self.id, seats }))
+    }
+  }
+  /** Undoes a checkout that is still open. A `Release` cannot overtake its `Hold`. */
+  const cancel = (order: Checkout, reason: string): Checkout => {
+    if (!["holding", "held", "paying"].includes(order.status)) return order
+    tellShows(order.tickets, Release)
+    self.cancel("expiry")
+    self.cancelJob("charge")
+    return { ...order, status: "cancelled", reason }
+  }
+
+  return {
+    Place: (order, { tickets }) =>
+      Effect.gen(function*() {
+        if (order.status !== "new") return yield* reject("This order has been placed before.")
+        if (!isCart(tickets)) return yield* reject(`Choose 1 to ${maxTickets} different seats.`)
+        tellShows(tickets, Hold)
+        self.remind("expiry", { after: holdMillis }, new Expired())
+        return accept({
+          status: "holding",
+          customer: self.caller ?? "box office",
+          tickets,
+          cents: priceOf(tickets),
+          expiresAt: (yield* Clock.currentTimeMillis) + holdMillis,
+          awaited: showsOf(tickets).size
+        })
+      }),
+    Held: (order): Checkout => {
+      if (order.status !== "holding") return order
+      return { ...order, awaited: order.awaited - 1, status: order.awaited > 1 ? "holding" : "held" }
+    },
+    Pay: (order, { card }) => {
+      if (order.status !== "held") return reject("This order does not wait for a payment.")
+      self.run(new Charge({ order: self.id, cents: order.cents, card }), { name: "charge" })
+      return accept({ ...order, status: "paying" })
+    },
+    Paid: (order, { payment }): Checkout => {
+      switch (order.status) {
+        case "paying":
+          tellShows(order.tickets, Sell)
+          self.cancel("expiry")
+          return { ...order, status: "paid" }
+        case "cancelled": // too late: another customer may have the seats
+          self.run(new Refund({ payment }))
+          return { ...order, status: "refunding" }
+        default: // the provider has repeated its webhook
+          return order
+      }
+    },
+    Refunded: (order): Checkout => ({ ...order, status: "refunded" }),
+    Taken: (order) => cancel(order, "Somebody else was quicker."),
+    Declined: (order) => cancel(order, "The card was declined."),
+    Unanswered: (order) => cancel(order, "The payment provider did not answer."),
+    Expired: (order) => cancel(order, "The time ran out."),
+    Cancel: (order) => cancel(order, "You cancelled this order."),
+    Progress: (order) => Actor.reply(order, order)
+  }
+}, {
+  Charge: (charge, { key }) => Effect.flatMap(Payments, (provider) => Effect.asVoid(provider.charge(charge, key))),
+  Refund: (refund, { key }) =>
+    Effect.flatMap(Payments, (provider) => Effect.as(provider.refund(refund, key), new Refunded()))
+})
+
+export const CustomerLive = Customer.on((self) => ({
+  RecentOrders: () =>
+    DurableActors.find(Order, "customer", { prefix: [self.id], reverse: true, limit: 20 }).pipe(
+      Stream.runCollect,
+      Effect.map((orders) => Actor.reply(Array.from(orders, ({ id }) => id), null)),
+      Effect.orDie
+    )
+}))
+
+const accept = (order: Checkout) => Actor.reply(undefined, order)
+const reject = (message: string) => Effect.fail(new Rejected({ message }))
+const showsOf = (tickets: ReadonlyArray<Ticket>) => new Set(tickets.map(({ show }) => show))
+const countIn = (section: number, seats: ReadonlyArray<number>) =>
+  seats.filter((seat) => sectionOf(seat) === section).length
+
+const isCart = (tickets: ReadonlyArray<Ticket>) =>
+  tickets.length >= 1 && tickets.length <= maxTickets &&
+  tickets.every(({ seat, show }) => programme.has(show) && seat >= 0 && sectionOf(seat) < hall.sections) &&
+  new Set(tickets.map(({ seat, show }) => `${show} ${seat}`)).size === tickets.length

@@ -1,0 +1,23 @@
+/** One process of the shop. The variables SYNOD_* make it a member of a cluster, or a host on PostgreSQL. */
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import * as HttpRouter from "@effect/platform/HttpLayerRouter"
+import { file } from "@effect/platform/HttpServerResponse"
+import { Effect, Layer } from "effect"
+import { createServer } from "node:http"
+import { ActorNode } from "synod/durable"
+import { gateway } from "./access.ts"
+import { CustomerLive, OrderLive, ShowLive } from "./actors.ts"
+import { PaymentsLive } from "./payments.ts"
+
+const { HOST = "127.0.0.1", PORT = "3000" } = process.env
+const api = HttpRouter.use((router) => Effect.flatMap(gateway, (app) => router.prefixed("/api").add("*", "/*", app)))
+const asset = (name: string) => HttpRouter.add("GET", `/${name}`, file(`public/${name || "index.html"}`))
+
+HttpRouter.serve(Layer.mergeAll(api, asset(""), asset("page.js"), asset("style.css")), { disableLogger: true }).pipe(
+  Layer.provide(NodeHttpServer.layer(createServer, { host: HOST, port: Number(PORT) })),
+  Layer.provide(ActorNode.layer([ShowLive, OrderLive, CustomerLive])),
+  Layer.provide(PaymentsLive),
+  Layer.launch,
+  NodeRuntime.runMain
+)
