@@ -3,7 +3,6 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
 import { isPromiseLike } from "effect/Predicate"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -28,19 +27,18 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
 
   /** No listener runs after the end. */
   const listen = <A, E>(stream: Stream.Stream<A, E>, onValue: (value: A) => unknown, onError: (error: E) => void) => {
+    const controller = new AbortController()
     const end = (): void => {
-      if (subscriptions.delete(end)) Effect.runFork(Fiber.interrupt(fiber))
+      if (subscriptions.delete(end)) controller.abort()
     }
-    const fiber = Effect.runFork(Stream.runForEach(stream, (value) => {
+    subscriptions.add(end)
+    const reading = Stream.runForEach(stream, (value) => {
       const result = subscriptions.has(end) && onValue(value)
       return isPromiseLike(result) ? Effect.promise(() => result) : Effect.void
-    }))
-    subscriptions.add(end)
-    fiber.addObserver((exit) =>
-      queueMicrotask(() => {
-        if (subscriptions.delete(end) && exit._tag === "Failure") onError(Cause.squash(exit.cause) as E) // or a defect
-      })
-    )
+    })
+    void Effect.runPromiseExit(reading, { signal: controller.signal }).then((exit) => {
+      if (subscriptions.delete(end) && exit._tag === "Failure") onError(Cause.squash(exit.cause) as E) // or a defect
+    })
     return end
   }
 
