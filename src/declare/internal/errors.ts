@@ -8,7 +8,13 @@ const schemaOf = <E>(Class: new(fields: never) => E, tag: string, fields: Schema
   Schema.transform(
     untyped(Schema.TaggedStruct(tag, fields)),
     Schema.declare((value): value is E => value instanceof Class, { identifier: tag }),
-    { decode: (plain) => new Class(plain as never), encode: (error) => ({ ...error, _tag: tag }) }
+    {
+      decode: (plain) => {
+        const { _tag, ...values } = plain as { readonly _tag: string }
+        return new Class(values as never)
+      },
+      encode: (error) => ({ ...error, _tag: tag })
+    }
   ) as Schema.Schema<E, unknown>
 
 export const refusals = [

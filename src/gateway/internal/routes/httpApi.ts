@@ -69,7 +69,9 @@ const user: Endpoint = {
   openApi: operation("Returns the id of the user")
 }
 
-const stream = { method: "GET", success: "text/event-stream", errors } as const
+const params = Schema.Struct({ id: Schema.String })
+
+const stream = { method: "GET", params, success: "text/event-stream", errors } as const
 
 function* endpointsOf({ event, messages, name }: Exposed): Iterable<Named> {
   const actor = `/${escaped(name)}/:id` as const
@@ -83,7 +85,7 @@ function* endpointsOfMessage(path: `/${string}`, exposed: ExposedMessage): Itera
   const declared = failure.schema.ast._tag === Schema.Never.ast._tag
     ? []
     : [[statuses.Declared, Schema.TaggedStruct("Declared", { failure: described(failure) })] as const]
-  const call = { path, success: described(success), errors: [...errors, ...declared] }
+  const call = { path, params, success: described(success), errors: [...errors, ...declared] }
   const openApi = isView ? operation(`Reads ${tag}`, id) : operation(`Sends ${tag}`, id, ...ofCalls)
   yield [`send${tag}`, { ...call, method: "POST", payload: described(message), openApi }]
   if (!isView) return
@@ -97,6 +99,8 @@ function* endpointsOfMessage(path: `/${string}`, exposed: ExposedMessage): Itera
 
 /** Effect cannot describe some Schemas, such as a recursive one without an identifier. Those appear as any JSON. */
 const described = ({ schema }: Pick<Json, "schema">): Json["schema"] => {
+  // Effect 4 would describe a response without a body
+  if (schema.ast._tag === Schema.Void.ast._tag) return untyped(Schema.Null)
   try {
     OpenApi.fromApi(HttpApis.make("trial", { trial: { user: { ...user, errors: [], success: schema } } }))
     return schema

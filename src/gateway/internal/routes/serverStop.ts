@@ -1,25 +1,37 @@
 /** A server of Node.js that closes waits for its open responses, and has no event that tells them. */
 import * as Effect from "effect/Effect"
 import { Server } from "node:net"
-import { clearInterval, setInterval } from "node:timers"
+import * as Durations from "../../../time/Durations.js"
 
-const stops = new WeakMap<Server, Effect.Effect<void>>()
+const watches = new WeakMap<Server, { streams: number; readonly stopped: Effect.Latch }>()
 
-/** Waits until the server of a connection no longer listens. All its streams share one timer. */
+/** Waits until the server of a connection no longer listens. One fiber looks for all its streams, while it has any. */
 export const serverStop = (socket: unknown): Effect.Effect<void> => {
   const server: unknown = Reflect.get(Object(socket), "server")
   if (!(server instanceof Server)) return Effect.never
-  // one that has never listened gets its connections from another
-  if (!server.listening) return stops.get(server) ?? Effect.never
-  if (!stops.has(server) || stops.get(server) === Effect.void) {
-    const stopped = Effect.unsafeMakeLatch()
-    const timer = setInterval(() => {
-      if (server.listening) return
-      clearInterval(timer)
-      stops.set(server, Effect.void)
-      stopped.unsafeOpen()
-    }, 500).unref()
-    stops.set(server, stopped.await)
+  // it has just stopped, or gets its connections from another server, and then counts none of them
+  if (!server.listening) {
+    return Effect.async<void>((resume) =>
+      void server.getConnections((_, count) => resume(count > 0 ? Effect.void : Effect.never))
+    )
   }
-  return stops.get(server)!
+  return Effect.acquireUseRelease(
+    join(server),
+    ({ stopped }) => stopped.await,
+    (watch) => Effect.sync(() => watch.streams--)
+  )
 }
+
+const join = (server: Server) =>
+  Effect.suspend(() => {
+    const watch = watches.get(server) ?? { streams: 0, stopped: Effect.unsafeMakeLatch() }
+    watch.streams++
+    if (watches.has(server)) return Effect.succeed(watch)
+    watches.set(server, watch)
+    const look = Effect.gen(function*() {
+      while (server.listening && watch.streams > 0) yield* Durations.sleep(500)
+      watches.delete(server)
+      watch.stopped.unsafeOpen()
+    })
+    return Effect.as(Effect.forkDaemon(Effect.interruptible(look)), watch)
+  })
