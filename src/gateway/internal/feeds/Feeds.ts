@@ -60,11 +60,16 @@ export class Feeds {
     return Effect.map(Effect.suspend(() => readView(targetOf(this.node, type, id), request)), ({ view }) => view)
   }
 
-  private stream<E>(source: Source, readerOf: (feed: Feed) => Reader<E>): Stream.Stream<Update, E | Refused> {
+  /** Holds the feed of an actor for a Scope. A reader of it takes far less memory than a Stream. */
+  open(source: Source) {
     const entry = Effect.acquireRelease(
       Effect.suspend(() => this.join(source)),
       (one) => Effect.sync(() => --one.readers === 0 && this.remove(one))
     )
+    return Effect.map(entry, ({ feed }) => feed)
+  }
+
+  private stream<E>(source: Source, readerOf: (feed: Feed) => Reader<E>): Stream.Stream<Update, E | Refused> {
     const next = (read: Reader<E>): Effect.Effect<Option.Option<readonly [Chunk.Chunk<Update>, Reader<E>]>, E> =>
       Effect.flatMap(
         Effect.suspend(read),
@@ -73,7 +78,7 @@ export class Feeds {
             ? next(read)
             : Effect.succeed(Option.some([Chunk.unsafeFromArray(updates), read] as const))
       )
-    return Stream.unwrapScoped(Effect.map(entry, ({ feed }) => Stream.unfoldChunkEffect(readerOf(feed), next)))
+    return Stream.unwrapScoped(Effect.map(this.open(source), (feed) => Stream.unfoldChunkEffect(readerOf(feed), next)))
   }
 
   private join({ encodeEvent, id, type }: Source): Effect.Effect<Entry, Refused> {
