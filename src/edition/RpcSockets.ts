@@ -9,4 +9,8 @@ export const read = (
   socket: Socket,
   onOpen: () => void,
   onFrame: (frame: string | Uint8Array) => Effect.Effect<void>
-): Effect.Effect<void, unknown> => socket.runRaw(onFrame, { onOpen: Effect.sync(onOpen) })
+): Effect.Effect<void, unknown> =>
+  socket.runRaw((frame) => {
+    const effect = onFrame(frame)
+    return effect === Effect.void ? undefined : effect // any Effect would get a fiber
+  }, { onOpen: Effect.sync(onOpen) })

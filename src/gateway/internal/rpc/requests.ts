@@ -1,16 +1,21 @@
 /**
  * Runs the requests of all sockets on one `RpcServer`. It gets only checked requests, under numbers that never repeat,
  * and no Cause that it reports reaches a client.
+ *
+ * The handler of a stream writes its chunks itself. With Streams, each one took 54 kB on Effect 3.
  */
 import * as Headers from "@effect/platform/Headers"
 import { RequestId } from "@effect/rpc/RpcMessage"
 import * as RpcServer from "@effect/rpc/RpcServer"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import { constVoid } from "effect/Function"
 import type { Scope } from "effect/Scope"
-import * as Stream from "effect/Stream"
-import type { Server, Session, Subscription } from "../server/types.js"
+import type { AnyFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import type { Follower } from "../server/Follower.js"
+import type { Gateway } from "../server/Server.js"
+import type { Session } from "../server/types.js"
 import * as frames from "./frames.js"
 import { type Failure, group, type Payload } from "./group.js"
 import type { Link } from "./Link.js"
@@ -29,6 +34,34 @@ interface Request<Name extends frames.Name = frames.Name> {
   readonly payload: Payload<Name>
   readonly session: Session
   readonly number: RequestId
+  follower?: Follower
+  /** It exists only shortly before and during a check of access. */
+  guard?: AnyFiber | undefined
+  /** Set while a chunk is not acknowledged. */
+  onAck?: (() => void) | undefined
+}
+
+/** The interval at which `sweep` must run. */
+export const sweepMillis = 2_000
+
+const isOpen = ({ id, number, peer }: Request): boolean => peer.open.get(id) === number
+
+/** Sends each chunk when the one before it is acknowledged. */
+const pump = (request: Request, { next }: Follower): Effect.Effect<void, Failure> => {
+  const send = (updates: ReadonlyArray<object>): Effect.Effect<void> => {
+    if (updates.length === 0) return Effect.void
+    if (request.onAck !== undefined) {
+      return Effect.async<void>((resume) => {
+        const proceed = () => resume(Effect.suspend(() => send(updates)))
+        if (request.onAck === undefined) proceed()
+        else request.onAck = proceed
+      })
+    }
+    request.onAck = constVoid
+    return request.peer.link.send(() => isOpen(request) ? frames.chunk(request.id, updates) : undefined)
+  }
+  const loop: Effect.Effect<void, Failure> = Effect.flatMap(Effect.flatMap(next, send), () => loop)
+  return loop
 }
 
 /** Ends a request at once. */
@@ -37,11 +70,14 @@ export const refuse = (link: Link, id: frames.Id, tag: string, failure: Failure)
     ? Effect.flatMap(link.write(frames.chunk(id, [failure])), () => link.write(frames.exit(id, null)))
     : link.write(frames.exit(id, failure))
 
-export const makeRequests = (server: Server) =>
+export const makeRequests = (server: Gateway) =>
   Effect.gen(function*() {
     const requests = new Map<RequestId, Request>()
     let count = 0
-    const forget = ({ id, number, peer }: Request) => requests.delete(number) && peer.open.delete(id)
+    const forget = ({ guard, id, number, peer }: Request) => {
+      if (guard !== undefined) Fibers.interrupt(guard)
+      return requests.delete(number) && peer.open.delete(id)
+    }
 
     const cancel = (requestId: RequestId): Effect.Effect<void> => {
       const request = requests.get(requestId)
@@ -49,50 +85,67 @@ export const makeRequests = (server: Server) =>
       return rpc.write(0, { _tag: "Interrupt", requestId, interruptors: [] })
     }
 
-    // it also ends a stream that waits for an acknowledgement
-    const revoke = (request: Request) => (failure: Failure) =>
-      forget(request)
-        ? Effect.zipRight(refuse(request.peer.link, request.id, request.tag, failure), cancel(request.number))
-        : Effect.void
-
-    const follow = (request: Request, subscribe: Effect.Effect<Subscription, Failure, Scope>) =>
-      Stream.unwrapScoped(Effect.flatMap(
-        subscribe,
-        ({ guard, updates }) =>
-          Effect.as(Effect.forkScoped(Effect.interruptible(Effect.catchAll(guard, revoke(request)))), updates)
-      ))
-
-    const finish = (request: Request, exit: Exit.Exit<unknown, Failure>): Effect.Effect<void> => {
-      const { id, peer: { link }, tag } = request
-      forget(request)
-      if (exit._tag === "Success") return link.answer(frames.exit(id, exit.value ?? null))
-      const [failure] = Cause.failures(exit.cause)
-      if (failure === undefined) return Effect.sync(() => link.close(1011, "a request was interrupted"))
-      return frames.isStream(tag)
-        ? Effect.flatMap(link.answer(frames.chunk(id, [failure])), () => link.answer(frames.exit(id, null)))
-        : link.answer(frames.exit(id, failure))
+    const end = (request: Request, failure: Failure): Effect.Effect<void> => {
+      const { id, number, peer: { link } } = request
+      if (!forget(request)) return Effect.void
+      const last = Effect.flatMap(link.answer(frames.chunk(id, [failure])), () => link.answer(frames.exit(id, null)))
+      return Effect.asVoid(Effect.forkDaemon(Effect.zipRight(cancel(number), last)))
     }
 
-    // a handler gets the whole request as its payload, and `finish` turns its failure into a value
+    const isDue = ({ follower }: Request) => follower !== undefined && follower.dueAt <= server.now() + 2 * sweepMillis
+
+    const guard = (request: Request): Effect.Effect<void> => {
+      if (request.guard !== undefined || !isOpen(request) || !isDue(request)) return Effect.void
+      const review = Effect.matchEffect(request.follower!.review(), {
+        onSuccess: () => {
+          request.guard = undefined
+          return guard(request)
+        },
+        onFailure: (failure) => {
+          request.guard = undefined
+          return end(request, failure)
+        }
+      })
+      return Effect.map(Effect.forkDaemon(Effect.interruptible(review)), (fiber) => {
+        if (Fibers.poll(fiber) === null) request.guard = fiber
+      })
+    }
+
+    const follow = (request: Request, subscribe: Effect.Effect<Follower, Failure, Scope>) =>
+      Effect.catchAll(
+        Effect.flatMap(subscribe, (follower) => {
+          request.follower = follower
+          return Effect.zipRight(guard(request), pump(request, follower))
+        }),
+        (failure) => Effect.zipRight(end(request, failure), Effect.interrupt)
+      )
+
+    // a handler gets the whole request as its payload
     const handlers = {
-      Hello: ({ payload, peer }: Request<"Hello">) => peer.hello(payload.token),
+      Hello: ({ payload, peer }: Request<"Hello">) => Effect.catchAll(peer.hello(payload.token), Effect.succeed),
       Call: ({ payload, session }: Request<"Call">) =>
-        Effect.map(server.call(session, payload), (json) => ({ _tag: "Answer", json })),
+        Effect.match(server.call(session, payload), {
+          onSuccess: (json) => ({ _tag: "Answer", json }),
+          onFailure: (failure) => failure
+        }),
       Events: (request: Request<"Events">) => follow(request, server.events(request.session, request.payload)),
       Watch: (request: Request<"Watch">) => follow(request, server.watch(request.session, request.payload))
     } as unknown as Record<frames.Name, () => Effect.Effect<never>>
 
     const rpc = yield* RpcServer.makeNoSerialization(group, {
       disableTracing: true,
+      disableClientAcks: true,
       disableFatalDefects: true,
       onFromServer: (response) => {
         if (response._tag === "Defect") return Effect.logError("gateway: RPC has failed", Cause.die(response.defect))
-        if (response._tag === "ClientEnd") return Effect.void
-        const request = requests.get(response.requestId)
+        if (response._tag !== "Exit") return Effect.void
+        const { exit, requestId } = response
+        const request = requests.get(requestId)
         if (request === undefined) return Effect.void
-        if (response._tag === "Exit") return finish(request, response.exit)
-        const { id, number, peer: { link } } = request
-        return link.send(() => requests.has(number) ? frames.chunk(id, response.values) : undefined)
+        forget(request)
+        return exit._tag === "Success"
+          ? request.peer.link.answer(frames.exit(request.id, exit.value))
+          : Effect.sync(() => request.peer.link.close(1011, "a request was interrupted"))
       }
     }).pipe(Effect.provide(group.toLayer(handlers)))
 
@@ -106,7 +159,14 @@ export const makeRequests = (server: Server) =>
         const { empty: headers } = Headers
         return rpc.write(0, { _tag: "Request", id: number, tag: request.tag, payload: request as never, headers })
       },
-      acknowledge: (requestId: RequestId) => rpc.write(0, { _tag: "Ack", requestId }),
+      acknowledge: (requestId: RequestId) => {
+        const request = requests.get(requestId)
+        if (request?.onAck === undefined) return
+        const { onAck } = request
+        request.onAck = undefined
+        onAck()
+      },
+      sweep: () => Effect.forEach([...requests.values()].filter(isDue), guard, { discard: true }),
       cancel
     }
   })

@@ -12,7 +12,7 @@ import type { Gateway } from "../server/Server.js"
 import type { Failure, Session } from "../server/types.js"
 import * as frames from "./frames.js"
 import { Link } from "./Link.js"
-import { makeRequests, type Peer, refuse, type Requests } from "./requests.js"
+import { makeRequests, type Peer, refuse, type Requests, sweepMillis } from "./requests.js"
 
 /** Serves a socket until it closes. `raw` is the connection beneath it. */
 export type Serve = (socket: Socket, request: HttpServerRequest, raw?: Duplex) => Effect.Effect<void>
@@ -58,7 +58,9 @@ class Connection implements Peer {
       case "Interrupt": {
         const number = open.get(frame.requestId)
         if (number === undefined) return Effect.void
-        return frame._tag === "Ack" ? requests.acknowledge(number) : requests.cancel(number)
+        if (frame._tag === "Interrupt") return requests.cancel(number)
+        requests.acknowledge(number)
+        return Effect.void
       }
       case "Ping":
         return link.write(frames.pong)
@@ -141,9 +143,10 @@ export const makeSockets = (server: Gateway): Effect.Effect<Serve, never, Scope>
     const [connections, strangers] = [new Set<Connection>(), new Map<Connection, number>()]
     const stop = ({ link }: Connection) => link.close(1001, "the gateway has stopped")
     let isStopped = false
-    const sweep = Effect.map(Durations.sleep(2_000), () => {
+    const sweep = Effect.flatMap(Durations.sleep(sweepMillis), () => {
       const now = server.now()
       for (const connection of connections) connection.sweep(now)
+      return requests.sweep()
     })
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(sweep)))
     yield* Effect.addFinalizer(() =>

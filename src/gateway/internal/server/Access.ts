@@ -52,7 +52,7 @@ const isUser = (value: unknown): value is User => {
 }
 
 /** Fails when the credentials expire, unless they are renewed before. */
-export const expiryOf = (session: Session): Effect.Effect<never, Failure> =>
+const expiryOf = (session: Session): Effect.Effect<never, Failure> =>
   Effect.forever(Effect.suspend((): Effect.Effect<void, Failure> => {
     const left = session.expiresIn()
     return left > 0 ? Durations.sleep(Math.ceil(left)) : Effect.fail(expired)
@@ -97,6 +97,19 @@ export class Access {
         : this.deny("authorize", result ? "must return a boolean, or an Effect of one" : undefined))
   }
 
+  authorizeAll(session: Session, attempts: ReadonlyArray<Attempt>): Effect.Effect<void, Failure> {
+    return Effect.forEach(attempts, (attempt) => this.authorize(session, attempt), { discard: true })
+  }
+
+  /** Waits until `time`, and checks again. A check that takes long does not extend the credentials. */
+  review(session: Session, attempts: ReadonlyArray<Attempt>, time: number): Effect.Effect<void, Failure> {
+    return Effect.flatMap(Durations.sleep(Math.max(1, Math.ceil(time - this.clocks.now()))), () => {
+      const check = Effect.catchAllDefect(this.authorizeAll(session, attempts), this.failures.broken)
+      const isSafe = session.expiresIn() > (attempts.length + 1) * this.limits.accessTimeout
+      return isSafe ? check : Effect.flatten(Effect.raceFirst(Effect.exit(check), Effect.exit(expiryOf(session))))
+    })
+  }
+
   private identify(credentials: Credentials, context: Context.Context<never>): Effect.Effect<User, Failure> {
     return Effect.flatMap(this.ask("authenticate", context, () => this.rules.authenticate(credentials)), (user) => {
       if (!user) return this.deny("authenticate")
@@ -135,7 +148,7 @@ export class Access {
       user,
       context,
       expiresIn: () => endsAt - now(),
-      nextCheck: Effect.suspend(() => Durations.sleep(Math.max(1, Math.ceil(Math.min(endsAt, dueAt) - now())))),
+      dueAt: () => Math.min(endsAt, dueAt),
       check: Effect.suspend((): Effect.Effect<void, Failure> => {
         if (now() >= endsAt) return Effect.fail(expired)
         return now() < dueAt ? verdict : (lock ??= Effect.unsafeMakeSemaphore(1)).withPermits(1)(Effect.suspend(renew))

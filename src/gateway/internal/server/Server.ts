@@ -3,22 +3,24 @@ import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import * as Stream from "effect/Stream"
 import type { Exposed, ExposedMessage } from "../../../declare/internal/exposed.js"
 import type { Tagged } from "../../../declare/internal/messages.js"
 import * as calls from "../../../durable/internal/calls/calls.js"
 import { DurableActors, type Node } from "../../../durable/internal/node.js"
 import * as Durations from "../../../time/Durations.js"
+import type { Feed } from "../feeds/Feed.js"
 import { type Feeds, makeFeeds } from "../feeds/Feeds.js"
-import type { Declared, Source, Update } from "../feeds/types.js"
+import { eventReader, incrementalReader, type Reader, viewReader } from "../feeds/readers.js"
+import type { Declared, Source } from "../feeds/types.js"
 import type { Payload } from "../rpc/group.js"
-import { Access, type Attempt, expiryOf, type Rules } from "./Access.js"
+import { Access, type Attempt, type Rules } from "./Access.js"
 import { Failures, refusal } from "./failures.js"
+import { Follower } from "./Follower.js"
 import { byName, decode, faultOf, type Fields, notExposed } from "./input.js"
 import { type Limits, type Settings, settingsOf } from "./limits.js"
 import { type Counts, reporter } from "./metrics.js"
 import { type Kind, Quotas } from "./Quotas.js"
-import type { Failure, Server, Session, Subscription } from "./types.js"
+import type { Failure, Server, Session } from "./types.js"
 
 /** A client that waits longer repeats its call. */
 const maxCallMillis = 60_000
@@ -80,15 +82,15 @@ export class Gateway implements Server {
     )
   }
 
-  readonly events: Server["events"] = (session, request) =>
+  readonly events = (session: Session, request: Payload<"Events">) =>
     this.subscribe(session, request, (exposed) => {
       const { after, id, type } = request
       if (exposed?.event === undefined) return notExposed("events")
       const attempt = { type, id, action: "events", message: undefined } as const
-      return this.guarded(session, [attempt], this.feeds.events(sourceOf(exposed, id), after))
+      return this.follow(session, [attempt], sourceOf(exposed, id), (feed) => eventReader(feed, after))
     })
 
-  readonly watch: Server["watch"] = (session, request) =>
+  readonly watch = (session: Session, request: Payload<"Watch">) =>
     this.subscribe(session, request, (exposed) => {
       const { after, id, json, tag, type } = request
       const codecs = exposed?.messages.get(tag)
@@ -99,7 +101,9 @@ export class Gateway implements Server {
         if (isIncremental) attempts.push({ type, id, action: "events", message: undefined })
         const key = JSON.stringify(tag) + codecs.message.encode(message)
         const watched = { request: message, key, encode: codecs.success.encode, isIncremental }
-        return this.guarded(session, attempts, this.feeds.watch(sourceOf(exposed, id), watched, after), codecs)
+        const readerOf = (feed: Feed) =>
+          isIncremental ? incrementalReader(feed, watched, after) : viewReader(feed, watched)
+        return this.follow(session, attempts, sourceOf(exposed, id), readerOf, codecs)
       })
     })
 
@@ -134,8 +138,8 @@ export class Gateway implements Server {
   private subscribe(
     session: Session,
     request: Fields,
-    open: (exposed: Exposed | undefined) => Effect.Effect<Subscription, Failure>
-  ): Effect.Effect<Subscription, Failure, Scope> {
+    open: (exposed: Exposed | undefined) => Effect.Effect<Follower, Failure, Scope>
+  ): Effect.Effect<Follower, Failure, Scope> {
     return this.enter("Subscriptions", session, request).pipe(
       (place) => Effect.acquireRelease(place, () => this.leave("Subscriptions", session)),
       Effect.flatMap(() => open(this.types.get(request.type))),
@@ -143,30 +147,24 @@ export class Gateway implements Server {
     )
   }
 
-  private guarded(
+  private follow(
     session: Session,
     attempts: ReadonlyArray<Attempt>,
-    updates: Stream.Stream<Update, unknown>,
+    source: Source,
+    readerOf: (feed: Feed) => Reader<unknown>,
     codecs?: ExposedMessage
-  ): Effect.Effect<Subscription, Failure> {
-    const { broken } = this.failures
-    const check = Effect.forEach(attempts, (attempt) => this.access.authorize(session, attempt), { discard: true })
-    // a check that takes long does not extend the credentials
-    const recheck = Effect.suspend(() =>
-      session.expiresIn() > 3 * this.limits.accessTimeout
-        ? check
-        : Effect.raceFirst(check, expiryOf(session))
-    )
+  ): Effect.Effect<Follower, Failure, Scope> {
     const hide = (cause: Cause.Cause<unknown>) =>
       Effect.failCause(cause).pipe(
         Effect.catchAll((error) => this.failureOfFeed(error, codecs)),
-        Effect.catchAllDefect(broken),
-        Stream.fromEffect
+        Effect.catchAllDefect(this.failures.broken)
       )
-    return Effect.as(check, {
-      updates: Stream.catchAllCause(updates, hide),
-      guard: Effect.catchAllDefect(Effect.forever(Effect.zipRight(session.nextCheck, recheck)), broken)
-    })
+    return this.access.authorizeAll(session, attempts).pipe(
+      Effect.zipRight(Effect.catchAllCause(this.feeds.open(source), hide)),
+      Effect.map((feed) =>
+        new Follower(Effect.catchAllCause(Effect.suspend(readerOf(feed)), hide), this.access, session, attempts)
+      )
+    )
   }
 
   /** Besides the errors of the runtime, a feed has only the declared failures of a view. */

@@ -5,6 +5,7 @@ import { Buffer } from "node:buffer"
 import type { Exposed, ExposedMessage } from "../../../declare/internal/exposed.js"
 import type { Tagged } from "../../../declare/internal/messages.js"
 import { maxNameLength } from "../../../durable/internal/settings.js"
+import * as Sides from "../../../edition/Sides.js"
 import { parseJson } from "../../../http/json.js"
 import type { Payload } from "../rpc/group.js"
 import { refusal } from "./failures.js"
@@ -43,7 +44,5 @@ export const decode = (
     return Effect.fail(refusal("TooLarge", `a message has at most ${maxBytes} bytes (maxMessageBytes)`))
   }
   const decoded = Either.flatMap(parseJson(json), message.decode)
-  return Either.isRight(decoded)
-    ? Effect.succeed(Either.getOrThrow(decoded))
-    : Effect.fail(refusal("Invalid", `${tag}: ${Either.getOrThrow(Either.flip(decoded))}`))
+  return Sides.toEffect(Either.mapLeft(decoded, (problem) => refusal("Invalid", `${tag}: ${problem}`)))
 }

@@ -14,8 +14,8 @@ export interface Session {
   readonly user: { readonly id: string }
   /** The services of the request. A stream outlives the middleware that has provided them. */
   readonly context: Context<never>
-  /** Waits until `check` may have another result. */
-  readonly nextCheck: Effect.Effect<void>
+  /** When `check` may have another result, on the gateway's clock. */
+  readonly dueAt: () => number
   /** Milliseconds until the credentials expire, or Infinity. */
   readonly expiresIn: () => number
   /** Fails if they have expired. It authenticates them again if that is due. */
