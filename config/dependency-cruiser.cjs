@@ -111,6 +111,8 @@ const shared = {
   "protocols/two-phase-commit/internal/(epochs|recovery)": ["services/internal/commit/", "catalogue/checked/"],
   "node/internal/identity/": [
     "services/internal/(replica|commit)/",
+    "services/ReplicatedStateMachine",
+    "durable/internal/stores/rivals",
     "server/identity",
     "swarm/",
     "lab/testing/internal/nodes/"

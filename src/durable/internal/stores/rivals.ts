@@ -8,9 +8,9 @@ import * as NodeId from "../../../core/NodeId.js"
 import { foreignData } from "../../../node/internal/identity/policy.js"
 import * as Declarations from "../../../services/internal/replica/history/declarations.js"
 import type { Status } from "../../../services/ReplicatedStateMachine.js"
-import { machineName } from "../stores/machine.js"
-import type { Replicas, ReplicatedStore } from "../stores/replicas.js"
-import { ActorStoreError } from "../stores/types.js"
+import { machineName } from "./machine.js"
+import type { Replicas, ReplicatedStore } from "./replicas.js"
+import { ActorStoreError } from "./types.js"
 
 export const isAlone = ({ members, node: self }: Status): boolean =>
   members.every(({ node, role }) => node === self || role === "learner")
