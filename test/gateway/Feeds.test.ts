@@ -1,6 +1,7 @@
 import { Effect, Exit, Fiber, Schema, Scope, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { makeFeeds } from "synod/gateway/internal/feeds/Feeds"
+import { eventReader, incrementalReader, viewReader } from "synod/gateway/internal/feeds/readers"
 import { expect } from "vitest"
 import { ask } from "../durable-actors/bank.js"
 import { call, message, metric, notes, post, puppet, range, request, story, together } from "../durable-actors/stage.js"
@@ -24,6 +25,17 @@ const counter = (counts, options) =>
       Total: (total) => (counts.reads++, Actor.reply(total, total))
     }))
 
+const streamOf = (feeds, source, readerOf) =>
+  Stream.unwrapScoped(Effect.map(
+    feeds.open(source),
+    (feed) => Stream.mapConcat(Stream.repeatEffect(Effect.suspend(readerOf(feed))), (updates) => updates)
+  ))
+
+const eventsOf = (feeds, source, after?) => streamOf(feeds, source, (feed) => eventReader(feed, after))
+
+const viewsOf = (feeds, source, watched, after?) =>
+  streamOf(feeds, source, (feed) => (watched.isIncremental ? incrementalReader : viewReader)(feed, watched, after))
+
 const begin = function*(stage, { limits = {}, name = "a", type = {} } = {}) {
   const counts = { reads: 0, encodings: 0 }
   const Counter = counter(counts, type)
@@ -35,7 +47,7 @@ const begin = function*(stage, { limits = {}, name = "a", type = {} } = {}) {
   const add = (times, isSilent = false) =>
     gateway.run(Effect.replicateEffect(ask(Counter, "x", new Add({ isSilent })), times))
   const watch = (isIncremental, after?) =>
-    feeds.watch(source, { request: new Total(), key: "", encode: String, isIncremental }, after)
+    viewsOf(feeds, source, { request: new Total(), key: "", encode: String, isIncremental }, after)
   return { a, add, close: Scope.close(scope, Exit.void), Counter, counts, feeds, gateway, source, watch }
 }
 
@@ -56,7 +68,7 @@ const upTo = (last, after = 0) => range(last - after).map((n) => after + n + 1)
 
 story("readers share one subscription, and each event is encoded once", function*(stage) {
   const { add, counts, feeds, source } = yield* begin(stage, { name: "sharing" })
-  const readers = yield* Effect.forEach(range(20), () => follow(feeds.events(source)))
+  const readers = yield* Effect.forEach(range(20), () => follow(eventsOf(feeds, source)))
   yield* Effect.zipRight(add(10), Effect.sleep(2_000))
   expect(readers.map(({ seen }) => seen)).toEqual(readers.map(() => upTo(10)))
   expect([counts.encodings, yield* metric("sharing gateway", "calls")]).toEqual([10, 1])
@@ -66,12 +78,15 @@ story("readers share one subscription, and each event is encoded once", function
 
 story("quick, slow and late readers miss no event when the owner dies", function*(stage) {
   const { a, add, feeds, source } = yield* begin(stage)
-  const [quick, slow] = [yield* follow(feeds.events(source)), yield* follow(feeds.events(source, 0), 500)]
+  const [quick, slow] = [yield* follow(eventsOf(feeds, source)), yield* follow(eventsOf(feeds, source, 0), 500)]
   yield* Effect.all([add(30), a.restart(), add(30)])
-  const late = yield* follow(feeds.events(source, 17))
+  const late = yield* follow(eventsOf(feeds, source, 17))
   yield* Effect.zipRight(add(5), Effect.sleep(20_000))
   expect([quick.seen, slow.seen, late.seen]).toEqual([upTo(65), upTo(65), upTo(65, 17)])
-  expect(yield* Effect.flip(Stream.runDrain(feeds.events(source, 66)))).toMatchObject({ _tag: "EventsLost", last: 65 })
+  expect(yield* Effect.flip(Stream.runDrain(eventsOf(feeds, source, 66)))).toMatchObject({
+    _tag: "EventsLost",
+    last: 65
+  })
 }, { seeds: 5 })
 
 const uses = []
@@ -116,8 +131,8 @@ story("a watcher gets a fresh view if it is too far behind, or if its actor is p
 
 story("a gateway refuses too many actors, and ends its readers when it stops", function*(stage) {
   const { a, close, feeds, source, watch } = yield* begin(stage, { limits: { maxActors: 1 } })
-  const idle = yield* follow(feeds.events(source))
-  expect(yield* Effect.flip(Stream.runDrain(feeds.events({ ...source, id: "y" })))).toMatchObject({
+  const idle = yield* follow(eventsOf(feeds, source))
+  expect(yield* Effect.flip(Stream.runDrain(eventsOf(feeds, { ...source, id: "y" })))).toMatchObject({
     reason: "Overloaded"
   })
   const reading = yield* Effect.zipRight(a.stop, follow(watch(true)))

@@ -27,7 +27,7 @@ const connectionOf = ({ source }: HttpServerRequest): Duplex | undefined => {
   return socket instanceof Duplex ? socket : undefined
 }
 
-/** After a handshake that its WebSocket refuses, Effect 3 would wait for ever. */
+/** After a handshake that its WebSocket refuses, Effect 3 would wait forever. */
 const isHandshake = ({ headers, method }: HttpServerRequest): boolean =>
   method === "GET" && headers["upgrade"]?.toLowerCase() === "websocket" && headers["sec-websocket-version"] === "13" &&
   /^[+/0-9A-Za-z]{22}==$/.test(headers["sec-websocket-key"] ?? "") && headers["sec-websocket-protocol"] === undefined

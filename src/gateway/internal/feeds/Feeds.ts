@@ -1,19 +1,13 @@
 /** The feeds of a gateway. One exists while its actor has readers. */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { targetOf } from "../../../durable/internal/calls/calls.js"
-import { type EventsLost, Refused } from "../../../durable/internal/errors.js"
+import { Refused } from "../../../durable/internal/errors.js"
 import { DurableActors, type Node } from "../../../durable/internal/node.js"
 import type { Room } from "./Backlog.js"
 import { Feed, readView, type ViewError } from "./Feed.js"
-import { eventReader, incrementalReader, type Reader, viewReader } from "./readers.js"
-import type { Source, Update, Watched } from "./types.js"
-
-export type { Declared, Source, Update } from "./types.js"
+import type { Source } from "./types.js"
 
 interface Limits {
   readonly maxActors: number
@@ -44,41 +38,17 @@ export class Feeds {
     return this.entries.size
   }
 
-  /** Without `after` the first update has no events, and gives the position. */
-  events(source: Source, after?: number): Stream.Stream<Update, EventsLost | Refused> {
-    return this.stream(source, (feed) => eventReader(feed, after))
-  }
-
-  watch(source: Source, watched: Watched, after?: number): Stream.Stream<Update, ViewError> {
-    return this.stream(
-      source,
-      (feed) => watched.isIncremental ? incrementalReader(feed, watched, after) : viewReader(feed, watched)
-    )
-  }
-
   read({ id, type }: Source, request: Tagged): Effect.Effect<unknown, ViewError> {
     return Effect.map(Effect.suspend(() => readView(targetOf(this.node, type, id), request)), ({ view }) => view)
   }
 
-  /** Holds the feed of an actor for a Scope. A reader of it takes far less memory than a Stream. */
+  /** Holds the feed of an actor for a Scope. */
   open(source: Source) {
     const entry = Effect.acquireRelease(
       Effect.suspend(() => this.join(source)),
       (one) => Effect.sync(() => --one.readers === 0 && this.remove(one))
     )
     return Effect.map(entry, ({ feed }) => feed)
-  }
-
-  private stream<E>(source: Source, readerOf: (feed: Feed) => Reader<E>): Stream.Stream<Update, E | Refused> {
-    const next = (read: Reader<E>): Effect.Effect<Option.Option<readonly [Chunk.Chunk<Update>, Reader<E>]>, E> =>
-      Effect.flatMap(
-        Effect.suspend(read),
-        (updates) =>
-          updates.length === 0
-            ? next(read)
-            : Effect.succeed(Option.some([Chunk.unsafeFromArray(updates), read] as const))
-      )
-    return Stream.unwrapScoped(Effect.map(this.open(source), (feed) => Stream.unfoldChunkEffect(readerOf(feed), next)))
   }
 
   private join({ encodeEvent, id, type }: Source): Effect.Effect<Entry, Refused> {

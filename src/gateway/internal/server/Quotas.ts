@@ -22,7 +22,7 @@ export class Quotas {
 
   constructor(private readonly limits: Settings, private readonly now: () => number, private readonly counts: Counts) {}
 
-  /** Takes a place, or returns why there is none. */
+  /** Takes a place, or returns the limit that forbids it. */
   take(kind: Kind, user: string): Failure | undefined {
     this.counts.requests++
     const failure = this.lackOfRoom(kind, user) ?? this.pace(user)
