@@ -129,6 +129,15 @@ story("a watcher gets a fresh view if it is too far behind, or if its actor is p
   expect([near.seen, far.seen]).toEqual([[9, 10, 11, "view 0"], ["view 10", 11, "view 0"]])
 })
 
+story("a watcher gets no event that follows a change without events", function*(stage) {
+  const { Counter, a, gateway, watch } = yield* begin(stage)
+  const { seen } = yield* follow(watch(true))
+  const add = ask(Counter, "x", new Add({ isSilent: false }))
+  const purge = Effect.flatMap(DurableActor.ref(Counter, "x"), DurableActors.purge)
+  yield* Effect.all([gateway.pause, a.run(Effect.all([add, purge, add])), gateway.resume, Effect.sleep(3_000)])
+  expect(seen).toEqual(["view 0", 1, "view 1"])
+})
+
 story("a gateway refuses too many actors, and ends its readers when it stops", function*(stage) {
   const { a, close, feeds, source, watch } = yield* begin(stage, { limits: { maxActors: 1 } })
   const idle = yield* follow(eventsOf(feeds, source))

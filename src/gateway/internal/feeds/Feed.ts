@@ -22,6 +22,11 @@ export interface Snapshot {
   readonly revision: Revision
 }
 
+interface Page {
+  readonly update: Events
+  readonly generation: string
+}
+
 const retryMillis = 1_000
 const passing: ReadonlyArray<Refused["reason"]> = ["Unreachable", "Overloaded", "Paused"]
 
@@ -44,7 +49,7 @@ export class Feed {
   private waiting = new Set<(effect: Effect.Effect<void, Refused>) => void>()
   private readonly backlog: Backlog
   private readonly views: SharedReads<Snapshot, ViewError>
-  private readonly pages: SharedReads<Events, EventsLost | Refused>
+  private readonly pages: SharedReads<Page, EventsLost | Refused>
 
   constructor(
     private readonly target: Target,
@@ -153,10 +158,13 @@ export class Feed {
   }
 
   /** Asks the owner for the events after a number, without waiting for any. Without a number it gives that of the last. */
-  page(after: number | undefined): Effect.Effect<Events, EventsLost | Refused> {
+  page(after: number | undefined): Effect.Effect<Page, EventsLost | Refused> {
     return this.pages.get(
       String(after),
-      Effect.flatMap(Effect.suspend(() => changes(this.target, after)), (found) => this.encode(found))
+      Effect.flatMap(
+        Effect.suspend(() => changes(this.target, after)),
+        (found) => Effect.map(this.encode(found), (update) => ({ update, generation: found.revision.generation }))
+      )
     )
   }
 
@@ -166,7 +174,12 @@ export class Feed {
     if (known.length > 0) return Effect.succeed(known)
     const later = Effect.map(this.movement(), () => this.backlog.after(number))
     if (this.position === number || this.position === undefined) return later
-    return Effect.flatMap(this.page(number), (update) => update.events.length > 0 ? Effect.succeed([update]) : later)
+    // a watcher must learn of a new generation before it gets an event of it
+    return Effect.flatMap(
+      this.page(number),
+      ({ generation, update }) =>
+        update.events.length > 0 && generation === this.revision?.generation ? Effect.succeed([update]) : later
+    )
   }
 
   /** Reads a view. It waits through outages and pauses. */

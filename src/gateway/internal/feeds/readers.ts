@@ -16,7 +16,7 @@ export const eventReader = (feed: Feed, after: number | undefined): Reader<Event
   }
   return () =>
     position === undefined
-      ? Effect.map(feed.page(undefined), (start) => advance([start]))
+      ? Effect.map(feed.page(undefined), ({ update }) => advance([update]))
       : Effect.map(feed.eventsAfter(position), advance)
 }
 
@@ -44,10 +44,8 @@ export const incrementalReader = (feed: Feed, watched: Watched, after: number | 
       events = eventReader(feed, view.number)
       return [view]
     })
-  return () => {
-    generation ??= feed.revision?.generation
-    return events === undefined || generation !== feed.revision?.generation
-      ? restart()
-      : Effect.catchAll(events(), restart)
-  }
+  const isExplained = () => (generation ??= feed.revision?.generation) === feed.revision?.generation
+  const onSuccess = (updates: ReadonlyArray<Update>) => isExplained() ? Effect.succeed(updates) : restart()
+  return () =>
+    events !== undefined && isExplained() ? Effect.matchEffect(events(), { onSuccess, onFailure: restart }) : restart()
 }
