@@ -13,7 +13,8 @@ describe("the durable profile of the swarm", () => {
   })
 
   it("gives the same run for a seed, with and without its story", async () => {
-    const [[plain], [told]] = [await run(3, 3), await run(3, 3, true)]
+    const [[plain], [told]] = [await run(18, 18), await run(18, 18, true)]
+    expect(plain).toMatchObject({ features: expect.arrayContaining(["gateways"]), violations: [] })
     expect(told!.story.length).toBeGreaterThan(100)
     expect({ ...told, story: [] }).toEqual(plain)
   })

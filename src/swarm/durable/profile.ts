@@ -24,6 +24,7 @@ import { Cells, rareEvents as ofCells } from "./Cells.js"
 import { Clients, rareEvents as ofClients } from "./Clients.js"
 import { Cluster } from "./Cluster.js"
 import { Faults, rareEvents as ofFaults } from "./Faults.js"
+import { rareEvents as ofSite, Site } from "./gateway/Site.js"
 import { Guest } from "./Guests.js"
 import { History } from "./History.js"
 import { incidents, type Scene } from "./incidents.js"
@@ -57,6 +58,7 @@ export const durable = {
     ...ofOperator,
     ...ofStore,
     ...ofShelves,
+    ...ofSite,
     ...ofRollouts,
     "a job is given up"
   ],
@@ -109,6 +111,7 @@ class Trial {
   private readonly shelves: Shelves | undefined
   private readonly operator: Operator | undefined
   private readonly backup: Backup | undefined
+  private readonly site: Site | undefined
   private unsubscribe = (): void => {}
 
   constructor(
@@ -145,6 +148,7 @@ class Trial {
     this.shelves = stage.allows("collections")
       ? new Shelves(stageOf("shelves"), cluster, store, parts.onStep)
       : undefined
+    this.site = Site.draw(stageOf("site"), cluster, parts.onStep)
     this.backup = stage.allows("backups") && stage.draws.fork("backups").chance(0.5)
       ? new Backup({ ...this.scene, stage: stageOf("backup") }, history, this.shelves?.model)
       : undefined
@@ -180,6 +184,7 @@ class Trial {
         ...this.cells.behaviorsOf(process),
         this.rogues.behaviorOf(process),
         ...this.operator ? [Guest] : [],
+        ...this.site ? [this.site.behaviorOf(process.name)] : [],
         ...this.shelves ? [this.shelves.behaviorOf(process.name)] : []
       ]
       return hosts.includes(process.name)
@@ -199,14 +204,17 @@ class Trial {
       faults,
       operator,
       shelves,
+      site,
       stage: { draws, eventually, now, setting: { isLong, tempo }, tell, used }
     } = this
     const duration = tempo * draws.between(15, 30)
     if (isLong) used("days")
     else yield* this.subscribe // each subscriber polls every few seconds
     const requests = operator ? draws.size(20, 90) : draws.size(30, 120)
+    if (site) yield* site.open
     const load = yield* Effect.forkScoped(together([
-      clients.load(shelves ? requests >> 1 : requests, duration),
+      clients.load(shelves || site ? requests >> 1 : requests, duration),
+      ...site ? [site.load(duration)] : [],
       ...shelves ? [shelves.load(15 + (requests >> 2), duration)] : [],
       ...this.backup ? [this.backup.take(duration)] : [],
       ...operator ? [operator.load(duration)] : []
@@ -222,6 +230,7 @@ class Trial {
     yield* eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
     yield* eventually("all nodes become ready", this.unreadiness)
     if (operator) yield* operator.settle
+    if (site) yield* site.settle
   })
 
   private readonly unreadiness = Effect.gen(this, function*() {
@@ -322,7 +331,7 @@ class Trial {
       this.unsubscribe()
       yield* stage.eventually(
         property,
-        Effect.sync(() => chains && excess(stage, store, chains, allowance, this.faults.hasMisled))
+        Effect.sync(() => chains && excess(stage, store, chains, allowance, this.faults.hasMisled, this.site?.keys))
       )
       const automatic = () =>
         store.epochs.join() === epochs ? store.keysOf("keys").find((key) => !earlier.has(key)) : undefined

@@ -25,6 +25,6 @@ export const misreport = (
       if (times !== (state === undefined ? 0 : 1)) return `${nameOf(cell)} is listed ${times} times`
     }
     const reminders = [...yield* Stream.runCollect(DurableActors.reminders)]
-    const other = reminders.find(({ type }) => type !== "Sentinel" && type !== "Shelf")
+    const other = reminders.find(({ type }) => !["Sentinel", "Shelf", "Board"].includes(type))
     return other && `the reminder ${other.name} of ${other.id} is listed`
   }).pipe(Effect.catchAll((error) => Effect.succeed(error.message)))

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { DurableActors } from "../../../durable/DurableActors.js"
 import { purgesKey } from "../../../durable/internal/operations/Pauses.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
+import { boardRows } from "../gateway/Site.js"
 import { isAskOfJob, isDeletion, type Operation } from "../Script.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
@@ -19,7 +20,8 @@ export const excess = (
   store: SharedStore,
   chains: Chains,
   abuse: Allowance,
-  wasMisled: boolean
+  wasMisled: boolean,
+  keysOfPages = 0
 ): string | undefined => {
   const { hosts, isLong, isPatient, keptEvents, options: { keyLifetime }, partitions, tempo } = stage.setting
   // a deletion sets a reminder that removes the events after a minute. It keeps the time that a wrong clock has given it
@@ -37,7 +39,7 @@ export const excess = (
   const copiesOf = (operation: Operation) =>
     isAskOfJob(operation) ? Math.max(1, chains.of(operation.parent!).length) : 1 // it has a parent
   const copies = new Map(lasting.flatMap(({ key, operation }) => key === undefined ? [] : [[key, copiesOf(operation)]]))
-  const keys = [...copies.values()].reduce((sum, count) => sum + count, 0)
+  const keys = [...copies.values()].reduce((sum, count) => sum + count, keyLifetime > 60 * tempo ? keysOfPages : 0)
   const needed: Allowance = {
     actors: cells.filter(([cell, chain]) => chain.length > 0 || cell.type === "Sentinel").length + 4,
     counters: partitions * (2 * partitions + 4),
@@ -55,10 +57,11 @@ export const excess = (
     const since = chain.slice(1 + chain.findLastIndex(({ operation }) => operation.actions.some(isDeletion)))
     return sum + Math.min(keptEvents, since.flatMap((execution) => execution.events).length)
   }, 0)
-  const stored = store.keysOf("events").length
+  const keysOf: SharedStore["keysOf"] = (table) => store.keysOf(table).filter((key) => !boardRows.test(key))
+  const stored = keysOf("events").length
   if (stored < kept) return `events has ${stored} rows, and must keep ${kept}`
   for (const table of [...ownedTables, "members"] as const) {
-    const rows = store.keysOf(table).filter((key) => !(stage.allows("collections") && shelfRows.test(key)))
+    const rows = keysOf(table).filter((key) => !(stage.allows("collections") && shelfRows.test(key)))
       .filter((key) => !key.startsWith("%p/") && key !== purgesKey) // `Guests` counts what purges leave
     const most = (needed[table] ?? 0) + (abuse[table] ?? 0)
     if (rows.length > most) return `${table} has ${rows.length} rows, and needs ${most}: ${rows.slice(0, 5).join(", ")}`

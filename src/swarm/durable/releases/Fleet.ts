@@ -5,6 +5,7 @@ import * as DurableActors from "../../../durable/DurableActors.js"
 import type { Process } from "../../../lab/testing/internal/Process.js"
 import { together } from "../../workloads/callers.js"
 import type { Cluster } from "../Cluster.js"
+import type { Site } from "../gateway/Site.js"
 import type { Stage } from "../Setting.js"
 import type { Account, Step } from "./Account.js"
 import type { Application } from "./Application.js"
@@ -58,7 +59,7 @@ export class Fleet {
     )
   }
 
-  layerOf(process: Process) {
+  layerOf(process: Process, site: Site | undefined) {
     const { application, deadLetterUnknownAfter, stage: { setting: { hosts, options }, tell } } = this
     const release = this.wanted.get(process.name) ?? this.tree.root
     const start: Start = { release, process, isHost: hosts.includes(process.name) }
@@ -76,11 +77,15 @@ export class Fleet {
       else if (refusal !== undefined) this.stage.violation("a caller starts", refusal.message)
     }
     const watch = Effect.forkScoped(Effect.match(DurableActors.ready, { onSuccess: () => end(), onFailure: end }))
+    const boards = site ? [site.behaviorOf(process.name)] : []
     return Layer.provide(
       Layer.scoped(DurableActors.DurableActors, Effect.zipRight(watch, DurableActors.DurableActors)),
       start.isHost
-        ? DurableActors.layer(application.behaviorsOf(release, process.name), { ...options, deadLetterUnknownAfter })
-        : DurableActors.layerCaller([...programOf(release).types.values()], options)
+        ? DurableActors.layer([...application.behaviorsOf(release, process.name), ...boards], {
+          ...options,
+          deadLetterUnknownAfter
+        })
+        : DurableActors.layerCaller([...programOf(release).types.values(), ...boards], options)
     )
   }
 

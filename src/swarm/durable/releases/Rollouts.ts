@@ -14,6 +14,7 @@ import type { Observations } from "../../Observations.js"
 import { together } from "../../workloads/callers.js"
 import type { Cluster } from "../Cluster.js"
 import { Faults } from "../Faults.js"
+import { Site } from "../gateway/Site.js"
 import { drawSetting, type Setting, type Stage } from "../Setting.js"
 import { SharedStore } from "../SharedStore.js"
 import { Application } from "./Application.js"
@@ -52,6 +53,7 @@ export class Rollouts {
   private readonly fleet: Fleet
   private readonly traffic: Traffic
   private readonly operator: Operator
+  private readonly site: Site | undefined
   /** The releases that hosts have run, with the latest at the end. */
   private readonly past: Array<Release>
   private migrated: Release | undefined
@@ -71,20 +73,22 @@ export class Rollouts {
     this.fleet = new Fleet(stageOf("fleet"), cluster, this.tree, this.application)
     this.traffic = new Traffic(stageOf("traffic"), cluster, this.fleet, this.application, this.tree.root)
     this.operator = new Operator(stageOf("operator"), cluster, this.fleet, this.application)
+    this.site = Site.draw(stageOf("site"), cluster, (node) => this.faults.onStep(node))
     this.past = [this.tree.root]
     cluster.expectedError = refusalOfStart
     healing.at = 0
   }
 
   get phases(): ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> {
-    const { cluster, fleet, stage: { draws, eventually, setting: { tempo } }, store } = this
-    const start = cluster.start(store, (process) => fleet.layerOf(process))
+    const { cluster, fleet, site, stage: { draws, eventually, setting: { tempo } }, store } = this
+    const start = cluster.start(store, (process) => fleet.layerOf(process, site))
     const later = Array.from({ length: draws.between(3, 7) }, () => Effect.suspend(() => this.move()))
+    const visited = site ? [site.open, together([later.shift()!, site.load(16 * tempo)]), site.settle] : []
     const stop = Effect.suspend(() => together([...cluster.nodes.values()].map((node) => node.stop)))
     return [
       start,
       this.underTraffic(Effect.sleep(draws.size(1, 8) * tempo), false, 0.2),
-      ...[...later, this.audit].map((phase) => Effect.suspend(() => this.isStuck ? Effect.void : phase)),
+      ...[...visited, ...later, this.audit].map((phase) => Effect.suspend(() => this.isStuck ? Effect.void : phase)),
       eventually("nodes stop", Effect.as(stop, undefined))
     ]
   }

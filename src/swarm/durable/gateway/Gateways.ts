@@ -1,0 +1,88 @@
+/** The real gateway at some nodes of a run. Each starts again with its node. */
+import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import { makeSockets, type Serve } from "../../../gateway/internal/rpc/sockets.js"
+import type { Rules } from "../../../gateway/internal/server/Access.js"
+import type { Limits } from "../../../gateway/internal/server/limits.js"
+import { makeServer } from "../../../gateway/internal/server/Server.js"
+import type { Process } from "../../../lab/testing/internal/Process.js"
+import type { Cluster } from "../Cluster.js"
+import type { Stage } from "../Setting.js"
+import type { Boards } from "./Boards.js"
+import { Post, type Release } from "./declarations.js"
+import { Wire } from "./Wire.js"
+
+export class Gateways {
+  /** One is a host, and so has the new release. */
+  readonly names: ReadonlyArray<string>
+  private readonly listening = new Map<Process | undefined, Serve>()
+  private readonly risk: number
+  private wires = 0
+
+  constructor(private readonly stage: Stage, private readonly cluster: Cluster, private readonly boards: Boards) {
+    const { draws, setting: { callers, hosts } } = stage
+    this.names = [...new Set([draws.pick(hosts), callers[0] ?? draws.pick(hosts)])]
+    this.risk = draws.pick([0.005, 0.02, 0.04])
+  }
+
+  run(name: string, { exposed }: Release): Effect.Effect<never> {
+    const { cluster, listening, stage: { setting: { tempo } } } = this
+    const listen = Effect.gen(this, function*() {
+      const process = cluster.machine(name).process! // it runs this
+      const server = yield* makeServer([exposed], { ...this.rulesOf(process), limits: this.drawLimits() })
+      listening.set(process, yield* makeSockets(server))
+      return yield* Effect.never
+    })
+    return Effect.forever(Effect.zipRight(cluster.at(name, Effect.scoped(listen)), Effect.sleep(tempo)))
+  }
+
+  /** Returns the page's end of a new socket. The other end may outlive it. */
+  dial(page: string, name: string, scope: Scope) {
+    return Effect.suspend(() => {
+      const { process } = this.cluster.machine(name)
+      const wire = new Wire(this.stage, `socket ${++this.wires} of ${page} to ${name}`, process, this.risk)
+      const accept = Effect.flatMap(wire.ofGateway, (socket) => {
+        const serve = process?.state === "ended" ? undefined : this.listening.get(process)
+        return serve?.(socket, {} as HttpServerRequest) ?? Effect.void // the rules read only the token
+      })
+      const served = Effect.map(this.cluster.at(name, accept), () => wire.end())
+      return Effect.zipRight(Effect.forkIn(Effect.interruptible(served), scope), wire.ofPage)
+    })
+  }
+
+  /** A token names its user, and the virtual time of its end. */
+  private rulesOf({ clock }: Process): Rules {
+    const { boards, stage: { allows, draws, isHealed, now, setting: { tempo } } } = this
+    const perhapsLate = (verdict: unknown) =>
+      allows("slow access") && !isHealed() && draws.chance(0.1)
+        ? Effect.as(Effect.sleep(draws.size(10, 4 * tempo)), verdict)
+        : verdict
+    return {
+      authenticate: ({ token = "" }) => {
+        const [id, end] = token.split(" ")
+        return perhapsLate({ id, expiresAt: clock.timeOfDay + Number(end) - now() })
+      },
+      authorize: ({ message }) =>
+        perhapsLate(!(message instanceof Post) || boards.calls[message.call]!.kind !== "forbidden")
+    }
+  }
+
+  /** The streams of all pages just fit. */
+  private drawLimits(): Limits {
+    const { allows, draws, setting: { tempo }, used } = this.stage
+    if (!allows("small gateways")) return {}
+    used("small gateways")
+    return {
+      maxRequestsPerSecond: draws.size(3, 30),
+      maxCalls: draws.size(1, 4),
+      maxTotalCalls: draws.size(2, 8),
+      maxSockets: draws.between(2, 3),
+      maxTotalSubscriptions: draws.between(4, 6),
+      maxUnauthenticated: draws.between(1, 2),
+      maxBufferedBytes: draws.size(1, 1_000),
+      accessTimeout: 2 * tempo,
+      recheckAfter: draws.size(4 * tempo, 20 * tempo)
+    }
+  }
+}

@@ -1,0 +1,89 @@
+/** A simulated WebSocket between a page and a gateway. It keeps the order of its frames, as TCP does. */
+import * as Socket from "@effect/platform/Socket"
+import * as Effect from "effect/Effect"
+import type { Process } from "../../../lab/testing/internal/Process.js"
+import type { Stage } from "../Setting.js"
+
+export const faults = ["cut socket", "half-open socket", "lost answers", "stalled socket"] as const
+
+/** What Effect uses of a WebSocket. */
+class End extends EventTarget {
+  /** Whether all that is sent to it is lost. */
+  isDeaf = false
+  /** When the last frame that is on its way arrives. */
+  dueAt = 0
+  readonly arriving: Array<Event> = []
+
+  constructor(public readyState: number, readonly send: (data: string) => void, readonly close: () => void) {
+    super()
+  }
+
+  receive(event: Event): void {
+    if (this.readyState === 3) return
+    this.readyState = event.type === "close" ? 3 : 1
+    this.dispatchEvent(event)
+  }
+
+  socket(onOpen?: () => void): Effect.Effect<Socket.Socket> {
+    const open = Effect.sync(() => (onOpen?.(), this as unknown as WebSocket))
+    return Socket.fromWebSocket(Effect.acquireRelease(open, () => Effect.sync(this.close)))
+  }
+}
+
+export class Wire {
+  private readonly page: End = this.endOf(0, () => this.gateway)
+  private readonly gateway: End = this.endOf(1, () => this.page)
+  readonly ofPage = this.page.socket()
+  readonly ofGateway = this.gateway.socket(() => this.carry(this.page, "open"))
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly name: string,
+    private readonly process: Process | undefined,
+    /** The probability that a frame meets a fault. */
+    private readonly risk: number
+  ) {}
+
+  /** The gateway has left. A machine that dies may say nothing. */
+  end(): void {
+    const { draws, isHealed } = this.stage
+    if (isHealed() || draws.chance(0.8)) this.gateway.close()
+  }
+
+  private endOf(readyState: number, peer: () => End): End {
+    return new End(readyState, (data) => this.send(peer(), data), () => this.carry(peer(), "close", { code: 1006 }))
+  }
+
+  private send(to: End, data: string): void {
+    const { draws, isHealed, tell } = this.stage
+    tell(`${this.name} ${to === this.page ? "<" : ">"} ${data}`)
+    if (!isHealed() && draws.chance(data.includes("Answer") ? 4 * this.risk : this.risk)) this.strike(to)
+    this.carry(to, "message", { data })
+  }
+
+  private strike(to: End): void {
+    const { gateway, page, stage: { after, count, draws, now, setting: { tempo }, tell } } = this
+    const fault = draws.pick([...faults, "cut socket", "cut socket"])
+    count(fault)
+    tell(`${this.name}: ${fault}`)
+    if (fault === "stalled socket") return void (to.dueAt = Math.max(to.dueAt, now() + draws.size(tempo, 8 * tempo)))
+    if (fault === "cut socket") return [page, gateway].forEach((end) => end.close())
+    page.isDeaf = true
+    if (fault === "lost answers") return
+    gateway.isDeaf = true
+    // a proxy gives up, and only the gateway learns of it
+    after(draws.size(tempo, 60 * tempo), () => {
+      gateway.isDeaf = false
+      page.close()
+    })
+  }
+
+  private carry(to: End, type: string, fields?: object): void {
+    const { after, draws, now } = this.stage
+    if (to.isDeaf || to.readyState === 3) return
+    const receive = () => to.receive(to.arriving.shift()!)
+    to.arriving.push(Object.assign(new Event(type), fields))
+    to.dueAt = Math.max(to.dueAt, now() + draws.size(1, 40))
+    after(to.dueAt - now(), () => to === this.page ? receive() : this.process?.enter(receive))
+  }
+}
