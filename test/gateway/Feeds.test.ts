@@ -149,7 +149,7 @@ story("a gateway refuses too many actors, and ends its readers when it stops", f
   for (const { fiber } of [idle, reading]) expect((yield* Fiber.join(fiber)).detail).toBe("the gateway has stopped")
 })
 
-story("a view that writes is a crash, and a declared failure is none", function*({ host }) {
+story("a view that writes is a crash, and a declared failure is not", function*({ host }) {
   const scripts = {
     publish: (self) => void self.publish("event"),
     remove: (self) => self.delete(),
