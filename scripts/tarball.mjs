@@ -280,6 +280,10 @@ try {
     if (printed !== manifest.version) failures.push(`${name} --version prints ${printed}, not ${manifest.version}`)
   }
 
+  const shop = ["demo", "shop", "--json", "--customers", "30"]
+  const sale = run(process.execPath, [join(installed, manifest.bin.synod), ...shop], temporary)
+  if (sale.status !== 0) failures.push(`the shop does not run from the package:\n${sale.text}`)
+
   // an application has esbuild only if it has installed it
   rmSync(join(temporary, "node_modules", "esbuild"))
   copyFileSync(join(installed, "examples", "models", "queue.ts"), join(temporary, "queue.ts"))

@@ -1,18 +1,12 @@
 /** `synod demo bank` runs a bank of durable actors on three processes, through a kill and a pause, and audits it. */
-import * as NodeContext from "@effect/platform-node/NodeContext"
-import * as FileSystem from "@effect/platform/FileSystem"
 import * as Effect from "effect/Effect"
-import { randomBytes } from "node:crypto"
-import path from "node:path"
-import * as Durations from "../time/Durations.js"
-import { BadInput, CheckFailed } from "./Errors.js"
+import { CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { integer } from "./internal/arguments/options.js"
 import { play } from "./internal/demo/bank.js"
-import { freePorts } from "./internal/process/ports.js"
-import { stopSignal } from "./internal/process/signals.js"
-import { printJson, printLine, status } from "./Output.js"
+import { inTime, perform, prepare } from "./internal/demo/stage.js"
+import { printJson, printLine } from "./Output.js"
 
 const options = {
   bank: Options.argument("bank").pipe(Options.withDescription("the word bank")),
@@ -30,38 +24,11 @@ const options = {
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
-const ids = ["a", "b", "c"]
-const deadline = "5 minutes"
-
-const inTime = Effect.timeoutFail({
-  duration: deadline,
-  onTimeout: () => new CheckFailed({ message: `the demo did not end within ${deadline}` })
-})
-
-const prepare = (accounts: number, seed: number, json: boolean) =>
-  Effect.gen(function*() {
-    const files = yield* FileSystem.FileSystem
-    const elapsed = yield* Durations.makeStopwatch
-    const bar = status()
-    const tell = (line: string) =>
-      (json ? bar.show : printLine)(`${(elapsed() / 1000).toFixed(2).padStart(6)} s  ${line}`)
-    yield* Effect.addFinalizer(() => Effect.sync(bar.done))
-    const folder = yield* Effect.mapError(
-      files.makeTempDirectoryScoped({ prefix: "synod-bank-" }),
-      (error) => new BadInput({ message: `a temporary folder: ${error.message}` })
-    )
-    const ports = yield* freePorts(ids.length)
-    const peers = Object.fromEntries(ids.map((id, i) => [id, { host: "127.0.0.1", port: ports[i]! }]))
-    const secret = randomBytes(16).toString("hex")
-    const setups = ids.map((node) => ({ node, peers, secret, directory: path.join(folder, node) }))
-    return { story: { setups, accounts, seed, tell }, bar, elapsed }
-  })
-
 const serve = (accounts: number, seed: number, json: boolean) =>
   Effect.gen(function*() {
     const { open, troubles } = yield* Effect.promise(() => import("./internal/demo/inspectedBank.js"))
-    const { bar, story } = yield* prepare(accounts, seed, json)
-    const { token, url } = yield* inTime(open(story))
+    const { bar, setups, tell } = yield* prepare("bank", json)
+    const { token, url } = yield* inTime(open({ setups, accounts, seed, tell }))
     const inspector = `${url}/#token=${token}`
     bar.done()
     if (json) printJson({ inspector, url, token })
@@ -75,8 +42,8 @@ const serve = (accounts: number, seed: number, json: boolean) =>
 
 const audit = (accounts: number, seed: number, json: boolean) =>
   Effect.gen(function*() {
-    const { bar, elapsed, story } = yield* prepare(accounts, seed, json)
-    const report = yield* Effect.scoped(play(story))
+    const { bar, elapsed, setups, tell } = yield* prepare("bank", json)
+    const report = yield* Effect.scoped(play({ setups, accounts, seed, tell }))
     const { deposited, repeatedOrders, total, transfers, wrongAccounts } = report
     bar.done()
     if (json) printJson({ ...report, elapsedMillis: Math.round(elapsed()) })
@@ -98,11 +65,5 @@ export const demoBank = Command.make(
   "Run a bank of durable actors on three processes, kill one, pause another, and audit each account",
   options,
   ({ accounts, inspect, json, seed }) =>
-    Effect.scoped(inspect ? serve(accounts ?? 500, seed, json) : inTime(audit(accounts ?? 10_000, seed, json))).pipe(
-      Effect.raceFirst(Effect.flatMap(
-        stopSignal,
-        (signal) => inspect ? Effect.void : new CheckFailed({ message: `${signal}: the demo was interrupted` })
-      )),
-      Effect.provide(NodeContext.layer)
-    )
+    perform(inspect ? serve(accounts ?? 500, seed, json) : inTime(audit(accounts ?? 10_000, seed, json)), inspect)
 )

@@ -49,10 +49,11 @@ const profileIn = (words: ReadonlyArray<string>) =>
 
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
 const commands = {
-  demo: async (words: ReadonlyArray<string>): Promise<Loaded> =>
-    words.some((word, at) => word === "bank" && words[at - 1] !== "--history")
-      ? { command: (await import("../DemoBank.js")).demoBank }
-      : { command: (await import("../Demo.js")).demo },
+  demo: async (words: ReadonlyArray<string>): Promise<Loaded> => {
+    const has = (name: string) => words.some((word, at) => word === name && words[at - 1] !== "--history")
+    if (has("bank")) return { command: (await import("../DemoBank.js")).demoBank }
+    return { command: has("shop") ? (await import("../DemoShop.js")).demoShop : (await import("../Demo.js")).demo }
+  },
   actors: (words: ReadonlyArray<string>) =>
     import("../Actors.js").then(({ actorsOf, chooser }): Loaded => ({ command: actorsOf(words), chooser })),
   node: () => import("../Node.js").then(({ node }): Loaded => ({ command: node })),
@@ -94,8 +95,9 @@ const commands = {
 type Name = keyof typeof commands
 
 /** What each command does, in the order of the help. */
-const summaries: { readonly [name in Name | "demo bank"]: string } = {
+const summaries: { readonly [name in Name | "demo bank" | "demo shop"]: string } = {
   "demo bank": "run a bank of durable actors through a crash, and audit it",
+  "demo shop": "serve a ticket shop with a live seat map on three processes",
   actors: "inspect, repair and back up the durable actors of an application",
   demo: "run a key-value store through a crash and a partition, and check the history",
   node: "run one member of a replicated key-value store",

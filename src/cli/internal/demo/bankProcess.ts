@@ -3,11 +3,11 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
-import { fork } from "node:child_process"
 import process from "node:process"
 import type { Address } from "../../../network/Network.js"
 import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
+import { startChild } from "./child.js"
 
 export interface Setup {
   readonly node: string
@@ -46,45 +46,39 @@ export interface BankProcess {
 
 /** Starts a process, which is killed when the Scope closes. */
 export const start = (setup: Setup): Effect.Effect<BankProcess, never, Scope.Scope> =>
-  Effect.acquireRelease(
-    Effect.map(Deferred.make<void, CheckFailed>(), (ready): BankProcess => {
-      const env = { ...process.env, SYNOD_DEMO: JSON.stringify(setup) }
-      const child = fork(new URL("bankNode.js", import.meta.url), { env, stdio: ["ignore", "ignore", "pipe", "ipc"] })
-      const waiting = new Map<number, (answer: number | null) => void>()
-      const ended = Effect.unsafeMakeLatch()
-      let errors = ""
-      let count = 0
-      child.stderr?.on("data", (text) => errors += String(text))
-      child.on("message", ([number, answer]: Receipt) => {
-        if (number === 0) Deferred.unsafeDone(ready, Exit.void)
-        waiting.get(number)?.(answer)
-        waiting.delete(number)
-      })
-      child.on("error", (error) => errors += error.message)
-      child.on("close", () => {
-        const message = `the process of ${setup.node} did not start: ${errors}`
-        Deferred.unsafeDone(ready, Exit.fail(new CheckFailed({ message })))
-        for (const answer of waiting.values()) answer(null)
-        ended.unsafeOpen()
-      })
-      return {
-        pid: child.pid,
-        execute: (order) =>
-          Effect.async((resume) => {
-            if (!child.connected) return resume(Effect.succeed(null))
-            waiting.set(++count, (answer) => resume(Effect.succeed(answer)))
-            child.send([count, order], (error) => error !== null && resume(Effect.succeed(null)))
-          }),
-        ready: Deferred.await(ready),
-        pause: (millis) =>
-          Effect.gen(function*() {
-            if (pausedBy === "SIGSTOP") child.kill("SIGSTOP")
-            else child.send({ blockMillis: millis } satisfies Instruction)
-            yield* Durations.sleep(millis)
-            if (pausedBy === "SIGSTOP") child.kill("SIGCONT")
-          }),
-        kill: Effect.zipRight(Effect.sync(() => child.kill("SIGKILL")), ended.await)
-      }
-    }),
-    ({ kill }) => kill
-  )
+  Effect.gen(function*() {
+    const ready = yield* Deferred.make<void, CheckFailed>()
+    const env = { ...process.env, SYNOD_DEMO: JSON.stringify(setup) }
+    const { child, ended, kill } = yield* startChild(new URL("bankNode.js", import.meta.url), { env })
+    const waiting = new Map<number, (answer: number | null) => void>()
+    let count = 0
+    child.on("message", ([number, answer]: Receipt) => {
+      if (number === 0) Deferred.unsafeDone(ready, Exit.void)
+      waiting.get(number)?.(answer)
+      waiting.delete(number)
+    })
+    const failure = (output: string) =>
+      new CheckFailed({ message: `the process of ${setup.node} did not start: ${output}` })
+    child.on("close", () => {
+      Deferred.unsafeDone(ready, Effect.flatMap(ended, failure))
+      for (const answer of waiting.values()) answer(null)
+    })
+    return {
+      pid: child.pid,
+      execute: (order) =>
+        Effect.async((resume) => {
+          if (!child.connected) return resume(Effect.succeed(null))
+          waiting.set(++count, (answer) => resume(Effect.succeed(answer)))
+          child.send([count, order], (error) => error !== null && resume(Effect.succeed(null)))
+        }),
+      ready: Deferred.await(ready),
+      pause: (millis) =>
+        Effect.gen(function*() {
+          if (pausedBy === "SIGSTOP") child.kill("SIGSTOP")
+          else child.send({ blockMillis: millis } satisfies Instruction)
+          yield* Durations.sleep(millis)
+          if (pausedBy === "SIGSTOP") child.kill("SIGCONT")
+        }),
+      kill
+    }
+  })

@@ -99,12 +99,16 @@ export const run = async (code: string): Promise<Exports> => {
   }
 }
 
-const compile = async (file: string): Promise<string> => {
+/** The native build is faster, but has an install script, so it is not a dependency. */
+export const loadEsbuild = async () => {
+  const native = await import("esbuild").catch(() => undefined)
+  return { esbuild: native ?? await import("esbuild-wasm"), isNative: native !== undefined }
+}
+
+export const compile = async (file: string, mayJoinSynod = true): Promise<string> => {
   const isFile = (await stat(file)).isFile()
   if (!isFile) throw new Error("is a folder; name a file, such as ./queue.ts")
-  // the native build is faster, but has an install script, so it is not a dependency
-  const native = await import("esbuild").catch(() => undefined)
-  const esbuild = native ?? await import("esbuild-wasm")
+  const { esbuild, isNative } = await loadEsbuild()
   const { outputFiles } = await esbuild.build({
     entryPoints: [resolve(file)],
     bundle: true,
@@ -120,7 +124,7 @@ const compile = async (file: string): Promise<string> => {
     sourceRoot: pathToFileURL("/").href,
     outfile: "/model.js",
     logLevel: "silent",
-    plugins: [packages(native !== undefined)]
+    plugins: [packages(mayJoinSynod && isNative)]
   })
   return outputFiles[0]!.text
 }
