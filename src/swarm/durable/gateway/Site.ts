@@ -33,6 +33,8 @@ export const rareEvents = [
 /** The keys of the rows of boards. */
 export const boardRows = /\bBoard\//
 
+const sleepLaw = "watchers keep no actor awake"
+
 const kinds = ["plain", "plain", "plain", "plain", "pinned", "quiet", "slow", "failure", "crash", "forbidden"] as const
 
 export class Site {
@@ -109,7 +111,7 @@ export class Site {
     }))
   }
 
-  /** Returns the result, or why there is none. */
+  /** Returns the result, or the text of the error. */
   private atHost<A>(effect: Effect.Effect<A, Failure, DurableActors>): Effect.Effect<A | string> {
     const { cluster, stage: { draws, setting: { hosts } } } = this
     const attempt = Effect.catchAll(effect, ({ message }) => Effect.succeed(message))
@@ -152,8 +154,9 @@ export class Site {
       )
     }
     yield* this.compare(readers)
-    if (setting.options.sleepAfter !== undefined) yield* eventually("watchers keep no actor awake", this.unrest(id))
-    yield* together(pages.map((page) => eventually("a page is answered", page.post(id, "plain"))))
+    if (setting.options.sleepAfter !== undefined) yield* eventually(sleepLaw, this.unrest(id))
+    const kind = draws.pick(["plain", "quiet"])
+    yield* together(pages.map((page) => eventually("a page is answered", page.post(id, kind))))
     yield* this.compare(readers, (board, log) => [...boards.judge(board, log)].forEach((one) => violation(...one)))
     if (draws.chance(0.3)) {
       this.isCleared = true
@@ -181,14 +184,22 @@ export class Site {
     }))
   }
 
-  /** A board must sleep through a whole poll of its gateways. */
+  /** A board must fall asleep in time, and sleep through a whole poll. A late call or a new owner may wake it. */
   private unrest(id: string): Effect.Effect<string | undefined> {
+    const { boards, stage: { count, setting: { options: { sleepAfter = 0 } }, violation } } = this
+    let delays = 0
     return this.atHost(Effect.gen(this, function*() {
-      const { stirs } = this.boards
+      yield* DurableActor.ask(yield* this.refTo(id), new Whole())
+      const { stirs } = boards
+      yield* Effect.sleep(2 * sleepAfter + 1_500)
       const { activity } = yield* (yield* operator).describe({ type: "Board", id })
-      if (activity?.status !== "asleep") return `board ${id} is ${activity?.status}`
-      yield* Effect.sleep(1.3 * pollMillis)
-      return this.boards.stirs > stirs ? "a board has woken" : void this.stage.count("a watched actor sleeps")
+      if (activity?.status !== "asleep") {
+        const detail = `board ${id} is ${activity?.status}`
+        if (activity !== null && boards.stirs === stirs && ++delays > 1) violation(sleepLaw, detail)
+        return detail
+      }
+      yield* Effect.sleep(pollMillis)
+      return boards.stirs > stirs ? "a board has woken" : void count("a watched actor sleeps")
     }))
   }
 }
