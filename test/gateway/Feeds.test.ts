@@ -33,8 +33,8 @@ const streamOf = (feeds, source, readerOf) =>
 
 const eventsOf = (feeds, source, after?) => streamOf(feeds, source, (feed) => eventReader(feed, after))
 
-const viewsOf = (feeds, source, watched, after?) =>
-  streamOf(feeds, source, (feed) => (watched.isIncremental ? incrementalReader : viewReader)(feed, watched, after))
+const viewsOf = (feeds, source, watched) =>
+  streamOf(feeds, source, (feed) => (watched.isIncremental ? incrementalReader : viewReader)(feed, watched))
 
 const begin = function*(stage, { limits = {}, name = "a", type = {} } = {}) {
   const counts = { reads: 0, encodings: 0 }
@@ -46,8 +46,8 @@ const begin = function*(stage, { limits = {}, name = "a", type = {} } = {}) {
   const source = { type: Counter, id: "x", encodeEvent: (event) => (counts.encodings++, String(event)) }
   const add = (times, isSilent = false) =>
     gateway.run(Effect.replicateEffect(ask(Counter, "x", new Add({ isSilent })), times))
-  const watch = (isIncremental, after?) =>
-    viewsOf(feeds, source, { request: new Total(), key: "", encode: String, isIncremental }, after)
+  const watch = (isIncremental) =>
+    viewsOf(feeds, source, { request: new Total(), key: "", encode: String, isIncremental })
   return { a, add, close: Scope.close(scope, Exit.void), Counter, counts, feeds, gateway, source, watch }
 }
 
@@ -119,14 +119,14 @@ story("watchers share the reads of a view, and get no equal one twice", function
 
 story("a watcher gets a fresh view if it is too far behind, or if its actor is purged", function*(stage) {
   const { Counter, add, gateway, watch } = yield* begin(stage, { type: { keptEvents: 3 } })
-  yield* add(10)
-  const [near, far] = [yield* follow(watch(true, 8)), yield* follow(watch(true, 2))]
+  const [near, far] = [yield* follow(watch(true)), yield* follow(watch(true), 8_000)]
+  yield* Effect.zipRight(Effect.replicateEffect(Effect.delay(add(1), 50), 10), Effect.sleep(16_000))
   yield* Effect.all([
     add(1),
     gateway.run(Effect.flatMap(DurableActor.ref(Counter, "x"), DurableActors.purge)),
-    Effect.sleep(3_000)
+    Effect.sleep(10_000)
   ])
-  expect([near.seen, far.seen]).toEqual([[9, 10, 11, "view 0"], ["view 10", 11, "view 0"]])
+  expect([near.seen, far.seen]).toEqual([["view 0", ...upTo(11), "view 0"], ["view 0", "view 10", 11, "view 0"]])
 })
 
 story("a watcher gets no event that follows a change without events", function*(stage) {
@@ -192,4 +192,34 @@ story("a purged actor wakes anew, also if it has a subscriber", function*({ host
   const ref = yield* a.run(DurableActor.ref(Shop, "x"))
   yield* Effect.zipRight(Effect.fork(Stream.runDrain(DurableActor.events(ref))), Effect.sleep(100))
   expect(yield* a.run(Effect.zipRight(DurableActors.purge(ref), notes(Shop, "x")))).toEqual(["awake"])
+})
+
+story("changes without events reach a watcher that applies events, as few whole views", function*(stage) {
+  const { add, watch } = yield* begin(stage)
+  const { seen } = yield* follow(watch(true))
+  yield* Effect.zipRight(Effect.replicateEffect(Effect.delay(add(1, true), 1_000), 10), Effect.sleep(90_000))
+  expect(seen).toEqual(["view 0", "view 1", "view 10"])
+})
+
+story("many slow views delay a writer only by a few of them", function*({ host }) {
+  let reads = 0
+  const Shop = puppet("Shop", { look: () => (reads++, Effect.sleep(10)) })
+  const a = yield* host("a", [Shop])
+  const feeds = yield* a.run(Scope.extend(makeFeeds({}), yield* Scope.make()))
+  yield* together(
+    range(50),
+    (n) =>
+      Effect.forkDaemon(
+        Effect.ignore(
+          Stream.runDrain(
+            viewsOf(feeds, { type: Shop, id: "x" }, { request: request(`look ${n}`), key: `${n}`, encode: String })
+          )
+        )
+      )
+  )
+  yield* Effect.sleep(1_000)
+  expect(reads).toBe(50)
+  yield* a.run(Effect.replicateEffect(Effect.delay(call(Shop, "x", "note written"), 5), 5))
+  expect(reads).toBeLessThan(80)
+  feeds.close()
 })

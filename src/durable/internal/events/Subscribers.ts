@@ -15,6 +15,8 @@ import type { Page } from "../stores/types.js"
 import { numberAt, placeOf } from "./numbers.js"
 
 export const pollMillis = 5_000
+/** Changes without events begin a new generation at most this often, because all watchers then need whole views. */
+const renewalMillis = 30_000
 const eventsAtOnce = 256
 const maxRecentBytes = 262_144
 
@@ -46,6 +48,8 @@ export class Subscribers {
   private usedAt = 0
   /** The last answer from memory. Subscribers that keep up all get the same. */
   private cached: { readonly after: number; readonly answer: Answer } | undefined = undefined
+  private hasSilentChange = false
+  private renewedAt = -Infinity
   private kept: Kept
   private revision: records.Revision
 
@@ -142,10 +146,15 @@ export class Subscribers {
     this.send(polls, values.length === 0 ? () => records.outcome.encode(this.lost()) : this.answerOf(after, values))
   }
 
-  /** Takes a step that has been submitted, and has changed the actor. `isReplaced` says that no event tells how. */
-  notify(row: Kept, values: ReadonlyArray<records.Value>, isReplaced: boolean): void {
+  /** Takes a step that has been submitted, and has changed the actor. */
+  notify(row: Kept, values: ReadonlyArray<records.Value>, kind: "step" | "wake" | "replacement"): void {
+    const isReplaced = kind === "replacement"
     const { epoch, kept: { lastEvent: before }, recent, revision: { changes, generation }, waiting } = this
     this.kept = keptOf(row)
+    // the views after a renewal wake the actor, which must not cause the next one
+    this.hasSilentChange = !isReplaced &&
+      (this.hasSilentChange ||
+        (values.length === 0 && (kind === "step" || epoch.env.tasks.now() - this.renewedAt > renewalMillis)))
     this.cached = undefined
     this.revision = { generation: isReplaced ? epoch.unique() : generation, changes: changes + 1 }
     for (const value of values) {
@@ -167,6 +176,10 @@ export class Subscribers {
 
   /** Ends the polls that have waited long enough. A watcher learns nothing new from that, so it needs no commit. */
   expire(now: number): void {
+    if (this.hasSilentChange && now - this.renewedAt >= renewalMillis) {
+      this.renewedAt = now
+      this.notify(this.kept, [], "replacement")
+    }
     const { epoch, kept: { lastEvent }, revision } = this
     for (const polls of [this.waiting.Poll, this.waiting.Watch]) {
       const count = polls.findIndex(({ until }) => until > now)

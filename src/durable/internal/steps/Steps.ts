@@ -375,7 +375,11 @@ export class Steps implements Subject {
     if (scheduledAt > -Infinity && scheduledAt > time.now() + skewMillis) this.services.pullBackReminders()
     if (draft.row !== draft.before || draft.ownChanges?.hasWrites === true) {
       const isReplaced = draft.isDeleted || (item._tag === "Task" && item.state !== undefined)
-      this.services.subscribers.get(key)?.notify(draft.row, events, isReplaced)
+      this.services.subscribers.get(key)?.notify(
+        draft.row,
+        events,
+        isReplaced ? "replacement" : item._tag === "Wake" ? "wake" : "step"
+      )
     }
     return succeeded
   }

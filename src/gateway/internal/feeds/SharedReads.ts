@@ -1,53 +1,78 @@
 /**
  * Lets readers share equal reads. Each gets the result of one that has begun after it came, so it never goes back in time.
- * Equal reads run one after the other, with a pause between them.
+ * Equal reads run one after the other, with a pause between them. Only a few reads run at once, so the actor has time for others.
  */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../time/Durations.js"
 
 const pauseMillis = 25
+const maxRunning = 4
 
 export type Fork = (effect: Effect.Effect<void>) => void
 
-type Readers<A, E> = Set<(result: Effect.Effect<A, E>) => void>
+interface Read<A, E> {
+  readonly effect: Effect.Effect<A, E>
+  readonly readers: Set<(result: Effect.Effect<A, E>) => void>
+}
 
 export class SharedReads<A, E> {
-  /** For each key whose reads run, those who wait for the next one. */
-  private readonly waiting = new Map<string, Readers<A, E>>()
-  private readonly served = new Set<Readers<A, E>>()
+  /** The oldest comes first. */
+  private readonly waiting = new Map<string, Read<A, E>>()
+  private readonly running = new Set<Read<A, E>>()
+  /** The keys that run or pause. */
+  private readonly busy = new Set<string>()
+  private isDue = false
   private failure: Effect.Effect<never, E> | undefined = undefined
 
   constructor(private readonly fork: Fork) {}
 
-  get(key: string, read: Effect.Effect<A, E>): Effect.Effect<A, E> {
+  get(key: string, effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.async((resume) => {
       if (this.failure !== undefined) return resume(this.failure)
-      const known = this.waiting.get(key)
-      const readers = (known ?? new Set()).add(resume)
-      this.waiting.set(key, readers)
-      if (known === undefined) this.fork(Effect.zipRight(Effect.yieldNow(), this.serve(key, read)))
-      return Effect.sync(() => void readers.delete(resume))
+      const read = this.waiting.get(key) ?? { effect, readers: new Set() }
+      read.readers.add(resume)
+      this.waiting.set(key, read)
+      this.schedule()
+      return Effect.sync(() => {
+        read.readers.delete(resume)
+        if (read.readers.size === 0 && this.waiting.get(key) === read) this.waiting.delete(key)
+      })
     })
   }
 
   /** Fails all present and later readers. */
   end(error: E): void {
+    const reads = [...this.running, ...this.waiting.values()]
     this.failure = Effect.fail(error)
-    for (const readers of [...this.served, ...this.waiting.values()]) for (const resume of readers) resume(this.failure)
+    this.waiting.clear()
+    for (const { readers } of reads) for (const resume of readers) resume(this.failure)
   }
 
-  private serve(key: string, read: Effect.Effect<A, E>): Effect.Effect<void> {
-    return Effect.suspend(() => {
-      const readers = this.waiting.get(key)!
-      this.waiting.delete(key)
-      if (readers.size === 0) return Effect.void
-      this.waiting.set(key, new Set())
-      this.served.add(readers)
-      return Effect.flatMap(Effect.exit(read), (exit) => {
-        this.served.delete(readers)
-        for (const resume of readers) resume(exit)
-        return Effect.zipRight(Durations.sleep(pauseMillis), this.serve(key, read))
-      })
-    })
+  /** It yields first, so that the readers of one change share a read. */
+  private schedule(): void {
+    if (this.isDue || this.waiting.size === 0) return
+    this.isDue = true
+    this.fork(Effect.map(Effect.yieldNow(), () => {
+      this.isDue = false
+      for (const [key, read] of this.waiting) {
+        if (this.running.size >= maxRunning) break
+        if (!this.busy.has(key)) this.start(key, read)
+      }
+    }))
+  }
+
+  private start(key: string, read: Read<A, E>): void {
+    this.waiting.delete(key)
+    this.running.add(read)
+    this.busy.add(key)
+    this.fork(Effect.gen(this, function*() {
+      const exit = yield* Effect.exit(read.effect)
+      this.running.delete(read)
+      for (const resume of read.readers) resume(exit)
+      this.schedule()
+      yield* Durations.sleep(pauseMillis)
+      this.busy.delete(key)
+      this.schedule()
+    }))
   }
 }

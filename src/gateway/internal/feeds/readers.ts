@@ -35,8 +35,8 @@ export const viewReader = (feed: Feed, watched: Watched): Reader<ViewError> => {
 }
 
 /** Follows a view with events. It takes a fresh one where those are lost, or do not explain a change. */
-export const incrementalReader = (feed: Feed, watched: Watched, after: number | undefined): Reader<ViewError> => {
-  let events = after === undefined ? undefined : eventReader(feed, after)
+export const incrementalReader = (feed: Feed, watched: Watched): Reader<ViewError> => {
+  let events: Reader<EventsLost | Refused> | undefined
   let generation: string | undefined
   const restart: Reader<ViewError> = () =>
     Effect.map(feed.snapshot(watched), ({ revision, view }) => {
@@ -44,7 +44,7 @@ export const incrementalReader = (feed: Feed, watched: Watched, after: number | 
       events = eventReader(feed, view.number)
       return [view]
     })
-  const isExplained = () => (generation ??= feed.revision?.generation) === feed.revision?.generation
+  const isExplained = () => generation === feed.revision?.generation
   const onSuccess = (updates: ReadonlyArray<Update>) => isExplained() ? Effect.succeed(updates) : restart()
   return () =>
     events !== undefined && isExplained() ? Effect.matchEffect(events(), { onSuccess, onFailure: restart }) : restart()

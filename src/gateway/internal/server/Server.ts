@@ -92,7 +92,7 @@ export class Gateway implements Server {
 
   readonly watch = (session: Session, request: Payload<"Watch">) =>
     this.subscribe(session, request, (exposed) => {
-      const { after, id, json, tag, type } = request
+      const { id, json, tag, type } = request
       const codecs = exposed?.messages.get(tag)
       if (exposed === undefined || codecs?.isView !== true) return notExposed("view")
       return Effect.flatMap(decode(codecs, json, this.limits.maxMessageBytes), (message) => {
@@ -101,8 +101,7 @@ export class Gateway implements Server {
         if (isIncremental) attempts.push({ type, id, action: "events", message: undefined })
         const key = JSON.stringify(tag) + codecs.message.encode(message)
         const watched = { request: message, key, encode: codecs.success.encode, isIncremental }
-        const readerOf = (feed: Feed) =>
-          isIncremental ? incrementalReader(feed, watched, after) : viewReader(feed, watched)
+        const readerOf = (feed: Feed) => isIncremental ? incrementalReader(feed, watched) : viewReader(feed, watched)
         return this.follow(session, attempts, sourceOf(exposed, id), readerOf, codecs)
       })
     })
