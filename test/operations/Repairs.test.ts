@@ -312,3 +312,52 @@ story("an operator asks with JSON, once for a key", function*({ host }) {
   expect(yield* outcomeOf(send("Work", "note"))).toBe("NotFound")
   expect(yield* a.run(notes(Shop, "x"))).toEqual(["one"])
 })
+
+story("the key of a reminder still discards it after it has fired", function*({ host, keys }) {
+  const Shop = puppet("Shop", {
+    // more than the row of an actor names
+    begin: (self) => range(18).forEach((i) => self.remind(`é/${i}`, { every: 1_000 }, message("note tick")))
+  })
+  const a = yield* host("a", [Shop])
+  yield* a.run(call(Shop, "x", "begin"))
+  const { items } = (yield* operatorAt(a).describe(x)).reminders
+  yield* Effect.sleep(2_000)
+  for (const found of [true, false]) {
+    expect(yield* Effect.forEach(items, operatorAt(a).discard)).toEqual(range(18).map(() => found))
+  }
+  expect(yield* keys("reminders")).toEqual([])
+})
+
+story("an actor of a removed type can be seen, paused and purged", function*({ host, keys }) {
+  const Shop = puppet("Shop", {
+    begin: (self) => {
+      for (const i of range(18)) self.remind(`${i}`, { every: 5_000 }, message("note tick"))
+      self.run(work("hang"))
+    },
+    hang: () => Effect.never
+  }, { indexes: { first: (all) => all[0] } })
+  const a = yield* host("a", [Shop])
+  for (const words of ["note kept", "begin"]) yield* a.run(call(Shop, "x", words))
+  yield* a.kill
+  const operator = operatorAt(yield* host("b", [puppet("Other", {})]))
+  yield* Effect.sleep(10_000)
+  expect((yield* operator.list(x)).items).toEqual([{ id: "x", state: `["kept"]` }])
+  const found = yield* operator.describe(x)
+  expect(found).toMatchObject({ state: `["kept"]`, jobs: { items: [{}] } })
+  expect(yield* operator.discard(found.reminders.items[0])).toBe(true)
+  expect(yield* outcomeOf(operator.setState({ ...x, json: "[]", revision: found.revision }))).toBe("NotFound")
+  for (const name of ["pause", "resume", "purge"]) expect(yield* operator[name](x)).toBe(true)
+  yield* Effect.sleep(5_000)
+  for (const table of ["actors", "jobs", "reminders"]) expect(yield* keys(table)).toEqual([])
+})
+
+story("a description says that a state has fields of another release", function*({ host }) {
+  const { Shop, swap } = box(Schema.Struct({ n: Schema.Int, tier: Schema.optional(Schema.String) }), { n: 0 })
+  const Earlier = box(Schema.Struct({ n: Schema.Int }), { n: 0 }).Shop
+  yield* (yield* host("first", [Earlier])).stop
+  const a = yield* host("a", [Shop])
+  yield* a.run(swap("x", { n: 1, tier: "gold" }))
+  expect((yield* operatorAt(a).describe(x)).problems).toEqual([])
+  yield* a.stop
+  expect((yield* operatorAt(yield* host("b", [Earlier])).describe(x)).problems.join()).toContain(`"tier":"gold"`)
+})

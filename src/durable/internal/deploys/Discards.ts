@@ -4,6 +4,7 @@ import * as Sessions from "../../../protocols/durable-actors/Sessions.js"
 import type { Activation } from "../hosting/Activation.js"
 import type { TaskItem } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
+import { isByName } from "../reminders/handles.js"
 import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
@@ -35,6 +36,7 @@ export class Discards {
     const task = { _tag: "Task", message: undefined, delivery } as const
     if (kind === "state") return this.offer(type, id, { ...task, edit: (draft) => draft.discardKept(key) })
     if (kind === "reminder") {
+      if (isByName(key)) return this.offer(type, id, { ...task, edit: (draft) => draft.reminders.cancel(key) })
       let name: string | undefined
       const load = () =>
         Effect.map(epoch.env.store.get([{ table: "reminders", partition: epoch.partition, key }]), ([value]) => {

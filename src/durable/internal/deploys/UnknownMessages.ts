@@ -46,7 +46,9 @@ export class UnknownMessages {
       `unknown ${type.name} ${message.tag}`,
       `no host can read a stored ${message.tag} for ${type.name}, so it waits, and so do the later sends of its ` +
         "sender to that actor. Deploy a release that knows it, discard it (DurableActors.waitingMessages lists it), " +
-        "or set deadLetterUnknownAfter"
+        (Number.isFinite(settings.deadLetterUnknownAfter)
+          ? "or wait until it is a dead letter"
+          : "or set deadLetterUnknownAfter")
     )
     return false
   }

@@ -10,6 +10,7 @@ import * as Durations from "../../../time/Durations.js"
 import { removeDeadLetter } from "../calls/inspection.js"
 import { Refused } from "../errors.js"
 import type { Node } from "../node.js"
+import { findReminder, isByName } from "../reminders/handles.js"
 import { messageIn, readable, rowsOf, storedMessages, tableOf } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { keptPrefix } from "../rows/rowKeys.js"
@@ -99,7 +100,7 @@ export const waitingMessages = ({ env }: Node): Stream.Stream<WaitingMessage, Ac
     ).pipe(Stream.mapConcat((found) => found))
   }))
 
-const isWhole = (type: ActorType, format: Format | undefined): boolean =>
+export const isWhole = (type: ActorType, format: Format | undefined): boolean =>
   format === undefined ||
   type.readerOf("state", format.manifest)?.findings("state", "", format).some((one) =>
       isUndeclared(one) || isMerge(one)
@@ -124,7 +125,7 @@ export const keptStates = (
     }))
   })
 
-const keyPattern = /^(send|job|reminder|state)\/(\d{1,9})\/([ -~]{1,1024})$/
+const keyPattern = /^(send|job|reminder|state)\/(\d{1,9})\/([ -~]{1,1024}|(?<=^reminder\/\d+\/):[\w-]+)$/
 
 export const isKeyOfDeploy = (name: string): boolean => keyPattern.test(name)
 
@@ -139,22 +140,25 @@ const discardStored = ({ caller, env }: Node, name: string): Effect.Effect<boole
     const [, word, digits, key] = keyPattern.exec(name)!
     const [kind, source] = [word as records.BodyOf<"Discard">["kind"], Number(digits)] // the pattern has these words
     if (source >= store.partitions) return false
-    const [value] = yield* store.coordinate([], []).pipe(
-      Effect.zipRight(
-        store.get([{ table: kind === "state" ? "actors" : tableOf[kind], partition: source, key: key! }])
-      ),
-      Effect.mapError(({ message }) => new Refused({ reason: "Unreachable", detail: message }))
-    )
-    const [actor] = value === undefined
-      ? []
-      : kind === "state"
-      ? readable(() => key!.startsWith(keptPrefix("")) ? records.keptRow.decode(value) : undefined)
-      : messageIn(kind, value)
+    const actor: { type: string; id: string; name?: string } | undefined = yield* Effect.gen(function*() {
+      yield* store.coordinate([], [])
+      if (kind === "reminder" && isByName(key!)) return yield* findReminder(store, source, key!)
+      const [value] = yield* store.get([{
+        table: kind === "state" ? "actors" : tableOf[kind],
+        partition: source,
+        key: key!
+      }])
+      if (value === undefined) return undefined
+      const [found] = kind === "state"
+        ? readable(() => key!.startsWith(keptPrefix("")) ? records.keptRow.decode(value) : undefined)
+        : messageIn(kind, value)
+      return found && { type: found.type, id: found.id }
+    }).pipe(Effect.mapError(({ message }) => new Refused({ reason: "Unreachable", detail: message })))
     if (actor === undefined) return false
     // the key of a send has the partition of its receiver, and its number
     const [partition, row] = kind === "send"
       ? [Number(key!.split("/")[0]), `${sessionOf(source)}/${key!.split("/")[1]}`]
-      : [source, key!]
+      : [source, actor.name ?? key!]
     const body = records.body.encode({ _tag: "Discard", kind, type: actor.type, id: actor.id, key: row })
     const deadline = tasks.now() + settings.timeout
     const attempt: Effect.Effect<records.Outcome, Refused | OutcomeUnknown> = Effect.catchIf(

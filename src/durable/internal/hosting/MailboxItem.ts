@@ -70,7 +70,7 @@ interface Editable {
   readonly rows: Array<Row>
   readonly row: records.ActorRow
   readonly changes: Changes
-  readonly reminders: { discard(key: string, name: string | undefined): void }
+  readonly reminders: { cancel(name: string): void; discard(key: string, name: string | undefined): void }
   discardKept(key: string): void
   keepAside(state: records.Value, fields: ReadonlyArray<string>): void
   erase(): void

@@ -148,9 +148,6 @@ export class Operations {
   /** During a handover there is no actor, and the caller turns to the next owner. */
   private offer(call: Call, task: (actor: Activation) => Omit<TaskItem, "_tag" | "message">): void {
     const { delivery, epoch, id, type } = call
-    if (!this.env.types.has(type)) {
-      return conflict(call, `${this.env.store.node} has no type ${type}; finish the deploy`)
-    }
     const actor = this.host.wake(epoch.partition, type, id)
     actor?.offer({ _tag: "Task", message: undefined, delivery, ...task(actor) })
   }

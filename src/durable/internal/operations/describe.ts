@@ -4,8 +4,10 @@ import type { Activity, Description } from "../../../contract/actors/data.js"
 import { isHost } from "../../../protocols/durable-actors/Imports.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
+import { isWhole } from "../deploys/operations.js"
 import { numberAt, type Offsets } from "../events/numbers.js"
 import type { Node } from "../node.js"
+import { handleOf, isByName } from "../reminders/handles.js"
 import { messageIn, readable, type Row } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { actorKey, generationPrefix, partitionOf, reminderNames, timeOfReminder, unescaped } from "../rows/rowKeys.js"
@@ -14,9 +16,9 @@ import type { ActorType } from "../schemas/ActorType.js"
 import { afterAllKeys, type Range } from "../stores/types.js"
 import { inTime } from "./overview.js"
 import * as owners from "./owners.js"
-import { allPartitions, deadLetterIn } from "./pages.js"
+import { allPartitions, deadLetterIn, storedType } from "./pages.js"
 import { type Address, pauseKeyOf } from "./Pauses.js"
-import { listLength, presentJson, revisionOf, storedJson, typeNamed } from "./values.js"
+import { listLength, presentJson, revisionOf, storedJson } from "./values.js"
 
 /**
  * Sends, jobs and dead letters are not ordered by their actors, nor the names of reminders by time. A description
@@ -104,8 +106,9 @@ const remindersOf = (env: Environment, partition: number, { collections, reminde
       value === undefined ? [] : [[partition, keys[i]!, value]]
     )
     return yield* listOf({ rows, isComplete: named.isComplete && all.length <= listLength }, (row) => {
-      const [{ name = "", repeat } = {}] = readable(() => records.reminderRow.decode(row[2]))
+      const [{ id = "", name = "", repeat, type = "" } = {}] = readable(() => records.reminderRow.decode(row[2]))
       return storedIn(env, "reminder", row, {
+        ...isByName(name) && { key: `reminder/${partition}/${handleOf(type, id, name)}` },
         name: name.slice(1),
         due: timeOfReminder(row[1]),
         repeats: repeat !== undefined
@@ -139,6 +142,9 @@ const storedOf = (env: Environment, type: ActorType, id: string, partition: numb
     ])
     const [row] = readable(() => value && records.actorRow.decode(value))
     const state = row?.state && (yield* presentJson(env, type, "state", row.state, id))
+    const whole = row?.state && state?.problem === undefined &&
+      !isWhole(type, yield* env.formats.fetch(type, row.state)) &&
+      ((yield* storedJson(env, "state", row.state)) ?? "ask a node of that release")
     const own = (table: Table, { decode }: Pick<records.Layout<Address>, "decode">) =>
       search(env, [rangeOf(table, partition)], (bytes) => {
         const other = decode(bytes)
@@ -154,6 +160,7 @@ const storedOf = (env: Environment, type: ActorType, id: string, partition: numb
         value && !row && "its row is damaged, or a later version of Synod has written it",
         row?.collections?.some(({ name, size }) => name === reminderNames && size > maxSearchedRows) &&
         `it has more than ${maxSearchedRows} reminders, so the list may lack the earliest`,
+        whole && `its state has the fields of another release, and ${store.node} shows only its own: ${whole}`,
         state?.problem && `${store.node} cannot read its state: ${state.problem}`
       ].filter((one) => typeof one === "string"),
       state: state?.json ?? null,
@@ -191,7 +198,7 @@ const withoutStore = (owner: string, activity: Activity | null, cause: string): 
 export const describe = (node: Node, { id, type: name }: Address) =>
   Effect.gen(function*() {
     const { env, env: { driver, settings, store } } = node
-    const type = yield* typeNamed(env, name)
+    const type = yield* storedType(env, name)
     const partition = partitionOf(actorKey(name, id), store.partitions)
     const { problem, report: activity } = yield* owners.read<Activity>(node, { action: "describe", type: name, id })
     const stored = yield* Effect.catchAll(

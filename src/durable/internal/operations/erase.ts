@@ -23,8 +23,6 @@ const retryMillis = 5_000
 /** Takes one step at the actor. Returns why it could not, or else whether the activation has ended. */
 const round = (host: Eraser, epoch: Epoch, { id, type }: Address): Effect.Effect<string | boolean> =>
   Effect.async((resume) => {
-    const { store, types } = epoch.env
-    if (!types.has(type) && epoch.isOpen) return resume(Effect.succeed(`${store.node} has no such type`))
     const actor = epoch.status === "serving" ? host.wake(epoch.partition, type, id) : undefined
     const onClose = () => resume(Effect.interrupt)
     if (!epoch.isOpen) return onClose()

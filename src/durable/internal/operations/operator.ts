@@ -85,7 +85,7 @@ export const operatorOf = (node: Node, by: string) => {
       return Effect.sync(() => env.tasks.run(Effect.logInfo(`durable actors: ${what}, by ${by}: ${result}`)))
     })
   const atActor = <A, E extends Error>(what: string, { id, type }: Address, effect: Effect.Effect<A, E>) =>
-    Effect.zipRight(typeNamed(env, type), logged(`${what} ${nameOf(type, id)}`, effect))
+    Effect.zipRight(pages.storedType(env, type), logged(`${what} ${nameOf(type, id)}`, effect))
   const control =
     (action: Request["action"]) => ({ id, step = "", type }: Address & { readonly step?: string | undefined }) =>
       atActor(action, { type, id }, change(node, { action, type, id, by, target: step }))

@@ -14,7 +14,7 @@ import { actorKey, generationPrefix, partitionOf, timeOf, unescaped } from "../r
 import type { Environment } from "../runtime/Environment.js"
 import { entryOf } from "../schemas/ActorType.js"
 import { afterAllKeys } from "../stores/types.js"
-import type { Address } from "./Pauses.js"
+import { type Address, pauseKeyOf } from "./Pauses.js"
 import { invalid, listLength, maxListedBytes, oneOf, ownJson, presentJson, storedJson, typeNamed } from "./values.js"
 
 export interface Paging {
@@ -65,12 +65,23 @@ const pageOf = (env: Environment, table: Table, prefix: string, paging: Paging, 
     }
   })
 
+/** Returns a type of this node, or a stand-in for one whose actors only the store has. */
+export const storedType = (env: Environment, name: string) =>
+  Effect.catchAll(typeNamed(env, name), (refusal) =>
+    Effect.gen(function*() {
+      const prefix = actorKey(name, "")
+      for (const [table, start] of [["actors", prefix], ["counters", pauseKeyOf(prefix)]] as const) {
+        if ((yield* pageOf(env, table, start, { limit: 1 })).rows.length > 0) return env.unknown.typeOf(name)
+      }
+      return yield* refusal
+    }))
+
 export const list = (
   env: Environment,
   query: Paging & { readonly type: string; readonly prefix?: string | undefined }
 ) =>
   Effect.gen(function*() {
-    const type = yield* typeNamed(env, query.type)
+    const type = yield* storedType(env, query.type)
     const { cursor, rows } = yield* pageOf(env, "actors", actorKey(type.name, query.prefix ?? ""), query)
     const items: Array<ActorPage["items"][number]> = []
     for (const [, key, value] of rows) {
@@ -141,7 +152,7 @@ export const rowOf = ({ store }: Environment, { id, type }: Address) => {
 export const rows = (env: Environment, query: Paging & Address & { readonly collection: string }) =>
   Effect.gen(function*() {
     const { collection: tag, id } = query
-    const type = yield* typeNamed(env, query.type)
+    const type = yield* storedType(env, query.type)
     const head = (yield* rowOf(env, query))?.collections?.find(({ name }) => name === tag && name !== "")
     const items: Array<RowPage["items"][number]> = []
     if (head === undefined) {

@@ -74,7 +74,7 @@ export const ownJson = (type: ActorType, kind: Kind, value: Value): string | nul
 /** Returns a state or a row as a handler would get it, or else as it is stored. */
 export const presentJson = (env: Environment, type: ActorType, kind: Kind, value: Value, id: string) =>
   Effect.flatMap(
-    converted(env, type, kind, value, id),
+    env.types.has(type.name) ? converted(env, type, kind, value, id) : Effect.succeed(`it has no type ${type.name}`),
     (own): Effect.Effect<{ json: string | null; problem?: string }, ActorStoreError> =>
       typeof own === "string"
         ? Effect.map(storedJson(env, kind, value), (json) => ({ json, problem: own }))
