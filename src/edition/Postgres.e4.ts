@@ -27,10 +27,15 @@ export const hasAddress = (_config: PgClientConfig): boolean => true
 /** The parts of a URL, by the names of libpq. */
 const partsOf = (secret: Redacted.Redacted | undefined): Partial<Record<string, string>> => {
   if (secret === undefined) return {}
-  const { hostname, password, pathname, port, protocol, searchParams, username } = new URL(Redacted.value(secret))
+  const text = Redacted.value(secret)
+  // `URL` refuses a user without a host, which is usual with a socket
+  const hasHost = URL.canParse(text)
+  const { hostname, password, pathname, port, protocol, searchParams, username } = new URL(
+    hasHost ? text : text.replace("@/", "@socket/")
+  )
   if (!/^postgres(ql)?:$/.test(protocol)) throw new Error("the URL must begin with postgres://")
   const parts = {
-    host: hostname.replace(/^\[(.*)\]$/, "$1"),
+    host: !hasHost ? "" : hostname.replace(/^\[(.*)\]$/, "$1"),
     port,
     user: username,
     password,

@@ -17,10 +17,23 @@ const query = /(?<=\?)[^#]*/
 
 const tlsParametersOf = (text: string) => [...new URLSearchParams(text)].filter(([name]) => isAboutTls(name))
 
+const hasTls = (text: string, names: RegExp): boolean => [...text.matchAll(names)].some(([, name]) => isAboutTls(name!))
+
+/** The URL of a socket may have a user without a host. */
+const isMalformed = (url: string): boolean =>
+  /^postgres(ql)?:/.test(url) && ![url, encodeURI(url)].some((text) => URL.canParse(text.replace("@/", "@socket/")))
+
 export const settingsOf = ({ ssl, url }: PgClientConfig): Settings => {
-  const text = url === undefined ? "" : query.exec(Redacted.value(url))?.[0].trim() ?? ""
-  if (text.split("?").slice(1).some((rest) => tlsParametersOf(rest.split("&")[0]!).length > 0)) {
-    throw mistake("the URL has a second ? before a setting of TLS; write & there")
+  const whole = url === undefined ? "" : Redacted.value(url)
+  const text = query.exec(whole)?.[0].trim() ?? ""
+  if (isMalformed(whole)) {
+    throw mistake("the URL is not valid; name one host, and percent-encode the user and the password, as %2F for /")
+  }
+  if (hasTls(/#.*/s.exec(whole)?.[0] ?? "", /[#?&;]([\w-]+)=/g)) {
+    throw mistake("the URL has a # before a setting of TLS; write %23 there")
+  }
+  if (hasTls(text, /\?([^=&?]+)/g) || hasTls(text, /;\s*([\w-]+)=/g)) {
+    throw mistake("the URL has a second ? or a ; before a setting of TLS; write & there")
   }
   return {
     parameters: Object.fromEntries(tlsParametersOf(text)),

@@ -31,6 +31,8 @@ const remedies = (module: string): { readonly [reason in Refusal["reason"]]?: st
 const tlsRemedy = (code: string): string =>
   code === mistakeCode ? "" : /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)
     ? "; name the authority of the server with sslrootcert=FILE in the URL, or with the option ssl.ca"
+    : code.endsWith("BAD_DECRYPT") ?
+    "; check sslpassword in the URL, or the option ssl.passphrase"
     : "; check the option ssl, sslmode in the URL, and PGSSLMODE"
 
 /** Returns undefined for an error that may pass. `module` is the public module that has `migrate`. */

@@ -10,6 +10,8 @@ import { ActorStore } from "synod/durable/ActorStore"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { vi } from "vitest"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
+import { makeLogin } from "../../src/postgres/login.js"
+import { refusalOf } from "../../src/postgres/refusal.js"
 import { tlsOf } from "../../src/postgres/tls.js"
 import { authority, loopback, member, stranger } from "../network/certificates.js"
 import { quiet } from "../services/support.js"
@@ -89,6 +91,25 @@ const table: ReadonlyArray<Row> = [
   ["sslrootcert=@ca", { ca: stranger.cert }, refused("differ")],
   ["", { ca: "" }, refused("has no certificate")]
 ]
+
+describe("the text of a URL", () => {
+  const clientOf = (url: string) => {
+    const login = makeLogin({ Client }, { url: Redacted.make(`postgres://${url}`) })
+    return new login.Client(login)
+  }
+  it("may have a user and a socket", () =>
+    expect(clientOf("app:a;tls=@/b?host=/run/pg")).toMatchObject({ user: "app", host: "/run/pg", database: "b" }))
+  it.each([
+    ["h/b?application_name=x#1&sslmode=require", "%23"],
+    ["h/b#?sslmode=require", "%23"],
+    ["h/b?application_name=x;sslmode=require", "write &"],
+    ["app:a/b@h/b", "percent-encode"],
+    ["h:1,i:2/b", "one host"]
+  ])("%s is refused with advice", (url, advice) => expect(() => clientOf(url)).toThrow(advice))
+  it("with a wrong sslpassword names that setting", () =>
+    expect(refusalOf(Object.assign(new Error("bad decrypt"), { code: "ERR_OSSL_BAD_DECRYPT" }), "")?.detail)
+      .toContain("sslpassword"))
+})
 
 it("a contradiction names both settings", () =>
   expect(tlsOf({ parameters: { sslmode: "disable" }, option: true, variables: {} }).warning)
