@@ -23,8 +23,7 @@ export const interrupt = ({ id, type }: Address, step: { id: string; description
   verb: "Interrupt",
   title: "Interrupt this step?",
   subject: step.description,
-  text: "The step counts as crashed, and the state stays as it was. A stored message runs again, or becomes a " +
-    "dead letter. To hold it, pause the actor first.",
+  text: "The step counts as crashed, and the state stays as it was. A stored message becomes a dead letter.",
   isDestructive: true,
   call: (api) => api.change("interrupt", { type, id, step: step.id }),
   done: "The step was interrupted.",

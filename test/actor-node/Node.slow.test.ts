@@ -1,9 +1,9 @@
 /** `ActorNode` and the members of its store, on simulated nodes. */
 import { describe, expect, it } from "@effect/vitest"
-import { Duration, Effect, Fiber, Layer } from "effect"
+import { Duration, Effect, Fiber, Layer, Stream } from "effect"
 import { MultiPaxos } from "synod"
 import * as NodeId from "synod/core/NodeId"
-import { ActorNode, ActorStore, DurableActor, DurableActors, Raft } from "synod/durable"
+import { ActorArchive, ActorNode, ActorStore, DurableActor, DurableActors, Raft } from "synod/durable"
 import { replicaProblemOf } from "synod/durable/internal/stores/replicas"
 import * as Nodes from "synod/lab/testing/Nodes"
 import { KeyValue, put } from "synod/services/KeyValue"
@@ -51,6 +51,22 @@ describe("a node", () => {
       expect((yield* Effect.flip(node.run(hang))).message).toContain("stepTimeout")
       expect(yield* node.run(add())).toBe(2)
       expect(yield* node.stop).toEqual({ fibers: [], timers: [] })
+    })))
+
+  it("keeps join as the last member, and never founds a cluster with it", () =>
+    simulated(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const [a, b] = [yield* cluster.start("a", nodeOf()), yield* cluster.start("b", joining("a", "b"))]
+      yield* soon(a.run(rosterIs("a b")))
+      yield* a.run(add())
+      yield* soon(a.run(ActorStore.removeMember("b")))
+      yield* b.kill
+      yield* a.restart({ layer: joining("a") })
+      expect(yield* a.run(add())).toBe(2)
+      yield* b.restart({ disk: "blank", layer: joining("b") })
+      expect((yield* Effect.flip(b.run(add()))).message).toContain("names only b")
+      yield* b.restart({ layer: joining("a", "b") })
+      expect(yield* soon(b.run(add("ann", "once")))).toBe(3)
     })))
 
   it("takes the number of partitions from the others while its data are on their way", () =>
@@ -286,6 +302,10 @@ describe("a full disk", () => {
           yield* node.setDiskFaults(full)
           yield* Effect.sleep(round * 10_000)
           expect(yield* node.run(problem)).toEqual({ detail: expect.stringContaining("disk is full"), isFinal: false })
+          for (const stale of [false, true]) {
+            const { message } = yield* Effect.flip(node.run(Stream.runDrain(ActorArchive.backupStream({ stale }))))
+            expect(message).toMatch(/disk is full.*by itself(?!.*stale)/)
+          }
           yield* node.setDiskFaults({})
           expect(yield* node.run(add())).toBe(round)
           expect(yield* node.run(problem)).toBeUndefined()

@@ -53,7 +53,6 @@ describe("the plan of a node", () => {
     [{ ...raft, SYNOD_ID: "c" }, "\"c\" is not among a, b"],
     [{ ...raft, SYNOD_PEERS: "a,b" }, "takes id=host:port"],
     [{ ...raft, SYNOD_JOIN: "no" }, "true or false"],
-    [{ ...raft, SYNOD_JOIN: "true", SYNOD_PEERS: "b=b.example:1" }, "names only b"],
     [{ ...raft, SYNOD_LISTEN: "0.0.0.0:0" }, "port 0"],
     [{ ...raft, SYNOD_MEMBER_KEY_FILE: "key.pem" }, "SYNOD_MEMBER_CA_FILE"],
     [{ SYNOD_ID: "a", SYNOD_PEERS: "a=127.0.0.1:1", SYNOD_LISTEN: "0.0.0.0:1" }, "SYNOD_SECRET is missing"],

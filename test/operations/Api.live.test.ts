@@ -261,6 +261,25 @@ describe("the API for operators", () => {
     }
   })
 
+  it("takes a repair while asks fill their places", async () => {
+    const { send } = await served()
+    const asks = Array.from({ length: 33 }, () => send("/api/ask", { ...ann, tag: "Hang", json: "{}" }))
+    expect((await Promise.race(asks)).body.message).toMatch(/too many requests/)
+    for (const name of ["pause", "interrupt"]) expect((await send(`/api/${name}`, ann)).status).toBe(200)
+  })
+
+  it("names the last error of a store that refuses", async () => {
+    let error
+    const { send } = await served(
+      { tokens },
+      (own) => ({ ...own, isExclusive: false, coordinate: (...given) => error ?? own.coordinate(...given) }),
+      { lostAfter: "1 second" }
+    )
+    error = Effect.fail(new ActorStore.ActorStoreError({ detail: "it is read-only" }))
+    await soon(async () => (await send("/api/health")).body.problems.join()).toMatch(/read-only/)
+    error = undefined
+  })
+
   it("answers probes and scrapes while reads wait for a silent store, and frees their places", async () => {
     const store = Effect.unsafeMakeLatch(true)
     const held = (call) => (...given) => Effect.zipRight(store.await, call(...given))

@@ -156,6 +156,7 @@ const reasons: { readonly [code: string]: string | undefined } = {
   SELF_SIGNED_CERT_IN_CHAIN: "its certificate is not trusted; give its authority with --ca",
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: "its certificate is not trusted; give its authority with --ca",
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: "its certificate is not trusted; give its authority with --ca",
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: "it requires a certificate of the client; give --cert and --key",
   ERR_TLS_CERT_ALTNAME_INVALID: "its certificate names other hosts"
 }
 

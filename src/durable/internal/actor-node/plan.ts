@@ -148,7 +148,6 @@ const member = (given: Given, id: string, nodes: ReadonlyArray<string>): Role | 
       `${given.name("peers")} lacks this node: ${JSON.stringify(id)} is not among ${nodes.join(", ")}`
     )
   }
-  if (joins && nodes.length === 1) given.refuse(`${given.name("peers")} names only ${id}: add the members to join`)
   return { id, store: { _tag: "Raft", data: folderOf(given), nodes, joins } }
 }
 

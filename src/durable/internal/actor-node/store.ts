@@ -124,9 +124,16 @@ const inFolder = (
         ? ofCluster(error.members.remembered)
         : error)
     const replicas = replicasOf(opened)! // a store on disk has a replica
+    const status = yield* replicas.status
+    if (joins && nodes.length === 1 && status.members.length === 0) {
+      return yield* refusal(
+        `SYNOD_PEERS names only ${id}, and the folder ${store.data} has no cluster: add the members to join. ` +
+          "A new cluster begins in an empty folder, without SYNOD_JOIN"
+      )
+    }
+    if (joins && nodes.length === 1 && !isAlone(status)) return yield* ofCluster(status.members.map(({ node }) => node))
     if (store._tag === "Raft") return yield* unlessRivalled({ ...opened, cluster }, replicas, nodes)
     // Raft accepts the first list of a node that began alone, and any list of one that has joined
-    const status = yield* replicas.status
     return isAlone(status) ? opened : yield* ofCluster(status.members.map(({ node }) => node))
   })
 

@@ -40,8 +40,8 @@ export type Handlers = {
 
 const CurrentClient = Context.GenericTag<Client>("synod/ActorAdmin/Client")
 
-/** For each right apart, so that waiting reads never keep out the change that frees them, or the metrics. */
-const maxInFlight = { nothing: Infinity, token: 16, read: 64, write: 32, admin: 8 }
+/** For each right apart, so that waiting reads and asks never keep out the change that frees them, or the metrics. */
+const maxInFlight = { nothing: Infinity, token: 16, read: 64, ask: 32, write: 32, admin: 8 }
 
 const byPath = new Map<string, Route>(Object.values(routes).map((route) => [route.path, route]))
 
@@ -65,14 +65,14 @@ export const appOf = (handlers: Handlers, tokens: Tokens): Effect.Effect<App, ne
         })
     })
     const places = { ...maxInFlight }
-    const enter = ({ needs }: Route) =>
+    const enter = (kind: keyof typeof places) =>
       Effect.acquireRelease(
         Effect.suspend(() =>
-          places[needs] > 0
-            ? Effect.succeed(places[needs]--)
+          places[kind] > 0
+            ? Effect.succeed(places[kind]--)
             : fail("Unavailable", "too many requests are in flight; nothing was executed")
         ),
-        () => Effect.sync(() => places[needs]++)
+        () => Effect.sync(() => places[kind]++)
       )
     return Effect.gen(function*() {
       const request = yield* HttpServerRequest
@@ -93,7 +93,7 @@ export const appOf = (handlers: Handlers, tokens: Tokens): Effect.Effect<App, ne
       const check = Effect.suspend(() => authorize(route, tokens.find(request.headers["authorization"])))
       const token = yield* check
       if (path.startsWith("/api/")) yield* checkQuery(route, query)
-      yield* enter(route)
+      yield* enter(route === routes.ask ? "ask" : route.needs)
       return yield* Effect.orDie(Effect.provideService(api, CurrentClient, { token, check }))
     }).pipe(
       Effect.catchAll((failure) => Effect.succeed(responseOf(failure))),

@@ -57,6 +57,7 @@ export class Reads {
   private readonly waiting = new Ring<Read>()
   /** The number of failed calls of the store so far. */
   failures = 0
+  lastFailure = { at: -Infinity, text: "" }
   private calls = 0
   private isFailing = false
   private isScheduled = false
@@ -81,6 +82,7 @@ export class Reads {
 
   report(cause: Cause.Cause<unknown>): void {
     this.failures++
+    this.lastFailure = { at: this.tasks.now(), text: textOf(cause) }
     this.tasks.warn("store", `${textOf(cause)}. The node tries again`)
   }
 

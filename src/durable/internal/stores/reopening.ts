@@ -11,7 +11,7 @@ import * as Stream from "effect/Stream"
 import * as Sides from "../../../edition/Sides.js"
 import { type HasTail, readTail } from "../../../services/internal/replica/logTail.js"
 import { isDiskFull } from "../../../services/internal/replica/status/obstacle.js"
-import type { Replica, StartError } from "../../../services/ReplicatedStateMachine.js"
+import { type Replica, type StartError, Unavailable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 
 export type Reopening<S, C, R> = Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status"> & HasTail<C>
@@ -55,20 +55,30 @@ export const reopening = <S, C, R, Needs>(
       }
     })
     yield* Effect.forkScoped(Effect.interruptible(watch))
+    const status = Effect.map(Effect.suspend(() => present.replica.status), (own) =>
+      problem !== undefined
+        ? { ...own, problem, isDiskFull: undefined }
+        : own.isDiskFull === true
+        ? { ...own, problem: `${own.problem}. A node that keeps running continues by itself when the disk has room` }
+        : own)
+    const withCause = <A, E>(call: () => Effect.Effect<A, E>) =>
+      Effect.catchAll(Effect.suspend(call), (error): Effect.Effect<never, E | Unavailable> =>
+        error instanceof Unavailable && error.reason === "Stopped"
+          ? Effect.flatMap(status, (own) =>
+            Effect.fail(new Unavailable({ reason: "Stopped", detail: own.problem })))
+          : Effect.fail(error))
     return {
-      propose: (command, options) => Effect.suspend(() => present.replica.propose(command, options)),
+      propose: (command, options) =>
+        withCause(() => present.replica.propose(command, options)),
       read: (f, options) =>
-        Effect.suspend(() => {
+        withCause(() => {
           const own = present
           if (own.isCurrent || options?.level !== "sequential") return own.replica.read(f, options)
           // a new replica does not know what the earlier one has shown
           return Effect.zipRight(own.replica.read(() => own.isCurrent = true), own.replica.read(f, options))
         }),
       changeMembership: (changes, options) => Effect.suspend(() => present.replica.changeMembership(changes, options)),
-      status: Effect.map(
-        Effect.suspend(() => present.replica.status),
-        (status) => problem === undefined ? status : { ...status, problem, isDiskFull: undefined }
-      ),
+      status,
       ...present.replica[readTail] && { [readTail]: () => present.replica[readTail]!() }
     }
   })

@@ -72,8 +72,12 @@ const snapshotOf = (backend: Backend, settings: Settings): ActorStoreService["sn
       ? Effect.flatten(Effect.mapError(backend.read((rows) => withTail(backend, rows), { level }), failure))
       : Effect.mapError(
         backend.read((rows) => rows.retain([])),
-        ({ message }) =>
-          new ActorStoreError({ detail: `${message}. If the majority is lost, take a backup with the option stale` })
+        (error) =>
+          error.reason === "Stopped" ?
+            failure(error) :
+            new ActorStoreError({
+              detail: `${error.message}. If the majority is lost, take a backup with the option stale`
+            })
       )
     const { rows } = yield* Effect.acquireRelease(taken, ({ close }) => Effect.sync(close))
     // a state on disk throws when it is damaged or closed

@@ -34,7 +34,7 @@ const createServer = (host: Host, onSocket: (socket: Net.Socket) => void): Net.S
   }, onSocket)
   host.renew = (tls) => server.setSecureContext({ ...tls, minVersion })
   server.on("connection", (socket: Net.Socket) => admit(host, socket))
-  server.on("tlsClientError", (error) => ledger.refuse("unknown", "untrusted", error.message))
+  server.on("tlsClientError", (error) => ledger.refuse("unknown", "untrusted", detailOf(error)))
   return server
 }
 
@@ -72,7 +72,7 @@ const connect = (host: Host, peer: NodeId, address: Address, onOpen: () => void)
   socket.setKeepAlive(true, keepAliveInitialDelay)
   socket.on("error", (error: NodeJS.ErrnoException) => {
     // an error with a system call concerns the network, not trust
-    if (error.syscall === undefined) ledger.refuse(peer, "untrusted", error.message)
+    if (error.syscall === undefined) ledger.refuse(peer, "untrusted", detailOf(error))
   })
   return socket
 }
@@ -104,3 +104,9 @@ const listen = (
   })
 
 export const sockets: Wire<NetworkListenError> = { hasAddresses: true, listen, connect }
+
+/** Node.js refuses a certificate by closing the connection, so a reset has two possible causes. */
+const detailOf = ({ code, message }: NodeJS.ErrnoException): string =>
+  code === "ECONNRESET"
+    ? `${message}: a node was busy or has stopped. If this repeats, check the certificates`
+    : message
