@@ -6,6 +6,7 @@ import { cluster } from "./cluster/index.js"
 import { commit } from "./commit/index.js"
 import { detector } from "./detector/index.js"
 import { durable } from "./durable/index.js"
+import { gateway } from "./gateway/index.js"
 import { graph } from "./graph/index.js"
 import { lock } from "./lock/index.js"
 import { log } from "./log/index.js"
@@ -22,6 +23,7 @@ import { tcp } from "./tcp/index.js"
 export const suites: ReadonlyArray<Suite> = [
   actor,
   durable,
+  gateway,
   tcp,
   log,
   replicated,

@@ -82,6 +82,11 @@ http2.createServer(restate.createEndpointHandler({ services, logger: () => {} })
 `
 
 export const restate = async (shape: Shape): Promise<Started> => {
+  const { port, stop } = await startRestate()
+  return measured(port, shape, stop)
+}
+
+export const startRestate = async () => {
   const folder = temporaryFolder("restate")
   const [ingress, admin, fabric, endpoint] = await freePorts(4)
   symlinkSync(modules, join(folder, "node_modules"))
@@ -118,5 +123,5 @@ bind-address = "127.0.0.1:${admin}"
       body: JSON.stringify({ uri: `http://127.0.0.1:${endpoint}` })
     }).then(({ ok }) => ok, () => false)
   while (!await register()) await pause()
-  return measured(ingress!, shape, stop)
+  return { port: ingress!, stop }
 }

@@ -1,0 +1,71 @@
+/**
+ * Many watchers of counters. They send the frames of `ActorClient` over plain `ws`, so that they leave the processor to
+ * the server. A watcher throws unless it gets each count once, in order.
+ */
+import type { Buffer } from "node:buffer"
+import { once } from "node:events"
+import { WebSocket } from "ws"
+
+const request = (id: number, tag: string, payload: object): string =>
+  JSON.stringify({ _tag: "Request", id: String(id), tag, payload, headers: [] })
+
+export class Audience {
+  /** The events that all watchers together have got. */
+  events = 0
+  private readonly sockets: Array<WebSocket> = []
+  private goal: { readonly events: number; readonly resolve: () => void } | undefined
+
+  constructor(private readonly port: number, private readonly acknowledges: boolean) {}
+
+  /** Opens a socket that a bare server broadcasts to. */
+  async listen(): Promise<void> {
+    this.follow(await this.connect(), [0], () => {})
+  }
+
+  /** Opens a socket to a gateway, and waits for the view of each actor. */
+  async watch(token: string, ids: ReadonlyArray<string>): Promise<void> {
+    const socket = await this.connect()
+    socket.send(request(ids.length, "Hello", { token }))
+    await once(socket, "message")
+    for (const [i, id] of ids.entries()) {
+      socket.send(request(i, "Watch", { type: "Counter", id, tag: "Count", json: "{}", isIncremental: true }))
+    }
+    let missing = ids.length
+    await new Promise<void>((resolve) => this.follow(socket, [], () => --missing === 0 && resolve()))
+  }
+
+  async until(events: number): Promise<void> {
+    if (this.events < events) await new Promise<void>((resolve) => this.goal = { events, resolve })
+  }
+
+  close(): void {
+    for (const socket of this.sockets) socket.off("close", lost).terminate()
+  }
+
+  private async connect(): Promise<WebSocket> {
+    const socket = new WebSocket(`ws://127.0.0.1:${this.port}/actors/socket`).on("close", lost)
+    this.sockets.push(socket)
+    await once(socket, "open")
+    return socket
+  }
+
+  private follow(socket: WebSocket, counts: Array<number>, onView: () => void): void {
+    socket.on("message", (frame: Buffer) => {
+      const { requestId, values } = JSON.parse(frame.toString())
+      for (const { _tag, events, json } of values) {
+        if (_tag === "View" && counts[requestId] === undefined) {
+          counts[requestId] = Number(json)
+          onView()
+        } else if (_tag === "Events" && events.every((event: string) => Number(event) === ++counts[requestId]!)) {
+          this.events += events.length
+        } else throw new Error(`a watcher did not expect ${frame}`)
+      }
+      if (this.acknowledges) socket.send(`{"_tag":"Ack","requestId":"${requestId}"}`)
+      if (this.goal !== undefined && this.events >= this.goal.events) this.goal.resolve()
+    })
+  }
+}
+
+const lost = (code: number, reason: Buffer): never => {
+  throw new Error(`the server has closed a socket: ${code} ${reason}`)
+}
