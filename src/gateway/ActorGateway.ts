@@ -11,6 +11,7 @@ import type { Scope } from "effect/Scope"
 import type { Exposed } from "../declare/internal/exposed.js"
 import type { DurableActors } from "../durable/internal/node.js"
 import { appOf } from "./internal/app.js"
+import { surviveResets } from "./internal/resets.js"
 import { makeRoutes } from "./internal/routes/routes.js"
 import { makeSockets } from "./internal/rpc/sockets.js"
 import type { Rules } from "./internal/server/Access.js"
@@ -48,7 +49,8 @@ export type Attempt<T extends Exposed, U = User> =
   )
 
 /**
- * The rules of a gateway. Both functions run with the services of the request, and deny if they fail or throw.
+ * The rules of a gateway. Both functions run with the services of the request. A typed failure denies. After an
+ * exception or a rejected promise the gateway refuses too, but the client tries again.
  *
  * @since 0.4.0
  * @category models
@@ -85,5 +87,6 @@ export const make = <const Types extends ReadonlyArray<Exposed>, U extends User,
     for (const name of Object.keys(unknown)) throw new TypeError(`a gateway has no option ${name}`)
     // `authorize` gets the users of `authenticate`, and messages of the exposed types
     const server = yield* makeServer(exposed, { authenticate, authorize: authorize as Rules["authorize"], limits })
-    return appOf(originsOf(origins), yield* makeSockets(server), makeRoutes(exposed, server))
+    yield* surviveResets
+    return appOf(originsOf(origins), yield* makeSockets(server), makeRoutes(exposed, server), server.failures)
   })

@@ -66,10 +66,10 @@ export const outcomeOf = (effect) =>
   Effect.catchAll(effect, (error) => Effect.succeed(error.reason ?? error._tag ?? error))
 
 /** Reads a gauge or a counter. All tests share one registry, so the node needs a name of its own. */
-export const metric = (node, name) =>
+export const metric = (node, name, area = "durable") =>
   Effect.map(Metric.snapshot, (all) => {
     const { metricState } = all.find(({ metricKey }) =>
-      metricKey.name === `synod_durable_${name}` && metricKey.tags.some(({ value }) => value === node)
+      metricKey.name === `synod_${area}_${name}` && metricKey.tags.some(({ value }) => value === node)
     )
     return metricState.value ?? metricState.count
   })

@@ -3,6 +3,7 @@ import { createServer } from "node:http"
 import { ActorStore, DurableActors } from "synod"
 import * as ActorClient from "synod/gateway/ActorClient"
 import * as ActorGateway from "synod/gateway/ActorGateway"
+import { openFetch } from "synod/gateway/internal/client/fetching"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { WebSocket } from "ws"
 import { listening } from "./listening.js"
@@ -99,4 +100,15 @@ it("a client says what its setting lacks", async () => {
   expect(error.message).toMatch(/package "ws"/)
   await expect(connect({ url: "/actors" }).ask(Tills, "x", one)).rejects.toThrow(/Only a page/)
   expect(() => connect({ url: [] })).toThrow(/at least one/)
+})
+
+it("a call by fetch waits for a body that advances", async () => {
+  async function* body() {
+    for (const byte of Buffer.from(`"李"`)) {
+      yield await new Promise((resolve) => setTimeout(resolve, 500, Buffer.of(byte)))
+    }
+  }
+  const send = async (url) => new Response(url === "/user" ? `{"user":"ann"}` : body())
+  const { call } = await Effect.runPromise(openFetch(send, "", undefined))
+  expect(await Effect.runPromise(call({ type: "T", id: "x", tag: "Q", json: "{}", timeout: 1 }))).toBe(`"李"`)
 })

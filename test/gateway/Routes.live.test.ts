@@ -1,4 +1,5 @@
 import { Effect, Exit, Logger, LogLevel, Scope } from "effect"
+import { connect } from "node:net"
 import { failureIn, requestOf } from "synod/gateway/internal/routes/wire"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { DeskLive, Desks, message } from "./desk.js"
@@ -115,4 +116,38 @@ it("frees the place of a reader that leaves, and stops while another reads", asy
   first.destroy()
   await until(async () => (await again()).statusCode === 200)
   await stop()
+})
+
+it("refuses a body that Node.js has withheld for an upgrade", async () => {
+  const { send } = await begin()
+  for (const body of [`{"a":1}`, [`{"a":1}`]]) {
+    expect((await send("POST", "/Desk/x/Total", body, { connection: "upgrade", upgrade: "h2c" }))[0]).toBe(400)
+  }
+})
+
+it("lets an EventSource try again after a passing refusal, and only then", async () => {
+  const { follow, open } = await begin({ limits: { maxSubscriptions: 1 } })
+  const accept = "text/event-stream"
+  expect((await open("GET", "/Other/x/events", "", { accept })).statusCode).toBe(404)
+  await follow("events")
+  expect((await open("GET", "/Desk/x/events", "", { accept })).statusCode).toBe(200)
+  expect((await follow("events", { accept })).text).toMatch(/^retry: \d+\nevent: failure\n.*Limit/)
+})
+
+it("frees the places of pipelined streams with their connection", async () => {
+  let checks = 0
+  const { open, server } = await begin({ authorize: () => ++checks > 0, limits: { maxSubscriptions: 3 } })
+  const socket = connect(server.address().port, "127.0.0.1")
+  socket.write("GET /actors/Desk/x/events HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ann\r\n\r\n".repeat(3))
+  await until(() => checks === 3)
+  socket.destroy()
+  await until(async () => (await open("GET", "/Desk/x/events")).resume() && checks === 6)
+})
+
+it("hears the errors of an upgraded connection before any middleware runs", async () => {
+  const { open, server } = await begin()
+  let listeners
+  server.prependListener("upgrade", (_, socket) => listeners = socket.listenerCount("error"))
+  await open("GET", "/socket", "", { connection: "upgrade", upgrade: "websocket" })
+  expect(listeners).toBeGreaterThan(0)
 })

@@ -23,7 +23,7 @@ story("a client that does not read holds one update, and loses its connection af
     Effect.map(Effect.sleep(100), () => ({ _tag: "View", number: ++number, json: "0" }))
   )
   const socket = new PassThrough()
-  yield* eventStream({ guard, updates }, { source: { socket } })
+  yield* Effect.fork(eventStream({ guard, updates }, { source: { socket } }))
   yield* Effect.sleep(50_000)
   expect([number, socket.destroyed]).toEqual([1, false])
   yield* Effect.sleep(10_000)

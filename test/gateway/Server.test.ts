@@ -5,13 +5,13 @@ import * as ActorGateway from "synod/gateway/ActorGateway"
 import { makeSockets } from "synod/gateway/internal/rpc/sockets"
 import { makeServer } from "synod/gateway/internal/server/Server"
 import { expect } from "vitest"
-import { logInto, puppet, range, story, together } from "../durable-actors/stage.js"
+import { logInto, metric, puppet, range, story, together } from "../durable-actors/stage.js"
 import { brief, Desk, desk, DeskLive, Desks, message, peerOf, rules } from "./desk.js"
 
 const Tenant = Context.GenericTag("Tenant")
 
-const begin = function*(stage, options = {}, exposed = Desks) {
-  const node = yield* stage.host("a", [DeskLive])
+const begin = function*(stage, options = {}, exposed = Desks, name = "a") {
+  const node = yield* stage.host(name, [DeskLive])
   const [scope, log] = [yield* Effect.acquireRelease(Scope.make(), Scope.close), []]
   const server = yield* node.run(Scope.extend(makeServer([exposed], { ...rules, ...options }), scope))
   const serve = yield* Scope.extend(makeSockets(server), scope)
@@ -91,7 +91,9 @@ story("only a clear yes in time allows", function*(stage) {
   const ann = yield* connect("ann")
   for (const id of Object.keys(doubts)) {
     expect([(yield* connect(id)).welcome, yield* ann.call("Add", { by: 1 }, { id })])
-      .toEqual(id === "hangs" ? ["Unreachable", "Unreachable"] : ["Unauthenticated", "Forbidden"])
+      .toEqual(
+        ["hangs", "throws", "dies"].includes(id) ? ["Unreachable", "Unreachable"] : ["Unauthenticated", "Forbidden"]
+      )
   }
   expect([yield* ann.call("Add", { by: 2 }), yield* ann.call("Add", { by: 1 })]).toEqual(["Forbidden", `"tann 1"`])
   expect(totals).toEqual({ ...nothing, Sockets: 1 })
@@ -201,4 +203,37 @@ story("a gateway does not start without rules, or with a wrong option", function
   expect(yield* problem({}, [Desks, Desks])).toMatch(/twice/)
   expect(yield* problem({}, [Desk])).toMatch(/DurableActor.expose/)
   expect(yield* problem({}, [DurableActor.expose(puppet("Other"), { events: true })])).toMatch(/Other/)
+})
+
+story("the read of a view ends with its timeout", function*(stage) {
+  const ann = yield* (yield* begin(stage)).connect("ann")
+  ann.request("Call", message("Wait"))
+  expect(yield* Effect.delay(ann.call("Total", {}, { timeout: 200 }), 200)).toBe("Unreachable")
+})
+
+story("the log names a limit with its user, and the failure of a rule, but not each time", function*(stage) {
+  const authorize = ({ action }) => action === "events" || Effect.fail("no database")
+  const { connect, log } = yield* begin(stage, { authorize, limits: { maxSubscriptions: 1 } })
+  const ann = yield* connect("ann")
+  for (const _ of range(3)) yield* Effect.zip(ann.first("Events", desk), ann.call("Total"))
+  expect(log).toEqual(
+    [/authorize.*"ann".*no database/, /"ann".*maxSubscriptions/].map((one) => expect.stringMatching(one))
+  )
+})
+
+story("the metrics count what is open, and what was refused", function*(stage) {
+  const options = { authorize: ({ id }) => id === "x", limits: { maxSubscriptions: 3 } }
+  const { connect, stop } = yield* begin(stage, options, Desks, "measured")
+  const names = "calls subscriptions sockets requests_total limited_total denied_total dropped_sockets_total".split(" ")
+  const figures = Effect.delay(Effect.forEach(names, (name) => metric("measured", name, "gateway")), 1_100)
+  const before = yield* figures
+  const changes = Effect.map(figures, (all) => all.map((figure, i) => figure - before[i]))
+  const [ann, bob] = [yield* connect("ann"), yield* connect("bob")]
+  for (const _ of range(7)) yield* ann.first("Events", desk)
+  for (const _ of range(5)) yield* ann.call("Total", {}, { id: "y" })
+  for (const _ of range(2)) ann.request("Call", message("Wait"))
+  bob.write("[]")
+  expect(yield* changes).toEqual([2, 3, 1, 16, 4, 5, 1])
+  yield* stop
+  expect(yield* changes).toEqual([0, 0, 0, 16, 4, 5, 1])
 })

@@ -54,7 +54,7 @@ export const begin = function*(stage, { exposed = Tills, live = TillLive, ...opt
     gateways[name] = { node, serve, totals: server.quotas.totals, stop: Scope.close(own, Exit.void) }
   }
   /** `onFrame` sees each frame before it arrives, and may cut or mute its wire. */
-  const net = { wires: [], isDown: false, onFrame: (_frame, _wire) => {} }
+  const net = { wires: [], isDown: false, bytesPerMilli: Infinity, onFrame: (_frame, _wire) => {} }
   const socket = (url) =>
     Effect.gen(function*() {
       const queue = yield* Queue.unbounded()
@@ -66,15 +66,21 @@ export const begin = function*(stage, { exposed = Tills, live = TillLive, ...opt
       const wire = { url, cut, isCut: false, isMute: false }
       const ends = [1, 0].map((other) => {
         const send = (data) =>
-          Queue.unsafeOffer(queue, () => {
-            if (!wire.isMute) net.onFrame(data, wire)
-            if (!wire.isMute) emit(ends[other], "message", { data })
-          })
+          Queue.unsafeOffer(
+            queue,
+            Object.assign(() => {
+              if (!wire.isMute) net.onFrame(data, wire)
+              if (!wire.isMute) emit(ends[other], "message", { data })
+            }, { millis: Math.ceil(data.length / net.bytesPerMilli) })
+          )
         return Object.assign(new EventTarget(), { readyState: 1, send, close: cut })
       })
       net.wires.push(wire)
       if (net.isDown) cut()
-      const deliver = Effect.flatMap(Queue.take(queue), (arrive) => Effect.delay(Effect.sync(arrive), 1))
+      const deliver = Effect.flatMap(
+        Queue.take(queue),
+        (arrive) => Effect.delay(Effect.sync(arrive), arrive.millis || 1)
+      )
       yield* fork(Effect.delay(Effect.forever(deliver), 5))
       yield* fork(gateways[url].serve(yield* Socket.fromWebSocket(Effect.succeed(ends[1])), {}))
       return yield* Socket.fromWebSocket(Effect.acquireRelease(Effect.succeed(ends[0]), () => Effect.sync(cut)))

@@ -6,14 +6,13 @@ import { constVoid } from "effect/Function"
 import { Duplex } from "node:stream"
 import type { App } from "../../edition/Endpoints.js"
 import type { Serve } from "./rpc/sockets.js"
-import { refusal } from "./server/failures.js"
+import { type Failures, refusal } from "./server/failures.js"
 import { corsHeaders, isSameOrigin, preflightHeaders } from "./server/origins.js"
 
-const foreign = Effect.succeed(
-  Response.unsafeJson(refusal("Forbidden", "the origin of this page is not among the gateway's origins"), {
-    status: 403
-  })
-)
+const foreign = (origin: string, failures: Failures): App => {
+  const detail = `the origin ${JSON.stringify(origin.slice(0, 200))} is not among the gateway's origins`
+  return Effect.as(failures.note("origin", detail), Response.unsafeJson(refusal("Forbidden", detail), { status: 403 }))
+}
 
 const noSocket = Effect.succeed(
   Response.unsafeJson(refusal("Invalid", "this path takes a WebSocket of version 13, without a subprotocol"), {
@@ -32,9 +31,13 @@ const isHandshake = ({ headers, method }: HttpServerRequest): boolean =>
   method === "GET" && headers["upgrade"]?.toLowerCase() === "websocket" && headers["sec-websocket-version"] === "13" &&
   /^[+/0-9A-Za-z]{22}==$/.test(headers["sec-websocket-key"] ?? "") && headers["sec-websocket-protocol"] === undefined
 
-export const appOf = (origins: ReadonlySet<string>, serve: Serve, routes: App): App => {
+export const appOf = (origins: ReadonlySet<string>, serve: Serve, routes: App, failures: Failures): App => {
+  // the server closes such a connection after its answer, and does not say so
+  const closing = Effect.map(routes, Response.setHeaders({ connection: "close" }))
   const dispatch = (request: HttpServerRequest, raw: Duplex | undefined): App => {
-    if (request.url !== "/socket" && !request.url.startsWith("/socket?")) return routes
+    if (request.url !== "/socket" && !request.url.startsWith("/socket?")) {
+      return request.headers["upgrade"] === undefined ? routes : closing
+    }
     if (!isHandshake(request) || raw?.readable === false || raw?.writable === false) return noSocket
     return Effect.matchEffect(request.upgrade, {
       onFailure: () => noSocket,
@@ -48,7 +51,9 @@ export const appOf = (origins: ReadonlySet<string>, serve: Serve, routes: App): 
     if (raw?.listenerCount("error") === 0) raw.on("error", constVoid)
     if (origin === undefined) return dispatch(request, raw)
     if (!origins.has(origin)) {
-      return isSameOrigin(origin, headers, raw !== undefined && "encrypted" in raw) ? dispatch(request, raw) : foreign
+      return isSameOrigin(origin, headers, raw !== undefined && "encrypted" in raw)
+        ? dispatch(request, raw)
+        : foreign(origin, failures)
     }
     return request.method === "OPTIONS"
       ? Effect.succeed(Response.setHeaders(Response.empty(), preflightHeaders(origin, headers)))

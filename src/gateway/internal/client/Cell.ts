@@ -1,16 +1,22 @@
 /** A value that changes, in the shape that React's `useSyncExternalStore` takes. */
 export class Cell<A> {
   private readonly listeners = new Set<() => void>()
+  private readonly initial: A
   private stop: (() => void) | undefined
 
   /** `start` runs for the first listener. The function that it returns runs after the last one has left. */
-  constructor(private value: A, private readonly start?: (cell: Cell<A>) => () => void) {}
+  constructor(private value: A, private readonly start?: (cell: Cell<A>) => () => void) {
+    this.initial = value
+  }
 
   readonly getSnapshot = (): A => this.value
 
   readonly subscribe = (listener: (value: A) => void): () => void => {
     const notify = () => listener(this.value)
-    this.listeners.add(notify)
+    const { initial, listeners, start, value } = this
+    listeners.add(notify)
+    // a later listener hears what the first one has heard
+    if (start && value !== initial) queueMicrotask(() => this.value === value && listeners.has(notify) && notify())
     if (this.listeners.size === 1) this.stop ??= this.start?.(this)
     return () => {
       this.listeners.delete(notify)

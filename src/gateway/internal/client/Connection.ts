@@ -14,8 +14,8 @@ import * as Stream from "effect/Stream"
 import * as RpcSockets from "../../../edition/RpcSockets.js"
 import * as Durations from "../../../time/Durations.js"
 import { group, type Payload, reply } from "../rpc/group.js"
-import type { Session } from "./Dialer.js"
-import { lost, type Setback } from "./setbacks.js"
+import { inTime, type Session } from "./Dialer.js"
+import { isLimit, lost, type Setback } from "./setbacks.js"
 
 type Rpcs = RpcGroup.Rpcs<typeof group>
 
@@ -26,7 +26,9 @@ export interface Sockets {
   readonly make: (url: string) => Effect.Effect<Socket>
   readonly scope: Scope.Scope
   readonly now: () => number
-  readonly report: (status: "Idle" | "Disconnected") => void
+  readonly report: (status?: "Idle" | "Disconnected") => void
+  /** Sockets that take no more requests, but keep their streams. */
+  readonly retired: Set<Connection>
   /** The number of sockets in a row that have fallen silent. */
   silences: number
 }
@@ -34,6 +36,10 @@ export interface Sockets {
 const tickMillis = 2_000
 const pingMillis = 15_000
 const idleMillis = 30_000
+const maxRetired = 2
+
+/** The slowest link on which a large frame arrives at the first attempt. */
+const bytesPerMilli = 5
 
 /** The gateway closes a socket for a frame that exceeds its limit for messages by a little more than this. */
 const maxNameBytes = 65_536
@@ -54,6 +60,8 @@ export class Connection implements Session {
   /** The request of the last value of each chunk. */
   private readonly acknowledgements = new WeakMap<object, string>()
   private heardAt = 0
+  /** Until when the large frame that the gateway has announced may take. */
+  private arrivesBy = 0
   private usedAt = 0
   private ticksSincePing: number | undefined
   private readonly unwritten: Array<string> = []
@@ -81,6 +89,7 @@ export class Connection implements Session {
       yield* Effect.forkIn(this.run(yield* this.sockets.make(this.url)), this.sockets.scope)
       yield* this.opened.await
       const welcome = yield* this.rpc.client.Hello(token === undefined ? {} : { token })
+      if (isLimit(welcome)) yield* Effect.forEach([...this.sockets.retired], (one) => one.vacate)
       if (welcome._tag !== "Welcome") return yield* Effect.fail(welcome)
       if (this.state !== "Opening") return yield* Effect.fail(lost(this.fate))
       this.user = welcome.user
@@ -96,7 +105,7 @@ export class Connection implements Session {
 
   call(call: Payload<"Call">): Effect.Effect<string, Setback> {
     return Effect.flatMap(
-      this.rpc.client.Call(call),
+      inTime(this.rpc.client.Call(call), call, () => this.sockets.now() < this.arrivesBy),
       (answer) => answer._tag === "Answer" ? Effect.succeed(answer.json) : Effect.fail(answer)
     )
   }
@@ -111,10 +120,24 @@ export class Connection implements Session {
     })
   }
 
+  /** The trouble of one request restarts no other stream, unless too many sockets would stay. */
   readonly retire: Effect.Effect<void> = Effect.suspend(() => {
     if (this.state !== "Open") return Effect.void
     this.state = "Retired"
-    this.sockets.report("Disconnected")
+    const { report, retired } = this.sockets
+    if (this.streams > 0) retired.add(this)
+    report("Disconnected")
+    if (this.streams === 0) return this.vacate
+    return retired.size > maxRetired ? [...retired].reduce((a, b) => b.streams < a.streams ? b : a).vacate : Effect.void
+  })
+
+  private get streams(): number {
+    return [...this.requests.values()].filter((tag) => tag !== "Call").length
+  }
+
+  /** Ends the streams, which continue on another socket. */
+  private readonly vacate: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.sockets.retired.delete(this)) this.sockets.report()
     const leave = ([requestId, tag]: [string, string]) =>
       tag === "Call" ? Effect.void : Effect.zipRight(this.send({ _tag: "Interrupt", requestId }), this.lose(requestId))
     return Effect.flatMap(
@@ -155,6 +178,8 @@ export class Connection implements Session {
     if (state === "Opening") return Effect.void
     if (requests.size > 0) this.usedAt = now
     else if (state === "Retired" || now - this.usedAt >= idleMillis) return this.end("was closed")
+    // the gateway must hear of this client meanwhile
+    if (now < this.arrivesBy) return this.send({ _tag: "Ping" })
     if (this.ticksSincePing !== undefined) {
       if (++this.ticksSincePing < 3 * 2 ** Math.min(sockets.silences, 4)) return Effect.void
       sockets.silences++
@@ -193,10 +218,11 @@ export class Connection implements Session {
     this.heardAt = this.sockets.now()
     this.ticksSincePing = undefined
     try {
-      const { _tag, exit, requestId, values } = JSON.parse(
+      const { _tag, bytes = 0, exit, requestId, values } = JSON.parse(
         typeof data === "string" ? data : new TextDecoder().decode(data)
       )
-      if (_tag === "Pong") this.sockets.silences = 0
+      this.arrivesBy = this.heardAt + bytes / bytesPerMilli
+      if (_tag === "Pong" && bytes === 0) this.sockets.silences = 0
       if (!this.requests.has(requestId)) return Effect.void
       // a stream has given its failure before its end
       if (_tag === "Exit") {
@@ -238,6 +264,7 @@ export class Connection implements Session {
       const wasOpen = this.isOpen()
       this.state = "Ended"
       this.detail = detail
+      if (this.sockets.retired.delete(this)) this.sockets.report()
       if (wasOpen) this.sockets.report(this.requests.size === 0 ? "Idle" : "Disconnected")
       this.opened.unsafeOpen()
       this.ended.unsafeOpen()

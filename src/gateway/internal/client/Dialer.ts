@@ -5,7 +5,7 @@ import * as Random from "effect/Random"
 import type { Scope } from "effect/Scope"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
-import { closed, isUnauthenticated, lost, type Setback } from "./setbacks.js"
+import { closed, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
 
 /** A gateway that has accepted the credentials. */
 export interface Session {
@@ -13,7 +13,7 @@ export interface Session {
   readonly isOpen: () => boolean
   /** Returns the JSON of the answer. */
   readonly call: (call: Payload<"Call">) => Effect.Effect<string, Setback>
-  /** Takes no more requests, and ends its streams. Its calls still get their answers. */
+  /** Takes no more requests. Those that are open continue. */
   readonly retire: Effect.Effect<void>
 }
 
@@ -25,13 +25,29 @@ export interface Gateways {
 }
 
 /** Waits longer after each failure in a row, and at least as long as the gateway has asked. */
-export const backOff = (failures: number, setback?: Setback): Effect.Effect<void> =>
+export const backOff = (failures: number, setback?: Setback, most = 5_000): Effect.Effect<void> =>
   Effect.flatMap(Random.next, (random) => {
     const asked = setback?._tag === "GatewayRefused" ? Math.min(setback.retryAfter ?? 0, 60_000) : 0
-    return Durations.sleep(Math.ceil(asked + Math.min(100 * 2 ** failures, 5_000) * (1 + random) / 2))
+    return Durations.sleep(Math.ceil(asked + Math.min(100 * 2 ** failures, most) * (1 + random) / 2))
   })
 
+/** Time for an answer to travel, after the gateway has given up. */
+const graceMillis = 2_000
+
+/** Waits for the answer to a call as long as its gateway does, and then as long as bytes arrive. */
+export const inTime = <A>(
+  answer: Effect.Effect<A, Setback>,
+  { timeout = 0 }: Payload<"Call">,
+  isArriving: () => boolean
+): Effect.Effect<A, Setback> => {
+  const wait = (millis: number): Effect.Effect<never, Setback> =>
+    Effect.flatMap(Durations.sleep(millis), () => isArriving() ? wait(graceMillis) : Effect.fail(late))
+  return Effect.flatten(Effect.raceFirst(Effect.exit(answer), Effect.exit(wait(timeout + graceMillis))))
+}
+
 export class Dialer<S extends Session> {
+  /** Calls that have met a limit take turns. A gateway admits as many by default. */
+  readonly turns = Effect.unsafeMakeSemaphore(64)
   private current: S | undefined
   private opening: Deferred.Deferred<S, Setback> | undefined
   private attempts = 0
@@ -91,9 +107,11 @@ export class Dialer<S extends Session> {
     const refresh = this.needsFreshToken
     this.needsFreshToken = false
     const open = (isFresh: boolean) => Effect.flatMap(this.gateways.token(isFresh), (token) => this.open(url, token))
-    return Effect.timeoutFail(
-      Effect.catchAll(open(refresh), (one) => !refresh && isUnauthenticated(one) ? open(true) : Effect.fail(one)),
+    // `authenticate` may throw for an old token
+    const isStale = (one: Setback) => isUnauthenticated(one) || one._tag === "Refused" && this.failures % 8 === 0
+    return Effect.flatten(Effect.timeoutFail(
+      Effect.exit(Effect.catchAll(open(refresh), (one) => !refresh && isStale(one) ? open(true) : Effect.fail(one))),
       { duration, onTimeout: () => lost(`the token or the answer of ${url} has not come in time`) }
-    )
+    ))
   }
 }

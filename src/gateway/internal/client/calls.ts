@@ -8,15 +8,10 @@ import * as Clocks from "../../../edition/Clocks.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import { backOff, type Dialer, type Session } from "./Dialer.js"
-import { errorOf, isPassing, isUnauthenticated, lost, outcomeUnknown, type Setback } from "./setbacks.js"
+import { errorOf, isLimit, isPassing, isUnauthenticated, late, outcomeUnknown, type Setback } from "./setbacks.js"
 
 /** A view has no key, and is never in doubt. */
 type Call = Omit<Payload<"Call">, "age" | "user" | "timeout">
-
-/** Time for an answer to travel, after the gateway has given up. */
-const graceMillis = 2_000
-
-const late = lost("no gateway has answered in time")
 
 /** The gateway's share of the time that is left. The rest is for its refusal to arrive, or for another gateway. */
 const shareOf = (left: number): number =>
@@ -30,7 +25,7 @@ const ageOn = (clock: Clock.Clock): () => number => {
 
 /** Returns the JSON of the answer. */
 export const call = (
-  dialer: Pick<Dialer<Session>, "session" | "learn">,
+  dialer: Pick<Dialer<Session>, "session" | "learn" | "turns">,
   request: Call,
   timeout: number,
   declared: (json: string) => unknown
@@ -41,6 +36,7 @@ export const call = (
     /** The attempts that may have run. */
     let doubts = 0
     let last = late
+    let hasTurn = false
 
     const giveUp = (reason: "Deadline" | "SessionExpired" | "Stopped") =>
       key !== undefined && doubts > 0 && last._tag !== "Declared"
@@ -49,18 +45,23 @@ export const call = (
 
     const recover = (failures: number, setback: Setback, mayPass: boolean): Effect.Effect<string, unknown> => {
       last = setback
-      if (!mayPass) return Effect.fail(giveUp(setback._tag === "OutcomeUnknown" ? "SessionExpired" : "Stopped"))
-      return Effect.flatMap(backOff(failures, setback), () => attempt(failures + 1))
+      if (!mayPass) {
+        return Effect.fail(
+          giveUp("reason" in setback && setback.reason === "SessionExpired" ? "SessionExpired" : "Stopped")
+        )
+      }
+      return Effect.flatMap(backOff(failures, setback), () => {
+        if (hasTurn || !isLimit(setback)) return attempt(failures + 1)
+        hasTurn = true
+        return dialer.turns.withPermits(1)(attempt(failures + 1))
+      })
     }
 
     const send = (session: Session) => {
       user ??= session.user
       const share = shareOf(timeout - elapsed())
       const isRepeated = doubts++ > 0 && key !== undefined
-      return Effect.timeoutFail(
-        session.call({ ...request, user, timeout: share, ...isRepeated && { age: age() } }),
-        { duration: share + graceMillis, onTimeout: () => late }
-      )
+      return session.call({ ...request, user, timeout: share, ...isRepeated && { age: age() } })
     }
 
     const attempt = (failures: number): Effect.Effect<string, unknown> =>
@@ -77,7 +78,7 @@ export const call = (
 
     // the verdict waits until the attempts have stopped, so that none leaves after it
     return Effect.flatMap(
-      Effect.timeoutOption(Effect.interruptible(attempt(0)), timeout),
-      (answer) => answer._tag === "Some" ? Effect.succeed(answer.value) : Effect.fail(giveUp("Deadline"))
+      Effect.timeoutOption(Effect.interruptible(Effect.exit(attempt(0))), timeout),
+      (answer) => answer._tag === "Some" ? answer.value : Effect.fail(giveUp("Deadline"))
     )
   })

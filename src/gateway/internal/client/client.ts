@@ -16,9 +16,9 @@ import { Connection, type Sockets } from "./Connection.js"
 import { Dialer, type Gateways } from "./Dialer.js"
 import { openFetch } from "./fetching.js"
 import { lost } from "./setbacks.js"
-import { events, watch } from "./streams.js"
+import { events, type Snapshot, snapshots, watch } from "./streams.js"
 import type { ActorClient, CallOptions, Options, Status } from "./types.js"
-import { encode, notExposed, orFail } from "./values.js"
+import { checkOptions, encode, notExposed, orFail } from "./values.js"
 
 /** What a simulation replaces. All else follows the Clock and the Random of the fiber. */
 interface World {
@@ -26,10 +26,14 @@ interface World {
   readonly newKey?: Effect.Effect<string>
 }
 
-export type Client = ActorClient & { readonly statusCell: Cell<Status> }
+export type Client = ActorClient & {
+  readonly statusCell: Cell<Status>
+  readonly snapshots: (type: Exposed, id: string, view: Tagged) => Stream.Stream<Snapshot, unknown>
+}
 
 export const makeClient = (options: Options, world: World = {}): Effect.Effect<Client, never, Scope> =>
   Effect.gen(function*() {
+    checkOptions("a client", options, ["url", "token", "timeout", "WebSocket", "fetch"])
     const urls = [options.url].flat()
     if (urls.length === 0 || urls.some((url) => typeof url !== "string")) {
       throw new TypeError("the url of a client must be a string, or a list with at least one")
@@ -39,8 +43,14 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
     const [scope, now, status] = [yield* Effect.scope, yield* Durations.makeStopwatch, new Cell<Status>("Idle")]
     let isClosed = false
     const gateways: Gateways = { urls, token: tokenOf(options), scope, isClosed: () => isClosed }
-    const shared: Sockets = { make: socket, scope, now, report: status.set, silences: 0 }
-    const sockets = new Dialer(gateways, (url, token) => new Connection(shared, url).open(token), status.set)
+    const retired = new Set<Connection>()
+    let newest: Status = "Idle"
+    const report = (next = newest) => {
+      newest = next
+      status.set(isClosed ? "Idle" : retired.size > 0 ? "Connected" : next)
+    }
+    const shared: Sockets = { make: socket, scope, now, report, retired, silences: 0 }
+    const sockets = new Dialer(gateways, (url, token) => new Connection(shared, url).open(token), report)
     const calls = options.fetch === undefined && (Class ?? world.socket) !== undefined
       ? sockets
       : new Dialer(gateways, (url, token) => openFetch(options.fetch ?? fetch, absolute(url), token))
@@ -51,26 +61,35 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
 
     const send = (isTell: boolean) => (type: Exposed, id: string, message: Tagged, own: CallOptions = {}) =>
       Effect.gen(function*() {
+        checkOptions("a call", own, ["key", "timeout"])
         const { answer, declared, isView, request } = yield* orFail(encode(type, id, message))
         const keyed = isView ? request : { ...request, isTell, key: own.key ?? (yield* newKey) }
         const json = yield* call(calls, keyed, Duration.toMillis(own.timeout ?? options.timeout ?? 30_000), declared)
         return isTell ? undefined : yield* answer(json)
       })
 
+    const views = (type: Exposed, id: string, view: Tagged, maxLimits?: number) =>
+      Stream.unwrap(
+        Effect.map(
+          Effect.suspend(() => orFail(encode(type, id, view))),
+          (one) => watch(sockets, one, type.event, maxLimits)
+        )
+      )
+
     // the values have been decoded with the Schemas that the types of these functions name
     return {
       ask: send(false) as ActorClient["ask"],
       tell: send(true) as ActorClient["tell"],
-      events: (type, id, { after } = {}) =>
-        Stream.suspend(() =>
-          type.event === undefined
+      events: (type, id, own = {}) =>
+        Stream.suspend(() => {
+          checkOptions("events", own, ["after"])
+          const { after } = own
+          return type.event === undefined
             ? Stream.fail(notExposed(type, "its events"))
             : events(sockets, { type: type.name, id, ...after !== undefined && { after } }, type.event)
-        ) as Stream.Stream<never>,
-      watch: (type, id, view) =>
-        Stream.unwrap(
-          Effect.map(Effect.suspend(() => orFail(encode(type, id, view))), (one) => watch(sockets, one, type.event))
-        ) as Stream.Stream<never>,
+        }) as Stream.Stream<never>,
+      watch: (type, id, view) => views(type, id, view) as Stream.Stream<never>,
+      snapshots: (type, id, view) => snapshots(views(type, id, view, 3), gateways.isClosed),
       status: sliding(16, (push) => {
         push(status.getSnapshot())
         return status.subscribe(push)

@@ -1,13 +1,25 @@
 /** Calls over the JSON routes. It first asks who the user is, so that no attempt of a call can run as another. */
 import * as Effect from "effect/Effect"
 import { failureIn, requestOf } from "../routes/wire.js"
-import type { Session } from "./Dialer.js"
+import { inTime, type Session } from "./Dialer.js"
 import { lost, type Setback } from "./setbacks.js"
 
 interface Post {
   readonly method: "POST"
   readonly headers: Record<string, string>
   readonly body: string
+}
+
+const textOf = async (response: Response, onPiece?: () => void): Promise<string> => {
+  const reader = response.body?.getReader?.()
+  if (reader === undefined) return response.text()
+  const decoder = new TextDecoder()
+  let text = ""
+  for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
+    text += decoder.decode(piece.value, { stream: true })
+    onPiece?.()
+  }
+  return text + decoder.decode()
 }
 
 export const openFetch = (
@@ -17,7 +29,7 @@ export const openFetch = (
 ): Effect.Effect<Session, Setback> => {
   // the error of `fetch` would quote it
   if (/[^ -~]/.test(token ?? "")) throw new TypeError("a token in a header must be printable ASCII")
-  const exchange = async (path: string, post: Post | undefined, signal: AbortSignal) => {
+  const exchange = async (path: string, post: Post | undefined, signal: AbortSignal, onPiece?: () => void) => {
     const response = await send(url + path, {
       ...post,
       headers: { ...post?.headers, ...token !== undefined && { authorization: `Bearer ${token}` } },
@@ -26,16 +38,16 @@ export const openFetch = (
       redirect: "manual",
       signal
     })
-    const text = await response.text()
+    const text = await textOf(response, onPiece)
     if (response.status !== 200) {
       return failureIn(text) ?? lost(`${url} has answered ${response.status}, and not as a gateway`)
     }
     JSON.parse(text) // throws for the page of a proxy
     return text
   }
-  const request = (path: string, post?: Post) =>
+  const request = (path: string, post?: Post, onPiece?: () => void) =>
     Effect.tryPromise({
-      try: (signal) => exchange(path, post, signal),
+      try: (signal) => exchange(path, post, signal, onPiece),
       catch: (error) => lost(`a request to ${url} has failed: ${String(Object(error).cause ?? error)}`)
     }).pipe(Effect.flatMap((result) => typeof result === "string" ? Effect.succeed(result) : Effect.fail(result)))
 
@@ -43,9 +55,12 @@ export const openFetch = (
   const retire = Effect.sync(() => void (isOpen = false))
   const call: Session["call"] = (payload) => {
     const { headers, path } = requestOf(payload)
+    /** How many more looks may find no new piece of the body. */
+    let patience = 0
+    const answer = request(path, { method: "POST", headers, body: payload.json }, () => patience = 2)
     // the cookies may belong to another user by now
     return Effect.tapError(
-      request(path, { method: "POST", headers, body: payload.json }),
+      inTime(answer, payload, () => patience-- > 0),
       (setback) => "reason" in setback && setback.reason === "Forbidden" ? retire : Effect.void
     )
   }

@@ -10,15 +10,11 @@ import type { Exposed } from "../../../declare/internal/exposed.js"
 import type { Tagged } from "../../../declare/internal/messages.js"
 import { Cell, throwLater } from "./Cell.js"
 import type { Client } from "./client.js"
+import type { Snapshot } from "./streams.js"
 import type { PromiseClient, Store } from "./types.js"
 import { encode } from "./values.js"
 
-interface Watched {
-  readonly view?: unknown
-  readonly error?: unknown
-}
-
-const empty: Watched = {}
+const empty: Snapshot = {}
 
 export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): PromiseClient => {
   const scope = Effect.runSync(Scope.make())
@@ -44,20 +40,20 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
 
   const storeOf = (type: Exposed, id: string, request: Tagged) =>
     new Cell(empty, ({ getSnapshot, set }) => {
-      const views = client.watch(type, id, request)
-      const end = listen(views, (view) => set({ view }), (error) => set({ ...getSnapshot(), error }))
+      const show = (next: Snapshot) => set("view" in next ? next : { ...getSnapshot(), ...next })
+      const end = listen(client.snapshots(type, id, request), show, (error) => show({ error }))
       return () => {
         end()
         set(empty)
       }
     })
 
-  const stores = new WeakMap<Exposed, ReturnType<typeof weakCache<Store<Watched>>>>()
+  const stores = new WeakMap<Exposed, ReturnType<typeof weakCache<Store<Snapshot>>>>()
   return {
     ask: (...call) => run(client.ask(...call)),
     tell: (...call) => run(client.tell(...call)),
-    events: (type, id, { after, onError = throwLater, onEvent }) =>
-      listen(client.events(type, id, { after }), ({ event, number }) => onEvent(event, number), onError),
+    events: (type, id, { onError = throwLater, onEvent, ...options }) =>
+      listen(client.events(type, id, options), ({ event, number }) => onEvent(event, number), onError),
     watch: (type, id, view) => {
       const key = Either.getOrElse(Either.map(encode(type, id, view), ({ request }) => JSON.stringify(request)), String)
       if (!stores.has(type)) stores.set(type, weakCache())

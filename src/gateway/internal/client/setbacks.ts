@@ -32,6 +32,10 @@ export type Setback =
 
 export const lost = (detail: string): Setback => ({ _tag: "Lost", detail })
 
+export const late = lost("no gateway has answered in time")
+
+export const isLimit = (setback: object): boolean => "reason" in setback && setback.reason === "Limit"
+
 export const closed: Setback = { _tag: "Closed", detail: "the client is closed" }
 
 export const isUnauthenticated = (setback: Setback): boolean =>

@@ -3,19 +3,20 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Stream from "effect/Stream"
 import type { Json } from "../../../declare/internal/json.js"
-import { hasKnownKind } from "../../../edition/Discriminants.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import type { Connection, Update } from "./Connection.js"
 import { backOff, type Dialer } from "./Dialer.js"
-import { ClientOutdated, errorOf, isPassing, isUnauthenticated, type Setback } from "./setbacks.js"
-import { decode, type Encoded, orFail } from "./values.js"
+import { ClientOutdated, errorOf, isLimit, isPassing, isUnauthenticated, type Setback } from "./setbacks.js"
+import { decode, type Encoded, hasKnownKind, orFail } from "./values.js"
 
 interface Reader<A> {
   readonly request: () => Payload<"Events"> | Payload<"Watch">
   /** Returns the values of an update, or undefined to subscribe again. */
   readonly read: (update: Update) => Effect.Effect<ReadonlyArray<A> | undefined, unknown>
   readonly declared: (json: string) => unknown
+  /** The stream fails after this number of refusals by a limit in a row. */
+  readonly maxLimits?: number | undefined
 }
 
 /** A subscription that has lasted so long starts a new row of failures. */
@@ -35,7 +36,7 @@ export const events = (dialer: Dialer<Connection>, request: Payload<"Events">, c
       after = update.after + update.events.length
       return Effect.succeed(update.events.flatMap((json, i) => {
         const read = decode(codec, "Event", json)
-        if (Either.isLeft(read) && !hasKnownKind(codec.schema.ast, JSON.parse(json))) return []
+        if (Either.isLeft(read) && !hasKnownKind(codec, JSON.parse(json))) return []
         return [Either.map(read, (event) => ({ number: update.after + i + 1, event }))]
       }))
     }
@@ -46,7 +47,8 @@ export const events = (dialer: Dialer<Connection>, request: Payload<"Events">, c
 export const watch = (
   dialer: Dialer<Connection>,
   { answer, apply, declared, request }: Encoded,
-  codec: Json | undefined
+  codec: Json | undefined,
+  maxLimits?: number
 ) => {
   /** `json` is absent once events have changed the view. */
   let last: { readonly view: unknown; readonly json?: string } | undefined
@@ -64,6 +66,7 @@ export const watch = (
   return follow(dialer, {
     request: () => ({ ...request, isIncremental }),
     declared,
+    maxLimits,
     read: (update) => {
       if (update._tag === "Events") return Effect.sync(() => advance(update))
       const { json } = update
@@ -75,12 +78,38 @@ export const watch = (
   })
 }
 
+export interface Snapshot {
+  readonly view?: unknown
+  readonly error?: unknown
+}
+
+/** Gives the views and the errors of a watch, and begins it again after each error. */
+export const snapshots = (
+  views: Stream.Stream<unknown, unknown>,
+  isClosed: () => boolean
+): Stream.Stream<Snapshot, unknown> => {
+  let failures = 0
+  const round = views.pipe(
+    Stream.map((view): Snapshot => {
+      failures = 0
+      return { view }
+    }),
+    Stream.catchAll((error): Stream.Stream<Snapshot, unknown> => {
+      failures = isLimit(Object(error)) ? 1 : failures + 1
+      return isClosed() ? Stream.fail(error) : Stream.succeed({ error })
+    })
+  )
+  const pause = Effect.suspend(() => failures === 0 ? Effect.void : backOff(failures + 2, undefined, 30_000))
+  return Stream.flatMap(Stream.repeatEffect(pause), () => round)
+}
+
 const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream<A, unknown> => {
-  let [failures, unsupported] = [0, 0]
+  let [failures, unsupported, limits] = [0, 0, 0]
+  const mayWait = (setback: Setback) => isPassing(setback) && !(isLimit(setback) && ++limits === reader.maxLimits)
   const fail = (setback: Setback) => Effect.fail(errorOf(setback, reader.declared))
   const recover = (connection: Connection, setback: Setback, lasted: number) => {
     if (lasted >= steadyMillis) failures = 0
-    const mayPass = isPassing(setback) || isUnauthenticated(setback) ||
+    const mayPass = mayWait(setback) || isUnauthenticated(setback) ||
       setback._tag === "Refused" && setback.reason === "Unsupported" && ++unsupported < maxUnsupported
     return mayPass ? Effect.zipRight(dialer.learn(connection, setback), backOff(failures++, setback)) : fail(setback)
   }
@@ -88,7 +117,7 @@ const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream
     connection.follow(reader.request()).pipe(
       Stream.catchAll((setback) => Stream.execute(recover(connection, setback, elapsed()))),
       Stream.mapEffect((update) => {
-        unsupported = 0
+        unsupported = limits = 0
         return reader.read(update)
       }),
       Stream.takeWhile((values) => values !== undefined),
@@ -96,7 +125,7 @@ const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream
     )
   const connect: Effect.Effect<Connection, unknown> = Effect.catchAll(
     dialer.session,
-    (setback) => isPassing(setback) ? Effect.zipRight(backOff(0, setback), connect) : fail(setback)
+    (setback) => mayWait(setback) ? Effect.zipRight(backOff(0, setback), connect) : fail(setback)
   )
   return Stream.flatMap(
     Stream.repeatEffect(Effect.zip(connect, Durations.makeStopwatch)),

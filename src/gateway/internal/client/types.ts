@@ -149,7 +149,7 @@ export interface PromiseClient {
     readonly onEvent: (event: Event, number: number) => unknown
     readonly onError?: ((error: EventsError | Error) => void) | undefined
   }) => () => void
-  /** Equal arguments give the same store. It watches while it has listeners, and until it has an `error`. */
+  /** Equal arguments give the same store. It watches while it has listeners, and tries again after an `error`. */
   readonly watch: <View extends Tagged, Q extends View>(
     type: Exposed<Tagged, View>,
     id: string,

@@ -5,6 +5,7 @@ import { GatewayRefused } from "../../../declare/internal/errors.js"
 import type { Exposed } from "../../../declare/internal/exposed.js"
 import type { Json } from "../../../declare/internal/json.js"
 import type { Tagged } from "../../../declare/internal/messages.js"
+import { literalsOf } from "../../../edition/Discriminants.js"
 import { ClientOutdated } from "./setbacks.js"
 
 export interface Encoded {
@@ -45,3 +46,21 @@ export const decode = (codec: Json, reason: ClientOutdated["reason"], json: stri
 
 export const orFail = <A, E>(result: Either.Either<A, E>): Effect.Effect<A, E> =>
   Either.getOrElse(Either.map(result, (value) => Effect.succeed(value)), (error) => Effect.fail(error))
+
+/** The kind of an event is its `_tag`, or else a literal that tells the members apart. In doubt it counts as known. */
+export const hasKnownKind = ({ schema }: Json, json: unknown): boolean => {
+  const members = literalsOf(schema.ast)
+  return members.some((member) => {
+    if (!(member instanceof Map)) return member === json
+    const differs = (name: string) =>
+      members.some((other) => other instanceof Map && other.has(name) && other.get(name) !== member.get(name))
+    const names = member.has("_tag") ? ["_tag"] : [...member.keys()].filter(differs)
+    return names.length === 0 || names.some((name) => member.get(name) === Object(json)[name])
+  })
+}
+
+export const checkOptions = (what: string, options: object, known: ReadonlyArray<string>): void => {
+  for (const name of Object.keys(options)) {
+    if (!known.includes(name)) throw new TypeError(`${what} has no option ${name}. It has ${known.join(", ")}`)
+  }
+}

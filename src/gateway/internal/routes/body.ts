@@ -29,6 +29,11 @@ export const readBody = (request: HttpServerRequest, maxBytes: number): Effect.E
       source.resume()
       return textOf(bytes)
     }
+    if (Reflect.get(Object(source), "upgrade") === true && (length > 0 || "transfer-encoding" in headers)) {
+      return Effect.fail(
+        refusal("Invalid", "the server cannot read a body after the header Upgrade; use plain HTTP/1.1")
+      )
+    }
     const isWeb = source instanceof Request
     if (length === 0 || (isWeb ? source.body === null : isEmpty(source))) return Effect.succeed("{}")
     // a middleware reads it to check the signature of a webhook

@@ -9,9 +9,10 @@ import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { IncomingMessage } from "node:http"
 import { Duplex } from "node:stream"
+import * as Fibers from "../../../edition/Fibers.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Update } from "../feeds/types.js"
-import type { Subscription } from "../server/types.js"
+import type { Failure, Subscription } from "../server/types.js"
 import { serverStop } from "./serverStop.js"
 import { bodyOf } from "./wire.js"
 
@@ -36,6 +37,7 @@ export const eventStream = (
 ): Effect.Effect<Response.HttpServerResponse, never, Scope> =>
   Effect.gen(function*() {
     const socket: unknown = Reflect.get(Object(source), "socket")
+    if (socket instanceof Duplex) yield* endWith(socket)
     const queue = yield* Queue.bounded<Uint8Array | "end">(1)
     const send = (frame: Uint8Array | "end") => Queue.offer(queue, frame)
     const finish = (last: Uint8Array) =>
@@ -47,7 +49,7 @@ export const eventStream = (
       Effect.raceFirst(serverStop(socket)),
       Effect.matchEffect({
         onSuccess: () => finish(comment),
-        onFailure: (failure) => finish(Buffer.from(`event: failure\ndata: ${bodyOf(failure)}\n\n`))
+        onFailure: (failure) => finish(Buffer.from(failureText(failure)))
       }),
       Effect.forkScoped
     )
@@ -60,6 +62,25 @@ export const eventStream = (
       // a server that stops would not answer the next request on this connection
       headers: source instanceof IncomingMessage ? { ...headers, connection: "close" } : headers
     })
+  })
+
+const failureText = (failure: Failure): string => `event: failure\ndata: ${bodyOf(failure)}\n\n`
+
+/** An EventSource never connects again after any status but 200. */
+export const tryLater = (failure: Failure): Response.HttpServerResponse =>
+  Response.text(`retry: 3000\n${failureText(failure)}`, { contentType: "text/event-stream", headers })
+
+/** Interrupts the request when its connection closes. Node.js does not tell a response that waits behind another. */
+const endWith = (socket: Duplex): Effect.Effect<unknown, never, Scope> =>
+  Effect.withFiberRuntime<unknown, never, Scope>((fiber) => {
+    const end = () => Fibers.interrupt(fiber)
+    return Effect.zipRight(
+      Effect.acquireRelease(
+        Effect.sync(() => socket.on("close", end)),
+        () => Effect.sync(() => socket.off("close", end))
+      ),
+      Effect.suspend(() => socket.destroyed ? Effect.interrupt : Effect.void)
+    )
   })
 
 /** A client that never reads would keep its place after its access has ended. */

@@ -93,7 +93,7 @@ function* endpointsOfMessage(path: `/${string}`, exposed: ExposedMessage): Itera
   yield [`watch${tag}`, {
     ...stream,
     path: `${path}/watch`,
-    openApi: operation(`Follows ${tag}`, id, fields, incremental, ...ofStreams)
+    openApi: operation(`Follows ${tag}`, id, fields, incremental)
   }]
 }
 

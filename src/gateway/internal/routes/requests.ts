@@ -50,9 +50,9 @@ const read = ({ headers, method, url }: HttpServerRequest): Route | undefined =>
   // an EventSource reconnects with its first URL
   const after = (query: Texts) => numberIn(headers, "last-event-id") ?? numberIn(query, "after")
   if (parts[4] === "watch") {
-    const query = queryOf(search, ["fields", "incremental", "after"])
+    const query = queryOf(search, ["fields", "incremental"])
     const [json, isIncremental] = [query["fields"] ?? "{}", flagIn(query, "incremental")]
-    return { _tag: "Watch", payload: { type, id, tag, json, isIncremental, after: after(query) } }
+    return { _tag: "Watch", payload: { type, id, tag, json, isIncremental } }
   }
   if (parts.length > 4) return undefined
   return parts[3] === "events"

@@ -9,13 +9,19 @@ import type { App } from "../../../edition/Endpoints.js"
 import { refusal } from "../server/failures.js"
 import type { Failure, Server, Session } from "../server/types.js"
 import { readBody } from "./body.js"
-import { eventStream } from "./eventStream.js"
+import { eventStream, tryLater } from "./eventStream.js"
 import { openApiOf } from "./httpApi.js"
 import { routeOf, tokenOf } from "./requests.js"
-import { failed, json } from "./responses.js"
+import { failed, json, statuses } from "./responses.js"
 import { bodyOf } from "./wire.js"
 
 const needsPost = bodyOf(refusal("Invalid", "only a view takes GET; send this message with POST"))
+
+const refuse = ({ headers, method, url }: HttpServerRequest, failure: Failure) => {
+  const response = failed(failure)
+  const isStream = method === "GET" && headers["accept"] === "text/event-stream" && /\/(events|watch)(\?|$)/.test(url)
+  return isStream && [statuses.Limit, statuses.Refused].includes(response.status) ? tryLater(failure) : response
+}
 
 export const makeRoutes = (exposed: ReadonlyArray<Exposed>, server: Server): App => {
   const types = new Map(exposed.map((one) => [one.name, one]))
@@ -45,5 +51,8 @@ export const makeRoutes = (exposed: ReadonlyArray<Exposed>, server: Server): App
   return Effect.flatMap(
     HttpServerRequest,
     (request) => Effect.flatMap(server.authenticate(tokenOf(request), request), (session) => serve(request, session))
-  ).pipe(Effect.catchAll((failure) => Effect.succeed(failed(failure))), Effect.interruptible)
+  ).pipe(
+    Effect.catchAll((failure) => Effect.map(HttpServerRequest, (request) => refuse(request, failure))),
+    Effect.interruptible
+  )
 }

@@ -4,13 +4,20 @@
  */
 import { CloseEvent } from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
 import type { Duplex } from "node:stream"
 import { leaving } from "../../../http/budget.js"
+import { announcement } from "./frames.js"
 
 /** For pongs and refusals, which do not wait for room. */
 const maxUrgentBytes = 32_768
 
 const maxWaitingBytes = 32 * 1_048_576
+
+/** For updates that wait for room. */
+const maxKeptBytes = 1_048_576
+
+const largeFrameLength = 16_384
 
 /** What Node.js reads at once. */
 const readBytes = 65_536
@@ -24,6 +31,8 @@ export class Link {
   private readonly drained = Effect.unsafeMakeLatch()
   private arriving = 0
   private waiting = 0
+  private kept = 0
+  private turn: Effect.Semaphore | undefined
   /** What was unsent after the last frame that had waited for room. */
   private granted = 0
 
@@ -74,7 +83,10 @@ export class Link {
       const text = frame()
       if (text === undefined) return Effect.void
       this.granted = Infinity
-      return Effect.map(this.write(text), () => void (this.granted = this.raw?.writableLength ?? 0))
+      const written = text.length < largeFrameLength
+        ? this.write(text)
+        : Effect.zipRight(this.write(announcement(Buffer.byteLength(text))), this.write(text))
+      return Effect.map(written, () => void (this.granted = this.raw?.writableLength ?? 0))
     })
   }
 
@@ -92,6 +104,24 @@ export class Link {
     return Effect.acquireUseRelease(hold(bytes), () => sent, () => hold(-bytes))
   }
 
+  /** Counts the size of updates until they are `sent`. Returns undefined if they do not fit. */
+  keep(bytes: number, sent: Effect.Effect<void>): Effect.Effect<void> | undefined {
+    if (this.kept + bytes > maxKeptBytes || !leaving.admits(this.kept + bytes, bytes)) return undefined
+    const hold = (change: number) =>
+      Effect.sync(() => {
+        this.kept += change
+        leaving.take(change)
+      })
+    return Effect.acquireUseRelease(hold(bytes), () => sent, () => hold(-bytes))
+  }
+
+  /** Runs one such task at a time, each when there is room. */
+  inTurn<E>(task: Effect.Effect<void, E>): Effect.Effect<void, E> {
+    return (this.turn ??= Effect.unsafeMakeSemaphore(1)).withPermits(1)(
+      Effect.zipRight(this.send(() => undefined), task)
+    )
+  }
+
   close(code: number, reason: string): void {
     this.end ??= new CloseEvent(code, reason)
     this.ended.unsafeOpen()
@@ -100,7 +130,7 @@ export class Link {
 
   private readonly fail = () => Effect.sync(() => this.close(1011, "a frame could not be written"))
 
-  private get isBehind(): boolean {
+  get isBehind(): boolean {
     return this.raw?.writableNeedDrain === true
   }
 

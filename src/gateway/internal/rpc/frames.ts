@@ -49,6 +49,9 @@ export const isStream = (tag: string): boolean => tag === "Events" || tag === "W
 
 export const pong = "{\"_tag\":\"Pong\"}"
 
+/** Precedes a large frame. A browser sees no part of a frame, and would take a slow link for a silent one. */
+export const announcement = (bytes: number): string => `{"_tag":"Pong","bytes":${bytes}}`
+
 /** Readers that keep up get the same update. */
 const texts = new WeakMap<object, string>()
 

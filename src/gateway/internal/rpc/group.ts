@@ -33,7 +33,6 @@ const update = Schema.Union(
 
 const actor = { type: text, id: text }
 const message = { ...actor, tag: text, json: text }
-const after = Schema.optional(number)
 
 export const payloads = {
   Hello: Schema.Struct({ token: Schema.optional(text) }),
@@ -48,9 +47,9 @@ export const payloads = {
     user: Schema.optional(text),
     timeout: Schema.optional(number)
   }),
-  Events: Schema.Struct({ ...actor, after }),
+  Events: Schema.Struct({ ...actor, after: Schema.optional(number) }),
   /** With `isIncremental` the client can apply events. The gateway may still send views. */
-  Watch: Schema.Struct({ ...message, after, isIncremental: Schema.optional(Schema.Boolean) })
+  Watch: Schema.Struct({ ...message, isIncremental: Schema.optional(Schema.Boolean) })
 }
 
 /** A client awaits the answer to `Hello` first. A later `Hello` gives fresh credentials to the requests after it. */

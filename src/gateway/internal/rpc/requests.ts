@@ -13,6 +13,7 @@ import { constVoid } from "effect/Function"
 import type { Scope } from "effect/Scope"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import * as Fibers from "../../../edition/Fibers.js"
+import type { Update } from "../feeds/types.js"
 import type { Follower } from "../server/Follower.js"
 import type { Gateway } from "../server/Server.js"
 import type { Session } from "../server/types.js"
@@ -46,23 +47,34 @@ export const sweepMillis = 2_000
 
 const isOpen = ({ id, number, peer }: Request): boolean => peer.open.get(id) === number
 
-/** Sends each chunk when the one before it is acknowledged. */
-const pump = (request: Request, { next }: Follower): Effect.Effect<void, Failure> => {
-  const send = (updates: ReadonlyArray<object>): Effect.Effect<void> => {
-    if (updates.length === 0) return Effect.void
-    if (request.onAck !== undefined) {
-      return Effect.async<void>((resume) => {
-        const proceed = () => resume(Effect.suspend(() => send(updates)))
-        if (request.onAck === undefined) proceed()
-        else request.onAck = proceed
-      })
-    }
-    request.onAck = constVoid
-    return request.peer.link.send(() => isOpen(request) ? frames.chunk(request.id, updates) : undefined)
+const sizeOf = (updates: ReadonlyArray<Update>): number =>
+  updates.flatMap((one) => one._tag === "View" ? [one.json] : one.events).reduce((sum, { length }) => sum + length, 0)
+
+/** Reads each chunk when the one before it is acknowledged. It drops one that cannot wait, and reads it again later. */
+const pump = (request: Request, follower: Follower): Effect.Effect<void, Failure> => {
+  const { link } = request.peer
+  const send = (updates: ReadonlyArray<Update>): Effect.Effect<void> =>
+    updates.length === 0 ? Effect.void : link.send(() => {
+      request.onAck = constVoid
+      return isOpen(request) ? frames.chunk(request.id, updates) : undefined
+    })
+  const offer = (updates: ReadonlyArray<Update>): Effect.Effect<void, Failure> => {
+    if (!link.isBehind || updates.length === 0) return send(updates)
+    const kept = link.keep(sizeOf(updates), send(updates))
+    if (kept !== undefined) return kept
+    follower.rewind(updates[0]!)
+    return link.inTurn(Effect.flatMap(follower.next, send))
   }
-  const loop: Effect.Effect<void, Failure> = Effect.flatMap(Effect.flatMap(next, send), () => loop)
-  return loop
+  const loop = (): Effect.Effect<void, Failure> =>
+    Effect.flatMap(request.onAck === undefined ? Effect.flatMap(follower.next, offer) : ackOf(request), loop)
+  return loop()
 }
+
+const ackOf = (request: Request): Effect.Effect<void> =>
+  Effect.async<void>((resume) => {
+    if (request.onAck === undefined) resume(Effect.void)
+    else request.onAck = () => resume(Effect.void)
+  })
 
 /** Ends a request at once. */
 export const refuse = (link: Link, id: frames.Id, tag: string, failure: Failure): Effect.Effect<void> =>

@@ -78,7 +78,10 @@ class Connection implements Peer {
       const [user, expiresIn] = [session.user.id, session.expiresIn()]
       this.signOut()
       const failure = quotas.take("Sockets", user)
-      if (failure !== undefined) return reject(failure)
+      if (failure !== undefined) {
+        this.becomeStranger()
+        return this.server.failures.refuse(user, failure)
+      }
       this.session = session
       this.failedHellos = 0
       this.strangers.delete(this)

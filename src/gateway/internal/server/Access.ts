@@ -45,6 +45,11 @@ const expired = refusal("Unauthenticated", "the credentials have expired")
 /** A client tries again after this, so a slow database of users signs nobody out. */
 const late: Failure = { _tag: "Refused", reason: "Unreachable", detail: "access could not be checked in time" }
 
+const undecided: Failure = { ...late, detail: "access could not be checked" }
+
+/** What `Effect.tryPromise` fails with, in each edition. */
+const isRejection = (error: unknown): boolean => ["UnknownException", "UnknownError"].includes(Object(error)._tag)
+
 const isUser = (value: unknown): value is User => {
   const { expiresAt = 0, id }: Partial<User> = Object(value)
   const time = expiresAt instanceof Date ? expiresAt.getTime() : expiresAt
@@ -89,7 +94,8 @@ export class Access {
     const verdict = this.ask(
       "authorize",
       session.context,
-      () => this.rules.authorize({ ...attempt, user: session.user })
+      () => this.rules.authorize({ ...attempt, user: session.user }),
+      () => `authorize of ${JSON.stringify([session.user.id, attempt.action, attempt.type, attempt.id])}`
     )
     return Effect.flatMap(Effect.zipRight(session.check, verdict), (result) =>
       result === true
@@ -114,26 +120,26 @@ export class Access {
     return Effect.flatMap(this.ask("authenticate", context, () => this.rules.authenticate(credentials)), (user) => {
       if (!user) return this.deny("authenticate")
       if (!isUser(user)) return this.deny("authenticate", "must return { id: string, expiresAt? }, or an Effect of it")
-      if (this.lifeOf(user) > 0) return Effect.succeed(user)
+      if (this.lifetimeOf(user) > 0) return Effect.succeed(user)
       const isSeconds = Number(user.expiresAt) * 1_000 > this.clocks.wallClock() && Number(user.expiresAt) < 1e10
       return isSeconds ? this.failures.hide(expired, "expiresAt takes milliseconds, not seconds") : Effect.fail(expired)
     })
   }
 
-  private lifeOf({ expiresAt = Infinity }: User): number {
+  private lifetimeOf({ expiresAt = Infinity }: User): number {
     return Number(expiresAt) - this.clocks.wallClock()
   }
 
   /** The calls and streams of a socket share one session, and so each new check of its credentials. */
   private sessionOf(user: User, credentials: Credentials, context: Context.Context<never>): Session {
     const { clocks: { now }, limits: { recheckAfter } } = this
-    let [endsAt, dueAt] = [now() + this.lifeOf(user), now() + recheckAfter]
+    let [endsAt, dueAt] = [now() + this.lifetimeOf(user), now() + recheckAfter]
     let verdict: Effect.Effect<void, Failure> = Effect.void
     let lock: Effect.Semaphore | undefined
     const onSuccess = (fresh: User) => {
       if (fresh.id !== user.id) return onFailure(denials.authenticate)
       session.user = fresh
-      endsAt = now() + this.lifeOf(fresh)
+      endsAt = now() + this.lifetimeOf(fresh)
       dueAt = now() + recheckAfter
       return verdict = Effect.void
     }
@@ -161,10 +167,20 @@ export class Access {
   private ask(
     name: keyof Rules,
     context: Context.Context<never>,
-    rule: () => unknown
+    rule: () => unknown,
+    subject = (): string => name
   ): Effect.Effect<unknown, Failure> {
-    const deny = (cause: Cause.Cause<unknown>) =>
-      this.deny(name, [...Cause.defects(cause)].length > 0 ? `has thrown: ${textOf(cause)}` : undefined)
+    const deny = (cause: Cause.Cause<unknown>) => {
+      const error = Cause.squash(cause)
+      if ([...Cause.failures(cause)].length > 0 && !isRejection(error)) {
+        return Effect.zipRight(
+          this.failures.note(name, `${subject()} has denied by failing: ${textOf(cause)}`),
+          this.deny(name)
+        )
+      }
+      const thrown = isRejection(error) ? Object(error).cause : error
+      return this.failures.hide(undecided, `${subject()} has thrown`, Cause.fail(thrown))
+    }
     return Effect.matchCauseEffect(Effect.sync(rule), {
       onFailure: deny,
       onSuccess: (result) => {
@@ -178,7 +194,7 @@ export class Access {
           Effect.timeoutTo({
             duration: this.limits.accessTimeout,
             onSuccess: (exit) => Effect.catchAllCause(exit, deny),
-            onTimeout: () => this.failures.hide(late, `${name} has exceeded accessTimeout`)
+            onTimeout: () => this.failures.hide(late, `${subject()} has exceeded accessTimeout`)
           }),
           Effect.interruptible,
           Effect.flatten

@@ -8,15 +8,22 @@ import type { Failure, Session, Subscription } from "./types.js"
 export class Follower implements Subscription {
   /** When its access must be checked again. */
   dueAt: number
+  /** Returns the next updates, which may be none. */
+  next: Effect.Effect<ReadonlyArray<Update>, Failure>
 
   constructor(
-    /** Returns the next updates, which may be none. */
-    readonly next: Effect.Effect<ReadonlyArray<Update>, Failure>,
+    private readonly readerOf: (after?: number) => Follower["next"],
     private readonly access: Access,
     private readonly session: Session,
     private readonly attempts: ReadonlyArray<Attempt>
   ) {
     this.dueAt = session.dueAt()
+    this.next = readerOf()
+  }
+
+  /** Goes back before an update that was not sent. A watcher gets a fresh view. */
+  rewind(update: Update): void {
+    this.next = this.readerOf(update._tag === "Events" ? update.after : undefined)
   }
 
   get updates(): Stream.Stream<Update, Failure> {

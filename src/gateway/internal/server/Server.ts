@@ -25,6 +25,8 @@ import type { Failure, Server, Session } from "./types.js"
 /** A client that waits longer repeats its call. */
 const maxCallMillis = 60_000
 
+const lateView: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the view was not read in time" }
+
 const sourceOf = ({ event, type }: Exposed, id: string): Source => ({ type, id, encodeEvent: event?.encode })
 
 const declared = ({ failure }: ExposedMessage, value: unknown): Effect.Effect<never, Failure> =>
@@ -34,7 +36,7 @@ export class Gateway implements Server {
   readonly counts: Counts = { requests: 0, limited: 0, denied: 0, dropped: 0 }
   readonly now: () => number
   readonly quotas: Quotas
-  private readonly failures: Failures
+  readonly failures: Failures
   private readonly access: Access
 
   constructor(
@@ -68,10 +70,7 @@ export class Gateway implements Server {
         ),
         Effect.flatMap((message) =>
           codecs.isView
-            ? Effect.matchEffect(this.feeds.read(sourceOf(exposed, id), message), {
-              onFailure: (error) => this.failureOfFeed(error, codecs),
-              onSuccess: (view) => Effect.succeed(codecs.success.encode(view))
-            })
+            ? this.read(sourceOf(exposed, id), codecs, message, call.timeout)
             : this.execute(exposed, codecs, message, { ...call, user, age: this.now() - begun })
         )
       )
@@ -87,7 +86,7 @@ export class Gateway implements Server {
       const { after, id, type } = request
       if (exposed?.event === undefined) return notExposed("events")
       const attempt = { type, id, action: "events", message: undefined } as const
-      return this.follow(session, [attempt], sourceOf(exposed, id), (feed) => eventReader(feed, after))
+      return this.follow(session, [attempt], sourceOf(exposed, id), (feed, from) => eventReader(feed, from ?? after))
     })
 
   readonly watch = (session: Session, request: Payload<"Watch">) =>
@@ -105,6 +104,20 @@ export class Gateway implements Server {
         return this.follow(session, attempts, sourceOf(exposed, id), readerOf, codecs)
       })
     })
+
+  private read(
+    source: Source,
+    codecs: ExposedMessage,
+    message: Tagged,
+    timeout = maxCallMillis
+  ): Effect.Effect<string, Failure> {
+    const read = Effect.matchEffect(this.feeds.read(source, message), {
+      onFailure: (error) => this.failureOfFeed(error, codecs),
+      onSuccess: (view) => Effect.succeed(codecs.success.encode(view))
+    })
+    const duration = Math.min(timeout, maxCallMillis)
+    return Effect.flatten(Effect.timeoutFail(Effect.exit(read), { duration, onTimeout: () => lateView }))
+  }
 
   private execute(
     { type }: Exposed,
@@ -126,7 +139,7 @@ export class Gateway implements Server {
       }),
       Effect.catchAllDefect((defect) =>
         failures.hide(
-          { _tag: "OutcomeUnknown", reason: "Stopped" },
+          { _tag: "OutcomeUnknown", reason: "Unsupported" },
           `${codecs.tag} of ${type.name}, or its answer, cannot be converted`,
           Cause.die(defect)
         )
@@ -150,7 +163,7 @@ export class Gateway implements Server {
     session: Session,
     attempts: ReadonlyArray<Attempt>,
     source: Source,
-    readerOf: (feed: Feed) => Reader<unknown>,
+    readerOf: (feed: Feed, after?: number) => Reader<unknown>,
     codecs?: ExposedMessage
   ): Effect.Effect<Follower, Failure, Scope> {
     const hide = (cause: Cause.Cause<unknown>) =>
@@ -161,7 +174,12 @@ export class Gateway implements Server {
     return this.access.authorizeAll(session, attempts).pipe(
       Effect.zipRight(Effect.catchAllCause(this.feeds.open(source), hide)),
       Effect.map((feed) =>
-        new Follower(Effect.catchAllCause(Effect.suspend(readerOf(feed)), hide), this.access, session, attempts)
+        new Follower(
+          (after) => Effect.catchAllCause(Effect.suspend(readerOf(feed, after)), hide),
+          this.access,
+          session,
+          attempts
+        )
       )
     )
   }
@@ -174,7 +192,7 @@ export class Gateway implements Server {
   private enter(kind: Kind, { user }: Session, fields: Fields): Effect.Effect<void, Failure> {
     return Effect.suspend(() => {
       const failure = faultOf(fields) ?? this.quotas.take(kind, user.id)
-      return failure === undefined ? Effect.void : Effect.fail(failure)
+      return failure === undefined ? Effect.void : this.failures.refuse(user.id, failure)
     })
   }
 

@@ -34,6 +34,7 @@ const maxLinesPerSecond = 5
 export class Failures {
   /** For each topic apart, so that many refusals hide no crash. */
   private readonly lines = new Map<string, number>()
+  private readonly notedAt = new Map<string, number>()
   private second = 0
 
   constructor(private readonly now: () => number) {}
@@ -71,6 +72,20 @@ export class Failures {
         Effect.fail("detail" in failure ? { ...failure, detail } : failure)
       )
     })
+  }
+
+  /** Logs an ordinary refusal, at most once a minute for each of a few topics. */
+  note(topic: string, line: string): Effect.Effect<void> {
+    if (this.now() - (this.notedAt.get(topic) ?? -Infinity) < 60_000) return Effect.void
+    this.notedAt.set(topic, this.now())
+    return Effect.logWarning(`gateway: ${line}`)
+  }
+
+  /** Fails, and notes which user has met a limit. */
+  refuse(user: string, failure: Failure): Effect.Effect<never, Failure> {
+    if (failure._tag !== "GatewayRefused" || failure.reason !== "Limit") return Effect.fail(failure)
+    const line = `the user ${JSON.stringify(user)} has met a limit: ${failure.detail}`
+    return Effect.zipRight(this.note(failure.detail, line), Effect.fail(failure))
   }
 
   private mayLog(topic: string): boolean {
