@@ -150,3 +150,39 @@ story("few views wait for a socket without room, and the others are read later",
   yield* Effect.sleep(2_000)
   expect(letters.toSorted().join("")).toBe("aaaaaabbbbbb")
 })
+
+story(
+  "an old page skips an event that its gateway does not know, and a new page reads it at another",
+  function*(stage) {
+    const [old, next] = ["AB", "ABC"].map((tags) =>
+      box(Schema.Union(...tags.split("").map((tag) => Schema.TaggedStruct(tag, {}))))
+    )
+    const { direct, page } = yield* begin(stage, { ...next, older: { g1: old } })
+    for (const _tag of "ACCB") yield* direct(new Put({ text: JSON.stringify({ _tag }) }))
+    const lists = [
+      yield* collect((yield* page({ url: "g1" })).events(old.exposed, "x", { after: 0 })),
+      yield* collect((yield* page()).events(next.exposed, "x", { after: 0 }))
+    ]
+    yield* Effect.sleep(2_000)
+    expect(lists.map((list) => list.map(({ number }) => number))).toEqual([[1, 4], [1, 2, 3, 4]])
+  }
+)
+
+story("a new page turns to a gateway that exposes what it needs", function*(stage) {
+  const { exposed, live } = box()
+  const older = { g1: { exposed: DurableActor.expose(live, { views: [Large] }) } }
+  const { page } = yield* begin(stage, { exposed, live, older })
+  const put = (client) => outcomeOf(client.ask(exposed, "x", new Put({ text: "b" })))
+  expect([yield* put(yield* page()), yield* put(yield* page({ url: "g1" }))]).toEqual([0, "NotExposed"])
+  expect(yield* collect((yield* page()).events(exposed, "x"))).toEqual([])
+})
+
+story("a store without a view says why it reaches no gateway", function*(stage) {
+  const { net, page } = yield* begin(stage)
+  net.isDown = true
+  const seen = yield* collect((yield* page()).snapshots(Tills, "x", new Sum()))
+  yield* Effect.sleep(3_000)
+  net.isDown = false
+  yield* Effect.sleep(4_000)
+  expect([seen[0], seen.at(-1)]).toMatchObject([{ error: { reason: "Unreachable" } }, { view: 0 }])
+})

@@ -118,11 +118,19 @@ it("frees the place of a reader that leaves, and stops while another reads", asy
   await stop()
 })
 
-it("refuses a body that Node.js has withheld for an upgrade", async () => {
-  const { send } = await begin()
+it("reads or refuses the body of an upgrade, and never takes it for empty", async () => {
+  const { add, open } = await begin()
+  const headers = { connection: "upgrade", upgrade: "h2c" }
   for (const body of [`{"a":1}`, [`{"a":1}`]]) {
-    expect((await send("POST", "/Desk/x/Total", body, { connection: "upgrade", upgrade: "h2c" }))[0]).toBe(400)
+    expect([400, 411]).toContain((await open("POST", "/Desk/x/Total", body, headers)).statusCode)
   }
+  expect(JSON.stringify(await add(1, headers))).toMatch(/ann 1|header Upgrade/)
+})
+
+it("keeps no connection alive once its server stops", async () => {
+  const { open, server } = await begin({ authorize: ({ id }) => id === "x" || Boolean(server.close()) })
+  const connection = async (id) => (await open("GET", `/Desk/${id}/Total`)).resume().headers.connection
+  expect([await connection("x"), await connection("last")]).toEqual(["keep-alive", "close"])
 })
 
 it("lets an EventSource try again after a passing refusal, and only then", async () => {

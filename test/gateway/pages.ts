@@ -43,13 +43,14 @@ export const Tills = DurableActor.expose(Till, {
 export const rules = { authenticate: ({ token }) => token && { id: token }, authorize: () => true }
 
 /** Starts the host "a", and the gateways "g1" and "g2" on nodes of their own. */
-export const begin = function*(stage, { exposed = Tills, live = TillLive, ...options } = {}) {
+export const begin = function*(stage, { exposed = Tills, live = TillLive, older = {}, ...options } = {}) {
   const [host, scope, gateways] = [yield* stage.host("a", [live]), yield* Effect.scope, {}]
   const fork = (effect) => Effect.forkIn(Effect.interruptible(effect), scope)
   for (const name of ["g1", "g2"]) {
-    const node = yield* stage.caller(name, [live])
+    const release = { exposed, live, ...older[name] }
+    const node = yield* stage.caller(name, [release.live])
     const own = yield* Effect.acquireRelease(Scope.make(), Scope.close)
-    const server = yield* node.run(Scope.extend(makeServer([exposed], { ...rules, ...options }), own))
+    const server = yield* node.run(Scope.extend(makeServer([release.exposed], { ...rules, ...options }), own))
     const serve = yield* Scope.extend(makeSockets(server), own)
     gateways[name] = { node, serve, totals: server.quotas.totals, stop: Scope.close(own, Exit.void) }
   }

@@ -3,6 +3,7 @@ import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
+import { Server } from "node:net"
 import { Duplex } from "node:stream"
 import type { App } from "../../edition/Endpoints.js"
 import type { Serve } from "./rpc/sockets.js"
@@ -31,12 +32,24 @@ const isHandshake = ({ headers, method }: HttpServerRequest): boolean =>
   method === "GET" && headers["upgrade"]?.toLowerCase() === "websocket" && headers["sec-websocket-version"] === "13" &&
   /^[+/0-9A-Za-z]{22}==$/.test(headers["sec-websocket-key"] ?? "") && headers["sec-websocket-protocol"] === undefined
 
+/** A server that only gets its connections from another one never listens. */
+const hasListened = new WeakSet<Server>()
+
+/** A connection serves no further request after an upgrade, or while its server stops. Node.js does not tell the client. */
+const announceClose = ({ headers }: HttpServerRequest, raw: Duplex | undefined) => {
+  const server: unknown = Reflect.get(Object(raw), "server")
+  if (server instanceof Server && server.listening) hasListened.add(server)
+  return (response: Response.HttpServerResponse) => {
+    const stops = server instanceof Server && hasListened.has(server) &&
+      !(server.listening && server.listenerCount("request") > 0)
+    return stops || headers["upgrade"] !== undefined ? Response.setHeaders(response, { connection: "close" }) : response
+  }
+}
+
 export const appOf = (origins: ReadonlySet<string>, serve: Serve, routes: App, failures: Failures): App => {
-  // the server closes such a connection after its answer, and does not say so
-  const closing = Effect.map(routes, Response.setHeaders({ connection: "close" }))
   const dispatch = (request: HttpServerRequest, raw: Duplex | undefined): App => {
     if (request.url !== "/socket" && !request.url.startsWith("/socket?")) {
-      return request.headers["upgrade"] === undefined ? routes : closing
+      return Effect.map(routes, announceClose(request, raw))
     }
     if (!isHandshake(request) || raw?.readable === false || raw?.writable === false) return noSocket
     return Effect.matchEffect(request.upgrade, {

@@ -10,7 +10,7 @@ import { answerOf, exchange, type Numbered, type Target, tooLarge } from "../cal
 import { EventsLost, Refused, textOf } from "../errors.js"
 import * as records from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
-import { refusedPath, sideOf } from "../schemas/manifests.js"
+import { jsonIn, refusedPath, sideOf } from "../schemas/manifests.js"
 import { maxNameLength } from "../settings.js"
 import { pollMillis } from "./Subscribers.js"
 
@@ -48,6 +48,12 @@ const isUnknownEvent = ({ node: { env: { formats } }, type }: Target, value: rec
   return written !== undefined && bare(sideOf(written, "event")!.node).base.shape.kind === "union" &&
     refusedPath(written, type.manifest, "event", value) === ""
 }
+
+/** Returns such an event as its writer has stored it. */
+export const unknownJsonOf = (target: Target, value: records.Value): string | undefined =>
+  isUnknownEvent(target, value)
+    ? jsonIn(target.node.env.formats.of(target.type, value)!.manifest, "event", value)
+    : undefined
 
 export const eventOf = (
   target: Target,

@@ -5,7 +5,7 @@ import * as Random from "effect/Random"
 import type { Scope } from "effect/Scope"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
-import { closed, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
+import { closed, isOtherRelease, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
 
 /** A gateway that has accepted the credentials. */
 export interface Session {
@@ -71,7 +71,7 @@ export class Dialer<S extends Session> {
   learn(session: Session, setback: Setback): Effect.Effect<void> {
     if (!session.isOpen()) return Effect.void
     this.needsFreshToken ||= isUnauthenticated(setback)
-    const isSuspect = setback._tag === "Lost" || setback._tag === "OutcomeUnknown" ||
+    const isSuspect = isOtherRelease(setback) || setback._tag === "Lost" || setback._tag === "OutcomeUnknown" ||
       setback._tag === "Refused" && ["Unreachable", "Unsupported"].includes(setback.reason)
     return isSuspect || this.needsFreshToken ? session.retire : Effect.void
   }

@@ -8,7 +8,16 @@ import * as Clocks from "../../../edition/Clocks.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import { backOff, type Dialer, type Session } from "./Dialer.js"
-import { errorOf, isLimit, isPassing, isUnauthenticated, late, outcomeUnknown, type Setback } from "./setbacks.js"
+import {
+  errorOf,
+  isLimit,
+  isOtherRelease,
+  isPassing,
+  isUnauthenticated,
+  late,
+  outcomeUnknown,
+  type Setback
+} from "./setbacks.js"
 
 /** A view has no key, and is never in doubt. */
 type Call = Omit<Payload<"Call">, "age" | "user" | "timeout">
@@ -71,7 +80,7 @@ export const call = (
         onSuccess: (session) =>
           Effect.catchAll(send(session), (setback) => {
             if (setback._tag !== "Lost" && setback._tag !== "OutcomeUnknown") doubts--
-            const mayPass = isPassing(setback) || isUnauthenticated(setback)
+            const mayPass = isPassing(setback) || isUnauthenticated(setback) || isOtherRelease(setback, failures)
             return Effect.zipRight(dialer.learn(session, setback), recover(failures, setback, mayPass))
           })
       })

@@ -68,11 +68,11 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
         return isTell ? undefined : yield* answer(json)
       })
 
-    const views = (type: Exposed, id: string, view: Tagged, maxLimits?: number) =>
+    const views = (type: Exposed, id: string, view: Tagged, maxWaits?: number) =>
       Stream.unwrap(
         Effect.map(
           Effect.suspend(() => orFail(encode(type, id, view))),
-          (one) => watch(sockets, one, type.event, maxLimits)
+          (one) => watch(sockets, one, type.event, maxWaits)
         )
       )
 

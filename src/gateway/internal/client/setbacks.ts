@@ -41,6 +41,10 @@ export const closed: Setback = { _tag: "Closed", detail: "the client is closed" 
 export const isUnauthenticated = (setback: Setback): boolean =>
   setback._tag === "GatewayRefused" && setback.reason === "Unauthenticated"
 
+/** The client sends only what its own release exposes. During a deploy, one of the next gateways may have that release. */
+export const isOtherRelease = (setback: Setback, failures = 0): boolean =>
+  setback._tag === "GatewayRefused" && setback.reason === "NotExposed" && failures < 3
+
 /** Returns whether a later attempt may succeed. */
 export const isPassing = (setback: Setback): boolean =>
   "reason" in setback
@@ -55,7 +59,7 @@ export const errorOf = (setback: Setback, declared: (json: string) => unknown): 
     case "GatewayRefused":
       return new GatewayRefused({ ...setback, reason: setback.reason as GatewayRefused["reason"] })
     case "Refused":
-      return new Refused({ ...setback, reason: setback.reason as Refused["reason"] })
+      return new Refused({ detail: setback.detail, reason: setback.reason as Refused["reason"] })
     case "StepFailed":
       return new StepFailed(setback)
     case "EventsLost":

@@ -7,7 +7,15 @@ import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import type { Connection, Update } from "./Connection.js"
 import { backOff, type Dialer } from "./Dialer.js"
-import { ClientOutdated, errorOf, isLimit, isPassing, isUnauthenticated, type Setback } from "./setbacks.js"
+import {
+  ClientOutdated,
+  errorOf,
+  isLimit,
+  isOtherRelease,
+  isPassing,
+  isUnauthenticated,
+  type Setback
+} from "./setbacks.js"
 import { decode, type Encoded, hasKnownKind, orFail } from "./values.js"
 
 interface Reader<A> {
@@ -15,8 +23,10 @@ interface Reader<A> {
   /** Returns the values of an update, or undefined to subscribe again. */
   readonly read: (update: Update) => Effect.Effect<ReadonlyArray<A> | undefined, unknown>
   readonly declared: (json: string) => unknown
-  /** The stream fails after this number of refusals by a limit in a row. */
-  readonly maxLimits?: number | undefined
+  /** Returns whether it has moved past what has caused the setback. */
+  readonly skip?: (setback: Setback) => boolean
+  /** The stream fails after this number of limits in a row, or of any setbacks before its first update. */
+  readonly maxWaits?: number | undefined
 }
 
 /** A subscription that has lasted so long starts a new row of failures. */
@@ -30,6 +40,11 @@ export const events = (dialer: Dialer<Connection>, request: Payload<"Events">, c
   let { after } = request
   return follow(dialer, {
     request: () => after === undefined ? request : { ...request, after },
+    skip: (setback) => {
+      if (setback._tag !== "Refused" || !setback.stored || hasKnownKind(codec, JSON.parse(setback.stored))) return false
+      after = setback.number
+      return true
+    },
     declared: (json) => new ClientOutdated({ reason: "Failure", json }),
     read: (update) => {
       if (update._tag !== "Events") return Effect.succeed([])
@@ -48,7 +63,7 @@ export const watch = (
   dialer: Dialer<Connection>,
   { answer, apply, declared, request }: Encoded,
   codec: Json | undefined,
-  maxLimits?: number
+  maxWaits?: number
 ) => {
   /** `json` is absent once events have changed the view. */
   let last: { readonly view: unknown; readonly json?: string } | undefined
@@ -66,7 +81,7 @@ export const watch = (
   return follow(dialer, {
     request: () => ({ ...request, isIncremental }),
     declared,
-    maxLimits,
+    maxWaits,
     read: (update) => {
       if (update._tag === "Events") return Effect.sync(() => advance(update))
       const { json } = update
@@ -95,7 +110,7 @@ export const snapshots = (
       return { view }
     }),
     Stream.catchAll((error): Stream.Stream<Snapshot, unknown> => {
-      failures = isLimit(Object(error)) ? 1 : failures + 1
+      failures = isPassing(Object(error)) ? 1 : failures + 1
       return isClosed() ? Stream.fail(error) : Stream.succeed({ error })
     })
   )
@@ -104,12 +119,15 @@ export const snapshots = (
 }
 
 const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream<A, unknown> => {
-  let [failures, unsupported, limits] = [0, 0, 0]
-  const mayWait = (setback: Setback) => isPassing(setback) && !(isLimit(setback) && ++limits === reader.maxLimits)
+  let [failures, unsupported, waits] = [0, 0, 0]
+  let isNew = true
+  const mayWait = (setback: Setback) =>
+    isPassing(setback) && !((isNew || isLimit(setback)) && ++waits === reader.maxWaits)
   const fail = (setback: Setback) => Effect.fail(errorOf(setback, reader.declared))
   const recover = (connection: Connection, setback: Setback, lasted: number) => {
+    if (reader.skip?.(setback)) return Effect.void
     if (lasted >= steadyMillis) failures = 0
-    const mayPass = mayWait(setback) || isUnauthenticated(setback) ||
+    const mayPass = mayWait(setback) || isUnauthenticated(setback) || isOtherRelease(setback, failures) ||
       setback._tag === "Refused" && setback.reason === "Unsupported" && ++unsupported < maxUnsupported
     return mayPass ? Effect.zipRight(dialer.learn(connection, setback), backOff(failures++, setback)) : fail(setback)
   }
@@ -117,7 +135,8 @@ const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream
     connection.follow(reader.request()).pipe(
       Stream.catchAll((setback) => Stream.execute(recover(connection, setback, elapsed()))),
       Stream.mapEffect((update) => {
-        unsupported = limits = 0
+        unsupported = waits = 0
+        isNew = false
         return reader.read(update)
       }),
       Stream.takeWhile((values) => values !== undefined),

@@ -4,14 +4,14 @@ import type { Tagged } from "../../../actor/internal/types.js"
 import { call, type Target, type Viewed } from "../../../durable/internal/calls/calls.js"
 import { type EventsLost, Refused, StepFailed, textOf } from "../../../durable/internal/errors.js"
 import { isSameRevision } from "../../../durable/internal/events/Subscribers.js"
-import { type Changes, changes, eventOf } from "../../../durable/internal/events/subscriptions.js"
+import { type Changes, changes, eventOf, unknownJsonOf } from "../../../durable/internal/events/subscriptions.js"
 import type { Revision } from "../../../durable/internal/rows/records.js"
 import { hashed } from "../../../durable/internal/rows/rowKeys.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { Backlog, type Room } from "./Backlog.js"
 import { type Fork, SharedReads } from "./SharedReads.js"
-import { type Declared, type Events, lastOf, type Source, type View, type Watched } from "./types.js"
+import { type Declared, type Events, lastOf, type Source, Unreadable, type View, type Watched } from "./types.js"
 
 export type ViewError = Refused | StepFailed | Declared
 
@@ -152,7 +152,12 @@ export class Feed {
           })
         )
       ),
-      Effect.catchAll((error) => events.length > 0 ? Effect.void : Effect.fail(error)),
+      Effect.catchAll((error) => {
+        if (events.length > 0) return Effect.void
+        if (error.reason !== "Unsupported") return Effect.fail(error)
+        const stored = unknownJsonOf(target, values[0]!)
+        return Effect.fail(new Unreadable(error.detail, { number: after + 1, ...stored !== undefined && { stored } }))
+      }),
       Effect.as({ _tag: "Events", after, events } as const)
     )
   }

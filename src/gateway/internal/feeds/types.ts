@@ -1,5 +1,6 @@
 /** What the feeds of a gateway take and give. */
 import type { Tagged } from "../../../actor/internal/types.js"
+import { Refused } from "../../../durable/internal/errors.js"
 import type { Type } from "../../../durable/internal/types.js"
 
 export interface Source {
@@ -38,6 +39,13 @@ export type Update = View | Events
 export interface Declared {
   readonly _tag: "Declared"
   readonly failure: unknown
+}
+
+/** This release cannot read the next event. If it lacks the event's kind, `stored` lets a client see that kind. */
+export class Unreadable extends Refused {
+  constructor(detail: string, readonly event: { readonly number: number; readonly stored?: string }) {
+    super({ reason: "Unsupported", detail })
+  }
 }
 
 export const lastOf = ({ after, events }: Events): number => after + events.length

@@ -14,6 +14,8 @@ const incomplete = () => refusal("Invalid", `the body has not arrived completely
 
 const taken = () => refusal("Invalid", "the server has read the body before the gateway, and not with request.text")
 
+const withheld = () => refusal("Invalid", "the server cannot read a body after the header Upgrade; use plain HTTP/1.1")
+
 const tooLarge = (maxBytes: number) =>
   Effect.fail(refusal("TooLarge", `a message has at most ${maxBytes} bytes (maxMessageBytes)`))
 
@@ -30,15 +32,22 @@ export const readBody = (request: HttpServerRequest, maxBytes: number): Effect.E
       return textOf(bytes)
     }
     if (Reflect.get(Object(source), "upgrade") === true && (length > 0 || "transfer-encoding" in headers)) {
-      return Effect.fail(
-        refusal("Invalid", "the server cannot read a body after the header Upgrade; use plain HTTP/1.1")
-      )
+      // Node.js withholds such a body, and only Effect 4 recovers it
+      const text = Effect.filterOrFail(Effect.mapError(request.text, withheld), (all) =>
+        Buffer.byteLength(all) === length, withheld)
+      return length > 0 ? inTime(text, incomplete) : Effect.failSync(withheld)
     }
     const isWeb = source instanceof Request
-    if (length === 0 || (isWeb ? source.body === null : isEmpty(source))) return Effect.succeed("{}")
+    if (length === 0 || (isWeb ? source.body === null : isEmpty(source))) {
+      return Effect.succeed("{}")
+    }
     // a middleware reads it to check the signature of a webhook
     if (isWeb ? source.bodyUsed : source instanceof Readable && source.readableDidRead) {
-      return inTime(Effect.filterOrFail(Effect.mapError(request.text, taken), (text) => text !== "", taken), taken)
+      return inTime(
+        Effect.filterOrFail(Effect.mapError(request.text, taken), (text) =>
+          text !== "", taken),
+        taken
+      )
     }
     return inTime(collect(request, maxBytes), incomplete)
   })

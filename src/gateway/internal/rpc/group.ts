@@ -14,7 +14,13 @@ const [text, number] = [Schema.String, Schema.Number]
 const failures = [
   Schema.TaggedStruct("Declared", { json: text }),
   Schema.TaggedStruct("GatewayRefused", { reason: text, detail: text, retryAfter: Schema.optional(number) }),
-  Schema.TaggedStruct("Refused", { reason: text, detail: text }),
+  // the last two fields describe an event that the gateway cannot read
+  Schema.TaggedStruct("Refused", {
+    reason: text,
+    detail: text,
+    number: Schema.optional(number),
+    stored: Schema.optional(text)
+  }),
   Schema.TaggedStruct("StepFailed", { detail: text }),
   Schema.TaggedStruct("OutcomeUnknown", { reason: text }),
   Schema.TaggedStruct("EventsLost", { after: number, first: number, last: number })

@@ -77,7 +77,7 @@ export class Gateway implements Server {
     }
     return Effect.catchAllDefect(
       Effect.acquireUseRelease(this.enter("Calls", session, call), run, () => this.leave("Calls", session)),
-      this.failures.broken
+      (defect) => this.failures.broken(defect, JSON.stringify([type, id, tag]))
     )
   }
 
@@ -169,7 +169,9 @@ export class Gateway implements Server {
     const hide = (cause: Cause.Cause<unknown>) =>
       Effect.failCause(cause).pipe(
         Effect.catchAll((error) => this.failureOfFeed(error, codecs)),
-        Effect.catchAllDefect(this.failures.broken)
+        Effect.catchAllDefect((defect) =>
+          this.failures.broken(defect, JSON.stringify([source.type.name, source.id, codecs?.tag ?? "events"]))
+        )
       )
     return this.access.authorizeAll(session, attempts).pipe(
       Effect.zipRight(Effect.catchAllCause(this.feeds.open(source), hide)),

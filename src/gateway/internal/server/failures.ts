@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import { EventsLost, OutcomeUnknown, Refused, StepFailed } from "../../../durable/DurableActor.js"
+import { Unreadable } from "../feeds/types.js"
 import type { Failure } from "./types.js"
 
 export const refusal = (
@@ -49,15 +50,20 @@ export class Failures {
       return this.hide({ _tag: "StepFailed", detail: "the handler has crashed" }, error.detail)
     }
     return error instanceof Refused
-      ? this.hide({ _tag: "Refused", reason: error.reason, detail: details[error.reason] }, error.detail)
+      ? this.hide({
+        _tag: "Refused",
+        reason: error.reason,
+        detail: details[error.reason],
+        ...error instanceof Unreadable && error.event
+      }, error.detail)
       : undefined
   }
 
   /** For a defect before which nothing was executed. */
-  readonly broken = (defect: unknown): Effect.Effect<never, Failure> =>
+  readonly broken = (defect: unknown, subject = "a request"): Effect.Effect<never, Failure> =>
     this.hide(
       { _tag: "Refused", reason: "Unsupported", detail: "the gateway has failed" },
-      "a defect has occurred",
+      `${subject} has met a defect`,
       Cause.die(defect)
     )
 
