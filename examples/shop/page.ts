@@ -29,8 +29,14 @@ const button = (content: Node | string, act: () => unknown, className = "") => {
   }
   return Object.assign(h("button", content), { className, onclick })
 }
-const follow = <A>(store: ActorClient.Store<{ view?: A; error?: Error }>, draw: (view: A) => void) =>
-  store.subscribe(({ error, view }) => error ? complain(error) : view && draw(view))
+const follow = <A>(store: ActorClient.Store<{ view?: A; error?: Error }>, draw: (view: A) => void) => {
+  let hasFailed = false
+  return store.subscribe(({ error, view }) => {
+    if (error || hasFailed) complain(new Error(error ? "The shop does not answer. We keep trying." : ""))
+    hasFailed = error !== undefined
+    if (view && !hasFailed) draw(view)
+  })
+}
 
 const money = (cents: number) => (cents / 100).toLocaleString("en", { style: "currency", currency: "EUR" })
 const placeOf = (seat: number) => {
@@ -38,7 +44,7 @@ const placeOf = (seat: number) => {
   return `Section ${sectionOf(seat) + 1}, row ${row + 1}, seat ${seat % hall.seatsInRow + 1}`
 }
 const listOf = (tickets: ReadonlyArray<Ticket>) =>
-  h("ul", ...tickets.map(({ seat, show }) => h("li", programme.get(show)!.title, h("small", placeOf(seat)))))
+  h("ul", ...tickets.map(({ seat, show }) => h("li", programme.get(show)?.title ?? show, h("small", placeOf(seat)))))
 
 // the hall
 

@@ -11,11 +11,13 @@ import { CustomerLive, OrderLive, ShowLive } from "./actors.ts"
 import { PaymentsLive } from "./payments.ts"
 
 const { HOST = "127.0.0.1", PORT = "3000" } = process.env
+const [server, headers] = [createServer(), { "cache-control": "no-cache" }]
+process.once("SIGTERM", () => setTimeout(() => server.closeAllConnections(), 3_000).unref()) // they delay a stop
 const api = HttpRouter.use((router) => Effect.flatMap(gateway, (app) => router.prefixed("/api").add("*", "/*", app)))
-const asset = (name: string) => HttpRouter.add("GET", `/${name}`, file(`public/${name || "index.html"}`))
+const asset = (name: string) => HttpRouter.add("GET", `/${name}`, file(`public/${name || "index.html"}`, { headers }))
 
 HttpRouter.serve(Layer.mergeAll(api, asset(""), asset("page.js"), asset("style.css")), { disableLogger: true }).pipe(
-  Layer.provide(NodeHttpServer.layer(createServer, { host: HOST, port: Number(PORT) })),
+  Layer.provide(NodeHttpServer.layer(() => server, { host: HOST, port: Number(PORT) })),
   Layer.provide(ActorNode.layer([ShowLive, OrderLive, CustomerLive])),
   Layer.provide(PaymentsLive),
   Layer.launch,

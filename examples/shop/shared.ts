@@ -121,4 +121,5 @@ export const Customer = DurableActor.make("Customer", {
   initial: () => null
 })
 
-export const Customers = DurableActor.expose(Customer, { views: [RecentOrders] })
+// it is no view, because a watcher would not notice a change of the index
+export const Customers = DurableActor.expose(Customer, { messages: [RecentOrders] })
