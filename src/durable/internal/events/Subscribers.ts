@@ -50,6 +50,8 @@ export class Subscribers {
   private cached: { readonly after: number; readonly answer: Answer } | undefined = undefined
   private hasSilentChange = false
   private renewedAt = -Infinity
+  /** Whether the actor has fallen asleep since the last renewal. */
+  private hasSlept = true
   private kept: Kept
   private revision: records.Revision
 
@@ -154,7 +156,7 @@ export class Subscribers {
     // the views after a renewal wake the actor, which must not cause the next one
     this.hasSilentChange = !isReplaced &&
       (this.hasSilentChange ||
-        (values.length === 0 && (kind === "step" || epoch.env.tasks.now() - this.renewedAt > renewalMillis)))
+        (values.length === 0 && (kind === "step" || this.hasSlept)))
     this.cached = undefined
     this.revision = { generation: isReplaced ? epoch.unique() : generation, changes: changes + 1 }
     for (const value of values) {
@@ -170,6 +172,7 @@ export class Subscribers {
 
   /** Frees the latest events, whose memory counts with that of an actor that is awake. */
   onSleep(): void {
+    this.hasSlept = true
     this.recent.length = this.recentBytes = 0
     this.cached = undefined
   }
@@ -178,6 +181,7 @@ export class Subscribers {
   expire(now: number): void {
     if (this.hasSilentChange && now - this.renewedAt >= renewalMillis) {
       this.renewedAt = now
+      this.hasSlept = false
       this.notify(this.kept, [], "replacement")
     }
     const { epoch, kept: { lastEvent }, revision } = this

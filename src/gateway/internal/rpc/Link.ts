@@ -116,7 +116,7 @@ export class Link {
   }
 
   /** Runs one such task at a time, each when there is room. */
-  inTurn<E>(task: Effect.Effect<void, E>): Effect.Effect<void, E> {
+  inTurn<A, E>(task: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return (this.turn ??= Effect.unsafeMakeSemaphore(1)).withPermits(1)(
       Effect.zipRight(this.send(() => undefined), task)
     )

@@ -44,6 +44,7 @@ interface Request<Name extends frames.Name = frames.Name> {
 
 /** The interval at which `sweep` must run. */
 export const sweepMillis = 2_000
+const turnMillis = 1_000
 
 const isOpen = ({ id, number, peer }: Request): boolean => peer.open.get(id) === number
 
@@ -63,7 +64,14 @@ const pump = (request: Request, follower: Follower): Effect.Effect<void, Failure
     const kept = link.keep(sizeOf(updates), send(updates))
     if (kept !== undefined) return kept
     follower.rewind(updates[0]!)
-    return link.inTurn(Effect.flatMap(follower.next, send))
+    // a read can wait through a pause of its actor, so it keeps the turn only for a while
+    return Effect.flatten(link.inTurn(Effect.gen(function*() {
+      const read = Effect.flatten(Fibers.exitOf(yield* Effect.fork(Effect.exit(follower.next))))
+      const early = yield* Effect.timeoutOption(read, turnMillis)
+      if (early._tag === "None") return Effect.flatMap(Effect.flatten(read), offer)
+      yield* send(yield* early.value)
+      return Effect.void
+    })))
   }
   const loop = (): Effect.Effect<void, Failure> =>
     Effect.flatMap(request.onAck === undefined ? Effect.flatMap(follower.next, offer) : ackOf(request), loop)

@@ -47,6 +47,17 @@ const late: Failure = { _tag: "Refused", reason: "Unreachable", detail: "access 
 
 const undecided: Failure = { ...late, detail: "access could not be checked" }
 
+/** A call or a wait within a rule has failed, so the rule has not decided. */
+const outages = [
+  "Refused",
+  "OutcomeUnknown",
+  "StepFailed",
+  "ActorStoreError",
+  "QueryRefused",
+  "TimeoutException",
+  "TimeoutError"
+]
+
 /** What `Effect.tryPromise` fails with, in each edition. */
 const isRejection = (error: unknown): boolean => ["UnknownException", "UnknownError"].includes(Object(error)._tag)
 
@@ -100,7 +111,10 @@ export class Access {
     return Effect.flatMap(Effect.zipRight(session.check, verdict), (result) =>
       result === true
         ? Effect.void
-        : this.deny("authorize", result ? "must return a boolean, or an Effect of one" : undefined))
+        : Effect.zipRight(
+          this.noteDenial(session, attempt),
+          this.deny("authorize", result ? "must return a boolean, or an Effect of one" : undefined)
+        ))
   }
 
   authorizeAll(session: Session, attempts: ReadonlyArray<Attempt>): Effect.Effect<void, Failure> {
@@ -114,6 +128,14 @@ export class Access {
       const isSafe = session.expiresIn() > (attempts.length + 1) * this.limits.accessTimeout
       return isSafe ? check : Effect.flatten(Effect.raceFirst(Effect.exit(check), Effect.exit(expiryOf(session))))
     })
+  }
+
+  private noteDenial({ user }: Session, { action, id, message, type }: Attempt): Effect.Effect<void> {
+    const what = `${Object(message)._tag ?? action} of ${type}`
+    return this.failures.note(
+      what,
+      `authorize has denied ${what} ${JSON.stringify(id)} to the user ${JSON.stringify(user.id)}`
+    )
   }
 
   private identify(credentials: Credentials, context: Context.Context<never>): Effect.Effect<User, Failure> {
@@ -172,7 +194,7 @@ export class Access {
   ): Effect.Effect<unknown, Failure> {
     const deny = (cause: Cause.Cause<unknown>) => {
       const error = Cause.squash(cause)
-      if ([...Cause.failures(cause)].length > 0 && !isRejection(error)) {
+      if ([...Cause.failures(cause)].length > 0 && !isRejection(error) && !outages.includes(Object(error)._tag)) {
         return Effect.zipRight(
           this.failures.note(name, `${subject()} has denied by failing: ${textOf(cause)}`),
           this.deny(name)
