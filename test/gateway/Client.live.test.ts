@@ -12,11 +12,13 @@ import { Add, Negative, Note, rules, Sum, TillLive, Tills } from "./pages.js"
 const one = new Add({ by: 1 })
 const until = (test) => vi.waitUntil(test, { timeout: 30_000, interval: 2 })
 
-const begin = async () => {
+const begin = async (options = {}) => {
   const [server, connections, clients] = [createServer(), [], []]
   server.on("connection", (socket) => connections.push(socket))
   const runtime = ManagedRuntime.make(
-    Layer.unwrapScoped(Effect.map(ActorGateway.make([Tills], rules), (app) => listening(server, app))).pipe(
+    Layer.unwrapScoped(
+      Effect.map(ActorGateway.make([Tills], { ...rules, ...options }), (app) => listening(server, app))
+    ).pipe(
       Layer.provide(DurableActors.layer([TillLive])),
       Layer.provide(ActorStore.layerMemory)
     )
@@ -111,4 +113,37 @@ it("a call by fetch waits for a body that advances", async () => {
   const send = async (url) => new Response(url === "/user" ? `{"user":"ann"}` : body())
   const { call } = await Effect.runPromise(openFetch(send, "", undefined))
   expect(await Effect.runPromise(call({ type: "T", id: "x", tag: "Q", json: "{}", timeout: 1 }))).toBe(`"李"`)
+})
+
+it("tell takes no JSON of a proxy for a commit", async () => {
+  let posts = 0
+  const client = (await begin()).connect({
+    fetch: async (url, init) => init.method === "POST" && posts++ === 0 ? Response.json({ ok: true }) : fetch(url, init)
+  })
+  await client.tell(Tills, "x", one)
+  expect(await client.ask(Tills, "x", new Sum())).toBe(1)
+})
+
+it("short calls by fetch leave a silent gateway", async () => {
+  let posts = 0
+  const client = ActorClient.connect({
+    url: ["http://127.0.0.1/a", "http://127.0.0.1/b"],
+    fetch: async (url) =>
+      url.includes("/a/Till") && posts++ > 0
+        ? new Promise(() => {})
+        : Response.json(url.endsWith("/user") ? { user: "ann" } : 1)
+  })
+  onTestFinished(client.close)
+  await client.ask(Tills, "x", one)
+  await expect(client.ask(Tills, "x", one, { timeout: 500 })).rejects.toMatchObject({ reason: "Deadline" })
+  expect([await client.ask(Tills, "x", one, { timeout: 3_000 }), posts]).toEqual([1, 2])
+})
+
+it("a listener hears the event of the call that follows it", async () => {
+  const authorize = ({ action }) => action === "call" || Effect.as(Effect.sleep(100), true)
+  const [client, numbers] = [(await begin({ authorize })).connect({ WebSocket }), []]
+  await client.tell(Tills, "x", one)
+  client.events(Tills, "x", { onEvent: (_, number) => numbers.push(number) })
+  await until(() => client.tell(Tills, "x", one).then(() => numbers.length > 0))
+  expect(numbers[0]).toBe(2)
 })

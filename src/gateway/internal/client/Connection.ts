@@ -36,6 +36,7 @@ export interface Sockets {
 const tickMillis = 2_000
 const pingMillis = 15_000
 const idleMillis = 30_000
+const heldUpMillis = 8_000
 const maxRetired = 2
 
 /** The slowest link on which a large frame arrives at the first attempt. */
@@ -62,6 +63,8 @@ export class Connection implements Session {
   private heardAt = 0
   /** Until when the large frame that the gateway has announced may take. */
   private arrivesBy = 0
+  /** The calls that have left since that announcement. The frame is not their answer. */
+  private heldUp: Array<string> = []
   private usedAt = 0
   private ticksSincePing: number | undefined
   private readonly unwritten: Array<string> = []
@@ -138,10 +141,8 @@ export class Connection implements Session {
   /** Ends the streams, which continue on another socket. */
   private readonly vacate: Effect.Effect<void> = Effect.suspend(() => {
     if (this.sockets.retired.delete(this)) this.sockets.report()
-    const leave = ([requestId, tag]: [string, string]) =>
-      tag === "Call" ? Effect.void : Effect.zipRight(this.send({ _tag: "Interrupt", requestId }), this.lose(requestId))
     return Effect.flatMap(
-      Effect.forEach([...this.requests], leave),
+      Effect.forEach([...this.requests], ([id, tag]) => tag === "Call" ? Effect.void : this.abandon(id)),
       () => this.requests.size === 0 ? this.end("was closed") : Effect.void
     )
   }).pipe(Effect.uninterruptible)
@@ -159,7 +160,8 @@ export class Connection implements Session {
         return Effect.forEach(this.unwritten.splice(0), (frame) => write(frame), { discard: true })
       }))
       const read = RpcSockets.read(socket, () => this.opened.unsafeOpen(), (frame) => this.onFrame(frame))
-      const why = () => this.state === "Opening" ? "did not open: check the URL and the origins" : "was closed"
+      const why = () =>
+        this.state === "Opening" ? "did not open: the gateway is out of reach, or refuses this origin" : "was closed"
       const tick = Effect.flatMap(Durations.sleep(tickMillis), () => this.tick())
       for (const task of [read, Effect.forever(flush), Effect.forever(tick)]) {
         yield* Effect.forkScoped(Effect.flatMap(Effect.exit(task), () => this.end(why())))
@@ -178,6 +180,11 @@ export class Connection implements Session {
     if (state === "Opening") return Effect.void
     if (requests.size > 0) this.usedAt = now
     else if (state === "Retired" || now - this.usedAt >= idleMillis) return this.end("was closed")
+    // a socket shows no progress within a frame, so it may be dead
+    if (this.heldUp.length > 0 && now - this.heardAt >= heldUpMillis) {
+      const calls = this.heldUp.splice(0)
+      return Effect.zipRight(this.retire, Effect.forEach(calls, (id) => this.abandon(id), { discard: true }))
+    }
     // the gateway must hear of this client meanwhile
     if (now < this.arrivesBy) return this.send({ _tag: "Ping" })
     if (this.ticksSincePing !== undefined) {
@@ -201,6 +208,7 @@ export class Connection implements Session {
     if (obstacle !== undefined) return this.finish(id, Exit.fail(obstacle))
     this.requests.set(id, tag)
     this.usedAt = this.sockets.now()
+    if (tag === "Call" && this.usedAt < this.arrivesBy) this.heldUp.push(id)
     return this.send({ _tag: "Request", id, tag, payload, headers: [] })
   }
 
@@ -217,6 +225,7 @@ export class Connection implements Session {
   private onFrame(data: string | Uint8Array): Effect.Effect<void> {
     this.heardAt = this.sockets.now()
     this.ticksSincePing = undefined
+    this.heldUp = []
     try {
       const { _tag, bytes = 0, exit, requestId, values } = JSON.parse(
         typeof data === "string" ? data : new TextDecoder().decode(data)
@@ -252,6 +261,11 @@ export class Connection implements Session {
     this.requests.delete(id)
     // RpcClient passes on the errors of its transport, which the type of this message omits
     return this.rpc.write({ _tag: "Exit", clientId: 0, requestId: RequestId(id), exit: exit as Exit.Exit<never> })
+  }
+
+  private abandon(requestId: string): Effect.Effect<void> {
+    if (!this.requests.has(requestId)) return Effect.void
+    return Effect.zipRight(this.send({ _tag: "Interrupt", requestId }), this.lose(requestId))
   }
 
   private lose(id: string): Effect.Effect<void> {

@@ -5,7 +5,7 @@ import * as Random from "effect/Random"
 import type { Scope } from "effect/Scope"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
-import { closed, isOtherRelease, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
+import { closed, isFull, isOtherRelease, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
 
 /** A gateway that has accepted the credentials. */
 export interface Session {
@@ -21,6 +21,7 @@ export interface Gateways {
   readonly urls: ReadonlyArray<string>
   readonly token: (refresh: boolean) => Effect.Effect<string | undefined, Setback>
   readonly scope: Scope
+  readonly now: () => number
   readonly isClosed: () => boolean
 }
 
@@ -45,6 +46,9 @@ export const inTime = <A>(
   return Effect.flatten(Effect.raceFirst(Effect.exit(answer), Effect.exit(wait(timeout + graceMillis))))
 }
 
+/** All gateways may be full, so a client leaves at most one for that in this time. */
+const stayMillis = 10_000
+
 export class Dialer<S extends Session> {
   /** Calls that have met a limit take turns. A gateway admits as many by default. */
   readonly turns = Effect.unsafeMakeSemaphore(64)
@@ -52,6 +56,7 @@ export class Dialer<S extends Session> {
   private opening: Deferred.Deferred<S, Setback> | undefined
   private attempts = 0
   private failures = 0
+  private staysUntil = 0
   private needsFreshToken = false
 
   constructor(
@@ -71,6 +76,11 @@ export class Dialer<S extends Session> {
   learn(session: Session, setback: Setback): Effect.Effect<void> {
     if (!session.isOpen()) return Effect.void
     this.needsFreshToken ||= isUnauthenticated(setback)
+    const { now, urls } = this.gateways
+    if (isFull(setback) && urls.length > 1 && now() >= this.staysUntil) {
+      this.staysUntil = now() + stayMillis
+      return session.retire
+    }
     const isSuspect = isOtherRelease(setback) || setback._tag === "Lost" || setback._tag === "OutcomeUnknown" ||
       setback._tag === "Refused" && ["Unreachable", "Unsupported"].includes(setback.reason)
     return isSuspect || this.needsFreshToken ? session.retire : Effect.void

@@ -15,6 +15,7 @@ import {
   isPassing,
   isUnauthenticated,
   late,
+  maxOtherReleases,
   outcomeUnknown,
   type Setback
 } from "./setbacks.js"
@@ -32,12 +33,13 @@ const ageOn = (clock: Clock.Clock): () => number => {
   return () => Math.ceil(Math.max(elapsed(), Clocks.timeOfDay(clock) - begin))
 }
 
-/** Returns the JSON of the answer. */
+/** Returns the JSON of the answer. The first attempt waits for `ready`. */
 export const call = (
   dialer: Pick<Dialer<Session>, "session" | "learn" | "turns">,
   request: Call,
   timeout: number,
-  declared: (json: string) => unknown
+  declared: (json: string) => unknown,
+  ready: Effect.Effect<void>
 ): Effect.Effect<string, unknown> =>
   Effect.clockWith((clock) => {
     const [{ key }, elapsed, age] = [request, Durations.stopwatch(clock), ageOn(clock)]
@@ -45,6 +47,7 @@ export const call = (
     /** The attempts that may have run. */
     let doubts = 0
     let last = late
+    let otherReleases = 0
     let hasTurn = false
 
     const giveUp = (reason: "Deadline" | "SessionExpired" | "Stopped") =>
@@ -80,14 +83,15 @@ export const call = (
         onSuccess: (session) =>
           Effect.catchAll(send(session), (setback) => {
             if (setback._tag !== "Lost" && setback._tag !== "OutcomeUnknown") doubts--
-            const mayPass = isPassing(setback) || isUnauthenticated(setback) || isOtherRelease(setback, failures)
+            const mayPass = isPassing(setback) || isUnauthenticated(setback) ||
+              isOtherRelease(setback) && otherReleases++ < maxOtherReleases
             return Effect.zipRight(dialer.learn(session, setback), recover(failures, setback, mayPass))
           })
       })
 
     // the verdict waits until the attempts have stopped, so that none leaves after it
     return Effect.flatMap(
-      Effect.timeoutOption(Effect.interruptible(Effect.exit(attempt(0))), timeout),
+      Effect.timeoutOption(Effect.interruptible(Effect.exit(Effect.zipRight(ready, attempt(0)))), timeout),
       (answer) => answer._tag === "Some" ? answer.value : Effect.fail(giveUp("Deadline"))
     )
   })

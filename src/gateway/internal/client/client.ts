@@ -15,8 +15,9 @@ import { Cell } from "./Cell.js"
 import { Connection, type Sockets } from "./Connection.js"
 import { Dialer, type Gateways } from "./Dialer.js"
 import { openFetch } from "./fetching.js"
+import { NewReaders } from "./NewReaders.js"
 import { lost } from "./setbacks.js"
-import { events, type Snapshot, snapshots, watch } from "./streams.js"
+import { events, type Retries, type Snapshot, snapshots, watch } from "./streams.js"
 import type { ActorClient, CallOptions, Options, Status } from "./types.js"
 import { checkOptions, encode, notExposed, orFail } from "./values.js"
 
@@ -28,6 +29,15 @@ interface World {
 
 export type Client = ActorClient & {
   readonly statusCell: Cell<Status>
+  /** Like `events`, but calls wait for the reader from now on. Call `release` if the stream may never run. */
+  readonly read: <Event>(
+    type: Exposed<Tagged, Tagged, Event>,
+    id: string,
+    own: { readonly after?: number | undefined }
+  ) => {
+    readonly stream: Stream.Stream<{ readonly number: number; readonly event: Event }>
+    readonly release: () => void
+  }
   readonly snapshots: (type: Exposed, id: string, view: Tagged) => Stream.Stream<Snapshot, unknown>
 }
 
@@ -42,7 +52,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
     const { newKey = randomKey, socket = (url: string) => webSocket(Class, url) } = world
     const [scope, now, status] = [yield* Effect.scope, yield* Durations.makeStopwatch, new Cell<Status>("Idle")]
     let isClosed = false
-    const gateways: Gateways = { urls, token: tokenOf(options), scope, isClosed: () => isClosed }
+    const gateways: Gateways = { urls, token: tokenOf(options), scope, now, isClosed: () => isClosed }
     const retired = new Set<Connection>()
     let newest: Status = "Idle"
     const report = (next = newest) => {
@@ -59,37 +69,46 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
       return Effect.map(Effect.zip(sockets.close, calls.close), () => status.set("Idle"))
     })
 
+    const newReaders = new NewReaders()
     const send = (isTell: boolean) => (type: Exposed, id: string, message: Tagged, own: CallOptions = {}) =>
       Effect.gen(function*() {
         checkOptions("a call", own, ["key", "timeout"])
         const { answer, declared, isView, request } = yield* orFail(encode(type, id, message))
         const keyed = isView ? request : { ...request, isTell, key: own.key ?? (yield* newKey) }
-        const json = yield* call(calls, keyed, Duration.toMillis(own.timeout ?? options.timeout ?? 30_000), declared)
+        const timeout = Duration.toMillis(own.timeout ?? options.timeout ?? 30_000)
+        const ready = isView ? Effect.void : newReaders.wait(type.name, id, timeout)
+        const json = yield* call(calls, keyed, timeout, declared, ready)
         return isTell ? undefined : yield* answer(json)
       })
 
-    const views = (type: Exposed, id: string, view: Tagged, maxWaits?: number) =>
+    const views = (type: Exposed, id: string, view: Tagged, retries?: Retries) =>
       Stream.unwrap(
         Effect.map(
           Effect.suspend(() => orFail(encode(type, id, view))),
-          (one) => watch(sockets, one, type.event, maxWaits)
+          (one) => watch(sockets, one, type.event, retries)
         )
       )
+
+    const read: Client["read"] = (type, id, own) => {
+      const { after } = own
+      const release = after === undefined ? newReaders.add(type.name, id) : () => {}
+      const stream = Stream.suspend(() => {
+        checkOptions("events", own, ["after"])
+        return type.event === undefined
+          ? Stream.fail(notExposed(type, "its events"))
+          : events(sockets, { type: type.name, id, ...after !== undefined && { after } }, type.event, release)
+      })
+      return { release, stream: Stream.ensuring(stream, Effect.sync(release)) as Stream.Stream<never> }
+    }
 
     // the values have been decoded with the Schemas that the types of these functions name
     return {
       ask: send(false) as ActorClient["ask"],
       tell: send(true) as ActorClient["tell"],
-      events: (type, id, own = {}) =>
-        Stream.suspend(() => {
-          checkOptions("events", own, ["after"])
-          const { after } = own
-          return type.event === undefined
-            ? Stream.fail(notExposed(type, "its events"))
-            : events(sockets, { type: type.name, id, ...after !== undefined && { after } }, type.event)
-        }) as Stream.Stream<never>,
+      events: (type, id, own = {}) => Stream.suspend(() => read(type, id, own).stream),
+      read,
       watch: (type, id, view) => views(type, id, view) as Stream.Stream<never>,
-      snapshots: (type, id, view) => snapshots(views(type, id, view, 3), gateways.isClosed),
+      snapshots: (type, id, view) => snapshots(views(type, id, view, { failures: 0, maxWaits: 3 }), gateways.isClosed),
       status: sliding(16, (push) => {
         push(status.getSnapshot())
         return status.subscribe(push)

@@ -1,5 +1,6 @@
 /** Calls over the JSON routes. It first asks who the user is, so that no attempt of a call can run as another. */
 import * as Effect from "effect/Effect"
+import * as Durations from "../../../time/Durations.js"
 import { failureIn, requestOf } from "../routes/wire.js"
 import { inTime, type Session } from "./Dialer.js"
 import { lost, type Setback } from "./setbacks.js"
@@ -9,6 +10,9 @@ interface Post {
   readonly headers: Record<string, string>
   readonly body: string
 }
+
+/** A caller that gives up sooner says nothing about the gateway. */
+const silentMillis = 1_000
 
 const textOf = async (response: Response, onPiece?: () => void): Promise<string> => {
   const reader = response.body?.getReader?.()
@@ -51,23 +55,29 @@ export const openFetch = (
       catch: (error) => lost(`a request to ${url} has failed: ${String(Object(error).cause ?? error)}`)
     }).pipe(Effect.flatMap((result) => typeof result === "string" ? Effect.succeed(result) : Effect.fail(result)))
 
+  const foreign = Effect.fail(lost(`${url} is no gateway`))
   let isOpen = true
   const retire = Effect.sync(() => void (isOpen = false))
   const call: Session["call"] = (payload) => {
     const { headers, path } = requestOf(payload)
     /** How many more looks may find no new piece of the body. */
     let patience = 0
-    const answer = request(path, { method: "POST", headers, body: payload.json }, () => patience = 2)
-    // the cookies may belong to another user by now
-    return Effect.tapError(
-      inTime(answer, payload, () => patience-- > 0),
-      (setback) => "reason" in setback && setback.reason === "Forbidden" ? retire : Effect.void
+    const answer = Effect.flatMap(
+      request(path, { method: "POST", headers, body: payload.json }, () => patience = 2),
+      (json) => payload.isTell && JSON.parse(json) !== null ? foreign : Effect.succeed(json)
     )
+    return Effect.flatMap(Durations.makeStopwatch, (elapsed) =>
+      inTime(answer, payload, () => patience-- > 0).pipe(
+        // the cookies may belong to another user by now
+        Effect.tapError((setback) => "reason" in setback && setback.reason === "Forbidden" ? retire : Effect.void),
+        // a short deadline ends the call before its attempt counts as late
+        Effect.onInterrupt(() => elapsed() >= Math.min(payload.timeout ?? 0, silentMillis) ? retire : Effect.void)
+      ))
   }
   return Effect.flatMap(request("/user"), (json) => {
     const user: unknown = JSON.parse(json)?.user
     return typeof user === "string"
       ? Effect.succeed({ user, call, retire, isOpen: () => isOpen })
-      : Effect.fail(lost(`${url} is no gateway`))
+      : foreign
   })
 }

@@ -52,8 +52,14 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
   return {
     ask: (...call) => run(client.ask(...call)),
     tell: (...call) => run(client.tell(...call)),
-    events: (type, id, { onError = throwLater, onEvent, ...options }) =>
-      listen(client.events(type, id, options), ({ event, number }) => onEvent(event, number), onError),
+    events: (type, id, { onError = throwLater, onEvent, ...options }) => {
+      const { release, stream } = client.read(type, id, options)
+      const end = listen(stream, ({ event, number }) => onEvent(event, number), onError)
+      return () => {
+        end()
+        release()
+      }
+    },
     watch: (type, id, view) => {
       const key = Either.getOrElse(Either.map(encode(type, id, view), ({ request }) => JSON.stringify(request)), String)
       if (!stores.has(type)) stores.set(type, weakCache())

@@ -41,9 +41,15 @@ export const closed: Setback = { _tag: "Closed", detail: "the client is closed" 
 export const isUnauthenticated = (setback: Setback): boolean =>
   setback._tag === "GatewayRefused" && setback.reason === "Unauthenticated"
 
-/** The client sends only what its own release exposes. During a deploy, one of the next gateways may have that release. */
-export const isOtherRelease = (setback: Setback, failures = 0): boolean =>
-  setback._tag === "GatewayRefused" && setback.reason === "NotExposed" && failures < 3
+/** The client sends only what its own release accepts. During a deploy, one of the next gateways may have that release. */
+export const isOtherRelease = (setback: Setback): boolean =>
+  setback._tag === "GatewayRefused" && ["NotExposed", "Invalid"].includes(setback.reason)
+
+export const maxOtherReleases = 3
+
+/** The limit is one of the whole gateway. Its refusal names the option. */
+export const isFull = (setback: Setback): boolean =>
+  isLimit(setback) && "detail" in setback && setback.detail.includes("(maxTotal")
 
 /** Returns whether a later attempt may succeed. */
 export const isPassing = (setback: Setback): boolean =>

@@ -14,6 +14,7 @@ import {
   isOtherRelease,
   isPassing,
   isUnauthenticated,
+  maxOtherReleases,
   type Setback
 } from "./setbacks.js"
 import { decode, type Encoded, hasKnownKind, orFail } from "./values.js"
@@ -25,8 +26,14 @@ interface Reader<A> {
   readonly declared: (json: string) => unknown
   /** Returns whether it has moved past what has caused the setback. */
   readonly skip?: (setback: Setback) => boolean
+  readonly retries?: Retries | undefined
+}
+
+/** The streams of one store share it, so that their pauses keep growing. */
+export interface Retries {
+  failures: number
   /** The stream fails after this number of limits in a row, or of any setbacks before its first update. */
-  readonly maxWaits?: number | undefined
+  readonly maxWaits?: number
 }
 
 /** A subscription that has lasted so long starts a new row of failures. */
@@ -36,12 +43,14 @@ const steadyMillis = 10_000
 const maxUnsupported = 20
 
 /** Continues after the last event that it has seen. It skips only the kinds of events that it does not know. */
-export const events = (dialer: Dialer<Connection>, request: Payload<"Events">, codec: Json) => {
+export const events = (dialer: Dialer<Connection>, request: Payload<"Events">, codec: Json, onPosition: () => void) => {
   let { after } = request
   return follow(dialer, {
     request: () => after === undefined ? request : { ...request, after },
     skip: (setback) => {
-      if (setback._tag !== "Refused" || !setback.stored || hasKnownKind(codec, JSON.parse(setback.stored))) return false
+      if (setback._tag !== "Refused" || !setback.stored || hasKnownKind(codec, JSON.parse(setback.stored), true)) {
+        return false
+      }
       after = setback.number
       return true
     },
@@ -49,6 +58,7 @@ export const events = (dialer: Dialer<Connection>, request: Payload<"Events">, c
     read: (update) => {
       if (update._tag !== "Events") return Effect.succeed([])
       after = update.after + update.events.length
+      onPosition()
       return Effect.succeed(update.events.flatMap((json, i) => {
         const read = decode(codec, "Event", json)
         if (Either.isLeft(read) && !hasKnownKind(codec, JSON.parse(json))) return []
@@ -63,7 +73,7 @@ export const watch = (
   dialer: Dialer<Connection>,
   { answer, apply, declared, request }: Encoded,
   codec: Json | undefined,
-  maxWaits?: number
+  retries?: Retries
 ) => {
   /** `json` is absent once events have changed the view. */
   let last: { readonly view: unknown; readonly json?: string } | undefined
@@ -78,12 +88,16 @@ export const watch = (
     const view = known.reduce(apply, last.view)
     return view === last.view ? [] : [(last = { view }).view]
   }
+  const giveUpApply = (error: unknown) => {
+    isIncremental = false
+    return Effect.as(Effect.logWarning(`apply of ${request.tag} has thrown, so it gets whole views`, error), undefined)
+  }
   return follow(dialer, {
     request: () => ({ ...request, isIncremental }),
     declared,
-    maxWaits,
+    retries,
     read: (update) => {
-      if (update._tag === "Events") return Effect.sync(() => advance(update))
+      if (update._tag === "Events") return Effect.catchAllDefect(Effect.sync(() => advance(update)), giveUpApply)
       const { json } = update
       position = update.number
       return json === last?.json
@@ -119,23 +133,27 @@ export const snapshots = (
 }
 
 const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream<A, unknown> => {
-  let [failures, unsupported, waits] = [0, 0, 0]
+  const retries = reader.retries ?? { failures: 0 }
+  let [otherReleases, unsupported, waits] = [0, 0, 0]
   let isNew = true
   const mayWait = (setback: Setback) =>
-    isPassing(setback) && !((isNew || isLimit(setback)) && ++waits === reader.maxWaits)
+    isPassing(setback) && !((isNew || isLimit(setback)) && ++waits === retries.maxWaits)
   const fail = (setback: Setback) => Effect.fail(errorOf(setback, reader.declared))
   const recover = (connection: Connection, setback: Setback, lasted: number) => {
     if (reader.skip?.(setback)) return Effect.void
-    if (lasted >= steadyMillis) failures = 0
-    const mayPass = mayWait(setback) || isUnauthenticated(setback) || isOtherRelease(setback, failures) ||
+    if (lasted >= steadyMillis) retries.failures = 0
+    const mayPass = mayWait(setback) || isUnauthenticated(setback) ||
+      isOtherRelease(setback) && otherReleases++ < maxOtherReleases ||
       setback._tag === "Refused" && setback.reason === "Unsupported" && ++unsupported < maxUnsupported
-    return mayPass ? Effect.zipRight(dialer.learn(connection, setback), backOff(failures++, setback)) : fail(setback)
+    return mayPass
+      ? Effect.zipRight(dialer.learn(connection, setback), backOff(retries.failures++, setback))
+      : fail(setback)
   }
   const subscribe = (connection: Connection, elapsed: () => number) =>
     connection.follow(reader.request()).pipe(
       Stream.catchAll((setback) => Stream.execute(recover(connection, setback, elapsed()))),
       Stream.mapEffect((update) => {
-        unsupported = waits = 0
+        otherReleases = unsupported = waits = 0
         isNew = false
         return reader.read(update)
       }),

@@ -47,15 +47,20 @@ export const decode = (codec: Json, reason: ClientOutdated["reason"], json: stri
 export const orFail = <A, E>(result: Either.Either<A, E>): Effect.Effect<A, E> =>
   Either.getOrElse(Either.map(result, (value) => Effect.succeed(value)), (error) => Effect.fail(error))
 
-/** The kind of an event is its `_tag`, or else a literal that tells the members apart. In doubt it counts as known. */
-export const hasKnownKind = ({ schema }: Json, json: unknown): boolean => {
-  const members = literalsOf(schema.ast)
-  return members.some((member) => {
+/**
+ * The kind of an event is its `_tag`, or else a literal that tells the members apart. In doubt it counts as known. A
+ * stored event has the names and values of the decoded side, except where its Schema is opaque.
+ */
+export const hasKnownKind = (codec: Json, json: unknown, isStored = false): boolean => {
+  const [members, fields] = [literalsOf(codec.schema.ast, isStored), Object(json)]
+  return isStored && hasKnownKind(codec, json) || members.some((member) => {
     if (!(member instanceof Map)) return member === json
+    const takes = (name: string, value: unknown) => member.get(name).includes(value)
     const differs = (name: string) =>
-      members.some((other) => other instanceof Map && other.has(name) && other.get(name) !== member.get(name))
+      members.some((other) => other instanceof Map && other.get(name)?.every((value: unknown) => !takes(name, value)))
     const names = member.has("_tag") ? ["_tag"] : [...member.keys()].filter(differs)
-    return names.length === 0 || names.some((name) => member.get(name) === Object(json)[name])
+    const isAbsent = (name: string) => isStored && fields === json && !(name in fields)
+    return names.every(isAbsent) || names.some((name) => takes(name, fields[name]))
   })
 }
 
