@@ -16,7 +16,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 describe.sequential("synod bench", () => {
   it.each([
-    [["nosuch"], "no suite nosuch; there are actor, durable, tcp, log, replicated"],
+    [["nosuch"], "no suite nosuch; there are actor, durable, gateway, tcp, log, replicated"],
     [["log", "--against", "nobody"], "--against nobody"],
     [["log", "--case", "nothing"], "--case nothing"],
     [["headline", "log"], "headline has its own peers and sizes"],
