@@ -95,7 +95,7 @@ const features = {
     check: ["arguments", "models", "output", "process"],
     explore: ["process"],
     simulate: ["arguments", "models"],
-    demo: [],
+    demo: ["arguments", "models", "process"],
     sort: ["output", "process"],
     graph: ["process"]
   }

@@ -98,7 +98,7 @@ it.skipIf(chromium === undefined)(
     const post = (path: string, body: string) => fetch(`${shop}api/Order/${path}`, { method: "POST", headers, body })
     expect((await post(`${await idOf(token!)}.1/Paid`, `{"payment":"p"}`)).status).toBe(403)
     expect((await post("other.1/Cancel", "{}")).status).toBe(403)
-    expect(await get(`${shop}api/Customer/other/RecentOrders`)).toMatchObject({ reason: "Forbidden" })
+    expect((await post("../Customer/other/RecentOrders", "{}")).status).toBe(403)
 
     demo.kill("SIGINT")
     expect(await ended).toEqual([0, null])
