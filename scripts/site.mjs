@@ -132,7 +132,7 @@ const app = await Application.bootstrap({
   searchInComments: true,
   searchInDocuments: true,
   searchGroupBoosts: { Documents: 30, Modules: 2 }, // the search ranks long texts low
-  highlightLanguages: ["typescript", "bash", "console", "diff", "json", "sql", "yaml"],
+  highlightLanguages: ["js", "tsx", "typescript", "bash", "console", "diff", "json", "sql", "yaml"],
   ignoredHighlightLanguages: ["mermaid"],
   validation: { notExported: false },
   logLevel: "Warn"
