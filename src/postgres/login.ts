@@ -47,7 +47,7 @@ export type Login = Pg.ClientConfig & { readonly Client: new(options?: Pg.Client
 
 /** Throws if a setting cannot be honoured. */
 export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClientConfig): Login => {
-  const [login, settings] = [loginOf(config), settingsOf(config)]
+  const [settings, login] = [settingsOf(config), loginOf(config)]
   let tls = tlsOf(settings)
   return {
     ...login,
