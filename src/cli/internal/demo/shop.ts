@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import { randomBytes } from "node:crypto"
 import { join } from "node:path"
 import process from "node:process"
-import { formatAddress } from "../../../input/address.js"
 import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 import { freePorts } from "../process/ports.js"
@@ -19,22 +18,26 @@ const urlOf = (port: number) => `http://127.0.0.1:${port}`
 
 const isServed = (url: string) => Effect.promise((signal) => fetch(url, { signal }).then(({ ok }) => ok, () => false))
 
-/** Waits until a process answers at each address. */
-const serving = (name: string, { ended }: Child, urls: ReadonlyArray<string>) =>
-  inTime(Effect.raceFirst(
-    Effect.gen(function*() {
-      for (const url of urls) while (!(yield* isServed(url))) yield* Durations.sleep(200)
-    }),
-    Effect.flatMap(ended, (output) => new CheckFailed({ message: `${name} did not start: ${output}` }))
-  ))
+/** Waits until a process answers at each address. It uses no race, which would hold up the failure of a concurrent start. */
+const serving = (name: string, { child, ended }: Child, urls: ReadonlyArray<string>) =>
+  Effect.gen(function*() {
+    for (const url of urls) {
+      while (!(yield* isServed(url))) {
+        if (child.exitCode !== null || child.signalCode !== null) {
+          return yield* new CheckFailed({ message: `${name} did not start: ${yield* ended}` })
+        }
+        yield* Durations.sleep(200)
+      }
+    }
+  })
 
 /** Runs the shop until the Scope closes. */
 export const open = ({ folder, setups, tell }: Stage) =>
   Effect.gen(function*() {
     tell("compiling examples/shop")
     yield* writePrograms(folder)
-    const reserved = Object.values(setups[0]!.peers).map(({ port }) => port)
-    const ports = (yield* freePorts(10)).filter((port) => !reserved.includes(port))
+    // compiling takes seconds, in which other programs may have taken the ports of the stage
+    const ports = yield* freePorts(10)
     const [shopPorts, adminPorts, provider] = [ports.slice(0, 3), ports.slice(3, 6), urlOf(ports[6]!)]
     const [shop, admin] = [yield* balance(shopPorts), yield* balance(adminPorts)]
     const token = randomBytes(24).toString("base64url")
@@ -48,13 +51,13 @@ export const open = ({ folder, setups, tell }: Stage) =>
     }
     const start = (at: number) =>
       Effect.gen(function*() {
-        const { directory, node, peers, secret } = setups[at]!
+        const { directory, node, secret } = setups[at]!
         const env = {
           ...common,
           PORT: String(shopPorts[at]),
           SYNOD_ID: node,
           SYNOD_DATA: directory,
-          SYNOD_PEERS: Object.entries(peers).map(([id, address]) => `${id}=${formatAddress(address)}`).join(),
+          SYNOD_PEERS: setups.map((peer, i) => `${peer.node}=127.0.0.1:${ports[7 + i]}`).join(),
           SYNOD_PARTITIONS: "12",
           SYNOD_SECRET: secret,
           SYNOD_HTTP: `127.0.0.1:${adminPorts[at]}`,
@@ -66,14 +69,14 @@ export const open = ({ folder, setups, tell }: Stage) =>
         return server
       })
     const payments = yield* startChild(join(folder, "provider.mjs"), { env: common })
-    const servers = yield* Effect.forEach(setups, (_, at) => start(at), { concurrency: "unbounded" })
-    yield* serving("the payment provider", payments, [provider])
+    const servers = yield* inTime(Effect.forEach(setups, (_, at) => start(at), { concurrency: "unbounded" }))
+    yield* inTime(serving("the payment provider", payments, [provider]))
     const revive = (at: number) =>
       Effect.gen(function*() {
         yield* servers[at]!.ended
         tell(`node ${setups[at]!.node} has ended; the others take its actors, and it starts again`)
         yield* Durations.sleep(downMillis)
-        servers[at] = yield* start(at)
+        servers[at] = yield* inTime(start(at))
       })
     return {
       url: shop.url,
