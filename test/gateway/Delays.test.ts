@@ -68,3 +68,20 @@ story("a change by onWake reaches a watcher that applies events, and the actor t
   yield* Effect.all([Effect.sleep(15_000), client.ask(exposed, "x", new Sum()), Effect.sleep(100_000)])
   expect([views.at(-1), wakes]).toEqual([3, 3])
 })
+
+story("an answer to a socket that has just closed does not wait forever", function*({ host }) {
+  const server = yield* (yield* host("a", [TillLive])).run(makeServer([Tills], rules))
+  const requests = yield* makeRequests(server)
+  let hasEnded = false
+  const write = () => Effect.ensuring(Effect.sleep(60_000), Effect.sync(() => hasEnded = true))
+  const link = new Link(write, undefined, 1_000, server.now)
+  yield* requests.start({ link, open: new Map(), hello: () => Effect.succeed({}) }, undefined, {
+    id: 0,
+    tag: "Hello",
+    payload: {}
+  })
+  yield* Effect.sleep(10)
+  link.close(1000, "")
+  yield* Effect.zipRight(requests.sweep(), Effect.sleep(10))
+  expect(hasEnded).toBe(true)
+})
