@@ -134,7 +134,7 @@ export class Feed {
     this.signal(Effect.void)
   }
 
-  /** Encodes the events before the first that this release cannot read. It fails if there are none. */
+  /** Encodes events until one is unreadable. It fails if the first event is unreadable. */
   private encode({ after, values }: Changes): Effect.Effect<Events, Refused> {
     const { encodeEvent, target } = this
     const events: Array<string> = []
@@ -173,7 +173,7 @@ export class Feed {
     )
   }
 
-  /** Returns the next events after a number. If there are none, it waits for any change, and may then return none. */
+  /** Returns the events after a number. A reader that has caught up waits for a change, and may get an empty list. */
   eventsAfter(number: number): Effect.Effect<ReadonlyArray<Events>, EventsLost | Refused> {
     const known = this.backlog.after(number)
     if (known.length > 0) return Effect.succeed(known)
