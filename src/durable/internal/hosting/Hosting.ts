@@ -124,12 +124,12 @@ export class Hosting implements ActorServices, Observer {
     this.quarantine.open(epoch)
     this.outbox.open(epoch)
     const reminders = new Reminders(epoch, this.reminders, (item) => {
-      const actor = this.wake(number, item.row.type, item.row.id)
+      const actor = this.wake(epoch, item.row.type, item.row.id)
       if (actor === undefined) item.onEnd(false)
       else actor.offer(item)
     })
     const keys = new Keys(epoch, locks, this.expiry)
-    const discards = new Discards(epoch, this.jobs, (type, id, item) => this.offerTask(number, type, id, item))
+    const discards = new Discards(epoch, this.jobs, (type, id, item) => this.offerTask(epoch, type, id, item))
     const singletons = [...env.types.values()]
       .flatMap(({ type: { declared, name } }) => (declared.singletons ?? []).map((id) => [name, id] as const))
       .filter(([type, id]) => partitionOf(actorKey(type, id), env.store.partitions) === number)
@@ -149,7 +149,7 @@ export class Hosting implements ActorServices, Observer {
     reminders.pullBack()
     this.jobs.open(epoch, jobs)
     this.operations.open(epoch)
-    for (const [type, id] of singletons) this.wake(number, type, id)?.call()
+    for (const [type, id] of singletons) this.wake(epoch, type, id)?.call()
   }
 
   private startBuilds(partition: Partition): void {
@@ -158,15 +158,15 @@ export class Hosting implements ActorServices, Observer {
     partition.hasBuilds = true
     for (const [name, { type }] of this.env.types) {
       const turns = cached(this.buildTurns, name, () => Effect.unsafeMakeSemaphore(2))
-      new Build({ epoch, turns, offer: (id, item) => this.offerTask(epoch.partition, name, id, item) }, type).start()
+      new Build({ epoch, turns, offer: (id, item) => this.offerTask(epoch, name, id, item) }, type).start()
     }
   }
 
-  /** Returns undefined if this node hands the partition over. An actor of a type that it lacks only ends stored messages. */
-  wake(number: number, name: string, id: string): Activation | undefined {
+  /** Returns undefined if the epoch drains or has ended. An actor of a type that this node lacks only ends stored messages. */
+  wake(epoch: Epoch, name: string, id: string): Activation | undefined {
     const { counters, settings, tasks, types, unknown } = this.env
-    const { actors, epoch } = this.partitions.get(number)!
     if (epoch.status !== "serving") return undefined
+    const { actors } = this.partitions.get(epoch.partition)! // an open epoch has its partition
     const key = actorKey(name, id)
     let actor = actors.get(key)
     if (actor?.problem !== undefined && actor.canSleep) {
@@ -187,8 +187,8 @@ export class Hosting implements ActorServices, Observer {
     return actor
   }
 
-  private offerTask(number: number, type: string, id: string, item: TaskItem): void {
-    const actor = this.wake(number, type, id)
+  private offerTask(epoch: Epoch, type: string, id: string, item: TaskItem): void {
+    const actor = this.wake(epoch, type, id)
     if (actor === undefined) item.onEnd?.("its partition moves")
     else actor.offer(item)
   }
@@ -220,7 +220,7 @@ export class Hosting implements ActorServices, Observer {
     }
     const type = unknown.typeOf(body.type)
     // during a handover there is no actor, and the sender turns to the next owner
-    const wake = (id: string) => this.wake(epoch.partition, type.name, id)
+    const wake = (id: string) => this.wake(epoch, type.name, id)
     if (body._tag === "Poll" || body._tag === "Watch") {
       const known = body._tag === "Watch" && epoch.status === "serving"
         ? this.subscribers.get(actorKey(type.name, body.id))
@@ -348,12 +348,12 @@ export class Hosting implements ActorServices, Observer {
       this.startBuilds(partition)
       this.conversions.follow(
         { epoch, locks, jobs: this.jobs },
-        ({ name }) => (id, item) => this.offerTask(epoch.partition, name, id, item)
+        ({ name }) => (id, item) => this.offerTask(epoch, name, id, item)
       )
       if (epoch.status === "serving") {
         this.storeAge(partition, Math.min(Math.max(1_000, keyLifetime / 16), maxAgeLagMillis))
       }
-      for (const [type, id] of isRetry ? singletons : []) this.wake(epoch.partition, type, id)?.call()
+      for (const [type, id] of isRetry ? singletons : []) this.wake(epoch, type, id)?.call()
     }
   }
 

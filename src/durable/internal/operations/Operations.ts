@@ -148,7 +148,7 @@ export class Operations {
   /** During a handover there is no actor, and the caller turns to the next owner. */
   private offer(call: Call, task: (actor: Activation) => Omit<TaskItem, "_tag" | "message">): void {
     const { delivery, epoch, id, type } = call
-    const actor = this.host.wake(epoch.partition, type, id)
+    const actor = this.host.wake(epoch, type, id)
     actor?.offer({ _tag: "Task", message: undefined, delivery, ...task(actor) })
   }
 

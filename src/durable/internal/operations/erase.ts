@@ -14,7 +14,7 @@ import { type Address, purgesKey } from "./Pauses.js"
 import type { Sources } from "./reports.js"
 
 export interface Eraser extends Pick<Sources, "history" | "jobs" | "partitions"> {
-  wake(partition: number, type: string, id: string): Activation | undefined
+  wake(epoch: Epoch, type: string, id: string): Activation | undefined
   stop(actor: Activation): void
 }
 
@@ -23,7 +23,7 @@ const retryMillis = 5_000
 /** Takes one step at the actor. Returns why it could not, or else whether the activation has ended. */
 const round = (host: Eraser, epoch: Epoch, { id, type }: Address): Effect.Effect<string | boolean> =>
   Effect.async((resume) => {
-    const actor = epoch.status === "serving" ? host.wake(epoch.partition, type, id) : undefined
+    const actor = host.wake(epoch, type, id)
     const onClose = () => resume(Effect.interrupt)
     if (!epoch.isOpen) return onClose()
     epoch.onClose.add(onClose)
