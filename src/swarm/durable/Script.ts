@@ -15,7 +15,7 @@ export interface Cell {
 
 export type Timing =
   | { readonly kind: "after" | "at" | "every"; readonly millis: number }
-  /** It matches each multiple of `millis`. */
+  /** It matches each multiple of `millis`, but the daily one matches 02:30 in Berlin. */
   | { readonly kind: "cron"; readonly millis: number }
 
 export type Action =

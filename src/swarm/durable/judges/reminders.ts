@@ -4,6 +4,7 @@
  */
 import type { Execution } from "../History.js"
 import { type Cell, describe, nameOf, type Operation, type Timing } from "../Script.js"
+import { day, minute } from "../Setting.js"
 import type { Chains, Finding } from "./Chains.js"
 
 export interface Calendar {
@@ -26,7 +27,19 @@ interface Reminder {
 
 /** Returns the first time of a reminder after `now`. `due` is an earlier one. */
 const nextTime = ({ kind, millis }: Timing, due: number, now: number, { beginning }: Calendar): number =>
-  now + millis - (kind === "cron" ? beginning + now : now - due) % millis
+  kind === "cron" && millis === day
+    ? nextNight(beginning + now) - beginning
+    : now + millis - (kind === "cron" ? beginning + now : now - due) % millis
+
+/** Returns the next moment at which the clocks of Berlin reach or pass 02:30 for the first time in a night. */
+const nextNight = (now: number): number => {
+  const clock = new Intl.DateTimeFormat("en-GB", { timeZone: "Europe/Berlin", timeStyle: "short" })
+  for (let midnight = now - now % day;; midnight += day) {
+    let time = midnight
+    while (clock.format(time) < "02:30") time += 30 * minute
+    if (time > now) return time
+  }
+}
 
 /** Replays the chain of an actor. Returns the reminders that are set at its end. */
 function* replay(chains: Chains, cell: Cell, calendar: Calendar): Generator<Finding, ReadonlyArray<Reminder>> {
