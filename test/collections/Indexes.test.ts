@@ -61,6 +61,28 @@ describe("an index", () => {
     expect(outcome).toBe("Building")
   })
 
+  story("is built although the epoch ends just after a page is read", function*({ host }) {
+    const isRead = Effect.unsafeMakeLatch()
+    const Watched = shelf({ indexes: { city: (info) => (isRead.unsafeOpen(), info.city) } })
+    yield* release(host, Plain, populate(Plain, 5))
+    const abort = Effect.gen(function*() {
+      const { env } = yield* DurableActors.DurableActors
+      yield* isRead.await
+      yield* Effect.yieldNow()
+      env.driver.abort(0)
+    })
+    const node = yield* host("a", [Watched])
+    yield* node.run(abort)
+    expect(yield* node.run(idsOf(Watched, "city", { equals: "lyon" }))).toEqual(inLyon)
+  }, {
+    partitions: 1,
+    seeds: 3,
+    wrap: (store) => ({
+      ...store,
+      scan: (ranges) => Effect.delay(store.scan(ranges), ranges[0].table === "actors" ? 500 : 0)
+    })
+  })
+
   story("names the actor for which its function fails, and is completed when that has changed", function*({ host }) {
     const Decoded = shelf({ indexes: { city: (info) => decodeURI(info.city) } })
     yield* release(host, Plain, Effect.zipRight(populate(Plain, 5), settle(Plain, "odd", "%")))
