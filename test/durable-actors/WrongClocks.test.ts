@@ -167,3 +167,26 @@ describe("a single reminder", () => {
     yield* Effect.delay(expectNotes(a, ["once"]), 8_000)
   })
 })
+
+describe("a reminder whose step was lost keeps the keys of its calls", () => {
+  for (const [name, offsets] of [["is pulled back", [-day]], ["returns to its time", [-day, 0]]]) {
+    for (const kind of ["after", "every"]) {
+      story(`if it has \`${kind}\`, and ${name}`, function*({ host }) {
+        let runs = 0
+        const Payer = puppet("Payer", {
+          plan: (self) => self.remind("pay", { [kind]: 30_000 }, message("pay")),
+          pay: () => Effect.tap(call(Shop, "s", "note paid"), () => ++runs === 1 ? Effect.never : Effect.void)
+        })
+        const a = yield* host("a", [Shop, Payer])
+        yield* Effect.all([a.run(call(Payer, "p", "plan")), Effect.sleep(31_000)])
+        for (const offsetMillis of offsets) {
+          yield* Effect.all([a.stop, a.skew({ offsetMillis }), a.restart(), Effect.sleep(3_000)])
+        }
+        for (const count of kind === "every" ? [1, 2] : [1]) {
+          while ((yield* a.run(notes(Payer, "p"))).length < count) yield* Effect.sleep(2_000)
+          expect(yield* a.run(notes(Shop, "s"))).toHaveLength(count)
+        }
+      })
+    }
+  }
+})

@@ -7,7 +7,15 @@ import { hash } from "../../../protocols/durable-actors/Placement.js"
 import type { Changes } from "../collections/Changes.js"
 import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
 import * as records from "../rows/records.js"
-import { identityOfReminder, ordered, part, reminderNames, reminderPrefix, timeOfReminder } from "../rows/rowKeys.js"
+import {
+  identityOfReminder,
+  middleOfReminder,
+  ordered,
+  part,
+  reminderNames,
+  reminderPrefix,
+  timeOfReminder
+} from "../rows/rowKeys.js"
 import { type Epoch, removal, type Row } from "../runtime/Epoch.js"
 import { nextTime, skewMillis } from "./schedules.js"
 
@@ -83,15 +91,18 @@ export class ReminderChanges {
   }
 
   /** Adds the row of a reminder, and returns its key. */
-  private write(due: number, reminder: records.ReminderRow, identity?: string): string {
-    const { env: { time, unique }, isUpgraded } = this.epoch
+  private write(due: number, reminder: records.ReminderRow, middle = this.middleAt(due)): string {
+    const { env: { time }, isUpgraded } = this.epoch
     const { repeat, type } = reminder
-    const middle = identity ?? `${ordered(due)}/${unique()}`
     const key = isUpgraded ? reminderPrefix(type) + middle + suffixOf(reminder).join("") : middle
     const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
     this.scheduledAt = Math.max(this.scheduledAt, row.scheduledAt ?? -Infinity)
     this.step.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })
     return key
+  }
+
+  private middleAt(due: number): string {
+    return `${ordered(due)}/${this.epoch.env.unique()}`
   }
 
   schedule(due: number, row: records.ReminderRow): void {
@@ -113,7 +124,7 @@ export class ReminderChanges {
     if (repeat !== undefined && earlier.endsWith(ofRepeat + ofMessage) && present === earlier) return earlier
     const isSame = repeat !== undefined && (earlier.startsWith("~") ? earlier.includes(ofRepeat) : time <= due)
     if (!isSame && time > this.epoch.env.time.now()) return this.write(due, row)
-    const key = this.write(time, row, identityOfReminder(earlier))
+    const key = this.write(time, row, middleOfReminder(earlier))
     if (key !== earlier) (this.renewed ??= new Map()).set(earlier, { key, row })
     return key
   }
@@ -147,15 +158,18 @@ export class ReminderChanges {
     const now = this.epoch.env.time.now()
     const due = timeOfReminder(key)
     const { scheduledAt = now, pulledFrom = { due, scheduledAt } } = row
+    // a lost step may have made calls, whose keys have the name of this firing
+    const move = (time: number, moved: records.ReminderRow) =>
+      this.write(time, moved, `${this.middleAt(time)}@${identityOfReminder(key)}`)
     this.update(name, 0, () => {
       if (isDue) {
         return repeat && this.write(nextTime(repeat, due <= now + skewMillis ? due : now, now + pauseMillis), reminder)
       }
       if (pulledFrom.scheduledAt <= now + skewMillis) {
-        return this.write(pulledFrom.due, { ...reminder, scheduledAt: pulledFrom.scheduledAt })
+        return move(pulledFrom.due, { ...reminder, scheduledAt: pulledFrom.scheduledAt })
       }
       const next = repeat === undefined ? now + pulledFrom.due - pulledFrom.scheduledAt : nextTime(repeat, now, now)
-      return this.write(next, { ...reminder, scheduledAt: now, pulledFrom })
+      return move(next, { ...reminder, scheduledAt: now, pulledFrom })
     }, key)
   }
 }

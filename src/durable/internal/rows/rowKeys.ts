@@ -47,8 +47,11 @@ export const reminderPrefix = (type: string): string => `~${part(type)}/`
 
 export const prefixOfReminder = (key: string): string => key.startsWith("~") ? key.slice(0, key.indexOf("/") + 1) : ""
 
-/** Returns the part of the key of a reminder that names one firing. It is the whole key of 0.3.0. */
-export const identityOfReminder = (key: string): string => key.slice(prefixOfReminder(key).length).split("=")[0]!
+/** Returns the part of the key of a reminder between its type and its hashes. It is the whole key of 0.3.0. */
+export const middleOfReminder = (key: string): string => key.slice(prefixOfReminder(key).length).split("=")[0]!
+
+/** Returns the name of one firing. If that has got another time, its first name follows an `@`. */
+export const identityOfReminder = (key: string): string => middleOfReminder(key).split("@").at(-1)!
 
 export const timeOfReminder = (key: string): number => timeOf(key.slice(prefixOfReminder(key).length))
 
