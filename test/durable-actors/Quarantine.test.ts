@@ -1,4 +1,5 @@
 import { Effect, Queue } from "effect"
+import { DurableActors } from "synod"
 import { describe, expect } from "vitest"
 import { call, deadLetters, message, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
 
@@ -124,6 +125,26 @@ describe("an innocent message", () => {
     yield* Effect.replicateEffect(Effect.all([a.stop, a.restart(), Effect.sleep(300)]), 6)
     expect(yield* a.run(deadLetters)).toEqual([])
   })
+
+  for (const kind of ["send", "reminder", "job"]) {
+    story(
+      `that is a suspected ${kind} outlives epochs that end at a living host, as in a full store`,
+      function*(stage) {
+        const { Shop, a } = yield* begin(stage)
+        yield* a.run(call(Shop, "x", `${kind} long done`))
+        yield* Effect.all([a.restart(), Effect.sleep(2_000)])
+        for (const _ of range(5)) {
+          const { env } = yield* a.run(DurableActors.DurableActors)
+          yield* a.run(Effect.sync(() => env.driver.abort(0)))
+          while (env.driver.state.owned[0]?.phase !== "active") yield* Effect.sleep(10)
+          yield* Effect.sleep(70)
+        }
+        expect(yield* Effect.delay(a.run(deadLetters), 5_000)).toEqual([])
+        expect(yield* a.run(notes(Shop, targetOf(kind, "x")))).toEqual(["done"])
+      },
+      { partitions: 1 }
+    )
+  }
 
   story("that runs for long outlives the deaths that another one causes", function*(stage) {
     const { Shop, a } = yield* begin(stage)

@@ -48,6 +48,8 @@ interface Alone {
 
 export class Quarantine {
   private readonly suspects = new WeakMap<Epoch, Map<string, Suspect>>()
+  /** By partition, the losses of the suspects of an epoch that this process has outlived. */
+  private readonly outlived = new Map<number, { readonly epoch: number; readonly losses: Map<string, number> }>()
   private readonly queues = { steps: new Ring<Queued>(), jobs: new Ring<Queued>() }
   private alone: Alone | undefined = undefined
 
@@ -55,9 +57,17 @@ export class Quarantine {
 
   open(epoch: Epoch): void {
     const suspects = new Map<string, Suspect>()
+    const last = this.outlived.get(epoch.partition)
+    this.outlived.delete(epoch.partition)
     for (const [key, value] of epoch.inheritance.notes) {
       if (!key.startsWith(prefix)) continue
       const { trustedUntil, ...counts } = suspectRow.decode(value)
+      // a full store also ends an epoch. That is no loss, unless another host has taken over
+      const losses = last?.epoch === epoch.epoch - 1 ? last.losses.get(key) : undefined
+      if (losses !== undefined && losses < counts.losses) {
+        counts.losses = losses
+        this.mark(epoch, key, counts)
+      }
       // the host that took over from a lost one may have handed the partition on, so a clean handover proves nothing
       const isMarkedOnly = !epoch.inheritance.isUnclean && epoch.epoch <= trustedUntil
       suspects.set(key, { epoch, key, status: isMarkedOnly ? "new" : "inherited", ...counts, ticket: 0 })
@@ -83,6 +93,8 @@ export class Quarantine {
     epoch.onClose.add(() => {
       if (early !== undefined) interrupt(early)
       if (timer !== undefined) interrupt(timer)
+      const losses = new Map(inherited.map((one) => [one.key, one.losses]))
+      this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses })
       if (this.alone?.suspect.epoch === epoch) this.release(this.alone.suspect)
     })
   }
