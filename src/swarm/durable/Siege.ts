@@ -75,7 +75,11 @@ export class Siege {
       }
       return handled < this.accepted ? `the rogue has handled ${handled} of ${this.accepted} messages` : undefined
     })
-    return Effect.zipRight(this.rogues.end, eventually("an abuse ends", Effect.zipRight(this.resend, obstacle)))
+    const attempt = Effect.flatMap(
+      this.resend,
+      (isDone) => isDone ? obstacle : Effect.succeed("the dead letters of the rogue cannot be resent")
+    )
+    return Effect.zipRight(this.rogues.end, eventually("an abuse ends", attempt))
   })
 
   /** Sends many messages on the lane of the stuck one, to another actor. */
@@ -140,7 +144,7 @@ export class Siege {
   private readonly poison: Effect.Effect<void> = Effect.gen(this, function*() {
     const { rogues, scene: { clients, stage: { draws, eventually, setting: { tempo }, violation } } } = this
     const way = draws.pick(["send", "reminder", "job"])
-    const obstacle = Effect.map(this.letters, (letters) => {
+    const obstacle = Effect.map(this.letters, (letters = []) => {
       if (rogues.deaths > maxDeaths) violation("poison is quarantined", `a ${way} has ended ${rogues.deaths} processes`)
       const innocent = letters.find(({ message }) => message && Reflect.get(message, "deed") !== "poison")
       if (innocent !== undefined) violation("innocent messages live", `a message of the rogue: ${innocent.cause}`)
@@ -161,17 +165,26 @@ export class Siege {
     ])
   })
 
-  private get letters(): Effect.Effect<ReadonlyArray<DurableActors.DeadLetter>> {
+  /** Returns undefined if the listing or its caller has failed. */
+  private get letters(): Effect.Effect<ReadonlyArray<DurableActors.DeadLetter> | undefined> {
     const all = Stream.runCollect(Stream.filter(DurableActors.deadLetters, ({ type }) => type === Rogue.name))
     return Effect.map(
-      this.scene.clients.anywhere(Effect.orElseSucceed(all, () => [])),
-      (letters) => Option.isSome(letters) ? [...letters.value] : []
+      this.scene.clients.anywhere(Effect.orElseSucceed(all, () => undefined)),
+      (letters) => Option.isSome(letters) ? letters.value && [...letters.value] : undefined
     )
   }
 
-  private get resend(): Effect.Effect<void> {
+  /** Returns whether all its calls were answered. A caller that the poison has blocked may end meanwhile. */
+  private get resend(): Effect.Effect<boolean> {
     const one = ({ key }: DurableActors.DeadLetter) =>
-      this.scene.clients.anywhere(Effect.ignore(DurableActors.resend(key)))
-    return Effect.flatMap(this.letters, Effect.forEach(one, { discard: true }))
+      this.scene.clients.anywhere(Effect.isSuccess(DurableActors.resend(key)))
+    return Effect.flatMap(
+      this.letters,
+      (letters) =>
+        Effect.map(
+          Effect.forEach(letters ?? [], one),
+          (results) => letters !== undefined && results.every(Option.getOrElse(() => false))
+        )
+    )
   }
 }
