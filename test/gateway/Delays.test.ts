@@ -85,3 +85,17 @@ story("an answer to a socket that has just closed does not wait forever", functi
   yield* Effect.zipRight(requests.sweep(), Effect.sleep(10))
   expect(hasEnded).toBe(true)
 })
+
+story("each kind of write ends with its link, also if it cannot be interrupted", function*() {
+  let [writes, writers] = [0, 0]
+  const write = () => Effect.ensuring(Effect.sleep(60_000), Effect.sync(() => writes++))
+  const link = new Link(write, undefined, 1_000, () => 0)
+  const late = link.write("late")
+  for (const one of [link.write("a"), link.send(() => "b"), link.answer("c"), Effect.delay(late, 15)]) {
+    yield* Effect.fork(Effect.uninterruptible(Effect.map(one, () => writers++)))
+  }
+  yield* Effect.sleep(10)
+  link.close(1000, "")
+  yield* Effect.sleep(10)
+  expect([writes, writers]).toEqual([3, 4])
+})

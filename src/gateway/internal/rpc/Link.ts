@@ -6,6 +6,8 @@ import { CloseEvent } from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { Duplex } from "node:stream"
+import { type AnyFiber, ended, fork } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import { leaving } from "../../../http/budget.js"
 import { announcement } from "./frames.js"
 
@@ -29,6 +31,8 @@ export class Link {
   activeAt: number
   readonly ended = Effect.unsafeMakeLatch()
   private readonly drained = Effect.unsafeMakeLatch()
+  /** The writes that have not returned at once. */
+  private writes: Set<AnyFiber> | undefined
   private arriving = 0
   private waiting = 0
   private kept = 0
@@ -66,10 +70,18 @@ export class Link {
     return this.end === undefined
   }
 
-  /** Writes a small frame at once. */
+  /** Writes a small frame at once. A write to a Socket that has just closed never returns, so `close` ends its fiber. */
   write(frame: string): Effect.Effect<void> {
     this.checkUnsent()
-    return this.end === undefined ? Effect.catchAllCause(this.writer(frame), this.fail) : Effect.void
+    if (this.end !== undefined) return Effect.void
+    return Effect.flatMap(Effect.getFiberRefs, (references) => {
+      if (this.end !== undefined) return Effect.void
+      const fiber = fork(references, Effect.catchAllCause(this.writer(frame), this.fail))
+      if (Fibers.poll(fiber) !== null) return Effect.void
+      const writes = (this.writes ??= new Set()).add(fiber)
+      fiber.addObserver(() => writes.delete(fiber))
+      return ended(fiber)
+    })
   }
 
   /** Writes a frame when there is room, if there still is one then. */
@@ -124,6 +136,7 @@ export class Link {
 
   close(code: number, reason: string): void {
     this.end ??= new CloseEvent(code, reason)
+    this.writes?.forEach((fiber) => Fibers.interrupt(fiber))
     this.ended.unsafeOpen()
     this.drained.unsafeOpen()
   }

@@ -90,29 +90,9 @@ export const refuse = (link: Link, id: frames.Id, tag: string, failure: Failure)
     ? Effect.flatMap(link.write(frames.chunk(id, [failure])), () => link.write(frames.exit(id, null)))
     : link.write(frames.exit(id, failure))
 
-/** A write to a Socket that has just closed never returns, so a sweep or a stop must be able to interrupt it. */
-const answer = (request: Request, value: unknown, answering: Set<Request>): Effect.Effect<void> => {
-  answering.add(request)
-  return Effect.ensuring(
-    Effect.interruptible(request.peer.link.answer(frames.exit(request.id, value))),
-    Effect.sync(() => answering.delete(request))
-  )
-}
-
-const strandedIn = (answering: ReadonlySet<Request>): ReadonlyArray<RequestId> =>
-  [...answering].flatMap(({ number, peer }) => peer.link.end === undefined ? [] : [number])
-
-const acknowledge = (request: Request | undefined): void => {
-  if (request?.onAck === undefined) return
-  const { onAck } = request
-  request.onAck = undefined
-  onAck()
-}
-
 export const makeRequests = (server: Gateway) =>
   Effect.gen(function*() {
     const requests = new Map<RequestId, Request>()
-    const answering = new Set<Request>()
     let count = 0
     const forget = ({ guard, id, number, peer }: Request) => {
       if (guard !== undefined) Fibers.interrupt(guard)
@@ -184,7 +164,7 @@ export const makeRequests = (server: Gateway) =>
         if (request === undefined) return Effect.void
         forget(request)
         return exit._tag === "Success"
-          ? answer(request, exit.value, answering)
+          ? request.peer.link.answer(frames.exit(request.id, exit.value))
           : Effect.sync(() => request.peer.link.close(1011, "a request was interrupted"))
       }
     }).pipe(Effect.provide(group.toLayer(handlers)))
@@ -199,12 +179,14 @@ export const makeRequests = (server: Gateway) =>
         const { empty: headers } = Headers
         return rpc.write(0, { _tag: "Request", id: number, tag: request.tag, payload: request as never, headers })
       },
-      acknowledge: (requestId: RequestId) => acknowledge(requests.get(requestId)),
-      sweep: () =>
-        Effect.zipRight(
-          Effect.forEach(strandedIn(answering), cancel),
-          Effect.forEach([...requests.values()].filter(isDue), guard, { discard: true })
-        ),
+      acknowledge: (requestId: RequestId) => {
+        const request = requests.get(requestId)
+        if (request?.onAck === undefined) return
+        const { onAck } = request
+        request.onAck = undefined
+        onAck()
+      },
+      sweep: () => Effect.forEach([...requests.values()].filter(isDue), guard, { discard: true }),
       cancel
     }
   })
