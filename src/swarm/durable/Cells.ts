@@ -111,7 +111,8 @@ export class Cells {
     }
     if (costMillis > 0) process.spend(costMillis)
     if (waits.length === 0 && waitMillis === 0) return finish()
-    const handler = Effect.gen(function*() {
+    const handler = Effect.gen(this, function*() {
+      if (isStubborn === true) this.parts.stubborn.enter(process.name)
       for (const wait of waits) yield* wait
       if (waitMillis > 0) yield* Effect.sleep(waitMillis)
       const result = finish()

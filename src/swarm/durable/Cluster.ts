@@ -13,6 +13,7 @@ import type { Process } from "../../lab/testing/internal/Process.js"
 import * as Nodes from "../../lab/testing/Nodes.js"
 import type { Stage } from "./Setting.js"
 import type { SharedStore } from "./SharedStore.js"
+import { Stubborn } from "./Stubborn.js"
 
 /** The crashes that the application plants or the operator causes, and those with which the runtime enforces a limit. */
 const expectedCrash = /planted|by the operator|stepTimeout|maxStepBytes|outboxCapacity|maxOutboxBytes/
@@ -24,10 +25,11 @@ export class Cluster {
 
   private readonly expected: Array<{ readonly text: string; isLogged: boolean }> = []
 
-  private constructor(private readonly stage: Stage, readonly network: Nodes.Cluster) {}
+  private constructor(private readonly stage: Stage, readonly network: Nodes.Cluster, readonly stubborn: Stubborn) {}
 
   static make(stage: Stage): Effect.Effect<Cluster, never, Scope.Scope> {
     const { tell, violation } = stage
+    const stubborn = new Stubborn()
     const network = Nodes.make({
       allowsDefect: (defect, node) => {
         if (!expectedCrash.test(String(defect))) violation("no defect", `${node}: ${Cause.pretty(Cause.die(defect))}`)
@@ -36,12 +38,14 @@ export class Cluster {
       onEvent: ({ kind, leaks, node, text }) => {
         tell(kind === "link" || kind === "fail" ? text : `${node} ${text}`)
         if (kind === "fail") violation("nodes start", text)
+        if (kind === "start") stubborn.onStart(node)
+        const fibers = leaks === undefined || stubborn.explain(node, leaks.fibers.length) ? [] : leaks.fibers
         // Effect does not cancel a sleep whose fiber is interrupted just as it begins
-        const leaked = [...leaks?.fibers ?? [], ...leaks?.timers.filter((timer) => !timer.startsWith("a sleep")) ?? []]
+        const leaked = [...fibers, ...leaks?.timers.filter((timer) => !timer.startsWith("a sleep")) ?? []]
         if (leaked.length > 0) violation("no leak", `${node} has left behind: ${leaked.join("; ")}`)
       }
     })
-    return Effect.map(network, (made) => new Cluster(stage, made))
+    return Effect.map(network, (made) => new Cluster(stage, made, stubborn))
   }
 
   /** Starts all nodes, each with the right time of day. */
@@ -68,6 +72,7 @@ export class Cluster {
     return Logger.make(({ cause, logLevel, message }) => {
       const text = [message, ...Cause.isEmpty(cause) ? [] : [Cause.squash(cause)]].join(": ")
       this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
+      this.stubborn.onLog(node, text)
       for (const warning of this.expected) warning.isLogged ||= text.includes(warning.text)
       if (logLevel._tag === "Error" && !this.expectedError?.test(text)) {
         this.stage.violation("no defect", `${node}: ${text}`)

@@ -136,6 +136,7 @@ class Trial {
       history,
       script,
       types,
+      stubborn: cluster.stubborn,
       onStep: (node) => faults.onStep(node),
       onBegin: (node, cell) => this.operator?.onBegin(node, cell)
     }
