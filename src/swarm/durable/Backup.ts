@@ -45,7 +45,7 @@ export class Backup {
       for (let i = 0; i < attempts && !this.isTaken; i++) {
         yield* Effect.sleep(i === 0 ? draws.between(0, duration) : 2 * tempo)
         while (!isHealed() && store.keysOf("outbox").length === 0) yield* Effect.sleep(tempo >> 3)
-        const [marks, isAfterFaults] = [[this.history.mark(), this.model?.mark()], isHealed()]
+        const [marks, isAfterFaults] = [[this.history.mark(), this.model?.mark()], isHealed() && !this.isReplicaStopped]
         const rewind = () => marks.forEach((forget) => forget?.())
         tell("a backup begins")
         const backup = obstacleOf(Effect.map(download, (pieces) => this.taken = { pieces, rewind }))
@@ -55,6 +55,14 @@ export class Backup {
         if (error !== undefined && isAfterFaults) violation("an operator is answered", error)
       }
     })
+  }
+
+  /** The stop of an ambush may outlast the other faults, and a backup fails with its replica. */
+  private get isReplicaStopped(): boolean {
+    const { cluster, stage: { setting: { hosts, remote } } } = this.scene
+    return hosts.some((host) =>
+      !remote.includes(host) && ["stopping", "stopped"].includes(cluster.machine(host).status)
+    )
   }
 
   /** It needs a backup, and nodes that have stopped. */
