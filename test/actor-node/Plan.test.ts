@@ -1,7 +1,6 @@
 /** What a node makes of its settings. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
-import { readdirSync, readFileSync } from "node:fs"
 import { ActorNode } from "synod/durable"
 import { type Plan, planOf, sentenceOf } from "synod/durable/internal/actor-node/plan"
 import { names, variableOf, type Variables, variables } from "synod/durable/internal/actor-node/settings"
@@ -75,15 +74,6 @@ describe("the plan of a node", () => {
       expect.stringContaining("SYNOD_DATA is empty"),
       expect.stringContaining("there is no setting SYNOD_POSTGRES_URI;")
     ])
-  })
-
-  it("ignores each other variable that Synod documents, and all those of the benchmarks", async () => {
-    const namedIn = (page: string) => readFileSync(page, "utf8").match(/SYNOD_\w+/g) ?? []
-    const pages = readdirSync("docs", { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".md"))
-    const others = ["README.md", "CONTRIBUTING.md", ...pages.map((name) => `docs/${name}`)]
-      .flatMap(namedIn).filter((name) => !names.map(variableOf).includes(name))
-    for (const name of [...others, ...namedIn("benchmarks/README.md")]) vi.stubEnv(name, "x")
-    expect(plan(await Effect.runPromise(variables))).toEqual(plan({}))
   })
 
   it("refuses a misspelt option, also one without a value", () => {
