@@ -1,9 +1,10 @@
 /** The handlers that ignore an interruption. Nothing can end them, so a node that has logged this may leave them behind. */
-import type * as Fiber from "effect/Fiber"
 import * as Fibers from "../../edition/Fibers.js"
 
+type AnyFiber = NonNullable<ReturnType<typeof Fibers.current>>
+
 export class Stubborn {
-  private readonly fibers = new Map<string, ReadonlyArray<Fiber.RuntimeFiber<unknown, unknown>>>()
+  private readonly fibers = new Map<string, ReadonlyArray<AnyFiber>>()
   private readonly warned = new Set<string>()
 
   /** Called in the fiber of such a handler. */
