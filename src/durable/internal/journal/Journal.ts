@@ -1,0 +1,60 @@
+/** What the actors of a node do, with their values. Simulations, checks and tests read it. The inspector keeps only `Step`. */
+import * as Context from "effect/Context"
+import type { Tagged } from "../../../actor/internal/types.js"
+import type { Step } from "../../../contract/actors/data.js"
+import type { Address } from "../operations/Pauses.js"
+
+/** One attempt to handle a message. Its values are decoded copies. Unless it has succeeded, it has changed nothing. */
+export interface StepRecord extends Step {
+  readonly _tag: "Step"
+  readonly actor: Address
+  /** The actor that has sent the message, or the name of a caller, if that is known. */
+  readonly from: Address | string | undefined
+  readonly message: Tagged
+  readonly before: unknown
+  readonly after: unknown
+  /** The answer, or the declared failure. */
+  readonly answer: unknown
+  /** A row without a value was removed. Without a key too, the collection was cleared. */
+  readonly rows: ReadonlyArray<{ readonly collection: string; readonly key?: unknown; readonly value?: unknown }>
+  readonly sends: ReadonlyArray<{ readonly to: Address; readonly message: Tagged }>
+  readonly events: ReadonlyArray<unknown>
+  /** `due` is a time of day, like `time`. */
+  readonly reminders: ReadonlyArray<{ readonly name: string; readonly due: number; readonly message: Tagged }>
+  readonly cancelledReminders: ReadonlyArray<string>
+  readonly jobs: ReadonlyArray<{ readonly name: string | undefined; readonly job: Tagged }>
+  readonly cancelledJobs: ReadonlyArray<string>
+  readonly isDeleted: boolean
+}
+
+/** A change in the status of a job. Each attempt begins with `started`. */
+export interface JobRecord {
+  readonly _tag: "Job"
+  readonly time: number
+  readonly actor: Address
+  readonly job: Tagged
+  /** The same for all attempts. */
+  readonly key: string
+  readonly status: "started" | "succeeded" | "failed" | "interrupted" | "given up"
+  /** The message that its actor gets. */
+  readonly result: Tagged | undefined
+  readonly detail: string | null
+}
+
+/** Anything else that belongs into a story. `text` continues the name of `who`. */
+export interface NoteRecord {
+  readonly _tag: "Note"
+  readonly time: number
+  readonly kind: "fault" | "dead letter" | "outside" | "call" | "time"
+  readonly who: Address | string
+  readonly text: string
+}
+
+export type JournalRecord = StepRecord | JobRecord | NoteRecord
+
+export interface JournalService {
+  readonly add: (record: JournalRecord) => void
+}
+
+/** A node without this service makes no records. */
+export class Journal extends Context.Tag("synod/DurableActors/Journal")<Journal, JournalService>() {}
