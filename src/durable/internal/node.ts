@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
@@ -21,6 +22,7 @@ import { UnknownMessages } from "./deploys/UnknownMessages.js"
 import { type IncompatibleActor, Refused } from "./errors.js"
 import { Hosting } from "./hosting/Hosting.js"
 import { joinWithRelays } from "./hosts/Relay.js"
+import { Journal } from "./journal/Journal.js"
 import { type Figures, reporter } from "./metrics.js"
 import { Capacity } from "./runtime/Capacity.js"
 import { Driver, type Listener, lostAfterRounds } from "./runtime/Driver.js"
@@ -297,9 +299,13 @@ export const make = (
       report: () => parts.report(),
       ready: Effect.suspend(() => parts.ready)
     }
+    let journal: Environment["journal"]
     const references = yield* Effect.mapInputContext(
       Effect.getFiberRefs,
-      (context: Context.Context<never>) => Context.add(Context.omit(Tracer.ParentSpan)(context), DurableActors, node)
+      (context: Context.Context<never>) => {
+        journal = Option.getOrUndefined(Context.getOption(context, Journal))
+        return Context.add(Context.omit(Tracer.ParentSpan)(context), DurableActors, node)
+      }
     )
     const tasks = new Tasks(references, clock)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
@@ -327,6 +333,7 @@ export const make = (
       time,
       driver,
       types,
+      journal,
       scheduler: new Scheduler(tasks, () => driver.flush()),
       ticker: new Ticker(tasks, settings.lostAfter / lostAfterRounds / ticksPerBeat, () => parts.tick()),
       waits: new Waits(tasks, settings.warnAfter),

@@ -2,11 +2,16 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Collection } from "../../../declare/internal/collections.js"
+import type { Recording } from "../journal/Recording.js"
 import { intervalOf } from "../rows/sortKeys.js"
 import type { Changes } from "./Changes.js"
 
 /** `current` returns the changes of the running step, and throws outside of it. */
-export const collectionOf = (name: string, current: () => Changes): Collection<unknown, unknown> => {
+export const collectionOf = (
+  name: string,
+  current: () => Changes,
+  steps: { readonly recording: Recording | undefined }
+): Collection<unknown, unknown> => {
   /** A read that outlasts its step may have seen the rows of later ones. */
   const reading = <A>(read: (changes: Changes) => Effect.Effect<A>): Effect.Effect<A> =>
     Effect.suspend(() => Effect.map(read(current()), (result) => current() && result))
@@ -25,6 +30,7 @@ export const collectionOf = (name: string, current: () => Changes): Collection<u
       const draft = changes.of(name)
       const { bytes, change, sortKey } = changes.codecOf(name).write(draft.before.generation, [key, value])
       draft.update(sortKey, bytes, change)
+      steps.recording?.write(name, key, value)
       changes.checkSize()
     },
     remove: (key) => {
@@ -32,9 +38,13 @@ export const collectionOf = (name: string, current: () => Changes): Collection<u
       const codec = changes.codecOf(name)
       const sortKey = codec.sortKeyOf(key)
       changes.of(name).remove(sortKey, (present) => codec.remove(sortKey, present))
+      steps.recording?.write(name, key)
       changes.checkSize()
     },
-    clear: () => current().clear(name),
+    clear: () => {
+      current().clear(name)
+      steps.recording?.write(name)
+    },
     size: reading((changes) => Effect.map(changes.of(name).load(), () => changes.of(name).head.size)),
     range: (options = {}) =>
       reading((changes) =>

@@ -16,7 +16,7 @@ import { runIdOf } from "../calls/Origin.js"
 import { undeclaredIn } from "../collections/undeclared.js"
 import { invariant, textOf } from "../errors.js"
 import { type Poll, Subscribers } from "../events/Subscribers.js"
-import type { History } from "../operations/History.js"
+import { type History, stepOf } from "../operations/History.js"
 import * as records from "../rows/records.js"
 import { purgedKey, reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
@@ -507,7 +507,9 @@ export class Activation implements Actor, Runnable {
     const tag = message._tag
     if (begun._tag === "Running") {
       const resources = begun.isHandler ? steps.resources : undefined
+      steps.recording?.wait(stepOf(item, { _tag: "Succeeded" }, 0, epoch.env.time.now()))
       this.follow(item, begun, (result, isLeft) => {
+        this.endRecording(item, result, beganAt)
         this.record(item, result, beganAt, tasks.now())
         const cleanUp = result._tag === "Succeeded" ? undefined : resources?.discard(isLeft)
         if (result._tag === "Succeeded" && item._tag === "Wake") resources?.keepForWake()
@@ -518,7 +520,10 @@ export class Activation implements Actor, Runnable {
           () => settle(this, item, result)
         )
       })
-    } else settle(this, item, begun)
+    } else {
+      this.endRecording(item, begun, beganAt)
+      settle(this, item, begun)
+    }
     const millis = tasks.now() - beganAt
     if (begun._tag !== "Running") this.record(item, begun, beganAt, beganAt + millis)
     if (millis >= Math.min(blockingMillis, settings.warnAfter)) {
@@ -527,6 +532,15 @@ export class Activation implements Actor, Runnable {
         `the step of ${tag} at ${this.name} has blocked its process for ${secondsOf(millis)}`
       )
     }
+  }
+
+  /** Call it before `settle`, whose dead letter is another step. */
+  private endRecording(item: MailboxItem, result: Result, beganAt: number): void {
+    const { recording } = this.steps
+    if (recording === undefined) return
+    const { tasks, time } = this.epoch.env
+    this.steps.recording = undefined
+    recording.end(stepOf(item, result, tasks.now() - beganAt, time.now()), "cause" in result ? result.cause : undefined)
   }
 
   private record(item: MailboxItem, result: Result, beganAt: number, now: number): void {

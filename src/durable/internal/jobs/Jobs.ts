@@ -12,6 +12,7 @@ import * as Durations from "../../../time/Durations.js"
 import { Origin } from "../calls/Origin.js"
 import { briefOf, textOf } from "../errors.js"
 import { type Quarantine, quarantined, type Suspect } from "../hosting/Quarantine.js"
+import { jobRecordOf } from "../journal/values.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
@@ -288,7 +289,7 @@ export class Jobs implements Runnable {
 
   private start(job: Job, release: () => void): void {
     const { epoch, options, row } = job
-    const { settings, tasks, ticker, waits } = this.env
+    const { journal, settings, tasks, ticker, waits } = this.env
     const origin = new Origin(epoch, job.actorKey, () => ({ name: row.key }))
     const subject = () => subjectOf(job)
     const wait = waits.begin("job", subject)
@@ -300,6 +301,7 @@ export class Jobs implements Runnable {
     job.status = "running"
     job.startedAt = wait.since
     ticker.rouse()
+    journal?.add(jobRecordOf(this.env, row, "started"))
     const handler = Effect.ensuring(this.continuations.pace(attempt(job, origin)), Effect.sync(() => waits.end(wait)))
     let isPreempted = false
     if (job.suspect !== undefined) {
@@ -312,6 +314,13 @@ export class Jobs implements Runnable {
       origin.isEnded = true
       origin.isCutOff = isAbandoned(exit)
       waits.end(wait)
+      journal?.add(
+        job.status !== "running" || (isPreempted && exit._tag === "Failure")
+          ? jobRecordOf(this.env, row, "interrupted")
+          : exit._tag === "Success"
+          ? jobRecordOf(this.env, row, "succeeded", { sends: exit.value })
+          : { ...jobRecordOf(this.env, row, "failed", { detail: briefOf(exit.cause) }), cause: exit.cause }
+      )
       // an attempt that was left behind still uses the other system, so it keeps its place
       if (origin.isCutOff) fiber!.addObserver(release)
       else if (job.status !== "running" || exit._tag === "Failure") release()
@@ -369,6 +378,12 @@ export class Jobs implements Runnable {
     this.env.counters.jobsGivenUp++
     const cause = text.slice(0, this.env.settings.maxStepBytes / 16)
     this.after(job, lastMessage(job, cause), (exit) => {
+      this.env.journal?.add(
+        jobRecordOf(this.env, job.row, "given up", {
+          detail: briefOf(cause),
+          sends: exit._tag === "Success" ? exit.value : []
+        })
+      )
       if (exit._tag === "Success") {
         this.env.tasks.warn(
           `given up ${job.className}`,

@@ -1,4 +1,5 @@
 /** What the actors of a node do, with their values. Simulations, checks and tests read it. The inspector keeps only `Step`. */
+import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { Step } from "../../../contract/actors/data.js"
@@ -19,12 +20,30 @@ export interface StepRecord extends Step {
   readonly rows: ReadonlyArray<{ readonly collection: string; readonly key?: unknown; readonly value?: unknown }>
   readonly sends: ReadonlyArray<{ readonly to: Address; readonly message: Tagged }>
   readonly events: ReadonlyArray<unknown>
-  /** `due` is a time of day, like `time`. */
-  readonly reminders: ReadonlyArray<{ readonly name: string; readonly due: number; readonly message: Tagged }>
+  /** `due` is a time of day, like `time`. A repeated reminder that fires is here with its next time. */
+  readonly reminders: ReadonlyArray<
+    { readonly name: string; readonly due: number; readonly message: Tagged; readonly isRepeated?: boolean }
+  >
   readonly cancelledReminders: ReadonlyArray<string>
-  readonly jobs: ReadonlyArray<{ readonly name: string | undefined; readonly job: Tagged }>
+  readonly jobs: ReadonlyArray<{ readonly name: string | undefined; readonly job: Tagged; readonly key?: string }>
   readonly cancelledJobs: ReadonlyArray<string>
   readonly isDeleted: boolean
+  /** Whether the bytes of the state differ. A hidden value does not show that. */
+  readonly isStateChanged?: boolean
+  /** The same for all attempts to handle one delivery, at all owners. */
+  readonly id?: string
+  /** The key that the caller has given. */
+  readonly key?: string | undefined
+  /** The name of the reminder that fires. */
+  readonly reminder?: string | undefined
+  /** Why it has crashed. */
+  readonly cause?: Cause.Cause<unknown>
+  /**
+   * Only the reader of a whole run knows this. A `lost` step has not taken effect, and an `unconfirmed` one may have. The
+   * handler of an `unfinished` one has never returned.
+   */
+  readonly fate?: "lost" | "unconfirmed" | "unfinished" | undefined
+  readonly node?: string | undefined
 }
 
 /** A change in the status of a job. Each attempt begins with `started`. */
@@ -39,6 +58,9 @@ export interface JobRecord {
   /** The message that its actor gets. */
   readonly result: Tagged | undefined
   readonly detail: string | null
+  /** Why an attempt has failed. */
+  readonly cause?: Cause.Cause<unknown>
+  readonly node?: string | undefined
 }
 
 /** Anything else that belongs into a story. `text` continues the name of `who`. */
@@ -53,7 +75,12 @@ export interface NoteRecord {
 export type JournalRecord = StepRecord | JobRecord | NoteRecord
 
 export interface JournalService {
-  readonly add: (record: JournalRecord) => void
+  /** `begun` is what `begin` has got for the same attempt. */
+  readonly add: (record: JournalRecord, begun?: StepRecord) => void
+  /** A handler has begun to wait. The record has no outcome of its own yet. */
+  readonly begin?: (record: StepRecord) => void
+  /** The store has confirmed a step that `add` has got. */
+  readonly confirm?: (record: StepRecord) => void
 }
 
 /** A node without this service makes no records. */

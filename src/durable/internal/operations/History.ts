@@ -37,6 +37,15 @@ const detailOf = (result: Result): string | null => {
   return briefOf("cause" in result ? result.cause : "detail" in result ? result.detail : result._tag)
 }
 
+export const stepOf = (item: MailboxItem, result: Result, millis: number, time: number): Step => ({
+  time,
+  source: sourceOf(item),
+  tag: item.message!.tag,
+  seconds: millis / 1_000,
+  outcome: outcomes[result._tag] ?? "refused",
+  detail: detailOf(result)
+})
+
 const rateOf = ({ rate, steps }: Entry, now: number): number =>
   rate * Math.exp(((steps.at(-1)?.time ?? now) - now) / rateMillis)
 
@@ -49,14 +58,7 @@ export class History {
 
   record(subject: Subject, item: MailboxItem, result: Result, millis: number, now: number): void {
     this.durations.add(millis)
-    this.add(subject, {
-      time: now,
-      source: sourceOf(item),
-      tag: item.message!.tag,
-      seconds: millis / 1_000,
-      outcome: outcomes[result._tag] ?? "refused",
-      detail: detailOf(result)
-    })
+    this.add(subject, stepOf(item, result, millis, now))
   }
 
   add({ id, key, type }: Pick<Subject, "id" | "key"> & { readonly type: { readonly name: string } }, step: Step): void {

@@ -2,6 +2,7 @@
 import type { Carriers } from "../deploys/Carriers.js"
 import type { Releases } from "../deploys/Releases.js"
 import type { UnknownMessages } from "../deploys/UnknownMessages.js"
+import type { JournalService } from "../journal/Journal.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Formats } from "../schemas/Formats.js"
 import type { Settings } from "../settings.js"
@@ -48,6 +49,7 @@ export interface Environment {
   /** The types of this node by name. Only a host has their code. */
   readonly types: ReadonlyMap<string, { readonly type: ActorType; readonly code: Code | undefined }>
   readonly counters: Counters
+  readonly journal: JournalService | undefined
   /** Returns a name that no node has used. */
   readonly unique: () => string
 }

@@ -254,6 +254,13 @@ export class Epoch {
     const { cause, id, message, type } = row
     const subject = message.format === "" ? "a row" : `${message.tag} for ${nameOf(type, id)}`
     counters.deadLetters++
+    this.env.journal?.add({
+      _tag: "Note",
+      time: this.env.time.now(),
+      kind: "dead letter",
+      who: message.format === "" ? "the store" : { type, id },
+      text: `makes ${message.format === "" ? "a row" : message.tag} a dead letter: ${cause}`
+    })
     tasks.warn(`dead ${type} ${message.tag}`, `${subject} is a dead letter: ${cause}`)
     return { table: "dead_letters", key, value: records.deadLetterRow.encode(row) }
   }

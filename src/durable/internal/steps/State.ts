@@ -31,7 +31,7 @@ export class State {
 
   constructor(private readonly subject: Subject, private readonly onResize: (bytes: number) => void) {}
 
-  private get own(): Value {
+  get own(): Value {
     return { format: this.subject.type.format, tag: "", bytes: this.bytes }
   }
 

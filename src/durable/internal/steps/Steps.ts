@@ -16,6 +16,7 @@ import { numberAt } from "../events/numbers.js"
 import type { Subscribers } from "../events/Subscribers.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
+import { Recording } from "../journal/Recording.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { ReminderChanges } from "../reminders/ReminderChanges.js"
 import { skewMillis } from "../reminders/schedules.js"
@@ -92,6 +93,8 @@ export class Steps implements Subject {
   row: records.ActorRow
   ticket = 0
   draft: Draft | undefined = undefined
+  /** That of the running attempt, if the node has a journal. */
+  recording: Recording | undefined = undefined
   renewed: ReminderChanges["renewed"] = undefined
   resources: Resources | undefined = undefined
   /** Since when sends to this actor have found its outbox full. */
@@ -172,6 +175,7 @@ export class Steps implements Subject {
     const { code, epoch } = this
     const trace = epoch.env.settings.tracing ? traceOf(item) : undefined
     let result: unknown
+    if (epoch.env.journal !== undefined) this.recording = new Recording(epoch.env.journal, this, item, this.state.own)
     this.ownCollections?.rows.stalls.reset()
     try {
       this.handlers ??= typeof code.handlers === "function" ? code.handlers(selfOf(this)) : code.handlers
@@ -368,6 +372,8 @@ export class Steps implements Subject {
     this.rowBytes = draft.rowBytes ?? this.rowBytes
     const { renewed = this.renewed, scheduledAt = -Infinity } = draft.ownReminders ?? {}
     this.renewed = renewed
+    const confirm = this.recording?.submit(draft, this.state.own, outcome, cancelled.map((job) => job.key))
+    if (confirm !== undefined) after.unshift(confirm)
     const onCommitted = after.length === 0 ? undefined : () => after.forEach((f) => f())
     const mayGrow = growth.bytes > 0
     this.ticket = epoch.step({ writes, sends, delivery: deliveryOf(item), outcome, mayGrow, onCommitted })

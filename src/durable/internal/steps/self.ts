@@ -7,6 +7,8 @@ import type { Tagged } from "../../../actor/internal/types.js"
 import type { CollectionSchemas } from "../../../declare/internal/collections.js"
 import { CurrentOrigin } from "../calls/Origin.js"
 import { collectionOf } from "../collections/collection.js"
+import type { Recording } from "../journal/Recording.js"
+import { typeOf } from "../schemas/ActorType.js"
 import type { SelfWith } from "../types.js"
 import { currentOwner } from "./asyncContext.js"
 import type { Draft } from "./Draft.js"
@@ -28,7 +30,7 @@ const isInside = (draft: Draft): boolean => {
 }
 
 export const selfOf = (
-  steps: Subject & { readonly draft: Draft | undefined }
+  steps: Subject & { readonly draft: Draft | undefined; readonly recording: Recording | undefined }
 ): SelfWith<Tagged, unknown, Tagged, CollectionSchemas> => {
   const current = (): Draft => {
     const { draft, type } = steps
@@ -47,12 +49,19 @@ export const selfOf = (
     collections: Object.fromEntries(
       Object.keys(steps.type.declared.collections ?? {}).map((name) => [
         name,
-        collectionOf(name, () => current().changes)
+        collectionOf(name, () => current().changes, steps)
       ])
     ),
-    send: (type, id, message) => current().send(type, id, message as Tagged), // a type has only such messages
+    send: (type, id, message) => {
+      const tagged = message as Tagged // a type has only such messages
+      current().send(type, id, tagged)
+      steps.recording?.send(typeOf(type.declared), id, tagged)
+    },
     remind: (name, when, message) => current().remind(name, when, message),
-    cancel: (name) => current().reminders.cancel(`:${name}`),
+    cancel: (name) => {
+      current().reminders.cancel(`:${name}`)
+      steps.recording?.cancel(name)
+    },
     publish: (event) => current().publish(event),
     run: (job: Tagged, options?: { readonly name?: string | undefined }) => current().run(job, options),
     cancelJob: (name) => current().cancelJob(name),
