@@ -1,0 +1,124 @@
+/** Shows the values of an application as its author writes them: on one line, bounded, and without its secrets. */
+import * as Redacted from "effect/Redacted"
+import { Buffer } from "node:buffer"
+import { difference } from "../explorer/Difference.js"
+import { type Value, view } from "../explorer/Value.js"
+
+const maxDepth = 32
+const maxChanges = 8
+
+/** Escapes what could end a line, command a terminal or reorder a text, and cuts the text at `most` characters. */
+export const plain = (text: string, most = 200): string =>
+  (text.length > most ? `${text.slice(0, most)}…` : text).replace(
+    /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu,
+    (one) => one === "\n" ? "\\n" : `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`
+  )
+
+/** Returns a text of about `room` characters at most, such as `Paid { payment: "p1" }`. */
+export const show = (value: unknown, room = 100): string => print(treeOf(value), room)
+
+/** Returns a text for each part of a state that differs. */
+export const changesOf = (before: unknown, after: unknown): ReadonlyArray<string> => {
+  const all = before === after ? [] : difference(treeOf(before), treeOf(after), "")
+  return atMost(all, maxChanges, "changes", (change) => {
+    const path = plain(/^(\[|$)/.test(change.path) ? `state${change.path}` : change.path, 80)
+    const [old, now] = apart(change.before, change.after).map((one) => one === undefined ? undefined : print(one, 80))
+    return `${path}: ${old === undefined ? `added ${now}` : now === undefined ? `removed ${old}` : `${old} → ${now}`}`
+  })
+}
+
+/** Describes the first items, and counts the others. */
+export const atMost = <A>(items: ReadonlyArray<A>, most: number, what: string, describe: (item: A) => string) =>
+  items.length <= most
+    ? items.map((item) => describe(item))
+    : [...items.slice(0, most - 1).map((item) => describe(item)), `${items.length - most + 1} more ${what}`]
+
+/** Two long strings begin shortly before their first difference. */
+const apart = (a: Value | undefined, b: Value | undefined): ReadonlyArray<Value | undefined> => {
+  if (typeof a !== "string" || typeof b !== "string") return [a, b]
+  let same = 0
+  while (same < a.length && a[same] === b[same]) same++
+  return same < 60 ? [a, b] : [a, b].map((text) => `…${text.slice(same - 20)}`)
+}
+
+const leaf = (text: string): Value => ({ "#unserializable": text })
+
+/** Unlike `Value.of`, it looks into classes, and keeps the order of fields. */
+const treeOf = (value: unknown, parents: ReadonlyArray<object> = []): Value => {
+  if (typeof value === "string") return value
+  if (typeof value === "function") return leaf("a function")
+  if (typeof value !== "object" || value === null) return leaf(typeof value === "bigint" ? `${value}n` : String(value))
+  if (parents.length >= maxDepth || parents.includes(value)) return leaf("…")
+  const path = [...parents, value]
+  try {
+    return treeOfObject(value, (part) => treeOf(part, path))
+  } catch {
+    return leaf("a value that cannot be shown")
+  }
+}
+
+const treeOfObject = (value: object, of: (part: unknown) => Value): Value => {
+  if (Redacted.isRedacted(value)) return leaf("<redacted>")
+  if (Array.isArray(value)) return Array.from(value, of)
+  if (value instanceof Uint8Array) return leaf(`0x${Buffer.from(value).toString("hex")}`)
+  // the data types of Effect describe themselves
+  const json: unknown = "toJSON" in value && typeof value.toJSON === "function" ? value.toJSON() : value
+  if (typeof json !== "object" || json === null) return leaf(String(json))
+  const kind: unknown = json === value ? undefined : Reflect.get(json, "_id")
+  const items = () => Array.from(value as Iterable<unknown>, of) // each of these kinds is iterable
+  if (value instanceof Map || kind === "HashMap" || kind === "SortedMap") return { "#map": items() }
+  if (value instanceof Set || kind === "HashSet" || kind === "SortedSet") return { "#set": items() }
+  if (kind === "Chunk" || kind === "List") return items()
+  if (kind === "Duration" || kind === "BigDecimal") return leaf(String(value))
+  const tag: unknown = Reflect.get(value, "_tag") ?? (value instanceof Error ? value.name : undefined)
+  const hasText = value instanceof Error && Object.hasOwn(value, "message") && value.message !== ""
+  const source = kind === "Option" || value instanceof Error ? value : json
+  const fields = Object.entries({ _tag: tag, ...hasText && { message: value.message }, ...source })
+    .filter(([name, part]) =>
+      part !== undefined && !name.startsWith("~effect/") && (name !== "_id" || kind === undefined)
+    )
+    .map(([name, part]) => [name, of(part)] as const)
+  return fields.some(([name]) => name.startsWith("#")) ? { "#map": fields } : Object.fromEntries(fields)
+}
+
+const print = (value: Value, room: number): string => {
+  const most = Math.max(room, 40)
+  if (typeof value === "string") {
+    return plain(JSON.stringify(value.length > most ? `${value.slice(0, most)}…` : value), 2 * most)
+  }
+  const shape = view(value)
+  switch (shape._tag) {
+    case "Leaf":
+      return plain(shape.text, most)
+    case "List":
+      return `[${listed(shape.items, room, print)}]`
+    case "Set":
+      return `Set ${braced(listed(shape.items, room, print))}`
+    case "Map":
+      return `Map ${
+        braced(listed(shape.entries, room, ([key, part], rest) => `${print(key, rest / 2)} => ${print(part, rest)}`))
+      }`
+    case "Record": {
+      const tag = shape.fields.find(([name]) => name === "_tag")?.[1]
+      const fields = shape.fields.filter(([name]) => name !== "_tag" || typeof tag !== "string")
+      const text = braced(
+        listed(fields, room, ([name, part], rest) => `${plain(name, 40)}: ${print(part, rest - name.length)}`)
+      )
+      return typeof tag !== "string" ? text : fields.length === 0 ? plain(tag, 60) : `${plain(tag, 60)} ${text}`
+    }
+  }
+}
+
+const braced = (text: string): string => text === "" ? "{}" : `{ ${text} }`
+
+/** A long item leaves some room for those after it. */
+const listed = <A>(items: ReadonlyArray<A>, room: number, describe: (item: A, room: number) => string): string => {
+  const texts: Array<string> = []
+  let rest = room - 4
+  for (const item of items) {
+    if (rest <= 0) return [...texts, `… ${items.length - texts.length} more`].join(", ")
+    texts.push(describe(item, texts.length === items.length - 1 ? rest : Math.floor(rest * 0.6)))
+    rest -= texts.at(-1)!.length + 2
+  }
+  return texts.join(", ")
+}
