@@ -20,6 +20,7 @@ const tested = [
   ...searched,
   "catalogue",
   "lab/explorer",
+  "lab/story",
   "lab/testing",
   "client",
   "server"
@@ -45,7 +46,8 @@ const rooms = {
   "lab/model": modelled,
   "lab/simulation": modelled,
   "lab/checker": modelled,
-  "lab/testing": [...operated, "durable", ...searched, "lab/explorer"],
+  "lab/story": [...operated, "durable", ...searched, "lab/explorer"],
+  "lab/testing": [...operated, "durable", ...searched, "lab/explorer", "lab/story"],
   "lab/explorer": [...served, ...searched],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
@@ -134,7 +136,9 @@ const shared = {
   ],
   "durable/internal/actor-node/simulated": ["lab/testing/"],
   "durable/internal/(actor-node/(?!simulated)|stores/archive/)": ["swarm/", "cli/internal/actors/"],
-  "durable/internal/(?!actor-node/|stores/archive/)": ["swarm/", "gateway/", "lab/testing/internal/Globals"],
+  "durable/internal/journal/": ["lab/"],
+  "lab/explorer/internal/page/": ["lab/story/"],
+  "durable/internal/(?!actor-node/|stores/archive/|journal/)": ["swarm/", "gateway/", "lab/testing/internal/Globals"],
   "gateway/internal/": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],
