@@ -47,9 +47,7 @@ export const isOtherRelease = (setback: Setback): boolean =>
 
 export const maxOtherReleases = 3
 
-/** The limit is one of the whole gateway. Its refusal names the option. */
-export const isFull = (setback: Setback): boolean =>
-  isLimit(setback) && "detail" in setback && setback.detail.includes("(maxTotal")
+export const isFull = (setback: Setback): boolean => setback._tag === "GatewayRefused" && setback.isFull === true
 
 /** Returns whether a later attempt may succeed. */
 export const isPassing = (setback: Setback): boolean =>

@@ -27,7 +27,8 @@ const problem = Schema.Struct({
   _tag: Schema.Literal("GatewayRefused", "Refused", "StepFailed", "OutcomeUnknown"),
   reason: Schema.optionalWith(Schema.String, { exact: true }),
   detail: Schema.optionalWith(Schema.String, { exact: true }),
-  retryAfter: Schema.optionalWith(Schema.Finite, { exact: true })
+  retryAfter: Schema.optionalWith(Schema.Finite, { exact: true }),
+  isFull: Schema.optionalWith(Schema.Boolean, { exact: true })
 })
 
 const errors = Object.values(statuses).filter((status) => status !== statuses.Declared)

@@ -13,7 +13,13 @@ const [text, number] = [Schema.String, Schema.Number]
 /** A reason is any text, so that an old page can read a new one. All durations are milliseconds. */
 const failures = [
   Schema.TaggedStruct("Declared", { json: text }),
-  Schema.TaggedStruct("GatewayRefused", { reason: text, detail: text, retryAfter: Schema.optional(number) }),
+  Schema.TaggedStruct("GatewayRefused", {
+    reason: text,
+    detail: text,
+    retryAfter: Schema.optional(number),
+    /** The limit is one of the whole gateway, so another gateway may have room. */
+    isFull: Schema.optional(Schema.Boolean)
+  }),
   // the last two fields describe an event that the gateway cannot read
   Schema.TaggedStruct("Refused", {
     reason: text,

@@ -46,7 +46,8 @@ export class Quotas {
     const name = isOwn ? `max${kind}` as const : `maxTotal${kind}` as const
     return overLimit(
       `${isOwn ? "a user" : "the gateway"} has at most ${this.limits[name]} ${kind.toLowerCase()} at once (${name})`,
-      kind === "Calls" ? 100 : 1_000
+      kind === "Calls" ? 100 : 1_000,
+      !isOwn
     )
   }
 

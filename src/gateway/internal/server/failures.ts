@@ -11,11 +11,12 @@ export const refusal = (
   detail: string
 ): Failure => ({ _tag: "GatewayRefused", reason, detail })
 
-export const overLimit = (detail: string, retryAfter: number): Failure => ({
+export const overLimit = (detail: string, retryAfter: number, isFull = false): Failure => ({
   _tag: "GatewayRefused",
   reason: "Limit",
   detail,
-  retryAfter
+  retryAfter,
+  ...isFull && { isFull }
 })
 
 const details: Record<Refused["reason"], string> = {
