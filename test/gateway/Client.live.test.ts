@@ -10,6 +10,7 @@ import { listening } from "./listening.js"
 import { Add, Negative, Note, rules, Sum, TillLive, Tills } from "./pages.js"
 
 const one = new Add({ by: 1 })
+const asGateway = { headers: { "synod-gateway": "true" } }
 const until = (test) => vi.waitUntil(test, { timeout: 30_000, interval: 2 })
 
 const begin = async (options = {}) => {
@@ -110,7 +111,7 @@ it("a call by fetch waits for a body that advances", async () => {
       yield await new Promise((resolve) => setTimeout(resolve, 500, Buffer.of(byte)))
     }
   }
-  const send = async (url) => new Response(url === "/user" ? `{"user":"ann"}` : body())
+  const send = async (url) => new Response(url === "/user" ? `{"user":"ann"}` : body(), asGateway)
   const { call } = await Effect.runPromise(openFetch(send, "", undefined))
   expect(await Effect.runPromise(call({ type: "T", id: "x", tag: "Q", json: "{}", timeout: 1 }))).toBe(`"李"`)
 })
@@ -124,6 +125,14 @@ it("tell takes no JSON of a proxy for a commit", async () => {
   expect(await client.ask(Tills, "x", new Sum())).toBe(1)
 })
 
+it.each([[{ ok: true }], [7], [null]])("ask does not take a proxy's %j for the answer", async (json) => {
+  let posts = 0
+  const client = (await begin()).connect({
+    fetch: async (url, init) => init.method === "POST" && posts++ === 0 ? Response.json(json) : fetch(url, init)
+  })
+  expect(await client.ask(Tills, "x", one)).toBe(1)
+})
+
 it("short calls by fetch leave a silent gateway", async () => {
   let posts = 0
   const client = ActorClient.connect({
@@ -131,7 +140,7 @@ it("short calls by fetch leave a silent gateway", async () => {
     fetch: async (url) =>
       url.includes("/a/Till") && posts++ > 0
         ? new Promise(() => {})
-        : Response.json(url.endsWith("/user") ? { user: "ann" } : 1)
+        : Response.json(url.endsWith("/user") ? { user: "ann" } : 1, asGateway)
   })
   onTestFinished(client.close)
   await client.ask(Tills, "x", one)

@@ -56,6 +56,7 @@ it("admits pages of its own origin and of the list, also on a socket", async () 
   for (const method of ["OPTIONS", "POST"]) {
     const { headers } = await send("/Desk/x/Wait", method, { origin: "https://friend.example" })
     expect(headers["access-control-allow-origin"]).toBe("https://friend.example")
+    expect(headers["access-control-expose-headers"]).toContain("synod-gateway")
   }
 })
 

@@ -1,7 +1,7 @@
 /** Calls over the JSON routes. It first asks who the user is, so that no attempt of a call can run as another. */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../time/Durations.js"
-import { failureIn, requestOf } from "../routes/wire.js"
+import { failureIn, gatewayHeader, requestOf } from "../routes/wire.js"
 import { inTime, type Session } from "./Dialer.js"
 import { lost, type Setback } from "./setbacks.js"
 
@@ -46,7 +46,8 @@ export const openFetch = (
     if (response.status !== 200) {
       return failureIn(text) ?? lost(`${url} has answered ${response.status}, and not as a gateway`)
     }
-    JSON.parse(text) // throws for the page of a proxy
+    if (!response.headers.has(gatewayHeader)) return lost(`${url} has answered without the header ${gatewayHeader}`)
+    JSON.parse(text) // throws if a proxy has cut the body
     return text
   }
   const request = (path: string, post?: Post, onPiece?: () => void) =>
@@ -55,17 +56,13 @@ export const openFetch = (
       catch: (error) => lost(`a request to ${url} has failed: ${String(Object(error).cause ?? error)}`)
     }).pipe(Effect.flatMap((result) => typeof result === "string" ? Effect.succeed(result) : Effect.fail(result)))
 
-  const foreign = Effect.fail(lost(`${url} is no gateway`))
   let isOpen = true
   const retire = Effect.sync(() => void (isOpen = false))
   const call: Session["call"] = (payload) => {
     const { headers, path } = requestOf(payload)
     /** How many more looks may find no new piece of the body. */
     let patience = 0
-    const answer = Effect.flatMap(
-      request(path, { method: "POST", headers, body: payload.json }, () => patience = 2),
-      (json) => payload.isTell && JSON.parse(json) !== null ? foreign : Effect.succeed(json)
-    )
+    const answer = request(path, { method: "POST", headers, body: payload.json }, () => patience = 2)
     return Effect.flatMap(Durations.makeStopwatch, (elapsed) =>
       inTime(answer, payload, () => patience-- > 0).pipe(
         // the cookies may belong to another user by now
@@ -78,6 +75,6 @@ export const openFetch = (
     const user: unknown = JSON.parse(json)?.user
     return typeof user === "string"
       ? Effect.succeed({ user, call, retire, isOpen: () => isOpen })
-      : foreign
+      : Effect.fail(lost(`${url} is no gateway`))
   })
 }

@@ -1,7 +1,7 @@
 /** The responses of the routes. No cache may keep one, because each depends on its user. */
 import * as Response from "@effect/platform/HttpServerResponse"
 import type { Failure } from "../rpc/group.js"
-import { bodyOf } from "./wire.js"
+import { bodyOf, gatewayHeader } from "./wire.js"
 
 /** By the reason of a refusal, or else by the tag. */
 export const statuses = {
@@ -20,7 +20,7 @@ export const statuses = {
 
 const byName = new Map(Object.entries(statuses))
 
-const common = { "cache-control": "no-store", "x-content-type-options": "nosniff" }
+const common = { "cache-control": "no-store", "x-content-type-options": "nosniff", [gatewayHeader]: "true" }
 
 export const json = (text: string, status = 200, headers?: Record<string, string>): Response.HttpServerResponse =>
   Response.text(text, { status, contentType: "application/json", headers: { ...common, ...headers } })

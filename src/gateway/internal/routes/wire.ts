@@ -9,6 +9,9 @@ export const headerNames = {
   isTell: "synod-tell"
 } as const
 
+/** An answer can be any JSON, so only this header tells it from that of a proxy. */
+export const gatewayHeader = "synod-gateway"
+
 const escape = "utf16,"
 
 /**
