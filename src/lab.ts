@@ -5,6 +5,8 @@
  * @since 0.2.0
  */
 
+/** @since 0.4.0 */
+export * as ActorCheck from "./lab/applications/ActorCheck.js"
 /** @since 0.2.0 */
 export * as Checker from "./lab/checker/Checker.js"
 /** @since 0.2.0 */

@@ -79,7 +79,8 @@ export class Activation implements Actor, Runnable {
   successor: Activation | undefined = undefined
   private ownProbes: Set<() => void> | undefined = undefined
   private isProbeDue = false
-  private isCalled = false
+  /** Whether `onWake` has had its turn. */
+  isCalled = false
   /** Ends the wait of a stop for a handler. */
   private onLeftBehind: (() => void) | undefined = undefined
   status: Status = "Loading"

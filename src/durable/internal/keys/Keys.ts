@@ -281,7 +281,9 @@ const firstByName = ({ key, message }: KeyedCall, value: Uint8Array) => {
 export const deadLetterOf = (tag: string): string =>
   `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`
 
-const reuseOf = ({ key, message }: KeyedCall): string =>
+export const reuseOf = (
+  { key, message }: { readonly key: Pick<records.Key, "isDerived" | "text">; readonly message: records.Value }
+): string =>
   key.isDerived
     ? `an earlier run of the caller has made another ${message.tag} in this place; give each call a key of its own`
     : `the key ${JSON.stringify(key.text)} belongs to another message`

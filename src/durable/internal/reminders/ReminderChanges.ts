@@ -40,6 +40,10 @@ const suffixOf = ({ message, repeat }: records.ReminderRow): readonly [ofRepeat:
   return [`=${hash(String(times)).toString(36)}=`, hash(content).toString(36)]
 }
 
+/** `identity` begins with the time. */
+export const keyOfReminder = (row: records.ReminderRow, identity: string): string =>
+  reminderPrefix(row.type) + identity + suffixOf(row).join("")
+
 export class ReminderChanges {
   /** The repeated reminders that `onWake` has given another message, by their former keys. */
   renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
@@ -93,8 +97,8 @@ export class ReminderChanges {
   /** Adds the row of a reminder, and returns its key. */
   private write(due: number, reminder: records.ReminderRow, middle = this.middleAt(due)): string {
     const { env: { time }, isUpgraded } = this.epoch
-    const { repeat, type } = reminder
-    const key = isUpgraded ? reminderPrefix(type) + middle + suffixOf(reminder).join("") : middle
+    const { repeat } = reminder
+    const key = isUpgraded ? keyOfReminder(reminder, middle) : middle
     const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
     this.scheduledAt = Math.max(this.scheduledAt, row.scheduledAt ?? -Infinity)
     this.step.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })

@@ -1,0 +1,40 @@
+/** Customers compete for one seat, in each order of events and with faults: `synod check examples/shop/check.ts`. */
+import { Effect, Layer } from "effect"
+import { DurableActor } from "synod/durable"
+import { ActorCheck } from "synod/lab"
+import { OrderLive, Payments, ShowLive } from "./actors.ts"
+import { Declined, Order, Paid, Pay, Place } from "./shared.ts"
+
+const names = (process.env["CUSTOMERS"] ?? "ann,bob").split(",")
+const payments = ActorCheck.table<{ order: string; status: "charged" | "declined" | "refunded" }>("payments")
+const provider = Layer.succeed(Payments, {
+  charge: ({ order }, key) =>
+    ActorCheck.mayFail(Effect.gen(function*() {
+      const status = yield* ActorCheck.choose("charged", "declined")
+      const webhook = status === "charged" ? new Paid({ payment: key }) : new Declined()
+      if (yield* payments.add(key, { order, status })) yield* ActorCheck.notify(Order, order, webhook)
+    })),
+  refund: ({ payment }) => ActorCheck.mayFail(payments.update(payment, (one) => one && { ...one, status: "refunded" }))
+})
+const customer = (name: string) =>
+  DurableActor.ref(Order, name).pipe(
+    Effect.tap(DurableActor.ask(new Place({ tickets: [{ show: "quorum", seat: 7 }] }))),
+    Effect.tap(DurableActor.ask(new Pay({ card: "4242" })))
+  )
+const buyers = ({ stateOf }: ActorCheck.View) => names.filter((name) => stateOf(Order, name).status === "paid")
+const charged = ({ entriesOf }: ActorCheck.View) =>
+  entriesOf(payments).flatMap(([, { order, status }]) => status === "charged" ? order : [])
+
+export default ActorCheck.make({
+  actors: [ShowLive, OrderLive],
+  services: provider,
+  clients: Object.fromEntries(names.map((name) => [name, customer(name)])),
+  symmetry: names,
+  clock: "stored",
+  always: {
+    "a seat is sold once": (view) => buyers(view).length <= 1,
+    "nobody is charged twice": (view) => new Set(charged(view)).size === charged(view).length
+  },
+  eventually: { "just the buyer has paid": (view) => String(charged(view)) === String(buyers(view)) },
+  atEnd: { "an unsold seat is free": (view) => view.rowsOf(ShowLive, "quorum", "taken").size === buyers(view).length }
+})

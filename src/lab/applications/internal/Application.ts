@@ -1,0 +1,116 @@
+/** The options of a check, validated and with their defaults. */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { Code } from "../../../declare/internal/types.js"
+import { type ActorType, typeOf } from "../../../durable/internal/schemas/ActorType.js"
+import { assertKnown } from "../../../durable/internal/stores/options.js"
+import { type Options, type Problem, problems, type View } from "./types.js"
+
+const kinds = ["always", "atEnd", "eventually", "sometimes"] as const
+
+export interface Claim {
+  readonly name: string
+  readonly kind: typeof kinds[number]
+  readonly holds: (view: View) => boolean
+}
+
+const limits = { maxFaults: 1, maxClockJumps: 2, maxReminders: Infinity, maxStates: 2_000_000 }
+
+export interface Application extends Readonly<typeof limits> {
+  readonly actors: Options<unknown>["actors"]
+  readonly types: ReadonlyMap<string, { readonly type: ActorType; readonly code: Code }>
+  readonly services: Layer.Layer<never, unknown>
+  readonly clients: Options<unknown>["clients"]
+  readonly claims: ReadonlyArray<Claim>
+  readonly allow: ReadonlyArray<Problem>
+  /** Durations are in milliseconds. */
+  readonly clock: "stored" | ReadonlyArray<number> | undefined
+  readonly random: Options["random"]
+  readonly symmetry: ReadonlyArray<string>
+  readonly timeout: number
+  /** The types whose events somebody reads. The events of the others would only tell equal states apart. */
+  readonly keptEvents: ReadonlyArray<string>
+}
+
+/** The time of day at which each run begins. */
+export const startTime = Date.UTC(2030, 0, 1)
+
+/** Thrown when the search has learnt that it needs other settings. It begins again with them. */
+export class Restart {
+  constructor(readonly change: Partial<Application>, readonly note?: string) {}
+}
+
+/** Throws a `Restart` unless the states have the events of a type. */
+export const needEvents = ({ keptEvents }: Application, type: string): void => {
+  if (!keptEvents.includes(type)) throw new Restart({ keptEvents: [...keptEvents, type] })
+}
+
+function demand(holds: boolean, text: string): asserts holds {
+  if (!holds) throw new RangeError(`ActorCheck: ${text}`)
+}
+
+const entriesOf = <A>(name: string, record: Readonly<Record<string, A>> = {}) => {
+  const isRecord = typeof record === "object" && record !== null && record.constructor === Object
+  demand(isRecord, `${name} must be an object with a name for each member`)
+  return Object.entries(record)
+}
+
+const clockOf = ({ clock }: Pick<Options, "clock">): Application["clock"] => {
+  if (clock === undefined || clock === "stored") return clock
+  demand(Array.isArray(clock), "clock must be \"stored\" or an array of durations")
+  const millis = clock.map((duration) => Duration.toMillis(duration))
+  demand(millis.every((one) => one > 0 && one < Infinity), "the durations of clock must be positive and finite")
+  return millis
+}
+
+/** Throws a `RangeError` for an unknown or invalid option. */
+export const applicationOf = <R>(options: Options<R>): Application => {
+  const others = ["actors", "services", "clients", "allow", "clock", "random", "symmetry", "timeout"]
+  assertKnown("ActorCheck", options, [...others, ...kinds, ...Object.keys(limits)])
+  const { actors, allow = [], clients, random, services = Layer.empty, symmetry = [], timeout = 120_000 } = options
+  demand(Array.isArray(actors) && actors.length > 0, "actors must list at least one type with its handlers")
+  for (const actor of actors) {
+    demand(actor?.hasHandlers === true, `${actor?.name} has no handlers: pass the result of its \`on\``)
+  }
+  const types = new Map(actors.map(({ code, declared, name }) => [name, { type: typeOf(declared), code }]))
+  demand(types.size === actors.length, "two actors have the same name")
+  demand(Layer.isLayer(services), "services must be a Layer")
+  demand(clients !== undefined, "clients is missing")
+  for (const [name, client] of entriesOf("clients", clients)) {
+    demand(Effect.isEffect(client), `the client ${name} must be an Effect`)
+  }
+  const claims = kinds.flatMap((kind) => entriesOf(kind, options[kind]).map(([name, holds]) => ({ name, kind, holds })))
+  for (const { holds, name } of claims) demand(typeof holds === "function", `the claim "${name}" must be a function`)
+  demand(Array.isArray(allow) && allow.every((one) => problems.includes(one)), `allow can list ${problems.join(", ")}`)
+  const isFractions = Array.isArray(random) && random.length > 0 && random.every((one) => one >= 0 && one < 1)
+  demand(
+    random === undefined || random === "ids" || isFractions,
+    "random must be \"ids\" or an array of numbers in [0, 1)"
+  )
+  demand(
+    Array.isArray(symmetry) && symmetry.length <= 4 && new Set(symmetry).size === symmetry.length &&
+      symmetry.every((name) => /^[\w-]{2,}$/.test(name) && name.length === symmetry[0].length),
+    "symmetry takes up to four different words of equal length, such as ann, bob and cyd"
+  )
+  const bounds = { ...limits }
+  for (const name of Object.keys(limits) as Array<keyof typeof limits>) { // it has no other keys
+    const value = options[name]
+    demand(value === undefined || (Number.isSafeInteger(value) && value >= 0), `${name} must be a whole number`)
+    bounds[name] = value ?? limits[name]
+  }
+  return {
+    ...bounds,
+    actors,
+    types,
+    services,
+    clients,
+    claims,
+    allow,
+    clock: clockOf(options),
+    random,
+    symmetry,
+    timeout: Duration.toMillis(timeout),
+    keptEvents: []
+  }
+}

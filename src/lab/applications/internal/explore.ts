@@ -1,0 +1,52 @@
+/** Searches an application, first without faults and then with more. So a counterexample has as few as possible. */
+import type * as Context from "effect/Context"
+import { type Application, Restart } from "./Application.js"
+import { Judge } from "./search/Judge.js"
+import { type Counterexample, Search } from "./search/Search.js"
+import { Symmetry } from "./search/Symmetry.js"
+import { Worlds } from "./search/Worlds.js"
+import { Runner } from "./tasks/Runner.js"
+import { borrow } from "./tasks/Sources.js"
+
+export interface Exploration {
+  readonly worlds: Worlds
+  readonly judge: Judge
+  /** The last search, and the number of faults in it. */
+  readonly search: Search
+  readonly faults: number
+  readonly counterexample: Counterexample | undefined
+  /** Why the search has changed its settings. */
+  readonly notes: ReadonlyArray<string>
+}
+
+const exploreOnce = (runner: Runner, isLate: () => boolean): Omit<Exploration, "notes"> => {
+  const worlds = new Worlds(runner)
+  const symmetry = new Symmetry(worlds, runner.application.symmetry)
+  const judge = new Judge(worlds, symmetry)
+  for (let faults = 0;; faults++) {
+    const search = new Search({ worlds, symmetry, judge }, faults, isLate)
+    const counterexample = search.run()
+    if (counterexample !== undefined || search.limit !== undefined || faults === runner.application.maxFaults) {
+      return { worlds, judge, search, faults, counterexample }
+    }
+  }
+}
+
+export const explore = (given: Application, services: Context.Context<never>): Exploration => {
+  const deadline = performance.now() + given.timeout
+  const notes: Array<string> = []
+  const giveBack = borrow()
+  try {
+    for (let application = given;;) {
+      try {
+        return { ...exploreOnce(new Runner(application, services), () => performance.now() > deadline), notes }
+      } catch (thrown) {
+        if (!(thrown instanceof Restart)) throw thrown
+        application = { ...application, ...thrown.change }
+        if (thrown.note !== undefined) notes.push(thrown.note)
+      }
+    }
+  } finally {
+    giveBack()
+  }
+}

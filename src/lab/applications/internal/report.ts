@@ -1,0 +1,152 @@
+/** Turns a search into verdicts, and says on what they depend. */
+import * as Duration from "effect/Duration"
+import type { JournalRecord } from "../../../durable/internal/journal/Journal.js"
+import { tagOf } from "../../../edition/Schemas.js"
+import { linesOf } from "../../story/text.js"
+import { type Application, startTime } from "./Application.js"
+import type { Exploration } from "./explore.js"
+import { type Counterexample, eachRunEnds } from "./search/Search.js"
+import { manyAttempts } from "./tasks/job.js"
+import { problems, type Report, type Verdict } from "./types.js"
+
+const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`
+
+const listed = (all: Iterable<string>): string => [...all].join(", ")
+
+const unexploredOf = (given: Application, { faults, search, worlds }: Exploration): ReadonlyArray<string> => {
+  const { unexplored, uses } = worlds.runner.findings
+  const has = (kind: string) => given.claims.some((claim) => claim.kind === kind)
+  const isBounded = search.hasCuts && unexplored.size === 0
+  return [
+    ...unexplored,
+    given.clock === undefined && uses.clock.size > 0 &&
+    `${listed(uses.clock)} reads the clock. Add \`clock: "stored"\` if no decision depends on a time. Otherwise list ` +
+      "the durations that the code compares, such as `clock: [\"5 minutes\"]`",
+    given.random === undefined && uses.random.size > 0 &&
+    `${listed(uses.random)} draws a random number. Add \`random: "ids"\` if it only becomes an identifier. Otherwise ` +
+      "list a fraction for each branch, such as `random: [0, 0.5]`",
+    search.limit !== undefined &&
+    `the search has reached its ${search.limit} among the runs with ${
+        counted(faults, "fault")
+      }. Raise that, use fewer ` +
+      "clients, or declare a symmetry. If reminders keep changing a state, set maxReminders",
+    isBounded && has("eventually") &&
+    "maxReminders cuts some runs short, so their future is unknown. Raise it, or use always instead of eventually",
+    isBounded && has("atEnd") && search.ends.length === 0 &&
+    "no run ends within maxReminders. Raise it, or use always instead of atEnd",
+    worlds.runner.findings.ran.size === 0 && unexplored.size === 0 && "no handler has run. Let a client call an actor"
+  ].filter((text) => text !== false)
+}
+
+const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyArray<string> => {
+  const { clients, clock, maxClockJumps, maxFaults, maxReminders, random } = given
+  const { uses } = worlds.runner.findings
+  return [
+    `${counted(Object.keys(clients).length, "client")}, and at most ${counted(maxFaults, "fault")} in a run`,
+    maxReminders < Infinity && `at most ${counted(maxReminders, "reminder")} change an actor in a run`,
+    typeof clock === "object" &&
+    `the clock begins at ${
+        new Date(startTime).toISOString()
+      }, and follows reminders and sleeps. It also makes at most ` +
+      `${counted(maxClockJumps, "jump")} of ${
+        listed([1, ...clock].map((one) => Duration.format(Duration.millis(one))))
+      }`,
+    typeof random === "object" && uses.random.size > 0 && `${listed(uses.random)} draws only ${random.join(", ")}`,
+    ...notes
+  ].filter((text) => text !== false)
+}
+
+const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArray<string> => {
+  const { findings: { uses }, hasEndlessJobs } = worlds.runner
+  return [
+    "all state is in the actors and in tables, and none in variables or files",
+    "the outside systems do only what their stubs do",
+    "the order of the fibers inside one handler, job or client does not matter",
+    "the nodes run one release with default options, nothing is full, no key expires, and no operator acts",
+    uses.clock.size > 0 &&
+    (given.clock === "stored"
+      ? `no decision depends on the time that ${listed(uses.clock)} reads`
+      : "the clocks agree"),
+    uses.ids.size > 0 && `the random identifiers of ${listed(uses.ids)} are only compared for equality`,
+    hasEndlessJobs && `a Schedule that allows ${counted(manyAttempts, "attempt")} has no end`,
+    given.claims.some(({ kind }) => kind === "atEnd" || kind === "eventually") &&
+    "a step or an answer that is possible again and again happens at some time"
+  ].filter((text) => text !== false)
+}
+
+const neverRanOf = ({ types }: Application, ran: ReadonlySet<string>): ReadonlyArray<string> =>
+  [...types].flatMap(([name, { type: { declared } }]) =>
+    [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []].map((Class) => `${name}.${tagOf(Class)}`)
+  ).filter((name) => !ran.has(name))
+
+export const recordsOf = ({ isEnd, loop, moves }: Counterexample): ReadonlyArray<JournalRecord> => {
+  const note = (text: string): JournalRecord => ({ _tag: "Note", time: startTime, kind: "time", who: "the run", text })
+  return [
+    ...moves.flatMap(({ records }, index) =>
+      index === loop ? [note("repeats the rest for ever"), ...records] : records
+    ),
+    ...isEnd && loop === undefined ? [note("ends, because nothing is left to do")] : []
+  ]
+}
+
+const section = (title: string, lines: ReadonlyArray<string>): ReadonlyArray<string> =>
+  lines.length === 0 ? [] : ["", title, ...lines.map((line) => `  ${line}`)]
+
+const textOf = (
+  { assumptions, bounds, claims, neverRan, states, story, unexplored, verdict }: Omit<Report, "text">
+) => {
+  const shown = claims.filter((claim) => verdict !== "violated" || claim.verdict === verdict)
+  const verdicts = shown.map(({ name, reason, verdict }) => `${verdict}: ${name}${reason ? `: ${reason}` : ""}`)
+  const steps = story.length === 0 ? [] : ["", ...story]
+  if (verdict === "violated" && story.length > 0) return [...verdicts, ...steps].join("\n")
+  return [
+    ...verdicts,
+    ...section("Not explored:", unexplored),
+    ...steps,
+    ...section(`${counted(states, "state")} within these bounds:`, bounds),
+    ...section("Assumptions:", assumptions),
+    ...section("Never ran:", neverRan.length === 0 ? [] : [listed(neverRan)])
+  ].join("\n")
+}
+
+/** `mismatch` says why the real runtime has not repeated the counterexample. */
+export const reportOf = (given: Application, exploration: Exploration, mismatch?: string): Report => {
+  const { counterexample, judge, search, worlds } = exploration
+  const unexplored = [...mismatch === undefined ? [] : [mismatch], ...unexploredOf(given, exploration)]
+  const isComplete = counterexample === undefined && unexplored.length === 0
+  const builtIn = [
+    ...problems.filter((one) => !given.allow.includes(one)).map((one) => `no ${one}`),
+    "no failed clients",
+    ...given.claims.some(({ kind }) => kind === "atEnd") && !(search.hasCuts && isComplete) ? [eachRunEnds] : []
+  ]
+  const verdictOf = (name: string): Report["claims"][number] => {
+    const found = mismatch === undefined ? counterexample?.violations.filter((one) => one.name === name) ?? [] : []
+    const reason = found.flatMap((one) => one.reason ?? []).join("; ")
+    return { name, verdict: found.length > 0 ? "violated" : isComplete ? "holds" : "unknown", ...reason && { reason } }
+  }
+  const claims = [
+    ...given.claims.map((claim): Report["claims"][number] =>
+      isComplete && claim.kind === "sometimes" && !judge.witnessed.has(claim)
+        ? { name: claim.name, verdict: "violated", reason: "it is true in no run" }
+        : verdictOf(claim.name)
+    ),
+    ...builtIn.map(verdictOf)
+  ]
+  const verdict: Verdict = claims.some((one) => one.verdict === "violated")
+    ? "violated"
+    : isComplete
+    ? "holds"
+    : "unknown"
+  const report = {
+    verdict,
+    claims,
+    story: counterexample === undefined ? [] : linesOf(recordsOf(counterexample), { times: false }),
+    unexplored,
+    bounds: boundsOf(given, exploration),
+    assumptions: assumptionsOf(given, exploration),
+    neverRan: isComplete ? neverRanOf(given, worlds.runner.findings.ran) : [],
+    states: search.table.size
+  }
+  return { ...report, text: textOf(report) }
+}

@@ -1,0 +1,70 @@
+/** The rules of calls: their keys, their cycles, and the faults of the network. */
+import { digestOf, isSameMessage } from "../../../../durable/internal/keys/digest.js"
+import { deadLetterOf, reuseOf } from "../../../../durable/internal/keys/Keys.js"
+import type { Refusal } from "../../../../durable/internal/rows/records.js"
+import { unpack } from "../tasks/Task.js"
+import { type Cells, keyOf, type Pending } from "./cells.js"
+import type { Move } from "./Move.js"
+import { answer, beginStep, encoded, keyNameOf, requireIdle } from "./steps.js"
+import { detach, isBehind, messageOf, noteEffect, textOfCall, waitsOf } from "./tasks.js"
+
+const refusal = (reason: Refusal & ("Deadlock" | "KeyReused" | "Unreachable"), detail: string): string =>
+  encoded(reason === "Deadlock" ? { _tag: "Refused", reason, detail } : { _tag: "Refused", reason, detail })
+
+/** Whether the step of an actor waits for a task, directly or through others. */
+const waitsFor = (move: Move, actor: string, task: string, seen = new Set<string>()): boolean => {
+  const step = seen.has(actor) ? undefined : move.get("task", actor)
+  seen.add(actor)
+  return step !== undefined && (actor === task ||
+    waitsOf(move, step).some(([, wait]) => wait._tag === "Call" && waitsFor(move, keyOf(wait.call.to), task, seen)))
+}
+
+const repeated = (move: Move, { call, from }: Pending, first: Cells["key"]): string => {
+  const { isAsk, key, message, to } = call
+  const { type } = move.application.types.get(to.type)!
+  const digest = digestOf(type, messageOf(move, to, first.message))
+  const detail = !isSameMessage(type, messageOf(move, to, message), { digest, format: undefined })
+    ? reuseOf({ key: key!, message: unpack(type, message) })
+    : first.outcome === undefined && isAsk
+    ? deadLetterOf(message[0])
+    : undefined
+  const result = detail === undefined ? "gets the first answer" : `is refused: ${detail}`
+  move.note("call", from, `sends ${textOfCall(move, call)} with a used key, and ${result}`)
+  return detail === undefined ? first.outcome ?? encoded({ _tag: "Done" }) : refusal("KeyReused", detail)
+}
+
+/** The moves of a call. */
+export const deliverCall = (move: Move, name: string, pending: Pending): void => {
+  const { asker, call, from, identity, isNotice } = pending
+  const decline = (outcome: string): void => {
+    move.events.push({ _tag: "Decline", call: name, pending })
+    move.set("call", name, undefined)
+    answer(move, pending, outcome)
+  }
+  move.isOptional = asker === undefined && isNotice !== true
+  const fault = asker && move.fault(isBehind(move, name) ? ["Refused"] : ["Refused", "OutcomeUnknown"])
+  if (fault !== undefined) {
+    const isLost = fault === "Refused"
+    move.note("fault", from, `gets ${fault} for ${textOfCall(move, call)}${isLost ? "" : ", which may still arrive"}`)
+    detach(move, name, call, isLost)
+    noteEffect(move, asker![0]) // the next attempt does not fail alike
+    return answer(
+      move,
+      pending,
+      isLost ? refusal("Unreachable", "the owner of the actor cannot be reached") : undefined
+    )
+  }
+  const key = keyNameOf(pending)
+  const first = key === undefined || isBehind(move, name) ? undefined : move.get("key", key)
+  if (first !== undefined) return decline(repeated(move, pending, first))
+  if (asker !== undefined && waitsFor(move, keyOf(call.to), asker[0])) {
+    const detail = `${keyOf(call.to)} waits for the step that calls it with ${call.message[0]}; use self.send instead`
+    move.note("call", from, `sends ${textOfCall(move, call)}, and is refused with Deadlock`)
+    move.report("deadlocks", detail)
+    return decline(refusal("Deadlock", detail))
+  }
+  if (isBehind(move, name)) return move.end("impossible")
+  requireIdle(move, call.to)
+  move.set("call", name, undefined)
+  beginStep(move, call.to, { _tag: "Call", name, pending }, key === undefined ? identity : key + call.message.join())
+}

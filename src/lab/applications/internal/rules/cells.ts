@@ -1,0 +1,94 @@
+/** A state of an application is a set of cells. Each has a kind, a name and a JSON value. */
+import type { Address, Call, Entry, Input, Packed, Reminder, Stored } from "../tasks/Task.js"
+
+/** A message that may run more than once gets an `identity` when its handler first calls. Derived keys begin with it. */
+interface Identified {
+  readonly identity?: string | undefined
+}
+
+export interface Send extends Identified {
+  readonly message: Packed
+  /** The calls of the sender that must not overtake it. */
+  readonly blocks?: ReadonlyArray<string> | undefined
+}
+
+/** A call that has not been handled. */
+export interface Pending extends Identified {
+  readonly call: Call
+  readonly from: Address | string
+  /** The task and the number of its wait. Without one, the call of a notice must arrive, and any other may be lost. */
+  readonly asker?: readonly [task: string, wait: number] | undefined
+  readonly isNotice?: boolean | undefined
+}
+
+export interface Scheduled extends Reminder, Identified {
+  /** The most by which each other reminder of the actor is later than this one, where that is known. */
+  readonly gaps: Readonly<Record<string, number>>
+  /** The most time that is left until it is due. */
+  readonly within?: number | undefined
+  /** Whether `due` is its real time, and not only the earliest. */
+  readonly isExact?: boolean | undefined
+}
+
+/** Where the message of a step returns after a failover. */
+export type Source =
+  | { readonly _tag: "Call"; readonly name: string; readonly pending: Pending }
+  | { readonly _tag: "Send"; readonly from: Address; readonly send: Send }
+  | { readonly _tag: "Reminder"; readonly name: string }
+  | { readonly _tag: "Wake" }
+
+export interface Task extends Identified {
+  readonly input: Input
+  /** Undefined for a job between its attempts. */
+  readonly tape?: ReadonlyArray<Entry> | undefined
+  readonly source?: Source | undefined
+  /** The failed attempts of a job, and whether the present one has changed anything. */
+  readonly failures?: number | undefined
+  readonly hasEffect?: boolean | undefined
+  /**
+   * An attempt whose result no longer counts. One at a former owner may continue to its end. Of one that was interrupted,
+   * only the request under way may still arrive.
+   */
+  readonly stray?: "former owner" | "interrupted" | undefined
+}
+
+export interface Cells {
+  actor: { readonly actor: Address; readonly stored: Stored }
+  events: ReadonlyArray<string>
+  table: { readonly table: string; readonly key: string; readonly json: string }
+  reminders: { readonly actor: Address; readonly all: Readonly<Record<string, Scheduled>> }
+  /** Only an actor with `onWake` has one, and none while it sleeps. */
+  wake: { readonly actor: Address; readonly status: "due" | "failed" | "awake" }
+  sends: { readonly from: Address; readonly to: Address; readonly queue: ReadonlyArray<Send> }
+  call: Pending
+  /** The task of a step has the name of its actor, which takes no other message meanwhile. */
+  task: Task
+  /** The outcome is undefined for a dead letter. */
+  key: { readonly message: Packed; readonly outcome: string | undefined }
+  count: number
+  /** The name is that of a claim of each check. */
+  problem: string
+}
+
+export type Kind = keyof Cells
+
+/** The kind and the name of a cell. */
+export type Slot = `${Kind} ${string}`
+
+export const kindOf = (slot: Slot): Kind => slot.slice(0, slot.indexOf(" ")) as Kind // see `Slot`
+
+export const keyOf = ({ id, type }: Address): string => `${type} ${JSON.stringify(id)}`
+
+export const laneOf = (from: Address, to: Address): string => `${keyOf(from)} ${keyOf(to)}`
+
+export const rowOf = (table: string, key: string): string => JSON.stringify([table, key])
+
+/** Equal values have equal texts. */
+export const canonical = (value: unknown): string =>
+  JSON.stringify(
+    value,
+    (_, part: unknown) =>
+      typeof part !== "object" || part === null || Array.isArray(part)
+        ? part
+        : Object.fromEntries(Object.entries(part).sort(([a], [b]) => a < b ? -1 : 1))
+  )

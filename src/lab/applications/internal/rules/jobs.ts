@@ -1,0 +1,134 @@
+/** The rules of jobs: their attempts, their retries, and the attempts that outlast their job. */
+import type { JobRecord } from "../../../../durable/internal/journal/Journal.js"
+import { unescaped } from "../../../../durable/internal/rows/rowKeys.js"
+import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
+import { keyOf, type Task } from "./cells.js"
+import type { Move } from "./Move.js"
+import { drop, identityOf, messageOf, proceed, queueOf, setQueue, update, waitsOf } from "./tasks.js"
+
+type Job = Task & { readonly input: JobInput }
+
+/** The attempts of a job with at most this many are counted one by one. */
+const fewAttempts = 3
+
+const jobOf = (move: Move, name: string): Job => move.get("task", name) as Job // only jobs have such names
+
+const recordOf = (
+  move: Move,
+  name: string,
+  status: JobRecord["status"],
+  detail?: string,
+  result?: Packed
+): JobRecord => {
+  const { identity = name, input: { actor, job } } = jobOf(move, name)
+  const messages = { job: messageOf(move, actor, job), result: result && messageOf(move, actor, result) }
+  return { _tag: "Job", time: move.now, actor, key: identity, status, detail: detail ?? null, ...messages }
+}
+
+/** Ends the present attempt of a job, so that the next can begin. With `stray`, what it was about to do may still happen. */
+const reset = (move: Move, name: string, stray?: Task["stray"]): string | undefined => {
+  const identity = stray === "former owner" ? identityOf(move, name) : jobOf(move, name).identity
+  const job = jobOf(move, name)
+  const { failures, input, tape } = job
+  const waits = waitsOf(move, job)
+  drop(move, name)
+  move.set("task", name, { input, identity, failures })
+  // the calls of an attempt arrive without it
+  if (stray === undefined || waits.some(([, { _tag }]) => _tag === "Call")) return undefined
+  return move.add("task", `stray ${keyOf(input.actor)} ${input.job[0]}`, { input, identity, tape, stray })
+}
+
+const lose = (move: Move, name: string, stray?: Task["stray"]): void =>
+  void move.events.push({ _tag: "Lose", task: name, stray: reset(move, name, stray) })
+
+/** Starts and cancels the jobs of a step. */
+export const commitJobs = (move: Move, actor: Address, { cancelledJobs, jobs }: StepEnd): void => {
+  const prefix = `job ${keyOf(actor)}`
+  for (const name of cancelledJobs.map((one) => `${prefix} :${one}`)) {
+    if (move.get("task", name) === undefined) continue
+    lose(move, name, "interrupted")
+    move.set("task", name, undefined)
+    const at = move.records.findLastIndex(({ _tag }) => _tag === "Step")
+    const step = move.records[at]
+    if (step?._tag === "Step") {
+      move.records[at] = { ...step, cancelledJobs: [...step.cancelledJobs, unescaped(name.slice(prefix.length + 2))] }
+    }
+  }
+  for (const { job, name } of jobs) {
+    move.add("task", `${prefix} ${name === undefined ? job[0] : `:${name}`}`, { input: { _tag: "Job", actor, job } })
+  }
+}
+
+const finish = (move: Move, name: string, result: Packed | undefined): void => {
+  const { actor } = jobOf(move, name).input
+  move.set("task", name, undefined)
+  if (result !== undefined) setQueue(move, actor, actor, [...queueOf(move, actor, actor), { message: result }])
+}
+
+const giveUp = (move: Move, name: string, detail: string, isTimedOut: boolean): void => {
+  const { input } = jobOf(move, name)
+  move.events.push({ _tag: "GiveUp", task: name, isTimedOut })
+  update(move, name, { input: { ...input, givenUp: detail } })
+  const end = proceed(move, name)
+  const result = end?._tag === "Succeeded" ? end.result : undefined
+  move.records.push(recordOf(move, name, "given up", detail, result))
+  if (result === undefined) {
+    move.report("dead letters", `the job ${input.job[0]} of ${keyOf(input.actor)} is given up, and has no onGiveUp`)
+  }
+  finish(move, name, result)
+}
+
+export const beginAttempt = (move: Move, name: string): End | undefined => {
+  const { input: { actor, job }, stray } = jobOf(move, name)
+  if (stray !== undefined) {
+    const which = stray === "interrupted" ? "had begun before it was interrupted" : "had stalled on a former host"
+    move.note("outside", actor, `still has an attempt of ${job[0]} under way, which ${which}`)
+  }
+  const at = move.records.length
+  const end = proceed(move, name)
+  move.records.splice(at, 0, recordOf(move, name, "started"))
+  return end
+}
+
+/** Lets all attempts of a job time out, if it has a timeout and a limit of attempts. The last may still have its effect. */
+export const timeOut = (move: Move, name: string): void => {
+  const { input } = jobOf(move, name)
+  const { actor, job: [tag] } = input
+  const options = move.application.types.get(actor.type)!.type.declared.jobOptions?.[tag]
+  const end = options?.timeout === undefined ? undefined : move.runner.run({ ...input, isTimedOut: true }, []).end
+  if (end?._tag !== "Failed" || end.maxAttempts === Infinity) return move.end("impossible")
+  move.note("fault", actor, `gets no answer in time for any attempt of ${tag}`)
+  lose(move, name, "interrupted")
+  giveUp(move, name, end.detail, true)
+}
+
+/** Lets another host begin a job again, while its attempt is in the middle. */
+export const moveJob = (move: Move, name: string): void => {
+  const { actor, job } = jobOf(move, name).input
+  move.note("fault", actor, `moves to another host while its job ${job[0]} runs`)
+  lose(move, name, "former owner")
+}
+
+export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>): void => {
+  const { failures = 0, hasEffect, input: { actor, job }, stray } = jobOf(move, name)
+  if (stray !== undefined) return move.set("task", name, undefined)
+  const fault = move.fault(end._tag === "Succeeded" ? ["lost result", "stray"] : ["lost result"])
+  if (fault === "lost result") {
+    move.note("fault", actor, `loses its host before the end of the job ${job[0]} is stored`)
+    return lose(move, name)
+  }
+  move.events.push({ _tag: "End", task: name })
+  if (end._tag === "Succeeded") {
+    move.records.push(recordOf(move, name, "succeeded", undefined, end.result))
+    reset(move, name)
+    if (fault === "stray") lose(move, name, "former owner")
+    return finish(move, name, end.result)
+  }
+  move.records.push(recordOf(move, name, "failed", end.detail))
+  reset(move, name)
+  if (end.maxAttempts === Infinity) return
+  // an attempt without an effect can repeat until the job is given up, and fewer of them lead to nothing new
+  const isLast = failures + 1 >= end.maxAttempts || (hasEffect !== true && end.maxAttempts > fewAttempts)
+  if (isLast) giveUp(move, name, end.detail, false)
+  else update(move, name, { failures: failures + 1 })
+}

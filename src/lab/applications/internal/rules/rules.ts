@@ -1,0 +1,113 @@
+/** What production can do next. Each call, queue, task and set of reminders has its own moves. */
+import * as Duration from "effect/Duration"
+import { needEvents } from "../Application.js"
+import { placeOf } from "../tasks/perform.js"
+import { type End, unpack, type Wait } from "../tasks/Task.js"
+import { deliverCall } from "./calls.js"
+import { type Cells, keyOf, type Kind, rowOf, type Task } from "./cells.js"
+import { beginAttempt, moveJob, timeOut } from "./jobs.js"
+import type { Move } from "./Move.js"
+import { nextReminders } from "./reminders.js"
+import { beginStep, encoded, failOver, putToSleep, requireIdle, settle } from "./steps.js"
+import { drop, ownerOf, proceed, setQueue, waitsOf } from "./tasks.js"
+
+/** The moves that lead to the first states. */
+export const begin = (move: Move, faults: number): void => {
+  const { clients, maxClockJumps, types } = move.application
+  if (faults > 0) move.set("count", "faults", faults)
+  if (move.isTimed && maxClockJumps > 0) move.set("count", "jumps", maxClockJumps)
+  for (const [type, { type: { declared } }] of types) {
+    for (const id of declared.singletons ?? []) putToSleep(move, { type, id })
+  }
+  for (const name of Object.keys(clients)) {
+    const task = `client ${name}`
+    move.set("task", task, { input: { _tag: "Client", name } })
+    // the time at which a client begins matters only to one that reads the clock
+    if (!move.isTimed) settle(move, task, proceed(move, task))
+  }
+}
+
+const valueOf = (move: Move, task: Task, wait: Wait): string | undefined => {
+  if (wait._tag === "Table") return move.get("table", rowOf(wait.table, wait.key))?.json
+  if (wait._tag === "Timer") {
+    move.note("time", ownerOf(task), `has waited ${Duration.format(Duration.millis(wait.millis))}`)
+  }
+  if (wait._tag !== "Poll") return undefined
+  const { type } = move.application.types.get(wait.to.type)!
+  needEvents(move.application, type.name)
+  if (move.get("task", keyOf(wait.to)) === undefined) requireIdle(move, wait.to)
+  const events = move.get("events", keyOf(wait.to)) ?? []
+  const [{ after = events.length }, first] = [wait, Math.max(1, events.length - type.keptEvents + 1)]
+  if (after + 1 < first || after > events.length) return encoded({ _tag: "Lost", first, last: events.length })
+  if (wait.after === events.length) return move.end("impossible")
+  return encoded({
+    _tag: "Events",
+    after,
+    values: events.slice(after, after + 1).map((one) => unpack(type, ["", one]))
+  })
+}
+
+const resume = (move: Move, name: string): End | undefined => {
+  const task = move.get("task", name)!
+  const [number, wait] = move.choose(waitsOf(move, task).filter(([, { _tag }]) => _tag !== "Call"))
+  move.label += ` wait ${number}`
+  return proceed(move, name, { wait: number, value: valueOf(move, task, wait) })
+}
+
+/** Nobody sees an attempt before its first operation, so both are one move. */
+const attempt = (move: Move, name: string): End | undefined => {
+  const end = beginAttempt(move, name)
+  const task = move.get("task", name)!
+  const waits = waitsOf(move, task)
+  const isLocal = waits.length === 1 && waits[0]![1]._tag === "Table" && task.hasEffect !== true
+  return isLocal && !move.isTimed ? resume(move, name) : end
+}
+
+const continueTask = (move: Move, name: string, { input, stray, tape }: Task): void => {
+  move.isOptional = stray !== undefined
+  if (input._tag === "Step" && move.fault(["failover"]) !== undefined) return failOver(move, name)
+  if (input._tag === "Job" && stray === undefined) {
+    const fault = move.fault(tape === undefined ? [timeOut] : [timeOut, moveJob])
+    if (fault !== undefined) return fault(move, name)
+  }
+  const end = tape !== undefined ? resume(move, name) : input._tag === "Job" ? attempt(move, name) : proceed(move, name)
+  const hasArrived = move.events.some(({ _tag }) => _tag === "Resume")
+  const isCalling = waitsOf(move, move.get("task", name)!).some(([, { _tag }]) => _tag === "Call")
+  if (stray !== undefined && (isCalling || (stray === "interrupted" && hasArrived))) drop(move, name)
+  else settle(move, name, end)
+}
+
+type Rules = { readonly [K in Kind]?: (move: Move, name: string, cell: Cells[K]) => void }
+
+export const rules: Rules = {
+  call: deliverCall,
+  task: continueTask,
+  sends: (move, _, { from, queue: [send, ...rest], to }) => {
+    requireIdle(move, to)
+    setQueue(move, from, to, rest)
+    beginStep(move, to, { _tag: "Send", from, send: send! }, send!.identity)
+  },
+  reminders: (move, _, { actor, all }) => {
+    const name = move.choose(nextReminders(all))
+    move.label += name
+    move.reach(all[name]!.due)
+    requireIdle(move, actor)
+    beginStep(move, actor, { _tag: "Reminder", name }, all[name]!.identity)
+  },
+  wake: (move, name, { actor, status }) => {
+    if (move.get("task", name) !== undefined) return move.end("impossible")
+    if (status !== "awake") return beginStep(move, actor, { _tag: "Wake" })
+    move.spend("faults")
+    move.note("fault", actor, "sleeps, or moves to another host")
+    move.events.push({ _tag: "Sleep", actor })
+    putToSleep(move, actor)
+  }
+}
+
+/** Says why a task is a deadlock if it can never change the state again. */
+export const obstacleOf = (move: Move, task: Task): string | undefined => {
+  const { input, stray, tape } = task
+  const isSubscriber = input._tag === "Client" && waitsOf(move, task).some(([, { _tag }]) => _tag === "Poll")
+  if (stray !== undefined || isSubscriber) return undefined
+  return `${placeOf(input)} ${tape === undefined ? "fails again and again" : "waits for ever"}`
+}

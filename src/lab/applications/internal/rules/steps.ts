@@ -1,0 +1,149 @@
+/** The rules of steps: an actor takes a message, and commits the result or loses it in a failover. */
+import * as records from "../../../../durable/internal/rows/records.js"
+import { placeOf } from "../tasks/perform.js"
+import { type Address, type End, type Item, type StepEnd, type StepInput, textOfBytes } from "../tasks/Task.js"
+import { canonical, keyOf, type Pending, type Source, type Task } from "./cells.js"
+import { commitJobs, endAttempt } from "./jobs.js"
+import type { Move } from "./Move.js"
+import { afterStep } from "./reminders.js"
+import { drop, noteEffect, proceed, queueOf, setQueue, textOfCall } from "./tasks.js"
+
+type Step = Task & { readonly input: StepInput; readonly source: Source }
+
+export const encoded = (outcome: records.Outcome): string => textOfBytes(records.outcome.encode(outcome))
+
+/** Returns the name of the cell that keeps the answer to a call. */
+export const keyNameOf = ({ call: { key, to } }: Pending): string | undefined =>
+  key && `${keyOf(to)} ${key.isDerived ? "derived" : "given"} ${key.text}`
+
+const declaredOf = (move: Move, { type }: Address) => move.application.types.get(type)!.type.declared
+
+/** Lets `onWake` run again before the next message, and at once for a singleton. */
+export const putToSleep = (move: Move, actor: Address): void => {
+  const { onWake, singletons = [] } = declaredOf(move, actor)
+  if (onWake === undefined) return
+  move.set("wake", keyOf(actor), singletons.includes(actor.id) ? { actor, status: "due" } : undefined)
+}
+
+/** Goes on only if the actor can take a message. If it must wake first, that is the whole move. */
+export const requireIdle = (move: Move, actor: Address): void => {
+  if (move.get("task", keyOf(actor)) !== undefined) return move.end("impossible")
+  if (declaredOf(move, actor).onWake === undefined) return
+  if ((move.get("wake", keyOf(actor))?.status ?? "due") !== "due") return
+  beginStep(move, actor, { _tag: "Wake" })
+  move.end("made")
+}
+
+const itemOf = (source: Source): Item => {
+  if (source._tag === "Send") return { _tag: "Send", message: source.send.message }
+  if (source._tag !== "Call") return source
+  const { call } = source.pending
+  return { _tag: "Call", call: { ...call, key: call.key && { ...call.key, text: "" } } }
+}
+
+export const beginStep = (move: Move, actor: Address, source: Source, identity?: string): void => {
+  const name = keyOf(actor)
+  const scheduled = Object.entries(move.get("reminders", name)?.all ?? {})
+  const input: StepInput = {
+    _tag: "Step",
+    actor,
+    item: itemOf(source),
+    stored: move.get("actor", name)?.stored ?? {},
+    reminders: Object.fromEntries(
+      scheduled.map(([name, { delay, due, message, repeat }]) => [name, { delay, due, message, repeat }])
+    ),
+    now: move.now
+  }
+  move.set("task", name, { input, source, identity })
+  const end = proceed(move, name)
+  if (end === undefined) move.note("call", actor, `begins ${placeOf(input).slice(actor.type.length + 1)}, and waits`)
+  settle(move, name, end)
+}
+
+/** Ends a step without a commit. Its message runs again, perhaps after others, and its calls keep their keys. */
+export const failOver = (move: Move, name: string): void => {
+  const { identity, input, input: { actor }, source } = move.get("task", name) as Step // it has the name of an actor
+  const tag = placeOf(input).slice(actor.type.length + 1)
+  move.note("fault", actor, `loses its host before its step of ${tag} is stored, so ${tag} runs again`)
+  move.events.push({ _tag: "Lose", task: name })
+  drop(move, name)
+  putToSleep(move, actor)
+  if (source._tag === "Call") move.add("call", source.name, { ...source.pending, identity })
+  if (source._tag === "Send") {
+    setQueue(move, source.from, actor, [{ ...source.send, identity }, ...queueOf(move, source.from, actor)])
+  }
+  if (source._tag === "Reminder") {
+    const { all } = move.get("reminders", name)!
+    move.set("reminders", name, { actor, all: { ...all, [source.name]: { ...all[source.name]!, identity } } })
+  }
+}
+
+/** Gives a call its outcome, or none if that is unknown. */
+export const answer = (move: Move, { asker }: Pending, value: string | undefined): void => {
+  if (asker !== undefined) settle(move, asker[0], proceed(move, asker[0], { wait: asker[1], value }))
+}
+
+const commitCall = (move: Move, { name, pending }: Source & { readonly _tag: "Call" }, end: StepEnd): void => {
+  const { asker, call, from, isNotice } = pending
+  if (end.key !== undefined) {
+    move.set("key", keyNameOf(pending)!, {
+      message: call.message,
+      outcome: end.key === "outcome" ? end.outcome : undefined
+    })
+  }
+  // a step that has called may have changed others
+  if (asker !== undefined && (end.key !== undefined || move.get("task", keyOf(call.to))!.tape!.length > 0)) {
+    noteEffect(move, asker[0])
+  }
+  if (isNotice !== true) return
+  const isRepeated = end.crash === undefined && move.fault(["repeated"]) !== undefined
+  if (isRepeated) move.note("fault", from, `misses the answer, and will send ${textOfCall(move, call)} again`)
+  if (isRepeated || end.crash !== undefined) move.add("call", name, { call, from, isNotice })
+}
+
+const commit = (move: Move, name: string, end: StepEnd): void => {
+  const { input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
+  const { application: { keptEvents, maxReminders } } = move
+  const { crash, events, jobs, sends, stored } = end
+  // the second run of a handler that has touched nothing else looks like its first
+  const hasWaited = tape!.some((entry) => typeof entry === "object")
+  const isVisible = hasWaited || move.runner.hasOutputs(input, tape!)
+  if (isVisible && move.fault(["failover"]) !== undefined) {
+    move.records.splice(move.records.findLastIndex(({ _tag }) => _tag === "Step"))
+    return failOver(move, name)
+  }
+  move.events.push({ _tag: "End", task: name })
+  const fired = source._tag === "Reminder" ? source.name : undefined
+  if (fired !== undefined && maxReminders < Infinity) {
+    const isIdle = !isVisible && !move.isTimed && sends.length + jobs.length === 0 &&
+      canonical(stored) === canonical(input.stored)
+    if (!isIdle && move.count(`reminders ${name}`) > maxReminders) return move.end("cut")
+  }
+  const all = afterStep(move, move.get("reminders", name)?.all ?? {}, end, fired, source._tag === "Wake")
+  move.set("reminders", name, Object.keys(all).length === 0 ? undefined : { actor, all })
+  move.set("actor", name, Object.values(stored).every((part) => part === undefined) ? undefined : { actor, stored })
+  if (events.length > 0 && keptEvents.includes(actor.type)) {
+    move.set("events", name, [...move.get("events", name) ?? [], ...events])
+  }
+  for (const { message, to } of sends) setQueue(move, actor, to, [...queueOf(move, actor, to), { message }])
+  if (source._tag === "Wake") move.set("wake", name, { actor, status: crash === undefined ? "awake" : "failed" })
+  if (end.isDeadLetter) move.report("dead letters", `${placeOf(input)} becomes a dead letter: ${crash}`)
+  else if (crash !== undefined && !end.isPassedOn) move.report("crashes", `${placeOf(input)} crashes: ${crash}`)
+  if (source._tag === "Call") commitCall(move, source, end)
+  // a cancelled job may be the asker
+  commitJobs(move, actor, end)
+  const { source: last } = move.get("task", name)!
+  move.set("task", name, undefined)
+  if (last?._tag === "Call") answer(move, last.pending, end.outcome)
+}
+
+/** Lets the end of a task take effect. */
+export const settle = (move: Move, name: string, end: End | undefined): void => {
+  if (end === undefined) return
+  if (end._tag === "Step") return commit(move, name, end)
+  const { input } = move.get("task", name)!
+  if (input._tag !== "Client") return endAttempt(move, name, end)
+  move.set("task", name, undefined)
+  move.events.push({ _tag: "End", task: name })
+  if (end._tag === "Failed") move.report("failed clients", `the client ${input.name} fails: ${end.detail}`)
+}

@@ -1,0 +1,194 @@
+/** Continues a task until it waits or ends. All that it does in between concerns nobody else, so it is a part of one move. */
+import * as Duration from "effect/Duration"
+import type { Tagged } from "../../../../actor/internal/types.js"
+import { show } from "../../../story/text.js"
+import { Restart } from "../Application.js"
+import {
+  type Address,
+  type Call,
+  type End,
+  type Entry,
+  type Output,
+  type Packed,
+  type Question,
+  type Run,
+  unpack
+} from "../tasks/Task.js"
+import { keyOf, laneOf, rowOf, type Send, type Task } from "./cells.js"
+import type { Move } from "./Move.js"
+
+/** Without the option `clock`, these durations may still find a violation. */
+const someDurations = [10 * 365 * 86_400_000]
+
+export const outside = "an outside system"
+
+export const ownerOf = ({ input }: Task): Address | string => input._tag === "Client" ? input.name : input.actor
+
+export const messageOf = ({ application }: Move, { type: name }: Address, message: Packed): Tagged => {
+  const { type } = application.types.get(name)!
+  return type.read("message", unpack(type, message), undefined) as Tagged // it is a message class
+}
+
+export const textOfCall = (move: Move, { message, to }: Call): string =>
+  `${show(messageOf(move, to, message))} to ${keyOf(to)}`
+
+export const waitsOf = ({ runner }: Move, { input, tape }: Task): Run["waits"] =>
+  tape === undefined ? [] : runner.run(input, tape).waits
+
+export const update = (move: Move, name: string, change: Partial<Task>): Task => {
+  const task = { ...move.get("task", name)!, ...change }
+  move.set("task", name, task)
+  return task
+}
+
+export const setQueue = (move: Move, from: Address, to: Address, queue: ReadonlyArray<Send>): void =>
+  move.set("sends", laneOf(from, to), queue.length === 0 ? undefined : { from, to, queue })
+
+export const queueOf = (move: Move, from: Address | string, to: Address): ReadonlyArray<Send> =>
+  typeof from === "string" ? [] : move.get("sends", laneOf(from, to))?.queue ?? []
+
+/** Notes that the attempt of a job has changed something. */
+export const noteEffect = (move: Move, name: string): void => {
+  if (move.get("task", name)?.input._tag === "Job") update(move, name, { hasEffect: true })
+}
+
+const newName = (move: Move, task: Task): string => {
+  const owner = ownerOf(task)
+  const name = typeof owner === "string" ? owner : `${owner.type}/${owner.id}`
+  return `${name}#${move.count(`names ${name}`)}`
+}
+
+export const identityOf = (move: Move, name: string): string => {
+  const task = move.get("task", name)!
+  return task.identity ?? update(move, name, { identity: newName(move, task) }).identity!
+}
+
+const timeFor = (move: Move, task: Task): number => {
+  const { application: { clock }, now } = move
+  if (typeof clock !== "object") throw new Restart({ clock: someDurations })
+  const dues = task.input._tag === "Step" ? Object.values(task.input.reminders).map(({ due }) => due - now) : []
+  const jumps = [0, ...clock, ...dues.filter((millis) => millis > 0)].flatMap((millis) => [millis, millis + 1])
+  const jump = move.choose([...new Set(jumps)])
+  if (jump === 0) return now
+  move.spend("jumps")
+  move.reach(now + jump)
+  move.note("time", "the clock", `advances by ${Duration.format(Duration.millis(jump))}`)
+  return now + jump
+}
+
+const answerTo = (move: Move, name: string, question: Question): Entry => {
+  const task = move.get("task", name)!
+  switch (question._tag) {
+    case "Time":
+      return timeFor(move, task)
+    case "Id":
+      return newName(move, task)
+    case "JobKey":
+      return identityOf(move, name)
+    case "Choice": {
+      const [index, text] = move.choose([...question.texts.entries()])
+      move.label += ` ${index}`
+      if (text !== "") {
+        move.note("outside", text.startsWith("draws") || task.input._tag === "Client" ? ownerOf(task) : outside, text)
+      }
+      return index
+    }
+  }
+}
+
+const apply = (move: Move, name: string, output: Output): void => {
+  if (output._tag === "Slept") return move.reach(move.now + output.millis)
+  noteEffect(move, name)
+  if (output._tag === "Notice") {
+    const { call } = output
+    move.add("call", `notice ${keyOf(call.to)} ${call.message[0]}`, { call, from: outside, isNotice: true })
+    return move.note("outside", outside, `sends ${textOfCall(move, call)}`)
+  }
+  const { json, key, table } = output
+  move.set("table", rowOf(table, key), json === undefined ? undefined : { table, key, json })
+  const change = json === undefined ? "removes" : `stores ${show(JSON.parse(json))} under`
+  move.note("outside", outside, `${change} ${show(key)} in ${table}`)
+}
+
+const makeCall = (move: Move, task: string, wait: number, given: Call): void => {
+  const [name, from] = [`${task} ${wait}`, ownerOf(move.get("task", task)!)]
+  const { key, to } = given
+  const call = key?.isDerived === true ? { ...given, key: { ...key, text: identityOf(move, task) + key.text } } : given
+  move.set("call", name, { call, from, asker: [task, wait] })
+  const queue = queueOf(move, from, to)
+  const last = queue.at(-1)
+  if (last === undefined || typeof from === "string") return
+  setQueue(move, from, to, [...queue.slice(0, -1), { ...last, blocks: [...last.blocks ?? [], name] }])
+}
+
+/** Whether a call still waits for an earlier send of its actor. */
+export const isBehind = (move: Move, name: string): boolean => {
+  const { call, from } = move.get("call", name)!
+  return queueOf(move, from, call.to).some(({ blocks }) => blocks?.includes(name))
+}
+
+/** Takes a call from its asker. It may still arrive, unless it `isLost` or has never left. */
+export const detach = (move: Move, name: string, { message, to }: Call, isLost = false): void => {
+  const pending = move.get("call", name)
+  let late: string | undefined = `late ${keyOf(to)} ${message[0]}`
+  if (pending === undefined) {
+    const { source } = move.get("task", keyOf(to))!
+    if (source?._tag !== "Call") throw new Error("a call is pending, or a step handles it")
+    update(move, keyOf(to), { source: { ...source, name: late, pending: { ...source.pending, asker: undefined } } })
+  } else {
+    const { from } = pending
+    const hasLeft = !isBehind(move, name)
+    if (!hasLeft && typeof from !== "string") {
+      const freed = (send: Send) => ({ ...send, blocks: send.blocks?.filter((other) => other !== name) })
+      setQueue(move, from, to, queueOf(move, from, to).map(freed))
+    }
+    move.set("call", name, undefined)
+    late = hasLeft && !isLost ? move.add("call", late, { ...pending, asker: undefined }) : undefined
+  }
+  move.events.push({ _tag: "Detach", call: name, late })
+}
+
+/** Removes a task. Its calls may still arrive. */
+export const drop = (move: Move, name: string): void => {
+  for (const [number, wait] of waitsOf(move, move.get("task", name)!)) {
+    if (wait._tag === "Call") detach(move, `${name} ${number}`, wait.call)
+  }
+  move.set("task", name, undefined)
+}
+
+/** Starts a task, or ends one of its waits. Returns its end, if it reaches that. */
+export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number | string>): End | undefined => {
+  const task = move.get("task", name)!
+  const { input, source } = task
+  const before = new Map(waitsOf(move, task))
+  const ended = entry && before.get(entry.wait)!
+  let tape = entry === undefined ? [] : [...task.tape!, entry]
+  move.events.push(
+    entry ? { _tag: "Resume", task: name, wait: ended!, entry } : { _tag: "Begin", task: name, input, source }
+  )
+  const from = source?._tag === "Call" ? source.pending.from : source?._tag === "Send" ? source.from : undefined
+  let run: Run
+  for (;;) {
+    run = move.runner.run(input, tape)
+    if (run.isUnexplored) return move.end("cut")
+    for (const output of run.outputs) apply(move, name, output)
+    for (const record of run.records) move.records.push(record._tag === "Step" ? { ...record, from } : record)
+    const { question } = run
+    if (question === undefined) break
+    const answer = answerTo(move, name, question)
+    move.events.push({ _tag: "Answer", task: name, question, answer })
+    tape = [...tape, answer]
+  }
+  update(move, name, { tape })
+  const after = new Map(run.waits)
+  const left = [...before].filter(([number, { _tag }]) =>
+    _tag !== "Timer" && number !== entry?.wait && !after.has(number)
+  )
+  // a timeout that ends a call is a fault, because a program may try again each time
+  if (ended?._tag === "Timer" && left.some(([, { _tag }]) => _tag !== "Poll")) move.spend("faults")
+  for (const [number, wait] of left) if (wait._tag === "Call") detach(move, `${name} ${number}`, wait.call)
+  for (const [number, wait] of after) {
+    if (wait._tag === "Call" && !before.has(number)) makeCall(move, name, number, wait.call)
+  }
+  return run.end
+}

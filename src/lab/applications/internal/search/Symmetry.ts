@@ -1,0 +1,113 @@
+/**
+ * Lets one state stand for all that differ from it only by an exchange of names. That is sound if the rules treat the names
+ * alike, so each result of a rule is compared with those for the exchanged states. A difference ends the use of symmetry.
+ */
+import { Restart } from "../Application.js"
+import type { Slot } from "../rules/cells.js"
+import { ascending, type Change, type World, type Worlds } from "./Worlds.js"
+
+const ordersOf = (names: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<string>> =>
+  names.length < 2
+    ? [names]
+    : names.flatMap((name, i) => ordersOf(names.toSpliced(i, 1)).map((rest) => [name, ...rest]))
+
+const renamed = (value: unknown, rename: (text: string) => string): unknown => {
+  if (typeof value === "string") return rename(value)
+  if (typeof value !== "object" || value === null) return value
+  return Array.isArray(value)
+    ? value.map((part) => renamed(part, rename))
+    : Object.fromEntries(Object.entries(value).map(([key, part]) => [rename(key), renamed(part, rename)]))
+}
+
+/** Spreads the bits of a number. */
+export const mixed = (number: number): number => {
+  const bits = Math.imul(number + 1, 0x9e3779b1)
+  const more = Math.imul(bits ^ (bits >>> 15), 0x85ebca6b)
+  return more ^ (more >>> 13)
+}
+
+export const asymmetry = (what: string): Restart =>
+  new Restart(
+    { symmetry: [] },
+    `symmetry was not used, because ${what} tells the names apart, or a name is a part of another word`
+  )
+
+class Exchange {
+  private readonly images: Array<number> = []
+  private readonly pattern: RegExp
+
+  constructor(
+    private readonly worlds: Worlds,
+    private readonly from: ReadonlyArray<string>,
+    private readonly to: ReadonlyArray<string>
+  ) {
+    this.pattern = new RegExp(from.join("|"), "g")
+  }
+
+  readonly text = (text: string): string => {
+    const { from, pattern, to } = this
+    const image = text.replace(pattern, (name) => to[from.indexOf(name)]!)
+    if (image !== text && image.replace(pattern, (name) => from[to.indexOf(name)]!) !== text) throw asymmetry("a text")
+    return image
+  }
+
+  readonly cell = (cell: number): number => {
+    const { images, worlds } = this
+    while (images.length <= cell) images.push(-1)
+    if (images[cell]! >= 0) return images[cell]!
+    const { slot, value } = worlds.cells[cell]!
+    return images[cell] = worlds.intern(this.text(slot) as Slot, renamed(value, this.text)) // a changed kind is an asymmetry
+  }
+
+  world(world: World): World {
+    return world.map(this.cell).sort(ascending)
+  }
+}
+
+const textOf = (changes: ReadonlyArray<Change>, image: (cells: World) => World): string =>
+  changes.map(({ added, isCut, isOptional, removed }) => `${isCut} ${isOptional} ${image(removed)} ${image(added)}`)
+    .sort().join(";")
+
+export class Symmetry {
+  /** All but the identity. */
+  readonly exchanges: ReadonlyArray<Exchange>
+
+  constructor(worlds: Worlds, names: ReadonlyArray<string>) {
+    this.exchanges = ordersOf(names).slice(1).map((order) => new Exchange(worlds, names, order))
+    worlds.onComputed = (world, cell, { changes, read }) => {
+      const isAlike = (exchange: Exchange): boolean => {
+        try {
+          const other = worlds.compute(exchange.world(world), exchange.cell(cell))
+          return other.read.size === read.size &&
+            [...read.keys()].every((slot) => other.read.has(exchange.text(slot) as Slot)) && // it is only compared
+            textOf(other.changes, (cells) => cells) === textOf(changes, (cells) => exchange.world(cells))
+        } catch (error) { // a name inside of another word has made a state that no rule can read
+          if (error instanceof Restart) throw error
+          return false
+        }
+      }
+      if (!this.exchanges.every(isAlike)) throw asymmetry(`the ${worlds.cells[cell]!.slot}`)
+    }
+  }
+
+  /** Throws unless each exchange of a first state is one too. */
+  verify(first: ReadonlyArray<World>): void {
+    const known = new Set(first.map(String))
+    if (!this.exchanges.every((exchange) => first.every((world) => known.has(String(exchange.world(world)))))) {
+      throw asymmetry("a client")
+    }
+  }
+
+  /** Returns the state that stands for this one. */
+  representative(world: World): World {
+    if (this.exchanges.length === 0) return world
+    let [least, best]: [number, Exchange | undefined] = [0, undefined]
+    for (const cell of world) least += mixed(cell)
+    for (const exchange of this.exchanges) {
+      let hash = 0
+      for (const cell of world) hash += mixed(exchange.cell(cell))
+      if (hash < least) [least, best] = [hash, exchange]
+    }
+    return best?.world(world) ?? world
+  }
+}

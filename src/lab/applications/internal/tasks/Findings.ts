@@ -1,0 +1,49 @@
+/** What a search learns beside its states. The report has it. */
+import { relative } from "node:path"
+import { fileURLToPath } from "node:url"
+
+export class Findings {
+  readonly unexplored = new Set<string>()
+  /** The handlers and jobs that have run, such as `Order.Pay`. */
+  readonly ran = new Set<string>()
+  /** The places that use each source. */
+  readonly uses = { clock: new Set<string>(), random: new Set<string>(), ids: new Set<string>() }
+}
+
+interface Caller {
+  readonly file: string
+  readonly name: string
+}
+
+/** Returns the running functions, from the innermost. */
+export const callers = (limit: number): ReadonlyArray<Caller> => {
+  const { prepareStackTrace, stackTraceLimit } = Error
+  const holder: { stack?: ReadonlyArray<Caller> } = {}
+  Error.stackTraceLimit = limit
+  Error.prepareStackTrace = (_, sites) =>
+    sites.map((site) => ({ file: site.getFileName() ?? "", name: site.getFunctionName() ?? "" }))
+  Error.captureStackTrace(holder)
+  const { stack = [] } = holder
+  Object.assign(Error, { prepareStackTrace, stackTraceLimit })
+  return stack
+}
+
+const pathOf = (file: string): string => (file.startsWith("file:") ? fileURLToPath(file) : file).replaceAll("\\", "/")
+
+/** The folder of Synod's own code. */
+const ownFolder = /^.*\/(src|dist)\//.exec(pathOf(callers(1)[0]?.file ?? ""))?.[0] ?? "\0"
+
+export const isOwnFile = (file: string): boolean => pathOf(file).startsWith(ownFolder)
+
+/** Returns the innermost line of the user's code that runs in a task, such as ` (src/order.ts:12)`. */
+export const lineHere = (): string => {
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = 16
+  const { stack = "" } = new Error("here")
+  Error.stackTraceLimit = stackTraceLimit
+  for (const [, file, line] of stack.matchAll(/^\s+at (?:.*? \()?(.+):(\d+):\d+\)?$/gm)) {
+    if (/^node:|node_modules/.test(file!) || isOwnFile(file!)) continue
+    return ` (${relative(".", pathOf(file!))}:${line})`
+  }
+  return ""
+}

@@ -1,0 +1,36 @@
+/**
+ * In production, the variables in `(self) => ...` live from a wake to the next sleep. In a check each step gets new ones. So
+ * each step runs again with handlers that have seen all earlier steps of their actor, and must do the same.
+ */
+import * as Effect from "effect/Effect"
+import type { Code, Handlers } from "../../../../declare/internal/types.js"
+import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
+import { cached } from "../../../../durable/internal/schemas/manifests.js"
+import type { Address } from "./Task.js"
+
+/** Returns a value that always stands for the present one, also when its members have been taken out. */
+const following = <A>(present: () => A): A => {
+  const value = present()
+  if (typeof value === "function") {
+    return ((...args: Array<unknown>) => Reflect.apply(present() as never, undefined, args)) as A
+  }
+  if (Effect.isEffect(value)) return Effect.suspend(() => present() as Effect.Effect<unknown>) as A
+  if (typeof value !== "object" || value === null) return value
+  return new Proxy(value, { get: (_, name) => following(() => Reflect.get(present() as object, name)) })
+}
+
+export class ReusedHandlers {
+  private readonly known = new Map<string, Code["handlers"]>()
+
+  of({ id, type }: Address, { handlers }: Code): Code["handlers"] {
+    if (typeof handlers !== "function") return handlers
+    return cached(this.known, actorKey(type, id), () => {
+      let present: Parameters<typeof handlers>[0]
+      let made: Handlers | undefined
+      return (self) => {
+        present = self
+        return made ??= handlers(following(() => present))
+      }
+    })
+  }
+}

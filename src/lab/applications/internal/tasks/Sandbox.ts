@@ -1,0 +1,210 @@
+/** Runs the fibers of one task along its tape, in a fixed order and without the event loop. */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import { Ring } from "../../../../actor/internal/Ring.js"
+import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
+import type { Driver } from "../../../testing/internal/scheduling.js"
+import type { Cancellable } from "../../../testing/internal/Timers.js"
+import type { Findings } from "./Findings.js"
+import type { End, Entry, Output, Question, Run, Wait } from "./Task.js"
+
+interface Timer {
+  readonly number: number
+  readonly at: number
+  readonly millis: number
+  /** The number of waits that had ended when it was set. Each of them can take any time. */
+  readonly round: number
+  readonly isOfUser: boolean
+  readonly run: () => void
+}
+
+const maxOperations = 5_000_000
+const maxTimers = 1_000
+
+/** Ends the code that has asked a question beyond the tape. */
+const halt = new Error("the check continues this task in another run")
+
+export const impure = "behaves differently when it runs again. Keep state only in actors and in ActorCheck.table"
+
+export class Sandbox implements Driver {
+  /** The milliseconds that the task has slept. */
+  elapsed = 0
+  /** What the clock has shown since the task last waited. */
+  time: number | undefined = undefined
+  lastTime: number | undefined = undefined
+  end: End | undefined = undefined
+  /** Called when no fiber is ready. */
+  onIdle: () => void = () => {}
+  private outputs: Array<Output> = []
+  private records: Array<JournalRecord> = []
+  private question: Question | undefined = undefined
+  private isUnexplored = false
+  private position = 0
+  private round = 0
+  private serial = 0
+  private operations = 0
+  private readonly ready = new Ring<() => void>()
+  private readonly timers = new Set<Timer>()
+  private readonly waits = new Map<number, { readonly wait: Wait; readonly resume: (value?: string) => void }>()
+
+  /** `place` names the task in a report. */
+  constructor(readonly place: string, private readonly tape: ReadonlyArray<Entry>, readonly findings: Findings) {}
+
+  get isHalted(): boolean {
+    return this.question !== undefined || this.isUnexplored
+  }
+
+  get hasTimers(): boolean {
+    return this.timers.size > 0
+  }
+
+  /** Whether the user's code waits for something that can come. */
+  get isWaiting(): boolean {
+    return this.waits.size > 0 || [...this.timers].some(({ isOfUser }) => isOfUser)
+  }
+
+  shouldYield(): number | false {
+    if (++this.operations === maxOperations) this.refuse("computes without an end. End its loop")
+    return this.isHalted ? 0 : false
+  }
+
+  scheduleTask(run: () => void): void {
+    this.ready.push(run)
+  }
+
+  scheduleWakeUp(run: () => void): void {
+    this.ready.push(run)
+  }
+
+  runFiber<A>(_: unknown, run: () => A): A {
+    return run()
+  }
+
+  /** Ends the run, because the check cannot follow it. Returns an error that ends the running code. */
+  refuse(text: string): Error {
+    if (!this.isHalted) {
+      this.findings.unexplored.add(`${this.place} ${text}`)
+      this.isUnexplored = true
+    }
+    return halt
+  }
+
+  emit(output: Output): void {
+    if (!this.isHalted) this.outputs.push(output)
+  }
+
+  record(record: JournalRecord): void {
+    if (!this.isHalted) this.records.push(record)
+  }
+
+  private next(): Entry | undefined {
+    if (this.position === this.tape.length) return undefined
+    this.outputs = []
+    this.records = []
+    return this.tape[this.position++]
+  }
+
+  /** Throws if the tape has no answer. */
+  ask(question: Question): number | string {
+    if (this.isHalted) throw halt
+    const entry = this.next()
+    if (typeof entry === "object") throw this.refuse(impure)
+    if (entry !== undefined) return entry
+    this.question = question
+    throw halt
+  }
+
+  wait(wait: Wait): Effect.Effect<string | undefined> {
+    return Effect.async((resume) => {
+      const number = this.serial++
+      this.waits.set(number, { wait, resume: (value) => resume(Effect.succeed(value)) })
+      return Effect.sync(() => void this.waits.delete(number))
+    })
+  }
+
+  after(millis: number, run: () => void, isOfUser: boolean): Cancellable {
+    if (millis <= 0) {
+      const pending = new Set([run])
+      this.ready.push(() => pending.delete(run) && run())
+      return { cancel: () => pending.delete(run) }
+    }
+    const timer = { number: this.serial++, at: this.elapsed + millis, millis, round: this.round, isOfUser, run }
+    if (millis < Infinity) this.timers.add(timer)
+    return { cancel: () => this.timers.delete(timer) }
+  }
+
+  sleep(duration: Duration.Duration, isOfUser: boolean): Effect.Effect<void> {
+    return Effect.async((resume) => {
+      const timer = this.after(Duration.toMillis(duration), () => resume(Effect.void), isOfUser)
+      return Effect.sync(() => void timer.cancel())
+    })
+  }
+
+  /** Returns the timers that no other one must precede. */
+  private nextTimers(): ReadonlyArray<Timer> {
+    const all = [...this.timers]
+    return all.filter((timer) => !all.some(({ at, round }) => at < timer.at && round <= timer.round))
+  }
+
+  private fire(timer: Timer): void {
+    this.timers.delete(timer)
+    if (timer.isOfUser && timer.at > this.elapsed) this.emit({ _tag: "Slept", millis: timer.at - this.elapsed })
+    this.elapsed = Math.max(this.elapsed, timer.at)
+    this.time = undefined
+    timer.run()
+  }
+
+  private resume(entry: Entry): void {
+    if (typeof entry !== "object") return void this.refuse(impure)
+    const timer = [...this.timers].find(({ number }) => number === entry.wait)
+    if (timer !== undefined) return this.fire(timer)
+    const waiting = this.waits.get(entry.wait)
+    if (waiting === undefined) return void this.refuse(impure)
+    this.waits.delete(entry.wait)
+    this.round++
+    this.time = undefined
+    waiting.resume(entry.value)
+  }
+
+  private drive(): void {
+    for (let fired = 0; !this.isHalted;) {
+      if (this.ready.length === 0) this.onIdle()
+      if (this.ready.length > 0) {
+        this.shouldYield()
+        this.ready.shift()!()
+        continue
+      }
+      if (this.end !== undefined) {
+        if (this.isWaiting) {
+          this.refuse("leaves a fiber, a finalizer or a timer behind. Use a job or a reminder instead")
+        }
+        return
+      }
+      const timers = this.nextTimers()
+      if (this.waits.size === 0 && timers.length === 1) {
+        if (++fired > maxTimers) this.refuse("sleeps again and again. Limit its repetitions")
+        else this.fire(timers[0]!)
+        continue
+      }
+      const entry = this.next()
+      if (entry === undefined) return
+      this.resume(entry)
+    }
+  }
+
+  /** Runs the task until it ends, or needs more than its tape has. */
+  run(): Run {
+    try {
+      this.drive()
+    } catch (error) {
+      this.refuse(`throws in a callback, which ends its process: ${String(error)}. Catch the error`)
+    }
+    if (this.position < this.tape.length) this.refuse(impure)
+    const { end, isHalted, isUnexplored, outputs, question, records } = this
+    const waits = isHalted || end !== undefined ? [] : [
+      ...Array.from(this.waits, ([number, { wait }]) => [number, wait] as const),
+      ...this.nextTimers().map(({ millis, number }) => [number, { _tag: "Timer", millis }] as const)
+    ]
+    return { outputs, records, question, waits, end: isHalted ? undefined : end, isUnexplored }
+  }
+}

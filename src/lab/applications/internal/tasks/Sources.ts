@@ -1,0 +1,165 @@
+/** Intercepts the time, the chance and the I/O of a task. Each use becomes a question, or is refused. */
+import type * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
+import { Buffer } from "node:buffer"
+import crypto from "node:crypto"
+import { syncBuiltinESMExports } from "node:module"
+import { Socket } from "node:net"
+import * as Clocks from "../../../../edition/Clocks.js"
+import * as Globals from "../../../testing/internal/Globals.js"
+import { type Application, startTime } from "../Application.js"
+import { isReadOfEffect, withChance } from "./effectReads.js"
+import { lineHere } from "./Findings.js"
+import type { Sandbox } from "./Sandbox.js"
+
+/** The check tries each of this many integers. */
+const maxOutcomes = 16
+/** Without the option `random`, these fractions may still find a violation. */
+const someFractions = [0, 0.5, 1 - 2 ** -53]
+/** Fewer random bytes are too few for an identifier. */
+const minIdBytes = 8
+
+const stub = "Move that into a service, and give the check a stub of it"
+
+/** Returns the bytes that stand for the answer to an `Id`. */
+const bytesOfId = (id: string, length: number): Buffer =>
+  crypto.createHash("shake256", { outputLength: length }).update(id).digest()
+
+export class Sources implements Globals.World {
+  private hashes = 0
+  private readonly clock: Clock.Clock
+
+  /** A `storedTime` is what the clock shows without a question. */
+  constructor(
+    private readonly sandbox: Sandbox,
+    private readonly application: Application,
+    private readonly storedTime: number | undefined
+  ) {
+    const nanos = (millis: number) => BigInt(Math.round(millis)) * 1_000_000n
+    const read = Effect.sync(() => this.read(true))
+    this.clock = {
+      ...Clocks.make(this.now, () => nanos(this.now()), (duration) => sandbox.sleep(duration, true)),
+      currentTimeMillis: read,
+      currentTimeNanos: Effect.map(read, nanos)
+    }
+  }
+
+  /** Gives the user's code its Clock and its Random. */
+  provide<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return withChance(Effect.withClock(effect, this.clock), this)
+  }
+
+  private note(places: Set<string>): void {
+    const { isHalted, place } = this.sandbox
+    if (!isHalted && ![...places].some((known) => known === place || known.startsWith(`${place} (`))) {
+      places.add(place + lineHere())
+    }
+  }
+
+  private read(isEffect: boolean): number {
+    const { sandbox } = this
+    if (isReadOfEffect(isEffect)) return startTime + sandbox.elapsed
+    this.note(sandbox.findings.uses.clock)
+    return sandbox.lastTime = sandbox.time ??= this.storedTime ?? Number(sandbox.ask({ _tag: "Time" }))
+  }
+
+  private draw(values: ReadonlyArray<number>, suffix = ""): number {
+    return values[
+      Number(this.sandbox.ask({ _tag: "Choice", texts: values.map((value) => `draws ${value}${suffix}`) }))
+    ]!
+  }
+
+  bytes(length: number): Buffer {
+    const { sandbox } = this
+    if (length < minIdBytes && this.application.random !== "ids") return Buffer.alloc(length, this.below(256))
+    this.note(sandbox.findings.uses.ids)
+    return bytesOfId(String(sandbox.ask({ _tag: "Id" })), length)
+  }
+
+  readonly now = (): number => this.read(false)
+  readonly monotonic = this.now
+
+  readonly fraction = (): number => {
+    const { random = someFractions } = this.application
+    if (random === "ids") return this.bytes(minIdBytes).readUIntBE(0, 6) / 2 ** 48
+    this.note(this.sandbox.findings.uses.random)
+    return this.draw(random)
+  }
+
+  readonly below = (count: number): number =>
+    count >= 1 && count <= maxOutcomes
+      ? this.draw(Array.from({ length: count }, (_, value) => value), ` of 0 to ${count - 1}`)
+      : Math.floor(this.fraction() * count)
+
+  /** Only `Math.random` gets here, which divides it again. */
+  readonly random = (): number => this.fraction() * 2 ** 32
+  readonly hash = (): number => this.hashes++
+  readonly after: Globals.World["after"] = (millis, run) => this.sandbox.after(millis, run, true)
+
+  readonly own = (run: () => void): () => void => {
+    this.sandbox.scheduleTask(run)
+    return constVoid
+  }
+
+  readonly onPromise = (): void => {
+    if (!this.sandbox.isHalted) this.sandbox.refuse(`uses a promise${lineHere()}. ${stub} that returns an Effect`)
+  }
+
+  readonly onResource = (type: string): void => {
+    if (type !== "PROMISE" && type === type.toUpperCase()) this.sandbox.refuse(`does I/O${lineHere()}. ${stub}`)
+  }
+
+  readonly refuse = (): never => {
+    throw this.sandbox.refuse(`does I/O${lineHere()}. ${stub}`)
+  }
+
+  readonly onReaction = constVoid
+  readonly onCause = constVoid
+  readonly onRaise = constVoid
+  readonly onCaught = constVoid
+  readonly onLate = constVoid
+  readonly onSettled = constVoid
+}
+
+type Method = (this: unknown, ...args: Array<never>) => unknown
+
+const intercept = (target: object, key: string, use: (sources: Sources, ...args: Array<never>) => unknown) =>
+  Globals.replace<Method>(target, key, (real) =>
+    function(...args) {
+      const world = Globals.current()
+      if (!(world instanceof Sources)) return real.apply(this, args)
+      return args.some((one) => typeof one === "function") ? world.refuse() : use(world, ...args)
+    })
+
+const uuid = (sources: Sources): string =>
+  sources.bytes(15).toString("hex").replace(/^(.{8})(.{4})(.{3})(.{3})/, "$1-$2-4$3-8$4-")
+
+const fill = (sources: Sources, array: ArrayBufferView, offset = 0, size = array.byteLength - offset) => {
+  new Uint8Array(array.buffer, array.byteOffset + offset, size).set(sources.bytes(size))
+  return array
+}
+
+/** Replaces the globals until the returned function is called. */
+export const borrow = Globals.shared(() => {
+  const refuse = (sources: Sources) => sources.refuse()
+  const restore = [
+    Globals.borrow(),
+    syncBuiltinESMExports,
+    intercept(globalThis, "fetch", refuse),
+    intercept(Socket.prototype, "connect", refuse),
+    intercept(globalThis.crypto, "randomUUID", uuid),
+    intercept(globalThis.crypto, "getRandomValues", fill),
+    intercept(crypto, "randomUUID", uuid),
+    intercept(crypto, "randomFillSync", fill),
+    intercept(crypto, "randomBytes", (sources, length: number) => sources.bytes(length)),
+    intercept(
+      crypto,
+      "randomInt",
+      (sources, first: number, end?: number) =>
+        end === undefined ? sources.below(first) : first + sources.below(end - first)
+    )
+  ]
+  syncBuiltinESMExports()
+  return restore
+})

@@ -1,0 +1,141 @@
+/**
+ * A task is a client, a step of an actor, or an attempt of a job. A fiber cannot be copied, so a task that waits is its input
+ * and its tape: all that it has been told so far. To continue, it runs again from its start.
+ *
+ * Inputs and tapes are JSON. Bytes are Latin-1 text, so that a symmetry can replace the names in them.
+ */
+import { Buffer } from "node:buffer"
+import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
+import type { Address } from "../../../../durable/internal/operations/Pauses.js"
+import type { Repeat, Value } from "../../../../durable/internal/rows/records.js"
+import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
+
+export type { Address }
+
+export const textOfBytes = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1")
+export const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"))
+
+/** A value of the user. */
+export type Packed = readonly [tag: string, bytes: string]
+
+export const pack = ({ bytes, tag }: Pick<Value, "bytes" | "tag">): Packed => [tag, textOfBytes(bytes)]
+export const unpack = ({ format }: ActorType, [tag, text]: Packed): Value => ({ format, tag, bytes: bytesOf(text) })
+
+/** What an actor has committed, except for its reminders. */
+export interface Stored {
+  readonly state?: string | undefined
+  /** By collection and sort key. */
+  readonly rows?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined
+  readonly lastEvent?: number | undefined
+}
+
+export interface Reminder {
+  readonly message: Packed
+  readonly due: number
+  /** Undefined for a reminder with a date. */
+  readonly delay: number | undefined
+  readonly repeat: Repeat | undefined
+}
+
+export interface Call {
+  readonly to: Address
+  readonly message: Packed
+  readonly isAsk: boolean
+  readonly caller?: string | undefined
+  /** A task knows only the end of a derived key. The rules put the name of its message or job before it. */
+  readonly key?: { readonly text: string; readonly isDerived: boolean } | undefined
+}
+
+/** What a step handles. */
+export type Item =
+  | { readonly _tag: "Call"; readonly call: Call }
+  | { readonly _tag: "Send"; readonly message: Packed }
+  | { readonly _tag: "Reminder"; readonly name: string }
+  | { readonly _tag: "Wake" }
+
+export interface StepInput {
+  readonly _tag: "Step"
+  readonly actor: Address
+  readonly item: Item
+  readonly stored: Stored
+  readonly reminders: Readonly<Record<string, Reminder>>
+  readonly now: number
+}
+
+export interface JobInput {
+  readonly _tag: "Job"
+  readonly actor: Address
+  readonly job: Packed
+  /** With a cause, the task only runs `onGiveUp`. */
+  readonly givenUp?: string | undefined
+  /** The attempt then fails without running. */
+  readonly isTimedOut?: boolean | undefined
+}
+
+export type Input = StepInput | JobInput | { readonly _tag: "Client"; readonly name: string }
+
+/** What a task must know to go on at once. */
+export type Question =
+  | { readonly _tag: "Choice"; readonly texts: ReadonlyArray<string> }
+  | { readonly _tag: "Time" }
+  /** A name that no run has used. */
+  | { readonly _tag: "Id" }
+  | { readonly _tag: "JobKey" }
+
+/** What a task waits for, while others move. */
+export type Wait =
+  /** It ends with an encoded outcome, or with none if that is unknown. */
+  | { readonly _tag: "Call"; readonly call: Call }
+  | { readonly _tag: "Poll"; readonly to: Address; readonly after: number | undefined }
+  | { readonly _tag: "Table"; readonly table: string; readonly key: string }
+  /** The way back from a table, on which a timeout can end the wait. */
+  | { readonly _tag: "Return" }
+  | { readonly _tag: "Timer"; readonly millis: number }
+
+/** The answer to a question, or the end of the wait with this number. */
+export type Entry = number | string | { readonly wait: number; readonly value?: string | undefined }
+
+export type Output =
+  | { readonly _tag: "Write"; readonly table: string; readonly key: string; readonly json: string | undefined }
+  | { readonly _tag: "Notice"; readonly call: Call }
+  | { readonly _tag: "Slept"; readonly millis: number }
+
+export interface StepEnd {
+  readonly _tag: "Step"
+  readonly stored: Stored
+  /** The names of the reminders that stay as they were, and those that the step has set. */
+  readonly keptReminders: ReadonlyArray<string>
+  readonly reminders: Readonly<Record<string, Reminder>>
+  readonly sends: ReadonlyArray<{ readonly to: Address; readonly message: Packed }>
+  readonly events: ReadonlyArray<string>
+  readonly jobs: ReadonlyArray<{ readonly name: string | undefined; readonly job: Packed }>
+  readonly cancelledJobs: ReadonlyArray<string>
+  readonly outcome: string | undefined
+  /** What the key of the call keeps, if it is used up. */
+  readonly key: "outcome" | "dead letter" | undefined
+  readonly isDeadLetter: boolean
+  /** The last attempt, unless it has succeeded or has answered with its declared failure. */
+  readonly crash: string | undefined
+  /** Whether it has crashed only because something else has failed. */
+  readonly isPassedOn: boolean
+  /** The time that it has read last. */
+  readonly time: number | undefined
+}
+
+export type End =
+  | StepEnd
+  | { readonly _tag: "Succeeded"; readonly result: Packed | undefined }
+  /** `maxAttempts` is what the Schedule of a job allows for this error. */
+  | { readonly _tag: "Failed"; readonly detail: string; readonly maxAttempts: number }
+
+/** What a task does after the last entry of its tape. */
+export interface Run {
+  readonly outputs: ReadonlyArray<Output>
+  readonly records: ReadonlyArray<JournalRecord>
+  readonly question: Question | undefined
+  /** By their numbers. Timers that cannot be the next are left out. */
+  readonly waits: ReadonlyArray<readonly [number, Wait]>
+  readonly end: End | undefined
+  /** Whether it has done something that the check cannot follow. */
+  readonly isUnexplored: boolean
+}

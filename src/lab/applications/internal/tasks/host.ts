@@ -1,0 +1,181 @@
+/**
+ * The node on which one task runs. Its activations, steps, collections and calls are those of production. It has no store,
+ * no peers and no other release: a step commits at once, and a call waits for the tape.
+ */
+import * as Effect from "effect/Effect"
+import { constFalse, constTrue, constVoid } from "effect/Function"
+import * as NodeId from "../../../../core/NodeId.js"
+import type { OutgoingCall } from "../../../../durable/internal/calls/Caller.js"
+import { RowCache } from "../../../../durable/internal/collections/RowCache.js"
+import { Carriers } from "../../../../durable/internal/deploys/Carriers.js"
+import { Refused } from "../../../../durable/internal/errors.js"
+import type { ActorServices } from "../../../../durable/internal/hosting/Activation.js"
+import type { JournalService } from "../../../../durable/internal/journal/Journal.js"
+import type { Node } from "../../../../durable/internal/node.js"
+import * as records from "../../../../durable/internal/rows/records.js"
+import type { Environment } from "../../../../durable/internal/runtime/Environment.js"
+import { type Delivery, done, Epoch, type Step } from "../../../../durable/internal/runtime/Epoch.js"
+import { Reads } from "../../../../durable/internal/runtime/Reads.js"
+import { Scheduler } from "../../../../durable/internal/runtime/Scheduler.js"
+import type { Tasks } from "../../../../durable/internal/runtime/Tasks.js"
+import { Waits } from "../../../../durable/internal/runtime/Waits.js"
+import { Formats } from "../../../../durable/internal/schemas/Formats.js"
+import { settingsOf } from "../../../../durable/internal/settings.js"
+import type { ActorStoreService } from "../../../../durable/internal/stores/types.js"
+import { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
+import type { Sandbox } from "./Sandbox.js"
+import { bytesOf, pack, type Wait } from "./Task.js"
+
+const settings = settingsOf({})
+
+export const node = NodeId.make("check")
+
+const unsupported = "uses a query or a function of DurableActors, which the check lacks. Ask an actor instead, " +
+  "or leave its message out of the clients"
+
+/** Returns a part of a node that has only some members. The use of another one ends the task as unexplored. */
+const partOf =
+  (sandbox: Sandbox) => <A extends object>(members: NoInfer<{ readonly [Name in keyof A]?: A[Name] | undefined }>): A =>
+    new Proxy(members, {
+      get: (target, name) => {
+        if (typeof name === "symbol" || name in target) return Reflect.get(target, name)
+        throw sandbox.refuse(`${unsupported} (it needs ${name})`)
+      }
+    }) as A // no other member is returned
+
+/** An epoch that only collects its steps. */
+export class TaskEpoch extends Epoch {
+  readonly steps: Array<Step> = []
+  outcome: Uint8Array | undefined = undefined
+
+  constructor(env: Environment) {
+    super(env, { onSend: constVoid, onDueRow: constVoid }, 0, 1, { notes: new Map(), isUnclean: false })
+  }
+
+  override get owned(): undefined {
+    return undefined
+  }
+
+  override isNext(): boolean {
+    return true
+  }
+
+  override step(step: Step): number {
+    this.steps.push(step)
+    if (step.delivery !== undefined) this.outcome = step.outcome ?? done()
+    if (step.onCommitted !== undefined) this.env.tasks.soon(step.onCommitted)
+    return this.committed = ++this.ticket
+  }
+
+  override reply(_: Delivery, outcome: records.Outcome): void {
+    this.outcome = records.outcome.encode(outcome)
+  }
+}
+
+export interface Parts extends Pick<Environment, "types"> {
+  readonly tasks: Tasks
+  readonly journal: JournalService
+  readonly now: () => number
+  /** The table `actors`. */
+  readonly rows: ReadonlyMap<string, Uint8Array>
+}
+
+export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, types }: Parts): Environment => {
+  const part = partOf(sandbox)
+  const store = part<ActorStoreService>({
+    node,
+    partitions: 1,
+    prepareJson: undefined,
+    get: (keys) => Effect.succeed(keys.map(({ key }) => rows.get(key))),
+    scan: (ranges) =>
+      Effect.succeed(ranges.map(({ after, before, isReversed, limit }) => {
+        const all = [...rows].filter(([key]) => key > after && (before === undefined || key < before))
+          .sort(([a], [b]) => a < b === (isReversed === true) ? 1 : -1)
+        return { rows: all.slice(0, limit), hasMore: all.length > limit }
+      }))
+  })
+  const formats = new Formats(store)
+  let serial = 0
+  return part<Environment>({
+    settings,
+    store,
+    tasks,
+    types,
+    journal,
+    formats,
+    carriers: new Carriers({ formats, store, tasks }),
+    scheduler: new Scheduler(tasks, constVoid),
+    waits: new Waits(tasks, Infinity),
+    reads: new Reads(store, tasks),
+    time: part<Environment["time"]>({ now }),
+    capacity: part<Environment["capacity"]>({
+      isScarce: false,
+      take: constTrue,
+      canSpare: constTrue,
+      hasRoomForSend: constTrue,
+      reopen: constVoid
+    }),
+    releases: part<Environment["releases"]>({ forAll: (_, value) => value, hasEarlier: constFalse }),
+    unknown: part<Environment["unknown"]>({ typeOf: (name) => types.get(name)!.type }),
+    membership: part<Environment["membership"]>({ isUpgraded: true, upgrade: constTrue, notes: new Map() }),
+    driver: part<Environment["driver"]>({ link: part<Environment["driver"]["link"]>({ commitMillis: 0 }) }),
+    counters: part<Environment["counters"]>({ steps: 0, crashes: 0, deadLetters: 0 }),
+    unique: () => String(serial++)
+  })
+}
+
+export const servicesOf = (sandbox: Sandbox): ActorServices => {
+  const part = partOf(sandbox)
+  const add = () => constVoid
+  return {
+    cache: new RowCache(0),
+    subscribers: new Map(),
+    backlogged: new Set(),
+    onResize: constVoid,
+    pullBackReminders: constVoid,
+    collectorOf: () => part({ add, backlog: () => undefined }),
+    jobs: part({ add, named: () => undefined, countOf: () => 0 }),
+    outbox: part({ shortage: () => undefined }),
+    spentKeys: part({ add: constVoid }),
+    quarantine: part({ hasSuspects: constFalse, isEarly: constFalse, clear: constVoid }),
+    history: part({ record: constVoid })
+  }
+}
+
+const waitOf = (body: records.Body): Wait | undefined => {
+  if (body._tag === "Poll") return { _tag: "Poll", to: { type: body.type, id: body.id }, after: body.after }
+  if (body._tag !== "Message") return undefined
+  const { caller, id, isAsk, key: given, message, type } = body
+  const key = given && {
+    text: given.isDerived ? given.text.slice(given.text.lastIndexOf(`/${message.tag}/`)) : given.text,
+    isDerived: given.isDerived
+  }
+  return { _tag: "Call", call: { to: { type, id }, message: pack(message), isAsk, caller, key } }
+}
+
+/** Returns the node as the user's code gets it. It can only call. */
+export const nodeOf = (
+  sandbox: Sandbox,
+  { formats, reads, releases, tasks, types }: Environment,
+  onOutcome: (wait: Wait, outcome: records.Outcome) => void
+): Node => {
+  const part = partOf(sandbox)
+  const call = ({ body }: OutgoingCall): Effect.Effect<records.Outcome, Refused | OutcomeUnknown> =>
+    Effect.gen(function*() {
+      const wait = waitOf(records.body.decode(body))
+      if (wait === undefined) throw sandbox.refuse(unsupported)
+      const text = yield* sandbox.wait(wait)
+      if (text === undefined) return yield* new OutcomeUnknown({ reason: "Deadline" })
+      const outcome = records.outcome.decode(bytesOf(text))
+      onOutcome(wait, outcome)
+      if (outcome._tag !== "Refused" || outcome.reason === "Unknown") return outcome
+      return yield* new Refused({ reason: outcome.reason, detail: outcome.detail })
+    })
+  const store = part<ActorStoreService>({ partitions: 1 })
+  const report = part<Reads>({ report: (cause) => reads.report(cause) })
+  return part<Node>({
+    env: part<Environment>({ formats, releases, settings, store, tasks, types, reads: report, journal: undefined }),
+    caller: part<Node["caller"]>({ call, problem: undefined }),
+    ready: Effect.void
+  })
+}

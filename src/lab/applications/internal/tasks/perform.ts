@@ -1,0 +1,162 @@
+/** Runs a task once. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import { constVoid } from "effect/Function"
+import * as Logger from "effect/Logger"
+import { Answered } from "../../../../actor/internal/Envelope.js"
+import type { References } from "../../../../actor/internal/fiber.js"
+import type { Code, Handlers } from "../../../../declare/internal/types.js"
+import { textOf } from "../../../../durable/internal/errors.js"
+import type { JournalRecord, StepRecord } from "../../../../durable/internal/journal/Journal.js"
+import { DurableActors } from "../../../../durable/internal/node.js"
+import { assertListed, type Environment } from "../../../../durable/internal/runtime/Environment.js"
+import { Tasks } from "../../../../durable/internal/runtime/Tasks.js"
+import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
+import * as Clocks from "../../../../edition/Clocks.js"
+import * as Globals from "../../../testing/internal/Globals.js"
+import { start, watchFibers } from "../../../testing/internal/scheduling.js"
+import { type Application, startTime } from "../Application.js"
+import { isPassedOn, Outside, type OutsideService } from "../Outside.js"
+import type { Findings } from "./Findings.js"
+import { environmentOf, nodeOf, TaskEpoch } from "./host.js"
+import { beginJob, type JobParts } from "./job.js"
+import { Sandbox } from "./Sandbox.js"
+import { Sources } from "./Sources.js"
+import { beginStep, rowsOf } from "./step.js"
+import { type End, type Entry, type Input, pack, type Run } from "./Task.js"
+
+export interface Setup extends Pick<JobParts, "limits"> {
+  readonly application: Application
+  readonly services: Context.Context<never>
+  readonly findings: Findings
+  /** What the clock shows if no decision depends on it. */
+  readonly storedTime: number | undefined
+  /** Replaces the handlers of the task's actor. */
+  readonly handlers?: Code["handlers"] | undefined
+}
+
+type Provide = <A, E>(effect: Effect.Effect<A, E, unknown>) => Effect.Effect<A, E>
+
+const silent = Logger.make<unknown, void>(constVoid)
+
+export const placeOf = (input: Input): string => {
+  if (input._tag === "Client") return `the client ${input.name}`
+  if (input._tag === "Job") return `the job ${input.actor.type}.${input.job[0]}`
+  const { actor: { type }, item, reminders } = input
+  if (item._tag === "Wake") return `${type}.onWake`
+  const { message } = item._tag === "Reminder" ? reminders[item.name]! : item._tag === "Call" ? item.call : item
+  return `${type}.${message[0]}`
+}
+
+const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService => ({
+  choose: (texts) => Effect.sync(() => Number(sandbox.ask({ _tag: "Choice", texts }))),
+  update: (table, key, f) =>
+    Effect.flatMap(sandbox.wait({ _tag: "Table", table, key }), (before) => {
+      const json = f(before)
+      if (json !== before) sandbox.emit({ _tag: "Write", table, key, json })
+      return sandbox.hasTimers ? Effect.as(sandbox.wait({ _tag: "Return" }), before) : Effect.succeed(before)
+    }),
+  notify: ({ declared, name }, id, message, caller) =>
+    Effect.sync(() => {
+      const type = typeOf(declared)
+      assertListed(env, type)
+      const value = pack(type.write("message", message._tag, message))
+      sandbox.emit({ _tag: "Notice", call: { to: { type: name, id }, message: value, isAsk: true, caller } })
+    })
+})
+
+/** Returns the user's code, whose Effects get the sources and the services of the task. */
+const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provide: Provide): Code => {
+  const wrapped = <F>(all: Readonly<Record<string, F | undefined>>, wrap: (f: F) => F) =>
+    new Proxy<typeof all>({}, {
+      get: (_, tag: string) => {
+        sandbox.findings.ran.add(`${type}.${tag}`)
+        return all[tag] && wrap(all[tag])
+      }
+    })
+  const inTask = (all: Handlers): Handlers =>
+    wrapped(all, (handler) => (state, message) => {
+      const result = handler(state, message)
+      return Effect.isEffect(result) && !(result instanceof Answered) ? provide(result) : result
+    })
+  return {
+    handlers: typeof handlers === "function" ? (self) => inTask(handlers(self)) : inTask(handlers),
+    // a job that ignores its key needs no name, so its repetitions have equal states
+    jobs: wrapped(jobs, (run) => (job, { id }) =>
+      provide(run(job, {
+        id,
+        get key() {
+          return String(sandbox.ask({ _tag: "JobKey" }))
+        }
+      })))
+  }
+}
+
+/** A client may end with the error of one of its calls. `declared` has the texts of their declared failures. */
+const endOfClient = (exit: Exit.Exit<unknown, unknown>, declared: ReadonlySet<string>): End => {
+  const isOfCall = (error: unknown) => isPassedOn(error) || declared.has(textOf(error))
+  return exit._tag === "Success" || [...Cause.failures(exit.cause), ...Cause.defects(exit.cause)].every(isOfCall)
+    ? { _tag: "Succeeded", result: undefined }
+    : { _tag: "Failed", detail: textOf(exit.cause), maxAttempts: 1 }
+}
+
+const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, tasks: Tasks): void => {
+  const { application, handlers, limits, services } = setup
+  const types = new Map(application.types)
+  const rows = input._tag === "Step" ? rowsOf(types.get(input.actor.type)!.type, input) : new Map()
+  const declared = new Set<string>()
+  let last: StepRecord | undefined
+  const add = (record: JournalRecord): void => {
+    if (record._tag === "Step") last = record
+    sandbox.record(record)
+  }
+  const now = () => sandbox.lastTime ?? (input._tag === "Step" ? input.now : startTime)
+  const env = environmentOf(sandbox, { tasks, types, rows, now, journal: { add } })
+  const node = nodeOf(sandbox, env, (wait, outcome) => {
+    if (wait._tag !== "Call" || outcome._tag !== "Failure") return
+    declared.add(textOf(types.get(wait.call.to.type)!.type.read("failure", outcome.value, undefined)))
+  })
+  const context = Context.add(Context.add(services, DurableActors, node), Outside, outsideOf(sandbox, env))
+  // the types of the options demand each service
+  const provide: Provide = (effect) => sources.provide(Effect.provide(effect, context as Context.Context<unknown>))
+  if (input._tag === "Client") {
+    const client = provide(Effect.scoped(application.clients[input.name]!))
+    return void tasks.run(client, (exit) => sandbox.end = endOfClient(exit, declared))
+  }
+  const { code: own, type } = types.get(input.actor.type)!
+  const code = codeOf(sandbox, type.name, { ...own, handlers: handlers ?? own.handlers }, provide)
+  const epoch = new TaskEpoch(env)
+  types.set(type.name, { type, code })
+  if (input._tag === "Job") beginJob(sandbox, input, { epoch, type, limits })
+  else beginStep(sandbox, input, { epoch, type, code, rows, lastRecord: () => last })
+}
+
+/** It requires the globals of `Sources.borrow`. `time` is what the task has last read of the clock. */
+export const perform = (
+  setup: Setup,
+  input: Input,
+  tape: ReadonlyArray<Entry>
+): Run & { readonly time: number | undefined } => {
+  const sandbox = new Sandbox(placeOf(input), tape, setup.findings)
+  const sources = new Sources(sandbox, setup.application, setup.storedTime)
+  const clock = Clocks.make(
+    () => startTime + sandbox.elapsed,
+    () => BigInt(Math.round(sandbox.elapsed * 1e6)),
+    (duration) => sandbox.sleep(duration, false)
+  )
+  const run = (references: References): void => {
+    const tasks = new Tasks(references, clock)
+    tasks.guard = (f) => f() // a defect must end the task as unexplored
+    sandbox.scheduleTask(() => begin(setup, input, sandbox, sources, tasks))
+  }
+  watchFibers()
+  Globals.enter(sources)
+  try {
+    start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent)
+    return { ...sandbox.run(), time: sandbox.lastTime }
+  } finally {
+    Globals.enter(undefined)
+  }
+}

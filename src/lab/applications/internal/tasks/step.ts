@@ -1,0 +1,186 @@
+/** Lets an activation of production handle one message, and returns what it has committed. */
+import * as Cause from "effect/Cause"
+import { constVoid } from "effect/Function"
+import type { Code } from "../../../../declare/internal/types.js"
+import { Activation } from "../../../../durable/internal/hosting/Activation.js"
+import type { MailboxItem } from "../../../../durable/internal/hosting/MailboxItem.js"
+import type { StepRecord } from "../../../../durable/internal/journal/Journal.js"
+import { keyOfReminder } from "../../../../durable/internal/reminders/ReminderChanges.js"
+import * as records from "../../../../durable/internal/rows/records.js"
+import * as rowKeys from "../../../../durable/internal/rows/rowKeys.js"
+import type { Delivery } from "../../../../durable/internal/runtime/Epoch.js"
+import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
+import { TimedOut } from "../../../../durable/internal/steps/timeouts.js"
+import { isPassedOn } from "../Outside.js"
+import { node, servicesOf, type TaskEpoch } from "./host.js"
+import type { Sandbox } from "./Sandbox.js"
+import { bytesOf, pack, type Reminder, type StepEnd, type StepInput, textOfBytes, unpack } from "./Task.js"
+
+const delivery: Delivery = {
+  from: node,
+  call: {
+    _tag: "Call",
+    partition: 0,
+    epoch: 1,
+    session: "",
+    sequence: 1,
+    floor: 0,
+    after: 0,
+    sentAt: 0,
+    isRetry: false,
+    body: new Uint8Array(0)
+  }
+}
+
+const reminderOf = (type: ActorType, { actor, reminders }: StepInput, name: string) => {
+  const { due, message, repeat } = reminders[name]!
+  const row = { ...actor, name: `:${name}`, repeat, message: unpack(type, message) }
+  return { row, key: keyOfReminder(row, `${rowKeys.ordered(due)}/r${Object.keys(reminders).indexOf(name)}`) }
+}
+
+/** Returns the rows of `actors` that a store would have. */
+export const rowsOf = (type: ActorType, input: StepInput): Map<string, Uint8Array> => {
+  const { actor: { id }, reminders, stored: { lastEvent = 0, rows = {}, state } } = input
+  const { format } = type
+  const all = new Map<string, Uint8Array>()
+  const collections = Object.entries(rows).map(([name, entries], index) => {
+    const [generation, keys] = [`stored${index}`, Object.keys(entries).sort()]
+    for (const key of keys) {
+      const value = records.collectionRow.encode({ format, bytes: bytesOf(entries[key]!) })
+      all.set(rowKeys.generationPrefix(generation) + key, value)
+    }
+    return { name, generation, size: keys.length, last: keys.at(-1)!, format }
+  })
+  const row = records.actorRow.encode({
+    id,
+    state: state === undefined ? undefined : unpack(type, ["", state]),
+    reminders: Object.keys(reminders).map((name) => [`:${name}`, reminderOf(type, input, name).key]),
+    firstEvent: lastEvent + 1,
+    lastEvent,
+    collections: collections.length === 0 ? undefined : collections
+  })
+  return all.set(rowKeys.actorKey(type.name, id), row)
+}
+
+const itemOf = (type: ActorType, input: StepInput, onKey: (key: StepEnd["key"]) => void): MailboxItem | undefined => {
+  const { actor, item } = input
+  if (item._tag === "Wake") return undefined
+  if (item._tag === "Reminder") {
+    const { key, row } = reminderOf(type, input, item.name)
+    return { _tag: "Reminder", message: row.message, key, row, bytes: 0, isDue: true, onEnd: constVoid }
+  }
+  const message = unpack(type, item._tag === "Send" ? item.message : item.call.message)
+  const body = { _tag: "Message", ...actor, message, key: undefined, origin: undefined, trace: undefined } as const
+  if (item._tag === "Send") return { _tag: "Send", message, delivery, body: { ...body, isAsk: false } }
+  const { caller, isAsk, key } = item.call
+  const reservation = key && {
+    identity: () => ({ name: "" }),
+    isDerived: key.isDerived,
+    identify: constVoid,
+    release: constVoid,
+    rowsFor: (_: Uint8Array, isDeadLetter: boolean) => {
+      onKey(isDeadLetter ? "dead letter" : "outcome")
+      return []
+    }
+  }
+  const terms = { arrivedAt: 0, deadline: Infinity, blocked: undefined }
+  return { _tag: "Call", message, delivery, body: { ...body, isAsk, caller }, reservation, ...terms }
+}
+
+const effectsOf = (epoch: TaskEpoch, row: records.ActorRow, before: ReadonlyMap<string, Uint8Array>) => {
+  const writes = epoch.steps.flatMap(({ writes = [] }) => writes)
+  const written = (name: string, earlier: Iterable<readonly [string, Uint8Array]> = []) =>
+    [
+      ...new Map([
+        ...earlier,
+        ...writes.flatMap(({ key, table, value }) => table === name ? [[key, value] as const] : [])
+      ])
+    ]
+      .flatMap(([key, value]) => value === undefined ? [] : [[key, value] as const])
+  const rows = row.collections?.map(({ generation, name }) => {
+    const prefix = rowKeys.generationPrefix(generation)
+    const entries = written("actors", before).filter(([key]) => key.startsWith(prefix))
+      .map(([key, value]) => [key.slice(prefix.length), textOfBytes(records.collectionRow.decode(value).bytes)])
+    return [name, Object.fromEntries(entries)]
+  })
+  const set = new Map(written("reminders"))
+  const names = row.reminders.filter(([name]) => name.startsWith(":"))
+  const reminders = names.filter(([, key]) => set.has(key)).map(([name, key]): [string, Reminder] => {
+    const { message, repeat, scheduledAt } = records.reminderRow.decode(set.get(key)!)
+    const due = rowKeys.timeOfReminder(key)
+    const delay = scheduledAt === undefined || repeat?._tag === "Cron" ? undefined : due - scheduledAt
+    return [name.slice(1), { message: pack(message!), due, delay, repeat }]
+  })
+  return {
+    stored: {
+      state: row.state && textOfBytes(row.state.bytes),
+      rows: rows && Object.fromEntries(rows),
+      lastEvent: row.lastEvent || undefined
+    },
+    keptReminders: names.filter(([, key]) => !set.has(key)).map(([name]) => name.slice(1)),
+    reminders: Object.fromEntries(reminders),
+    sends: epoch.steps.flatMap(({ sends = [] }) => sends).map(sendOf),
+    events: writes.flatMap(({ table, value }) =>
+      table === "events" && value !== undefined ? [textOfBytes(records.eventRow.decode(value).bytes)] : []
+    ),
+    jobs: written("jobs").map(([key, value]) => ({
+      name: key.split("/")[2],
+      job: pack(records.jobRow.decode(value).job)
+    })),
+    outcome: epoch.outcome && textOfBytes(epoch.outcome),
+    isDeadLetter: written("dead_letters").length > 0
+  }
+}
+
+export const sendOf = ({ body }: { readonly body: Uint8Array }): StepEnd["sends"][number] => {
+  const { id, message, type } = records.body.decode(body) as records.BodyOf<"Message"> // a send has no other body
+  return { to: { type, id }, message: pack(message) }
+}
+
+export interface StepParts {
+  readonly epoch: TaskEpoch
+  readonly type: ActorType
+  readonly code: Code
+  readonly rows: ReadonlyMap<string, Uint8Array>
+  readonly lastRecord: () => StepRecord | undefined
+}
+
+export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts): void => {
+  const { code, epoch, lastRecord, rows, type } = parts
+  const { id } = input.actor
+  let key: StepEnd["key"]
+  const cancelledJobs: Array<string> = []
+  const item = itemOf(type, input, (kept) => key = kept)
+  const services = servicesOf(sandbox)
+  services.jobs.named = (_, name) => void cancelledJobs.push(name)
+  const actor = new Activation({ epoch, type, id, key: rowKeys.actorKey(type.name, id) }, code, services)
+  actor.load()
+  // a wake is a task of its own
+  actor.isCalled = item !== undefined
+  if (item === undefined) actor.call()
+  else actor.offer(item)
+  sandbox.onIdle = () => {
+    if (actor.status !== "Idle" || actor.mailbox.length > 0) return
+    const [{ row }, record] = [actor.steps, lastRecord()]
+    if (record === undefined || record.outcome === "refused") {
+      return void sandbox.refuse(`does not run: ${actor.problem ?? record?.detail}. Correct that first`)
+    }
+    if (row.collections?.some(({ name }) => name === rowKeys.reminderNames) === true) {
+      return void sandbox.refuse("gives its actor more than 16 reminders. Let the clients cause fewer")
+    }
+    const [crash, error] = [record.detail ?? undefined, record.cause && Cause.squash(record.cause)]
+    sandbox.end = {
+      _tag: "Step",
+      ...effectsOf(epoch, row, rows),
+      cancelledJobs,
+      key,
+      crash,
+      isPassedOn: isPassedOn(error) || error instanceof TimedOut,
+      time: sandbox.lastTime
+    }
+    sandbox.onIdle = constVoid
+    // the sandbox refuses a task that has left something behind, so a stop must not hide that
+    const finalizers = sandbox.isWaiting ? undefined : actor.stop()
+    if (finalizers !== undefined) epoch.env.tasks.run(finalizers)
+  }
+}

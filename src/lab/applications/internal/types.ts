@@ -1,0 +1,109 @@
+/** What a user gives to a check, and what it returns. `ActorCheck` exports these types. */
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
+import type { CollectionSchema } from "../../../declare/internal/collections.js"
+import type { Behavior, Type } from "../../../declare/internal/types.js"
+import type { DurableActors } from "../../../durable/internal/node.js"
+
+/**
+ * The state of an outside system. It is empty when a run begins, and its values are JSON. Each operation is atomic, and
+ * others may run between two operations.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface Table<Value> {
+  readonly name: string
+  readonly get: (key: string) => Effect.Effect<Value | undefined>
+  /** Stores a value unless the key has one, and returns whether it did. A system with idempotency keys does that. */
+  readonly add: (key: string, value: Value) => Effect.Effect<boolean>
+  /** Replaces a value, and returns the earlier one. `undefined` stands for no value. */
+  readonly update: (key: string, f: (value: Value | undefined) => Value | undefined) => Effect.Effect<Value | undefined>
+}
+
+/**
+ * What a claim can read: all that the actors have committed, and the tables.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface View {
+  /** An actor that has stored nothing has its initial state. */
+  readonly stateOf: <S>(type: Type<never, S>, id: string) => S
+  /** Returns the ids of the actors that have stored a state. */
+  readonly idsOf: (type: Type<never>) => ReadonlyArray<string>
+  readonly rowsOf: <C, Name extends keyof C & string>(
+    type: Behavior<never, unknown, unknown, unknown, unknown, C>,
+    id: string,
+    collection: Name
+  ) => C[Name] extends CollectionSchema<infer Key, infer Value> ? ReadonlyMap<Key, Value> : never
+  readonly eventsOf: <Event>(type: Type<never, unknown, Event>, id: string) => ReadonlyArray<Event>
+  readonly entriesOf: <Value>(table: Table<Value>) => ReadonlyArray<readonly [key: string, value: Value]>
+}
+
+export type Claims = Readonly<Record<string, (view: View) => boolean>>
+
+export const problems = ["dead letters", "deadlocks", "crashes"] as const
+export type Problem = typeof problems[number]
+
+/**
+ * @since 0.4.0
+ * @category models
+ */
+export interface Options<R = never> {
+  readonly actors: ReadonlyArray<Behavior<never, unknown, unknown, NoInfer<R> | DurableActors>>
+  /** The stubs of the services that the handlers and jobs need. */
+  readonly services?: Layer.Layer<R, unknown> | undefined
+  /** The programs that call the actors, by their names. They run at the same time. One ends if its call fails. */
+  readonly clients: Readonly<Record<string, Effect.Effect<unknown, unknown, NoInfer<R> | DurableActors>>>
+  /** Claims that are true after each step, by their names. */
+  readonly always?: Claims | undefined
+  /** Claims that are true when nothing is left to do. Each run must then end. */
+  readonly atEnd?: Claims | undefined
+  /** Claims that become true again whenever they are false. */
+  readonly eventually?: Claims | undefined
+  /** Claims that are true at some point of some run. They show that the check reaches what matters. */
+  readonly sometimes?: Claims | undefined
+  /** What does not count as a failure. */
+  readonly allow?: ReadonlyArray<Problem> | undefined
+  /** Required if the code reads the clock: `stored` if no decision depends on a time, or the durations that it compares. */
+  readonly clock?: "stored" | ReadonlyArray<Duration.DurationInput> | undefined
+  /** Required if the code draws fractions: `ids` if they only become identifiers, or the values to try. */
+  readonly random?: "ids" | ReadonlyArray<number> | undefined
+  /** Two to four interchangeable names of equal length, such as those of the clients. The check verifies that. */
+  readonly symmetry?: ReadonlyArray<string> | undefined
+  /** Maximum number of faults in one run. Defaults to 1. */
+  readonly maxFaults?: number | undefined
+  /** Maximum number of times in one run that the clock advances by a duration of `clock`. Defaults to 2. */
+  readonly maxClockJumps?: number | undefined
+  /** Maximum number of reminders that change one actor in one run. Defaults to no limit. */
+  readonly maxReminders?: number | undefined
+  /** A check that reaches this number of states is `unknown`. Defaults to 2,000,000. */
+  readonly maxStates?: number | undefined
+  /** A check that takes longer is `unknown`. Defaults to 2 minutes. */
+  readonly timeout?: Duration.DurationInput | undefined
+}
+
+export type Verdict = "holds" | "violated" | "unknown"
+
+/**
+ * @since 0.4.0
+ * @category models
+ */
+export interface Report {
+  readonly verdict: Verdict
+  /** The user's claims, and then those of each check. A check ends at its first violation, so the others are then unknown. */
+  readonly claims: ReadonlyArray<{ readonly name: string; readonly verdict: Verdict; readonly reason?: string }>
+  /** The lines of a shortest run that violates a claim. */
+  readonly story: ReadonlyArray<string>
+  /** What the check could not explore, each with its place and a way forward. */
+  readonly unexplored: ReadonlyArray<string>
+  readonly bounds: ReadonlyArray<string>
+  readonly assumptions: ReadonlyArray<string>
+  /** The handlers and jobs that ran in no run, such as `Order.Cancel`. Empty unless the search was complete. */
+  readonly neverRan: ReadonlyArray<string>
+  readonly states: number
+  /** All of this, for people. */
+  readonly text: string
+}

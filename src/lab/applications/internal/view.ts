@@ -1,0 +1,75 @@
+/** What claims see of a state. */
+import type { Type } from "../../../declare/internal/types.js"
+import { textOf } from "../../../durable/internal/errors.js"
+import { entryOf } from "../../../durable/internal/schemas/ActorType.js"
+import { type Application, type Claim, needEvents, Restart } from "./Application.js"
+import { type Cells, keyOf, type Kind } from "./rules/cells.js"
+import { unpack } from "./tasks/Task.js"
+import type { View } from "./types.js"
+
+export const isVisible = (kind: Kind): boolean => kind === "actor" || kind === "table" || kind === "events"
+
+export interface Visible {
+  readonly kind: Kind
+  readonly name: string
+  readonly value: unknown
+}
+
+const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => a < b ? -1 : 1
+
+/** Each result is a new copy, which a claim may change. The Schemas of the types give the results their types. */
+export const viewOf = (application: Application, cells: ReadonlyArray<Visible>): View => {
+  const all = <K extends Kind>(kind: K, name?: string) =>
+    cells.filter((cell) => cell.kind === kind && (name === undefined || cell.name === name))
+      .map(({ value }) => value as Cells[K])
+  const typeOf = ({ name }: Type<never>, id: unknown = "") => {
+    const known = application.types.get(name)
+    if (known === undefined) throw new TypeError(`${name} is not among the actors of the check`)
+    if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
+    return known.type
+  }
+  const storedOf = ({ name }: Type<never>, id: string) => all("actor", keyOf({ type: name, id }))[0]?.stored
+  return {
+    stateOf: (given, id) => {
+      const [type, state] = [typeOf(given, id ?? null), storedOf(given, id)?.state]
+      const value = state === undefined ? type.write("state", "", type.declared.initial(id)) : unpack(type, ["", state])
+      return type.read("state", value, undefined) as never
+    },
+    idsOf: (given) => {
+      const { name } = typeOf(given)
+      return all("actor").flatMap(({ actor, stored }) =>
+        actor.type === name && stored.state !== undefined ? actor.id : []
+      )
+        .sort()
+    },
+    rowsOf: (given, id, name) => {
+      const type = typeOf(given, id)
+      if (!type.has("collection", name)) throw new TypeError(`${type.name} has no collection ${name}`)
+      const rows = Object.entries(storedOf(given, id)?.rows?.[name] ?? {}).sort(byKey)
+      return new Map(
+        rows.map(([, row]) => entryOf(type.read("collection", unpack(type, [name, row]), undefined)))
+      ) as never
+    },
+    eventsOf: (given, id) => {
+      const type = typeOf(given, id ?? null)
+      needEvents(application, type.name)
+      return all("events", keyOf({ type: type.name, id })).flat()
+        .map((event) => type.read("event", unpack(type, ["", event]), undefined) as never)
+    },
+    entriesOf: ({ name }) =>
+      all("table").filter(({ table }) => table === name).map(({ json, key }) => [key, JSON.parse(json)] as const).sort(
+        byKey
+      )
+  }
+}
+
+/** Returns whether a claim is true, or why it has no such result. */
+export const truthOf = ({ holds }: Claim, view: View): boolean | string => {
+  try {
+    const result: unknown = holds(view)
+    return typeof result === "boolean" ? result : `it returns ${typeof result}, and not true or false`
+  } catch (error) {
+    if (error instanceof Restart) throw error
+    return `it throws: ${textOf(error)}`
+  }
+}
