@@ -11,6 +11,7 @@ import type { HostReport } from "../../contract/actors/data.js"
 import * as Fibers from "../../edition/Fibers.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
 import { isImporter, obstacleOf } from "../../protocols/durable-actors/Imports.js"
+import { laneOf } from "../../protocols/durable-actors/Lanes.js"
 import type { Event } from "../../protocols/durable-actors/Types.js"
 import * as Durations from "../../time/Durations.js"
 import { Caller } from "./calls/Caller.js"
@@ -21,9 +22,11 @@ import { Releases } from "./deploys/Releases.js"
 import { UnknownMessages } from "./deploys/UnknownMessages.js"
 import { type IncompatibleActor, Refused } from "./errors.js"
 import { Hosting } from "./hosting/Hosting.js"
+import { callIdOf } from "./hosting/MailboxItem.js"
 import { joinWithRelays } from "./hosts/Relay.js"
 import { Journal } from "./journal/Journal.js"
 import { type Figures, reporter } from "./metrics.js"
+import { addressOf } from "./rows/rowKeys.js"
 import { Capacity } from "./runtime/Capacity.js"
 import { Driver, type Listener, lostAfterRounds } from "./runtime/Driver.js"
 import type { Environment } from "./runtime/Environment.js"
@@ -120,6 +123,13 @@ class Parts implements Node, Listener {
   readonly onSend: Listener["onSend"] = (call) => this.caller.onSend(call)
   readonly onRepeat: Listener["onRepeat"] = (call) => this.hosting.onRepeat(call)
   readonly onWork = (): void => this.env.ticker.rouse()
+
+  readonly onActorSend: Listener["onActorSend"] = (call) => {
+    const { driver, journal } = this.env
+    if (journal?.sent === undefined) return
+    const send = laneOf(driver.state, call.session, call.partition)?.calls.get(String(call.sequence))
+    if (send !== undefined) journal.sent(callIdOf(call), addressOf(send.from))
+  }
 
   readonly canUpgrade = (partition: number): boolean => {
     const epoch = this.hosting.partitions.get(partition)?.epoch

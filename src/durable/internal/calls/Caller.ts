@@ -5,9 +5,11 @@ import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { Refused } from "../errors.js"
+import { callIdOf } from "../hosting/MailboxItem.js"
+import { noteFailedCall } from "../journal/values.js"
 import { Histogram } from "../operations/Histogram.js"
 import * as records from "../rows/records.js"
-import { unescaped } from "../rows/rowKeys.js"
+import { addressOf, unescaped } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import type { Environment } from "../runtime/Environment.js"
 import { tooEarly } from "../runtime/Membership.js"
@@ -19,6 +21,8 @@ export interface OutgoingCall {
   readonly partition: number
   /** The key of the actor. The calls to one actor get only a share of `maxCalls`. */
   readonly callee?: string
+  /** The key of the actor whose step or job calls. */
+  readonly from?: string
   readonly body: Uint8Array
   readonly timeout: number
   readonly blocked?: Blocked | undefined
@@ -26,6 +30,7 @@ export interface OutgoingCall {
 
 interface Waiting {
   readonly callee: string | undefined
+  readonly from: string | undefined
   readonly blocked: OutgoingCall["blocked"]
   readonly partition: number
   readonly body: Uint8Array
@@ -70,19 +75,22 @@ export class Caller {
   }
 
   /** A refusal of the owner is a failure, and every other outcome a success. */
-  call({ blocked, body, callee, partition, timeout }: OutgoingCall): Result {
+  call({ blocked, body, callee, from, partition, timeout }: OutgoingCall): Result {
     return Effect.async((resume) => {
       const { driver, membership, settings: { maxCalls }, tasks } = this.env
-      if (this.problem !== undefined) return resume(this.failure(callee, this.problem))
+      if (this.problem !== undefined) return resume(this.failure({ body, callee }, this.problem))
       if (this.waiting.size >= maxCalls) {
         return resume(
-          this.failure(callee, new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` }))
+          this.failure(
+            { body, callee },
+            new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })
+          )
         )
       }
       const count = callee === undefined ? 0 : this.counts.get(callee) ?? 0
       if (count >= 8 * (maxCalls - this.waiting.size)) {
         const detail = `${count} of ${this.waiting.size} calls wait for ${unescaped(callee!)} (maxCalls)`
-        return resume(this.failure(callee, new Refused({ reason: "Overloaded", detail })))
+        return resume(this.failure({ body, callee }, new Refused({ reason: "Overloaded", detail })))
       }
       if (callee !== undefined) this.counts.set(callee, count + 1)
       const beganAt = tasks.now()
@@ -90,6 +98,7 @@ export class Caller {
       const waiting: Waiting = {
         partition,
         callee,
+        from,
         body,
         sequence,
         blocked,
@@ -107,8 +116,9 @@ export class Caller {
   }
 
   /** Only messages count: the polls of subscribers and the calls of operators have no callee. */
-  private failure(callee: string | undefined, error: Refused | OutcomeUnknown): Result {
+  private failure({ body, callee }: Pick<Waiting, "body" | "callee">, error: Refused | OutcomeUnknown): Result {
     if (callee !== undefined) this.env.counters.failedCalls++
+    noteFailedCall(this.env, body, error)
     return Effect.fail(error)
   }
 
@@ -147,6 +157,7 @@ export class Caller {
     const timeout = (waiting?.deadline ?? -Infinity) - this.env.tasks.now()
     if (waiting === undefined || timeout <= 0 || this.needsStamp(waiting)) return undefined
     waiting.isSent = true
+    if (waiting.from !== undefined) this.env.journal?.sent?.(callIdOf(call), addressOf(waiting.from))
     const blocked = waiting.isAbandoned === true ? [] : waiting.blocked?.list()
     if (blocked !== undefined) waiting.last = { call, blocked: String(blocked) }
     return { timeout, blocked }
@@ -164,16 +175,16 @@ export class Caller {
     }
     this.remove(waiting)
     if (answer.status === "Forgotten") {
-      return waiting.resume(this.failure(waiting.callee, new OutcomeUnknown({ reason: "SessionExpired" })))
+      return waiting.resume(this.failure(waiting, new OutcomeUnknown({ reason: "SessionExpired" })))
     }
     if (answer.status === "Full") {
-      return waiting.resume(this.failure(waiting.callee, new Refused({ reason: "Full", detail: fullDetail })))
+      return waiting.resume(this.failure(waiting, new Refused({ reason: "Full", detail: fullDetail })))
     }
     waiting.resume(Effect.suspend(() => {
       const outcome = records.outcome.decode(answer.outcome!)
       return outcome._tag === "Refused"
         ? this.failure(
-          waiting.callee,
+          waiting,
           new Refused({ reason: outcome.reason === "Unknown" ? "Unsupported" : outcome.reason, detail: outcome.detail })
         )
         : Effect.succeed(outcome)
@@ -216,7 +227,7 @@ export class Caller {
       this.abandon(waiting)
       if (unknown !== undefined) {
         const detail = `${unknown.detail}. No host that can read it has taken over in time`
-        waiting.resume(this.failure(waiting.callee, new Refused({ reason: "Unsupported", detail })))
+        waiting.resume(this.failure(waiting, new Refused({ reason: "Unsupported", detail })))
         continue
       }
       const detail = owner === ""
@@ -225,7 +236,7 @@ export class Caller {
         ? obstacleOf(owner)
         : `${owner.slice(owner.indexOf(":") + 1)} owns the actor, and cannot be reached`
       waiting.resume(this.failure(
-        waiting.callee,
+        waiting,
         waiting.isSent
           ? new OutcomeUnknown({ reason: problem === undefined ? "Deadline" : "Stopped" })
           : problem ?? new Refused({ reason: "Unreachable", detail })

@@ -213,7 +213,14 @@ export const call = (
     const deadline = tasks.now() + timeout
     return origin.gate(target, deadline, blocked).pipe(
       Effect.flatMap(() =>
-        exchange(target, mode, { partition, callee: target.key, body, timeout: deadline - tasks.now(), blocked })
+        exchange(target, mode, {
+          partition,
+          callee: target.key,
+          from: origin.actorKey,
+          body,
+          timeout: deadline - tasks.now(),
+          blocked
+        })
       ),
       Effect.onExit((exit) =>
         Effect.sync(() => (exit._tag === "Failure" || exit.value._tag === "Crashed") && origin.reuse(derived))

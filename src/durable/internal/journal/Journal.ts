@@ -5,8 +5,13 @@ import type { Tagged } from "../../../actor/internal/types.js"
 import type { Step } from "../../../contract/actors/data.js"
 import type { Address } from "../operations/Pauses.js"
 
+interface Sized {
+  /** About the size of its values when they are encoded. */
+  readonly bytes?: number
+}
+
 /** One attempt to handle a message. Its values are decoded copies. Unless it has succeeded, it has changed nothing. */
-export interface StepRecord extends Step {
+export interface StepRecord extends Step, Sized {
   readonly _tag: "Step"
   readonly actor: Address
   /** The actor that has sent the message, or the name of a caller, if that is known. */
@@ -47,7 +52,7 @@ export interface StepRecord extends Step {
 }
 
 /** A change in the status of a job. Each attempt begins with `started`. */
-export interface JobRecord {
+export interface JobRecord extends Sized {
   readonly _tag: "Job"
   readonly time: number
   readonly actor: Address
@@ -64,12 +69,16 @@ export interface JobRecord {
 }
 
 /** Anything else that belongs into a story. `text` continues the name of `who`. */
-export interface NoteRecord {
+export interface NoteRecord extends Sized {
   readonly _tag: "Note"
   readonly time: number
   readonly kind: "fault" | "dead letter" | "outside" | "call" | "time"
   readonly who: Address | string
   readonly text: string
+  /** The message or the answer that ends the text. */
+  readonly value?: unknown
+  /** Whether a long story should keep it. A dead letter always is. */
+  readonly isUnusual?: boolean
 }
 
 export type JournalRecord = StepRecord | JobRecord | NoteRecord
@@ -79,6 +88,8 @@ export interface JournalService {
   readonly add: (record: JournalRecord, begun?: StepRecord) => void
   /** A handler has begun to wait. The record has no outcome of its own yet. */
   readonly begin?: (record: StepRecord) => void
+  /** A message of an actor leaves its node. Its steps have this `id`, but their node does not know the sender. */
+  readonly sent?: (id: string, from: Address) => void
   /** The store has confirmed a step that `add` has got. */
   readonly confirm?: (record: StepRecord) => void
 }

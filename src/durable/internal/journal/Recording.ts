@@ -7,6 +7,7 @@ import { callIdOf, deliveryOf, identityOf, type MailboxItem } from "../hosting/M
 import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { reminderNames, timeOfReminder, unescaped } from "../rows/rowKeys.js"
+import { sizeOf } from "../runtime/Epoch.js"
 import { type ActorType, entryOf } from "../schemas/ActorType.js"
 import type { Draft } from "../steps/Draft.js"
 import type { Subject } from "../steps/Subject.js"
@@ -34,6 +35,7 @@ export class Recording {
   private begun: StepRecord | undefined = undefined
   private ended: StepRecord | undefined = undefined
   private isConfirmed = false
+  private bytes = 0
 
   constructor(
     private readonly journal: JournalService,
@@ -64,6 +66,7 @@ export class Recording {
   submit(draft: Draft, after: records.Value, outcome: Uint8Array, cancelledJobs: ReadonlyArray<string>) {
     const { epoch: { env }, type } = this.subject
     const answer = records.outcome.decode(outcome)
+    this.bytes = after.bytes.length + sizeOf(draft.rows, draft.sends, outcome)
     const reminders = this.remindersOf(draft)
     const hasUnlisted = draft.before.collections?.some(({ name }) => name === reminderNames) === true
     this.effects = answer._tag === "Failure" ? { answer: this.read("failure", answer.value) } : {
@@ -133,6 +136,7 @@ export class Recording {
       key: item._tag === "Call" ? keyOf(item.body.key) : undefined,
       reminder: item._tag === "Reminder" ? item.row.name.slice(1) : undefined,
       message: messageOf(env, type, item.message!),
+      bytes: this.bytes + this.before.bytes.length + item.message!.bytes.length,
       before,
       after: before,
       ...noEffects,

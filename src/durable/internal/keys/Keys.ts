@@ -11,6 +11,7 @@ import { createHash } from "node:crypto"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { Identity } from "../calls/Origin.js"
 import { textOf } from "../errors.js"
+import { noteRepeatedKey } from "../journal/values.js"
 import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
@@ -161,6 +162,7 @@ export class Keys {
       : Buffer.compare(outcome, erased()) === 0
       ? `the key belongs to an earlier ${tag}, which was executed. A purge has erased its answer`
       : undefined
+    if (loss === undefined) noteRepeatedKey(this.epoch.env, delivery.call.body, outcome)
     if (loss === undefined) this.epoch.step({ delivery, outcome })
     else if (isAsk) this.epoch.decline(delivery, "KeyReused", loss)
     else this.epoch.step({ delivery })

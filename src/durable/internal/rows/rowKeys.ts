@@ -19,6 +19,12 @@ export const unescaped = (part: string): string =>
 
 export const actorKey = (type: string, id: string): string => `${part(type)}/${part(id)}`
 
+/** The inverse of `actorKey`, for people: a very long id ends with its hash. */
+export const addressOf = (actorKey: string): { readonly type: string; readonly id: string } => {
+  const [type = "", id = ""] = actorKey.split("/").map(unescaped)
+  return { type, id }
+}
+
 export const partitionOf = (actorKey: string, partitions: number): number => hash(actorKey) % partitions
 
 /** The bound below which all keys with the prefix `${key}/` lie. */

@@ -25,6 +25,8 @@ export interface Listener {
   readonly onEvent: (event: Protocol.Event<V>) => void
   /** A call of this node is about to leave, so it may be executed. Returns undefined if it must not. */
   readonly onSend: (call: Protocol.Call<V>) => Terms | undefined
+  /** A send of an actor is about to leave. */
+  readonly onActorSend: (call: Protocol.Call<V>) => void
   /** Another attempt of a call has arrived, for which steps wait. */
   readonly onRepeat: (call: CallWithTerms) => void
   /** Returns whether a partition may get rows of layout 2. */
@@ -212,6 +214,7 @@ export class Driver {
       })
     }
     if (to === storeId) return this.link.ask(message as Protocol.StoreRequest<V>) // the protocol sends nothing else there
+    if (message._tag === "Call" && message.session !== this.state.session) this.listener().onActorSend(message)
     const isLocal = to === this.env.store.node
     if (!isLocal && this.endpoint?.reachable(to) !== true) {
       if (message._tag === "Call") this.noteUnreachable(to)

@@ -8,7 +8,7 @@
 import type { Lane } from "../../../protocols/durable-actors/Types.js"
 import { invariant } from "../errors.js"
 import * as records from "../rows/records.js"
-import { part, unescaped } from "../rows/rowKeys.js"
+import { addressOf, part, unescaped } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
 import type { Epoch, Send } from "../runtime/Epoch.js"
 import { nameOf, type Wait } from "../runtime/Waits.js"
@@ -23,7 +23,7 @@ export interface Charge {
 const overheadBytes = 512
 
 const describeActor = (key: string): string => {
-  const [type = "", id = ""] = key.split("/").map(unescaped)
+  const { id, type } = addressOf(key)
   return nameOf(type, id)
 }
 
