@@ -10,14 +10,13 @@
  */
 import type { Place } from "./Explorer.js"
 import { dataOf } from "./internal/page/data.js"
-import { diagram } from "./internal/page/diagram.js"
+import { documentOf, timeline } from "./internal/page/frame.js"
 import type { Geometry } from "./internal/page/geometry.js"
 import { geometryOf, labelLimit } from "./internal/page/geometry.js"
 import { legend } from "./internal/page/legend.js"
 import { cut, element, escape, json } from "./internal/page/markup.js"
 import { onward } from "./internal/page/onward.js"
 import { script } from "./internal/page/script.js"
-import { style } from "./internal/page/style.js"
 import type { Trace } from "./Trace.js"
 import { continuation } from "./Trace.js"
 
@@ -66,37 +65,19 @@ export const placeToHtml = (place: Place): string => page(place.trace, place)
 
 const page = (trace: Trace, place: Place | undefined): string => {
   const geometry = geometryOf(trace)
-  return `<!DOCTYPE html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${escape(trace.title)}: trace</title>
-<style>${style}</style>
-</head>
-<body>
-<div>
+  return documentOf(
+    trace.title,
+    `<div>
 ${header(trace)}
 ${legend(trace)}
 </div>
 <main>
-<section id="scroll" tabindex="-1" aria-label="steps">
-<div class="heads"><div class="corner">step</div>${heads(trace, geometry)}</div>
-<div class="body">
-<ol id="steps" start="0">
-${rows(trace, geometry)}
-</ol>
-${diagram(trace, geometry)}
-</div>
-</section>
+${timeline(trace, geometry, rows(trace, geometry))}
 ${details(trace, place)}
 </main>
 <script type="application/json" id="trace">${json(dataOf(trace, place?.path))}</script>
-<script>${script}</script>
-</body>
-</html>
-`
+<script>${script}</script>`
+  )
 }
 
 const header = (trace: Trace): string => {
@@ -111,24 +92,6 @@ ${finding === undefined ? "" : element("p", { class: isBad ? "finding bad" : "fi
 <p class="keys"><kbd>&uarr;</kbd> <kbd>&darr;</kbd> a step &nbsp; <kbd>PgUp</kbd> <kbd>PgDn</kbd> ten &nbsp; <kbd>Home</kbd> <kbd>End</kbd></p>
 </header>`
 }
-
-const heads = ({ lanes }: Trace, { clients, clientX, laneX, width }: Geometry): string =>
-  element(
-    "div",
-    { class: "names", style: `width: ${width}px` },
-    [
-      ...lanes.map((name) => element("span", { style: `left: ${laneX(name)!}px`, title: name }, escape(name))),
-      ...clients.map((name) =>
-        element(
-          "span",
-          { class: "client", style: `left: ${clientX(name) - 6}px`, title: name },
-          escape(clientName(name))
-        )
-      )
-    ].join("")
-  )
-
-const clientName = (name: string): string => name.startsWith("client") ? name : `client ${name}`
 
 const rows = ({ loop, steps }: Trace, { heightOf }: Geometry): string =>
   steps.map(({ claims, label }, i) => {

@@ -1,4 +1,4 @@
-/** Puts records into words. The text and the page show the same scenes, under the same numbers. */
+/** Puts records into words. Both the text and the page show these scenes. */
 import type { JobRecord, JournalRecord, NoteRecord, StepRecord } from "../../durable/internal/journal/Journal.js"
 import { atMost, changesOf, plain, show } from "./values.js"
 
@@ -52,15 +52,15 @@ const isEndOf = (start: JobRecord, end: JobRecord): boolean =>
 const sceneOfNote = (record: NoteRecord): Scene => ({
   record,
   who: nameOf(record.who),
-  text: plain(record.text, 300),
+  text: plain(record.text, 300) + (record.value === undefined ? "" : ` ${show(record.value)}`),
   details: [],
-  isUnusual: record.kind === "dead letter" || record.kind === "call"
+  isUnusual: record.kind === "dead letter" || record.isUnusual === true
 })
 
 const fates = {
   lost: "LOST: this step was never committed, so only what its handler did outside remains",
   unconfirmed: "UNCONFIRMED: its node never saw the commit, so this step may or may not have taken effect",
-  unfinished: "UNFINISHED: the handler never returned, so only what it did outside remains"
+  unfinished: "UNFINISHED: the handler did not return before its node or the run ended"
 }
 
 const on = ({ node }: StepRecord | JobRecord): string => node === undefined ? "" : ` on ${plain(node)}`
@@ -73,13 +73,15 @@ class Narrator {
   private readonly attempts = new Map<string, number>()
 
   step(record: StepRecord): Scene {
-    const { fate, key, outcome, source } = record
+    const { key, outcome, source } = record
+    const effects = effectsOf(record)
+    const isRead = effects.length === 0 && outcome === "succeeded" && (source === "ask" || source === "wake")
+    const fate = isRead && record.fate === "unconfirmed" ? undefined : record.fate
     const [who, message] = [nameOf(record.actor), show(record.message)]
     const identity = `${who} ${message} ${key ?? record.id}`
     const earlier = this.undone.get(identity)
     const cause = earlier?.cause ?? (source === "send" ? this.takeSender(record) : undefined)
     const from = record.from === undefined ? cause?.who : nameOf(record.from)
-    const effects = effectsOf(record)
     const scene = {
       record,
       who,
@@ -93,7 +95,7 @@ class Narrator {
         ...fate === undefined ? [] : [fates[fate]]
       ],
       isUnusual: fate !== undefined || outcome === "crashed" || earlier !== undefined,
-      isRead: effects.length === 0 && outcome === "succeeded" && (source === "ask" || source === "wake")
+      isRead
     }
     if (fate !== undefined || outcome === "crashed" || outcome === "refused") this.undone.set(identity, scene)
     else this.undone.delete(identity)
@@ -145,7 +147,7 @@ class Narrator {
     return this.senders.get(key)!
   }
 
-  /** A send does not carry its sender. Once several actors have sent the same, none of them is named. */
+  /** If the record has no sender, and several actors have sent the same, none of them is named. */
   private takeSender({ actor, from, message }: StepRecord): Scene | undefined {
     const senders = this.sendersOf(actor, message)
     if (typeof from !== "object") {

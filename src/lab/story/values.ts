@@ -122,3 +122,5 @@ const listed = <A>(items: ReadonlyArray<A>, room: number, describe: (item: A, ro
   }
   return texts.join(", ")
 }
+
+export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? "" : "s"}`

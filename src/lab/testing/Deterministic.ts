@@ -39,6 +39,7 @@ import * as Choices from "../../core/Choice.js"
 import * as Tapes from "../../core/Tape.js"
 import * as Html from "../explorer/Html.js"
 import { traceOf } from "./internal/lanes.js"
+import { Narration } from "./internal/Narration.js"
 import { valid, warnOfIgnored } from "./internal/nodes/validation.js"
 import * as Order from "./internal/Order.js"
 import { perform, type Report, searching } from "./internal/perform.js"
@@ -196,9 +197,9 @@ export class Counterexample extends Data.TaggedError("Counterexample")<{
       : this.isOverBudget === true
       ? `${choices} of the schedule's choices were left when \`reduceFor\` ended`
       : `${choices} of the schedule's choices matter`
-    return `fails under seed ${seed}, after ${runs} ${runs === 1 ? "run" : "runs"}; ${needs}:\n${story(this.trace)}\n${
-      summary(failure)
-    }`
+    return `fails under seed ${seed}, after ${runs} ${runs === 1 ? "run" : "runs"}; ${needs}:\n${
+      Narration.of(this.trace)?.text(summary(failure)) ?? story(this.trace)
+    }\n${summary(failure)}`
   }
 }
 
@@ -260,6 +261,8 @@ export const check = <A, E>(
  * Returns a run as an HTML page without further files. It has a lane for each node, or without nodes for each actor and
  * fiber. It shows all faults, the messages around the last ones, and the end of the run. A `Report` needs the option `trace`.
  *
+ * A run with durable actors has a lane for each of those that matter instead, and no messages between nodes.
+ *
  * @example
  * ```ts
  * import { Effect } from "effect"
@@ -279,7 +282,8 @@ export const toHtml = (
   title = "seed" in run ? `seed ${String(run.seed)}` : "run"
 ): string => {
   const failure = "failure" in run ? run.failure : Exit.isFailure(run.exit) ? run.exit.cause : undefined
-  return Html.toHtml(traceOf(run.trace, title, failure && summary(failure)))
+  const finding = failure && summary(failure)
+  return Narration.of(run.trace)?.page(title, finding ?? "") ?? Html.toHtml(traceOf(run.trace, title, finding))
 }
 
 /** Returns the kind of a failure, without details that differ between runs. */

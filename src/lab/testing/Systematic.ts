@@ -40,6 +40,7 @@ import type * as Scope from "effect/Scope"
 import { createHash } from "node:crypto"
 import * as Choice from "../../core/Choice.js"
 import { Deliveries, observeActors, type Turn } from "./internal/Deliveries.js"
+import { Narration } from "./internal/Narration.js"
 import { valid } from "./internal/nodes/validation.js"
 import { perform, searching } from "./internal/perform.js"
 import { lines, summary } from "./internal/story.js"
@@ -101,7 +102,7 @@ export class FailingOrder extends Data.TaggedError("FailingOrder")<{
   override get message(): string {
     const { delays, failure, runs, trace } = this
     const told = trace.filter(({ what }) => what !== "turn" && what !== "cut" && what !== "send")
-    const story = lines(
+    const story = Narration.of(trace)?.text(summary(failure)) ?? lines(
       told.map((entry) => entry.what === "receive" ? { ...entry, text: `receives ${entry.text}` } : entry)
     )
     return `fails with ${counted(delays, "delay")}, after ${counted(runs, "run")}:\n${story}\n${summary(failure)}`

@@ -7,6 +7,7 @@
  */
 import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -19,13 +20,16 @@ import { actorOf } from "../../../actor/internal/actorFiber.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import * as Prng from "../../../core/Prng.js"
+import { Journal } from "../../../durable/internal/journal/Journal.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import * as Fibers from "../../../edition/Fibers.js"
+import { Chronicle } from "../../story/Chronicle.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Coordinators, isIndirect } from "./Coordinators.js"
 import { assertionIn, defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
 import * as Globals from "./Globals.js"
 import { Jobs } from "./Jobs.js"
+import { Narration } from "./Narration.js"
 import { isPendingEffect } from "./nodes/validation.js"
 import type { Order, Search, Stage, Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
@@ -122,6 +126,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   turns = 0
   /** A program that never spins can raise it, so that a crowded instant takes no time. */
   patience = patience
+  /** Only a run with a trace pays for it. */
+  private readonly narration: Narration | undefined
   private strideMillis = 0
   private readonly ready = new Ring<Task>()
   private readonly fibers = new Roster()
@@ -178,6 +184,12 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.stalls = setup.choice.fork("stalls")
     this.maxTurns = setup.maxTurns ?? maxTurns
     this.warnings = setup.warnings
+    this.narration = setup.isTold
+      ? new Narration(
+        this.transcript.entries,
+        new Chronicle(() => ({ time: this.timers.now, node: this.process?.name }))
+      )
+      : undefined
     this.search = setup.order.search
     this.search?.attach(this)
   }
@@ -186,7 +198,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   start(program: Effect.Effect<A, E, Scope.Scope>): void {
     watchFibers()
     Globals.enter(this)
-    const fiber = start(this, this.inside(program), this.prng.next(), this.logger)
+    // an operator that provides it would change the schedule
+    const services = this.narration === undefined ? Context.empty() : Context.make(Journal, this.narration.chronicle)
+    const fiber = start(this, this.inside(program), this.prng.next(), this.logger, services)
     fiber.addObserver((exit) => {
       this.exit ??= exit
     })
@@ -385,7 +399,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   private add(node: string | undefined, who: string, what: Entry["what"], text: string, sent?: number): number {
     const optional = { ...(node !== undefined && { node }), ...(sent !== undefined && { sent }) }
-    return this.transcript.entries.push({ millis: this.timers.now, who, what, text, ...optional }) - 1
+    const entry = { millis: this.timers.now, who, what, text, ...optional }
+    this.narration?.add(entry)
+    return this.transcript.entries.push(entry) - 1
   }
 
   // ---- Stage: called by a systematic search

@@ -148,10 +148,11 @@ export const start = <A, E>(
   driver: Driver,
   program: Effect.Effect<A, E>,
   seed: number,
-  logger: Logger.Logger<unknown, void>
+  logger: Logger.Logger<unknown, void>,
+  services: Context.Context<never>
 ): Fiber.Fiber<A, E> => {
   const control = new Control(driver)
-  const settings = Context.make(Supervisor.Supervisor, control).pipe(
+  const settings = Context.add(services, Supervisor.Supervisor, control).pipe(
     Context.add(Logger.CurrentLoggers, new Set([logger, defects])),
     Context.add(References.MinimumLogLevel, "All")
   )

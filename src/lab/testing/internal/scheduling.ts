@@ -1,5 +1,6 @@
 /** How a simulation takes control of the fibers of Effect. */
 import * as Cause from "effect/Cause"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
@@ -39,9 +40,10 @@ export const start = <A, E>(
   driver: Driver,
   program: Effect.Effect<A, E>,
   seed: number,
-  logger: Logger.Logger<unknown, void>
+  logger: Logger.Logger<unknown, void>,
+  services: Context.Context<never>
 ): Fiber.RuntimeFiber<A, E> =>
-  Runtime.runFork(Runtime.defaultRuntime)(
+  Runtime.runFork(Runtime.updateContext(Runtime.defaultRuntime, () => services))(
     program.pipe(
       Effect.withRandom(Random.make(seed)),
       Effect.locally(FiberRef.currentLoggers, HashSet.make(logger)),

@@ -40,7 +40,11 @@ export interface Geometry {
   readonly assigned: (step: number, lane: string) => ReadonlyArray<string>
 }
 
-export const geometryOf = ({ lanes, operations, steps }: Trace): Geometry => {
+/** `linesOf` returns the number of lines that the list has for a step. */
+export const geometryOf = (
+  { lanes, operations, steps }: Trace,
+  linesOf = (step: number) => wrapped(steps[step]!.label, labelColumns).length
+): Geometry => {
   const clients = [...new Set(operations.map(({ client }) => client))]
   // the value of the last variable is shown to its right
   const columns = steps.some(({ kind }) => kind === "action") ? lanes.length : lanes.length - 1
@@ -61,9 +65,9 @@ export const geometryOf = ({ lanes, operations, steps }: Trace): Geometry => {
   const lanesWidth = 2 * margin + Math.max(0, columns) * gap
   const assigned = (step: number, lane: string) =>
     wrapped(assignment(steps, step, lane), Math.floor((gap - 14) / characterWidth))
-  const heights = steps.map(({ label }, step) => {
+  const heights = steps.map((_, step) => {
     const lines = lanes.map((lane) => assigned(step, lane).length)
-    return Math.max(rowHeight, 8 + lineHeight * Math.max(wrapped(label, labelColumns).length, ...lines))
+    return Math.max(rowHeight, 8 + lineHeight * Math.max(linesOf(step), ...lines))
   })
   const tops = [0]
   for (const height of heights) tops.push(tops.at(-1)! + height)
@@ -83,7 +87,7 @@ export const geometryOf = ({ lanes, operations, steps }: Trace): Geometry => {
 }
 
 /** Splits a text into lines as a browser does: at blanks, and within words that are longer than a line. */
-const wrapped = (whole: string, columns: number): ReadonlyArray<string> => {
+export const wrapped = (whole: string, columns: number): ReadonlyArray<string> => {
   const lines: Array<string> = []
   let used = Infinity
   const add = (part: string, width: number): void => {

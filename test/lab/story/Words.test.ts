@@ -1,0 +1,115 @@
+import { Data, Duration, HashMap, Option, Redacted, Schema } from "effect"
+import { describe, expect, it } from "vitest"
+import type { JobRecord } from "../../../src/durable/internal/journal/Journal.js"
+import { abridged } from "../../../src/lab/story/abridged.js"
+import { Chronicle } from "../../../src/lab/story/Chronicle.js"
+import { pageOf } from "../../../src/lab/story/page.js"
+import { scenesOf } from "../../../src/lab/story/scenes.js"
+import { linesOf, show } from "../../../src/lab/story/text.js"
+import { changesOf } from "../../../src/lab/story/values.js"
+
+class Seat extends Schema.Class<Seat>("Seat")({ row: Schema.Int, owner: Schema.String }) {}
+class SoldOut extends Data.TaggedError("SoldOut")<{ readonly seat: number }> {}
+
+const job = (id: string, status: JobRecord["status"] = "started"): JobRecord => (
+  {
+    _tag: "Job",
+    time: 0,
+    actor: { type: "Order", id },
+    job: { _tag: "Charge" },
+    key: id,
+    status,
+    result: undefined,
+    detail: null
+  }
+)
+
+describe("a value", () => {
+  it("looks as its author writes it", () => {
+    expect(
+      [new SoldOut({ seat: 7 }), Option.some(1n), Option.none(), new Date(0), HashMap.make(["a", new Set([1])])].map((
+        one
+      ) => show(one))
+    )
+      .toEqual([
+        "SoldOut { seat: 7 }",
+        "Some { value: 1n }",
+        "None",
+        "1970-01-01T00:00:00.000Z",
+        `Map { "a" => Set { 1 } }`
+      ])
+    expect(show(Duration.millis(5))).toMatch(/5 ?m/)
+  })
+
+  it("keeps its secrets, and cannot command a terminal", () => {
+    expect(show({ "a\n": [Redacted.make("secret")], b: "\u001b\u009b\u202e" })).toBe(
+      String.raw`{ a\n: [<redacted>], b: "\u001b\u009b\u202e" }`
+    )
+  })
+
+  it("is short, however long, deep or circular it is", () => {
+    const circle: Array<unknown> = []
+    circle.push(circle, circle)
+    const many = Array.from({ length: 10_000 }, (_, i) => i)
+    for (
+      const value of [circle, many, many.join(), new Uint8Array(many), many.reduce<unknown>((next) => ({ next }), 0)]
+    ) {
+      expect(show(value).length).toBeLessThan(200)
+    }
+    expect(changesOf([], many)).toHaveLength(8)
+  })
+
+  it("shows only its changed parts", () => {
+    const state = (owner: string) => ({ name: "x", rows: new Map([["a", [new Seat({ row: 1, owner })]]]) })
+    expect(changesOf(state("ann"), state("bob"))).toEqual([`rows["a"][0].owner: "ann" → "bob"`])
+    expect(changesOf(`${"x".repeat(500)}a`, `${"x".repeat(500)}b`)[0]).toMatch(/xa" → ".*xb"/)
+  })
+})
+
+describe("a story", () => {
+  it("has one line for a job that ends at once", () => {
+    expect(linesOf([job("ann"), job("ann", "succeeded")])).toEqual([`1. Order "ann" runs the job Charge: it succeeds`])
+  })
+
+  it("remembers early trouble in bounded memory", () => {
+    const chronicle = new Chronicle(() => ({ time: 0, node: undefined }), 100_000)
+    for (let i = 0; i < 2_000; i++) chronicle.add({ ...job(i < 2 ? "ann" : `${i}`), bytes: 500 })
+    expect(chronicle.records().length).toBeLessThanOrEqual(100)
+    expect(chronicle.records().length + chronicle.forgotten).toBe(2_000)
+    expect(abridged(scenesOf(chronicle.records()), "", 30).scenes.map(({ who }) => who)).toEqual([
+      `Order "ann"`,
+      `Order "ann"`
+    ])
+  })
+
+  it("says that it has left out trouble", () => {
+    const { omissions, scenes } = abridged(scenesOf(Array.from({ length: 200 }, (_, i) => job(`${i % 100}`))), "", 30)
+    expect(scenes).toHaveLength(16)
+    expect(omissions).toEqual([
+      "Left out: 184 steps of 92 other Order actors. Repeated, failed or uncertain among them: 92."
+    ])
+  })
+
+  it("keeps the fault that has ended an attempt among many others", () => {
+    const faults = (text: string, length: number) =>
+      Array.from({ length }, () => ({ _tag: "Note", time: 0, kind: "fault", who: "a", text } as const))
+    const records = [
+      job("ann"),
+      ...faults("is killed", 1),
+      ...faults("is slow", 30),
+      job("ann"),
+      ...faults("is late", 30)
+    ]
+    const texts = abridged(scenesOf(records), "", 30).scenes.map(({ text }) => text)
+    expect(texts).toContain("is killed")
+    expect(texts).not.toContain("is late")
+  })
+
+  it("stays text on its page", () => {
+    const text = `"><img src=x>`
+    const fault = { _tag: "Note", time: 0, kind: "fault", who: text, text } as const
+    expect(pageOf([{ ...job(text), job: { _tag: text } }, fault], { title: text, failure: text })).not.toMatch(
+      /<img|<script/
+    )
+  })
+})
