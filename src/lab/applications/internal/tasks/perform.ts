@@ -154,7 +154,7 @@ export const perform = (
   watchFibers()
   Globals.enter(sources)
   try {
-    start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent)
+    start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent, Context.empty())
     return { ...sandbox.run(), time: sandbox.lastTime }
   } finally {
     Globals.enter(undefined)
