@@ -85,11 +85,10 @@ const byLines = ({ file, mappings, sources, version }, code, compacted) => {
   const [before, after] = [code.split("\n"), compacted.split("\n")]
   const beginsLine = (segment, at, all) => at === 0 || segment[1] !== all[at - 1][1] || segment[2] !== all[at - 1][2]
   const lines = decode(mappings).map((segments, at) =>
-    after[at] === ""
-      ? []
-      : segments.filter(beginsLine).map((
-        [column, ...origin]
-      ) => [columnIn(after[at], before[at], column), ...origin.slice(0, 3)])
+    segments.filter(beginsLine)
+      .map(([column, ...origin]) => [columnIn(after[at], before[at], column), ...origin.slice(0, 3)])
+      // spaces and closing brackets call nothing
+      .filter(([column], index, all) => /[^)\]};,]/.test(after[at].slice(column, all[index + 1]?.[0])))
   )
   return { version, file, sources, names: [], mappings: encode(lines) }
 }
