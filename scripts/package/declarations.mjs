@@ -8,6 +8,8 @@ import { root } from "./manifest.mjs"
 
 const relativeImports = /(?:\bfrom |\bimport\(|^import |^declare module )"(\.[^"]*)\.js"/gm
 
+const withTabs = (text) => text.replaceAll(/^( {4})+/gm, ({ length }) => "\t".repeat(length / 4))
+
 export const writeDeclarations = async (home, modules, rewrite = (text) => text) => {
   const all = join(home, "build", "declarations")
   rmSync(all, { recursive: true, force: true })
@@ -26,7 +28,7 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
     mkdirSync(dirname(file), { recursive: true })
     // no name of such a module is public, so nobody reads its comments
     const isHidden = /^(durable\/internal|protocols\/durable-actors)\//.test(name) && !text.includes("@since")
-    writeFileSync(file, isHidden ? text.replaceAll(/^ *\/\*\*[^]*?\*\/\n/gm, "") : text)
+    writeFileSync(file, withTabs(isHidden ? text.replaceAll(/^ *\/\*\*[^]*?\*\/\n/gm, "") : text))
   }
   rmSync(all, { recursive: true })
 }
