@@ -7,7 +7,7 @@ import { chmodSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { brotliCompressSync } from "node:zlib"
-import { withInspector } from "./inspector.mjs"
+import { bundleName, isBundle } from "./inspector.mjs"
 import { licences } from "./licences.mjs"
 import { root } from "./manifest.mjs"
 
@@ -39,6 +39,15 @@ const writeSwagger = async (folder) => {
   writeFileSync(join(folder, swagger), `${lines.join("\n")}\n`)
 }
 
+const sharedInspector = {
+  name: "shared inspector",
+  setup: (bundler) =>
+    bundler.onResolve({ filter: /bundle\.js$/ }, ({ path, resolveDir }) => {
+      const isInspector = isBundle(join(resolveDir, path.replace(/js$/, "ts")))
+      return isInspector ? { path: `../modules/${bundleName}.js`, external: true } : undefined
+    })
+}
+
 const common = {
   absWorkingDir: root,
   tsconfig: "config/tsconfig.base.json",
@@ -61,7 +70,7 @@ export const writeCommandLine = async (target) => {
     minifyWhitespace: true,
     minifySyntax: true,
     metafile: true,
-    plugins: [withInspector],
+    plugins: [sharedInspector],
     // two packages load other files from their own folders
     external: ["esbuild", "esbuild-wasm", "lmdb", `./${swagger}`],
     // CommonJS dependencies call `require`. The modules of a bundle share one scope, so this import has a name that

@@ -8,7 +8,7 @@ import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
 import { rollup } from "rollup"
 import { columnIn, compact } from "./compact.mjs"
 import { checkFile, checkOf, withCheck } from "./editionCheck.mjs"
-import { bundleSource, isBundle } from "./inspector.mjs"
+import { bundleName, bundleSource, isBundle } from "./inspector.mjs"
 import { root } from "./manifest.mjs"
 
 // `home` is the folder with src and dist
@@ -96,7 +96,11 @@ const byLines = ({ file, mappings, sources, version }, code, compacted) => {
 /** Returns the imports of other packages. `major` is the version of Effect. */
 export const writeLibrary = async (home, modules, major) => {
   const build = await rollup({
-    input: Object.fromEntries(modules.map((name) => [name, fileOf(home, name)])),
+    input: {
+      ...Object.fromEntries(modules.map((name) => [name, fileOf(home, name)])),
+      // the inspector is only text, so both forms of the library and the command line share one file
+      [`modules/${bundleName}`]: fileOf(home, bundleName)
+    },
     external: (id) => !id.startsWith(".") && !isAbsolute(id),
     treeshake: false,
     preserveEntrySignatures: "strict",
