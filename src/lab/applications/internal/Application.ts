@@ -15,7 +15,7 @@ export interface Claim {
   readonly holds: (view: View) => boolean
 }
 
-const limits = { maxFaults: 1, maxClockJumps: 2, maxReminders: Infinity, maxStates: 2_000_000 }
+const limits = { maxFaults: 1, maxClockJumps: 2, maxReminders: Infinity, maxStates: 5_000_000 }
 
 export interface Application extends Readonly<typeof limits> {
   readonly actors: Options<unknown>["actors"]

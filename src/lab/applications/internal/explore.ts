@@ -1,8 +1,9 @@
 /** Searches an application, first without faults and then with more. So a counterexample has as few as possible. */
 import type * as Context from "effect/Context"
+import { getHeapStatistics } from "node:v8"
 import { type Application, Restart } from "./Application.js"
 import { Judge } from "./search/Judge.js"
-import { type Counterexample, Search } from "./search/Search.js"
+import { type Counterexample, type Limit, Search } from "./search/Search.js"
 import { Symmetry } from "./search/Symmetry.js"
 import { Worlds } from "./search/Worlds.js"
 import { Runner } from "./tasks/Runner.js"
@@ -19,12 +20,12 @@ export interface Exploration {
   readonly notes: ReadonlyArray<string>
 }
 
-const exploreOnce = (runner: Runner, isLate: () => boolean): Omit<Exploration, "notes"> => {
+const exploreOnce = (runner: Runner, reachedLimit: () => Limit | undefined): Omit<Exploration, "notes"> => {
   const worlds = new Worlds(runner)
   const symmetry = new Symmetry(worlds, runner.application.symmetry)
   const judge = new Judge(worlds, symmetry)
   for (let faults = 0;; faults++) {
-    const search = new Search({ worlds, symmetry, judge }, faults, isLate)
+    const search = new Search({ worlds, symmetry, judge }, faults, reachedLimit)
     const counterexample = search.run()
     if (counterexample !== undefined || search.limit !== undefined || faults === runner.application.maxFaults) {
       return { worlds, judge, search, faults, counterexample }
@@ -34,12 +35,17 @@ const exploreOnce = (runner: Runner, isLate: () => boolean): Omit<Exploration, "
 
 export const explore = (given: Application, services: Context.Context<never>): Exploration => {
   const deadline = performance.now() + given.timeout
+  const reachedLimit = (): Limit | undefined => {
+    const heap = getHeapStatistics()
+    if (heap.used_heap_size > 0.7 * heap.heap_size_limit) return "limit of memory"
+    return performance.now() > deadline ? "timeout" : undefined
+  }
   const notes: Array<string> = []
   const giveBack = borrow()
   try {
     for (let application = given;;) {
       try {
-        return { ...exploreOnce(new Runner(application, services), () => performance.now() > deadline), notes }
+        return { ...exploreOnce(new Runner(application, services), reachedLimit), notes }
       } catch (thrown) {
         if (!(thrown instanceof Restart)) throw thrown
         application = { ...application, ...thrown.change }

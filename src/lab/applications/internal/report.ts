@@ -33,7 +33,7 @@ const unexploredOf = (given: Application, { faults, search, worlds }: Exploratio
       "clients, or declare a symmetry. If reminders keep changing a state, set maxReminders",
     isBounded && has("eventually") &&
     "maxReminders cuts some runs short, so their future is unknown. Raise it, or use always instead of eventually",
-    isBounded && has("atEnd") && search.ends.length === 0 &&
+    isBounded && has("atEnd") && !search.hasEnds &&
     "no run ends within maxReminders. Raise it, or use always instead of atEnd",
     worlds.runner.findings.ran.size === 0 && unexplored.size === 0 && "no handler has run. Let a client call an actor"
   ].filter((text) => text !== false)
@@ -146,7 +146,7 @@ export const reportOf = (given: Application, exploration: Exploration, mismatch?
     bounds: boundsOf(given, exploration),
     assumptions: assumptionsOf(given, exploration),
     neverRan: isComplete ? neverRanOf(given, worlds.runner.findings.ran) : [],
-    states: search.table.size
+    states: search.states
   }
   return { ...report, text: textOf(report) }
 }

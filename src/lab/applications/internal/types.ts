@@ -79,7 +79,7 @@ export interface Options<R = never> {
   readonly maxClockJumps?: number | undefined
   /** Maximum number of reminders that change one actor in one run. Defaults to no limit. */
   readonly maxReminders?: number | undefined
-  /** A check that reaches this number of states is `unknown`. Defaults to 2,000,000. */
+  /** A check that reaches this number of states is `unknown`. Defaults to 5,000,000. */
   readonly maxStates?: number | undefined
   /** A check that takes longer is `unknown`. Defaults to 2 minutes. */
   readonly timeout?: Duration.DurationInput | undefined

@@ -1,4 +1,5 @@
 /** Decides the claims in one state. A claim runs once for each combination of the cells that it can see. */
+import { StateTable } from "../../../checker/internal/tables/StateTable.js"
 import type { Claim } from "../Application.js"
 import type { Cells } from "../rules/cells.js"
 import { Move } from "../rules/Move.js"
@@ -6,7 +7,6 @@ import { obstacleOf } from "../rules/rules.js"
 import { isVisible, truthOf, viewOf } from "../view.js"
 import { asymmetry, type Symmetry } from "./Symmetry.js"
 import type { World, Worlds } from "./Worlds.js"
-import { WorldTable } from "./WorldTable.js"
 
 export interface Violation {
   readonly name: string
@@ -16,27 +16,34 @@ export interface Violation {
 export class Judge {
   /** The claims that were true somewhere. */
   readonly witnessed = new Set<Claim>()
-  private readonly views = new WorldTable()
+  private readonly views = new StateTable(true)
+  private last: { readonly world: World; readonly visible: World; readonly view: number } | undefined = undefined
   private readonly truths: ReadonlyMap<Claim, Map<number, boolean | string>>
 
   constructor(private readonly worlds: Worlds, private readonly symmetry: Symmetry) {
     this.truths = new Map(worlds.runner.application.claims.map((claim) => [claim, new Map()]))
   }
 
-  viewNumberOf(world: World): number {
-    return this.views.numberOf(world.filter((cell) => isVisible(this.worlds.cells[cell]!.kind)))
+  private numberOf(visible: World): number {
+    const sums = this.symmetry.sumsOf(visible)
+    this.views.add(sums[0]!, sums[1]!)
+    return this.views.last
   }
 
-  truthOf(claim: Claim, view: number): boolean | string {
-    const { symmetry, views, worlds: { cells, runner } } = this
+  truthOf(claim: Claim, state: World): boolean | string {
+    const { symmetry, worlds: { cells, runner } } = this
+    if (this.last?.world !== state) {
+      const visible = state.filter((cell) => isVisible(cells[cell]!.kind))
+      this.last = { world: state, visible, view: this.numberOf(visible) }
+    }
+    const { view, visible: world } = this.last
     const truths = this.truths.get(claim)!
     const known = truths.get(view)
     if (known !== undefined) return known
-    const world = views.worldOf(view)
     const results = [world, ...symmetry.exchanges.map((exchange) => exchange.world(world))].map((one) => {
       const seen = viewOf(runner.application, one.map((cell) => cells[cell]!))
       const truth = runner.pure(`the claim "${claim.name}"`, () => truthOf(claim, seen))
-      truths.set(views.numberOf(one), truth)
+      truths.set(this.numberOf(one), truth)
       return truth === true
     })
     if (results.includes(true)) this.witnessed.add(claim)
@@ -47,12 +54,11 @@ export class Judge {
   /** `isEnd` says that a run can stay in this state for ever. */
   violationsOf(world: World, isEnd: boolean): ReadonlyArray<Violation> {
     const { cells, runner } = this.worlds
-    const view = this.viewNumberOf(world)
     const found: Array<Violation> = []
     for (const claim of runner.application.claims) {
       const { kind, name } = claim
       if (kind === "sometimes" ? this.witnessed.has(claim) : kind !== "always" && !isEnd) continue
-      const truth = this.truthOf(claim, view)
+      const truth = this.truthOf(claim, world)
       if (typeof truth === "string") found.push({ name, reason: truth })
       else if (!truth && kind !== "sometimes") found.push({ name })
     }

@@ -1,19 +1,15 @@
-/**
- * Gives the states of an application to the `Checker`. The first search decides all claims if each run ends. If the states
- * have a cycle, a second one looks for a fair run in it.
- */
-import * as Checker from "../../../checker/Checker.js"
-import type { ActionModel } from "../../../model/ActionModel.js"
-import * as Fairness from "../../../model/Fairness.js"
-import { Restart } from "../Application.js"
+/** Lets the search of the `Checker` visit the states of an application, and then look for a fair run without an end. */
+import { Runs } from "../../../checker/internal/liveness/liveness.js"
+import { along, pathTo, type Visit } from "../../../checker/internal/search/Replay.js"
+import { Search as StateSearch } from "../../../checker/internal/search/Search.js"
+import { maxParts } from "../../../checker/internal/space/Space.js"
+import { Marks } from "../../../checker/internal/tables/Columns.js"
+import { type Claim, Restart } from "../Application.js"
 import type { Move } from "../rules/Move.js"
+import { ApplicationSpace } from "./ApplicationSpace.js"
 import type { Judge, Violation } from "./Judge.js"
 import type { Symmetry } from "./Symmetry.js"
 import { applied, type Change, isIdle, type World, type Worlds } from "./Worlds.js"
-import { WorldTable } from "./WorldTable.js"
-
-type State = { readonly world: number }
-type Model = Pick<ActionModel<State>, "actions" | "fairness" | "properties">
 
 export interface Counterexample {
   readonly violations: ReadonlyArray<Violation>
@@ -26,173 +22,118 @@ export interface Counterexample {
   readonly isEnd: boolean
 }
 
+export type Limit = "maxStates" | "timeout" | "limit of memory"
+
+/** What each run must reach again and again. Without a claim, that is its end. */
+interface Goal {
+  readonly claim: Claim | undefined
+  readonly reached: Marks
+}
+
 export const eachRunEnds = "each run ends"
 
-/** `open`: the run must go on. `cut`: it must go on in a way that the check does not follow. */
-type Status = "open" | "end" | "cut"
-
 export class Search {
-  readonly table = new WorldTable()
   /** The limit that has ended the search. */
-  limit: "maxStates" | "timeout" | undefined = undefined
+  limit: Limit | undefined = undefined
   hasCuts = false
-  readonly ends: Array<number> = []
-  private readonly statuses: Array<Status | undefined> = []
-  private readonly labels = new Set<Change>()
-  private hasCycle = false
+  hasEnds = false
   private violating: number | undefined = undefined
-  /** The `Checker` would take it for a failure of the model. */
-  private thrown: { readonly error: unknown } | undefined = undefined
-  private last: { number: number; world: World; changes: ReadonlyArray<Change> } | undefined = undefined
+  private readonly judge = { isDecided: false, state: this.visit.bind(this), step: undefined, ended: undefined }
+  private readonly first: ReturnType<Worlds["begin"]>
+  private readonly goals: ReadonlyArray<Goal>
+  private readonly space: ApplicationSpace
+  private readonly search: StateSearch
 
   constructor(
     private readonly parts: { readonly worlds: Worlds; readonly symmetry: Symmetry; readonly judge: Judge },
-    private readonly faults: number,
-    private readonly isLate: () => boolean
-  ) {}
-
-  private get isOver(): boolean {
-    return this.violating !== undefined || this.limit !== undefined || this.thrown !== undefined
+    faults: number,
+    private readonly reachedLimit: () => Limit | undefined
+  ) {
+    const { symmetry, worlds, worlds: { runner: { application: { claims } } } } = parts
+    const ending = claims.some(({ kind }) => kind === "atEnd") ? [undefined] : []
+    this.goals = [...claims.filter(({ kind }) => kind === "eventually"), ...ending]
+      .map((claim) => ({ claim, reached: new Marks() }))
+    this.first = worlds.begin(faults)
+    this.space = new ApplicationSpace(worlds, symmetry, this.first.changes)
+    const hasGraph = this.goals.length > 0
+    this.search = new StateSearch(this.space, this.judge, { order: "breadth", isExact: false, hasGraph })
   }
 
-  private numberOf(world: World): number {
-    return this.table.numberOf(this.parts.symmetry.representative(world))
+  get states(): number {
+    return this.search.distinct
   }
 
-  private expanded(number: number) {
-    if (this.last?.number === number) return this.last
-    const world = this.table.worldOf(number)
-    return this.last = { number, world, changes: this.parts.worlds.changesOf(world) }
-  }
-
-  /** Judges a state at its first visit. */
-  private statusOf(number: number): Status {
-    const { parts: { judge, worlds }, statuses } = this
-    while (statuses.length <= number) statuses.push(undefined)
-    if (statuses[number] !== undefined || this.isOver) return statuses[number] ?? "cut"
-    try {
-      const { changes, world } = this.expanded(number)
-      let status: Status = "end"
-      for (const change of changes) {
-        this.hasCuts ||= change.isCut
-        if (!change.isOptional && !isIdle(change) && status !== "cut") status = change.isCut ? "cut" : "open"
-      }
-      if (status === "end") this.ends.push(number)
-      if (judge.violationsOf(world, status === "end").length > 0) this.violating = number
-      if (this.table.size > worlds.runner.application.maxStates) this.limit = "maxStates"
-      if (number % 16 === 0 && this.isLate()) this.limit = "timeout"
-      return statuses[number] = status
-    } catch (error) {
-      this.thrown = { error }
-      return "cut"
-    }
-  }
-
-  private successors(number: number, isTaken: (change: Change) => boolean): ReadonlyArray<State> {
-    this.statusOf(number)
-    if (this.isOver) return []
-    const { changes, world } = this.expanded(number)
-    const all: Array<State> = []
+  private visit(vector: Int32Array, length: number, number: number): void {
+    const { judge } = this.parts
+    const { changes, world } = this.space.stateOf(vector, length)
+    // `cut`: the run must go on in a way that the check does not follow
+    let status: "open" | "end" | "cut" = "end"
     for (const change of changes) {
-      if (change.isCut || isIdle(change) || !isTaken(change)) continue
-      const next = this.numberOf(applied(world, change))
-      this.hasCycle ||= next === number // the move has only exchanged names
-      if (!all.some((known) => known.world === next)) all.push({ world: next })
+      this.hasCuts ||= change.isCut
+      if (!change.isOptional && !isIdle(change) && status !== "cut") status = change.isCut ? "cut" : "open"
+      if (length + change.added.length > maxParts) this.limit = "limit of memory"
     }
-    return all
+    this.hasEnds ||= status === "end"
+    if (judge.violationsOf(world, status === "end").length > 0) this.violating = number
+    for (const { claim, reached } of this.goals) {
+      reached.set(number, status !== "open" || (claim !== undefined && judge.truthOf(claim, world) === true))
+    }
+    if (number % 32 === 0) this.limit ??= this.reachedLimit()
+    this.judge.isDecided = this.violating !== undefined || this.limit !== undefined
   }
 
-  private check(first: ReadonlyArray<World>, model: Model): ReadonlyArray<Checker.Verdict<State>> {
-    const initial = [...new Set(first.map((world) => this.numberOf(world)))].map((world) => ({ world }))
-    const { failure, properties } = Checker.check({ name: "application", initial, ...model }, { exact: true })
-    if (this.thrown !== undefined || failure !== undefined) throw this.thrown?.error ?? failure?.cause
-    return properties
+  private moveOf(world: World, { cell, index }: Change): Move {
+    return (cell < 0 ? this.first : this.parts.worlds.compute(world, cell)).moves[index]!
   }
 
-  /** Returns the moves that lead through these states, or through states for which they stand. */
-  private counterexampleOf({ loop, trace }: Checker.Verdict<State>, violation?: Violation): Counterexample {
-    const { judge, worlds } = this.parts
-    const moves: Array<Move> = []
+  private runOf(visits: ReadonlyArray<Visit>): Pick<Counterexample, "moves" | "world"> {
     let world: World = []
-    const moveOf = ({ cell, index }: Change) =>
-      (cell < 0 ? worlds.begin(this.faults) : worlds.compute(world, cell)).moves[index]!
-    for (const { state } of trace!) {
-      const changes = moves.length === 0 ? worlds.begin(this.faults).changes : worlds.changesOf(world)
-      const change = changes.find((one) => !one.isCut && this.numberOf(applied(world, one)) === state.world)!
-      moves.push(moveOf(change))
-      world = applied(world, change)
-    }
-    if (violation !== undefined) return { violations: [violation], moves, loop: loop! + 1, world, isEnd: false }
+    const moves = visits.map(({ event, state }) => {
+      const before = world
+      world = this.space.decode(state.vector, state.length)
+      const change = event === undefined
+        ? this.first.changes.find((one) => !one.isCut && String(applied([], one)) === String(world))
+        : this.parts.worlds.changesOf(before)[Number(event)]
+      return this.moveOf(before, change!)
+    })
+    return { moves, world }
+  }
+
+  private pathTo(number: number): Counterexample {
+    const { judge, worlds } = this.parts
+    const { moves, world } = this.runOf(pathTo(this.space, this.search, false, number))
     const isEnd = judge.violationsOf(world, false).length === 0
     const idle = isEnd ? worlds.changesOf(world).filter((change) => !change.isOptional) : []
-    const repeated = [...new Map(idle.map((change) => [change.cell, change])).values()].map(moveOf)
-    const violations = judge.violationsOf(world, isEnd)
-    return {
-      violations,
-      moves: [...moves, ...repeated],
-      loop: idle.length > 0 ? moves.length : undefined,
-      world,
-      isEnd
-    }
+    const repeated = [...new Map(idle.map((one) => [one.cell, one])).values()].map((one) => this.moveOf(world, one))
+    const loop = repeated.length > 0 ? moves.length : undefined
+    return { violations: judge.violationsOf(world, isEnd), moves: [...moves, ...repeated], loop, world, isEnd }
   }
 
-  private fairRun(first: ReadonlyArray<World>): Counterexample | undefined {
-    const { judge, symmetry, worlds } = this.parts
-    const { claims } = worlds.runner.application
-    if (symmetry.exchanges.length > 0) {
-      throw new Restart({ symmetry: [] }, "symmetry was not used, because some runs have no end")
+  private endlessRun(): Counterexample | undefined {
+    const { parts: { symmetry }, search, space } = this
+    for (const { claim, reached } of this.goals) {
+      const property = { name: claim?.name ?? eachRunEnds, kind: "infinitelyOften", holds: () => true } as const
+      const run = new Runs(search, space).against(property, { isStep: [false], marks: [reached] })
+      if (symmetry.exchanges.length > 0 && (run !== undefined || space.hasTwins)) {
+        throw new Restart({ symmetry: [] }, "symmetry was not used, because some runs have no end")
+      }
+      if (run === undefined) continue
+      const reason = claim === undefined ? "atEnd needs that. For work without an end, use eventually" : undefined
+      const visits = along(space, search, false, run.start, run.edges)
+      return { ...this.runOf(visits), violations: [{ name: property.name, reason }], loop: run.loop + 1, isEnd: false }
     }
-    const labels = new Map(
-      [...this.labels].map((one) => [one, one.isOptional ? "fault" : `${worlds.cells[one.cell]!.slot} ${one.label}`])
-    )
-    const names = [...new Set(labels.values())]
-    const goals = claims.filter(({ kind }) => kind === "eventually").map((claim) => ({
-      name: claim.name,
-      holds: (number: number) => judge.truthOf(claim, judge.viewNumberOf(this.table.worldOf(number))) === true
-    }))
-    if (claims.some(({ kind }) => kind === "atEnd")) goals.push({ name: eachRunEnds, holds: () => false })
-    const verdicts = this.check(first, {
-      actions: names.map((name) => ({
-        name,
-        reads: ["world"],
-        step: ({ world }) => this.successors(world, (change) => labels.get(change) === name)
-      })),
-      fairness: Fairness.each("strong", names.filter((name) => name !== "fault")),
-      properties: goals.map(({ holds }, index) => ({
-        name: String(index),
-        kind: "infinitelyOften",
-        holds: ({ world }) => this.statusOf(world) !== "open" || holds(world)
-      }))
-    })
-    const index = verdicts.findIndex(({ verdict }) => verdict !== "holds")
-    if (index < 0) return undefined
-    const { name } = goals[index]!
-    const reason = name === eachRunEnds
-      ? "atEnd needs that. For work without an end, use eventually"
-      : verdicts[index]!.reason
-    return this.counterexampleOf(verdicts[index]!, { name, reason })
+    return undefined
   }
 
   run(): Counterexample | undefined {
-    const { symmetry, worlds } = this.parts
-    const { changes } = worlds.begin(this.faults)
-    const first = changes.filter(({ isCut }) => !isCut).map((change) => applied([], change))
-    this.hasCuts = first.length < changes.length
-    if (first.length === 0) return undefined
-    symmetry.verify(first)
-    const needsEnds = worlds.runner.application.claims.some(({ kind }) => kind === "atEnd" || kind === "eventually")
-    const isTaken = (change: Change): boolean => this.labels.add(change).size > 0
-    const isSound = ({ world }: State): boolean => this.statusOf(world) !== undefined && world !== this.violating
-    const isClosed = ({ world }: State): boolean => this.statusOf(world) !== "open"
-    const [safety, ending] = this.check(first, {
-      actions: [{ name: "move", reads: ["world"], step: ({ world }) => this.successors(world, isTaken) }],
-      properties: [
-        { name: "no violation", kind: "always", holds: isSound },
-        ...needsEnds ? [{ name: eachRunEnds, kind: "eventuallyAlways", holds: isClosed } as const] : []
-      ]
-    })
-    if (this.violating !== undefined) return this.counterexampleOf(safety!)
-    const isAcyclic = ending === undefined || (ending.verdict === "holds" && !this.hasCycle)
-    return isAcyclic || this.isOver ? undefined : this.fairRun(first)
+    const { first: { changes }, parts: { symmetry, worlds }, search } = this
+    const { maxStates } = worlds.runner.application
+    this.hasCuts = changes.some(({ isCut }) => isCut)
+    symmetry.verify(changes.filter(({ isCut }) => !isCut).map((change) => applied([], change)))
+    const end = search.run({ maxStates, maxDepth: Infinity, maxBytes: Infinity, isInterrupted: () => false })
+    if (search.failure !== undefined) throw search.failure.error
+    if (this.violating !== undefined) return this.pathTo(this.violating)
+    if (end === "states") this.limit = "maxStates"
+    return this.limit === undefined ? this.endlessRun() : undefined
   }
 }

@@ -2,6 +2,7 @@
  * Lets one state stand for all that differ from it only by an exchange of names. That is sound if the rules treat the names
  * alike, so each result of a rule is compared with those for the exchanged states. A difference ends the use of symmetry.
  */
+import { createHash } from "node:crypto"
 import { Restart } from "../Application.js"
 import type { Slot } from "../rules/cells.js"
 import { ascending, type Change, type World, type Worlds } from "./Worlds.js"
@@ -19,11 +20,10 @@ const renamed = (value: unknown, rename: (text: string) => string): unknown => {
     : Object.fromEntries(Object.entries(value).map(([key, part]) => [rename(key), renamed(part, rename)]))
 }
 
-/** Spreads the bits of a number. */
-export const mixed = (number: number): number => {
-  const bits = Math.imul(number + 1, 0x9e3779b1)
-  const more = Math.imul(bits ^ (bits >>> 15), 0x85ebca6b)
-  return more ^ (more >>> 13)
+/** Returns the two words of the fingerprint of a cell. */
+const wordsOf = (cell: number): ReadonlyArray<number> => {
+  const digest = createHash("sha256").update(String(cell)).digest()
+  return [digest.readInt32LE(0), digest.readInt32LE(4)]
 }
 
 export const asymmetry = (what: string): Restart =>
@@ -71,9 +71,12 @@ const textOf = (changes: ReadonlyArray<Change>, image: (cells: World) => World):
 export class Symmetry {
   /** All but the identity. */
   readonly exchanges: ReadonlyArray<Exchange>
+  private readonly words: Array<Int32Array | undefined> = []
+  private readonly sums: Int32Array
 
   constructor(worlds: Worlds, names: ReadonlyArray<string>) {
     this.exchanges = ordersOf(names).slice(1).map((order) => new Exchange(worlds, names, order))
+    this.sums = new Int32Array(2 + 2 * this.exchanges.length)
     worlds.onComputed = (world, cell, { changes, read }) => {
       const isAlike = (exchange: Exchange): boolean => {
         try {
@@ -98,16 +101,15 @@ export class Symmetry {
     }
   }
 
-  /** Returns the state that stands for this one. */
-  representative(world: World): World {
-    if (this.exchanges.length === 0) return world
-    let [least, best]: [number, Exchange | undefined] = [0, undefined]
-    for (const cell of world) least += mixed(cell)
-    for (const exchange of this.exchanges) {
-      let hash = 0
-      for (const cell of world) hash += mixed(exchange.cell(cell))
-      if (hash < least) [least, best] = [hash, exchange]
+  /** Returns the two words of the fingerprint of some cells, and then those of each exchange. The next call overwrites them. */
+  sumsOf(cells: World): Int32Array {
+    const { exchanges, sums, words } = this
+    sums.fill(0)
+    for (const cell of cells) {
+      while (words.length <= cell) words.push(undefined)
+      const own = words[cell] ??= Int32Array.from([cell, ...exchanges.map((one) => one.cell(cell))].flatMap(wordsOf))
+      for (let at = 0; at < own.length; at++) sums[at]! += own[at]!
     }
-    return best?.world(world) ?? world
+    return sums
   }
 }

@@ -20,6 +20,7 @@ export interface Cell {
 
 /** A move, as the search needs it. */
 export interface Change {
+  readonly number: number
   /** The cell whose rule makes it, and its place among the moves of that rule. */
   readonly cell: number
   readonly index: number
@@ -57,6 +58,7 @@ export class Worlds {
   readonly cells: Array<Cell> = []
   /** Called after the rules of a cell have run. `read` has the cells that they have found, and the empty slots. */
   onComputed: (world: World, cell: number, result: ReturnType<Worlds["compute"]>) => void = () => {}
+  private changes = 0
   private readonly numbers = new Map<string, number>()
   private readonly slots = new Map<Slot, number>()
   private readonly memos: Array<Memo> = []
@@ -96,7 +98,16 @@ export class Worlds {
         .map(([slot, value]) => [all.get(slot), value === undefined ? undefined : this.intern(slot, value)])
         .filter(([before, after]) => before !== after)
       const side = (i: number) => pairs.flatMap((pair) => pair[i] ?? []).sort(ascending)
-      return { cell, index, label, isOptional, isCut: status === "cut", removed: side(0), added: side(1) }
+      return {
+        number: this.changes++,
+        cell,
+        index,
+        label,
+        isOptional,
+        isCut: status === "cut",
+        removed: side(0),
+        added: side(1)
+      }
     })
     return { read, moves, changes }
   }

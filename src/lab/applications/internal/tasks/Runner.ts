@@ -22,7 +22,7 @@ const effectsOf = ({ end, outputs, question, waits }: Run): string => JSON.strin
 /** Returns what a run does, without the values that look like times. */
 const shapeOf = ({ end, question, records, waits }: Run): string => {
   const calls = waits.map(([, wait]) => wait._tag === "Call" ? wait.call.message[0] : wait._tag)
-  const steps = records.map((record) => ({ ...record, cause: undefined }))
+  const steps = records.map((record) => ({ ...record, cause: undefined, bytes: undefined, isStateChanged: undefined }))
   const all = [end?._tag, end?._tag === "Succeeded" && end.result?.[0], question, calls, steps]
   return inspect(all, { depth: 12, maxArrayLength: null, breakLength: Infinity, compact: true })
     .replaceAll(/\d{10,}(\.\d+)?|\d{4}-\d\d-\d\d(T[\d:.]+)?/g, "")
