@@ -55,6 +55,10 @@ export interface Node {
   /** @internal */
   readonly caller: Caller
   /** @internal */
+  readonly hosting: Hosting
+  /** @internal */
+  readonly end: (detail: string) => Effect.Effect<void>
+  /** @internal */
   readonly figures: () => Figures
   /** @internal */
   readonly report: () => HostReport
@@ -72,6 +76,8 @@ const ticksPerBeat = 5
 
 /** The time that a stop gets for its commits and calls, after the handlers have ended. */
 const stopMillis = 3_000
+/** The real time that a stop gets while a TestClock stands still. */
+const standstillMillis = 1_000
 
 /** A node that rests still looks at the clock of its machine this often. */
 const maxRestMillis = 60_000
@@ -256,8 +262,9 @@ class Parts implements Node, Listener {
       if (this.isStarted && !tasks.isStopped) {
         driver.leave()
         const orderly = Effect.zipRight(isHost ? this.left.await : Effect.void, caller.idle)
+        const deadline = Durations.sleep(settings.handoverTimeout + stopMillis)
         // this fiber may have been interrupted, so the race needs one of its own
-        const race = tasks.run(Effect.race(orderly, Durations.sleep(settings.handoverTimeout + stopMillis)))
+        const race = tasks.run(Effect.race(orderly, tasks.unlessStill(deadline, standstillMillis, undefined)))
         yield* Fibers.exitOf(race!)
       }
       yield* this.end("the node has stopped")
@@ -271,7 +278,8 @@ class Parts implements Node, Listener {
     if (ending !== undefined) tasks.abandon(ending)
   }
 
-  private end(detail: string): Effect.Effect<void> {
+  /** Stops at once, without a handover. */
+  end(detail: string): Effect.Effect<void> {
     return Effect.gen(this, function*() {
       const { caller, hosting, env: { settings, tasks, waits } } = this
       caller.problem = new Refused({ reason: "Unreachable", detail })
@@ -289,6 +297,22 @@ class Parts implements Node, Listener {
   }
 }
 
+const nodeOf = (parts: () => Parts): Node => ({
+  get env() {
+    return parts().env
+  },
+  get caller() {
+    return parts().caller
+  },
+  get hosting() {
+    return parts().hosting
+  },
+  end: (detail) => parts().end(detail),
+  figures: () => parts().figures(),
+  report: () => parts().report(),
+  ready: Effect.suspend(() => parts().ready)
+})
+
 export const make = (
   types: Environment["types"],
   options: Settings,
@@ -298,17 +322,7 @@ export const make = (
     const store = yield* ActorStore
     const clock = yield* Effect.clock
     // handlers get the node as a service, and it needs their context first
-    const node: Node = {
-      get env() {
-        return parts.env
-      },
-      get caller() {
-        return parts.caller
-      },
-      figures: () => parts.figures(),
-      report: () => parts.report(),
-      ready: Effect.suspend(() => parts.ready)
-    }
+    const node: Node = nodeOf(() => parts)
     let journal: Environment["journal"]
     const references = yield* Effect.mapInputContext(
       Effect.getFiberRefs,

@@ -92,6 +92,23 @@ const hasMoved = () => new Refused({ reason: "Unreachable", detail: "the calling
 
 const confirmedAt = new WeakMap<Epoch, number>()
 
+/** On a TestClock, a call behind a send must not need time to pass. Its latch opens at the next delivery. */
+const deliveries = new WeakMap<Epoch, Effect.Latch>()
+
+/** Call it when a send of this epoch has been handled. */
+export const noteDelivery = (epoch: Epoch): void => {
+  const latch = deliveries.get(epoch)
+  deliveries.delete(epoch)
+  latch?.unsafeOpen()
+}
+
+const pause = (epoch: Epoch, millis: number): Effect.Effect<void> => {
+  if (!epoch.env.tasks.isOnTestClock) return Durations.sleep(millis)
+  if (!deliveries.has(epoch)) deliveries.set(epoch, Effect.unsafeMakeLatch())
+  const delivery = deliveries.get(epoch)!.await
+  return Effect.raceFirst(Effect.interruptible(Durations.sleep(millis)), Effect.interruptible(delivery))
+}
+
 export class Origin {
   isEnded = false
   /** Whether its attempt was given up while its handler ran. The next attempt makes its calls, so it must make no more. */
@@ -231,7 +248,7 @@ export class Origin {
     }
     if (tasks.now() < deadline) {
       const next = Math.min(2 * millis, Math.max(50, ticker.interval / 2))
-      return Effect.flatMap(Durations.sleep(millis), () => this.delivery(behind, next))
+      return Effect.flatMap(pause(epoch, millis), () => this.delivery(behind, next))
     }
     const detail = "an earlier send of the calling actor to this one has not been handled before the deadline"
     return Effect.fail(new Refused({ reason: "Unreachable", detail }))

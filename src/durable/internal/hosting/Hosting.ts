@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import { isDurable, type Pending } from "../../../protocols/durable-actors/Types.js"
 import type { Caller } from "../calls/Caller.js"
+import { noteDelivery } from "../calls/Origin.js"
 import { Collector } from "../collections/Collector.js"
 import { RowCache } from "../collections/RowCache.js"
 import { Conversions } from "../deploys/Conversions.js"
@@ -69,7 +70,7 @@ export class Hosting implements ActorServices, Observer {
   readonly subscribers = new Map<string, Subscribers>()
   readonly stops: Stops
   private readonly conversions: Conversions
-  private readonly reminders: DueRows
+  readonly reminders: DueRows
   private readonly expiry: DueRows
   private readonly collectorTurns = Effect.unsafeMakeSemaphore(2)
   private readonly buildTurns = new Map<string, Effect.Semaphore>()
@@ -107,7 +108,9 @@ export class Hosting implements ActorServices, Observer {
 
   onDelivered(number: number, call: Pending<Uint8Array>): void {
     const epoch = this.partitions.get(number)?.epoch
-    if (epoch !== undefined) this.outbox.count(epoch, chargeOfSend(call), -1)
+    if (epoch === undefined) return
+    this.outbox.count(epoch, chargeOfSend(call), -1)
+    noteDelivery(epoch)
   }
 
   onDueRow({ partition }: Epoch, { key, table }: Row): void {

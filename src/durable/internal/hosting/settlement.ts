@@ -15,6 +15,7 @@ import { quarantined } from "./Quarantine.js"
 interface Receiver extends Subject {
   readonly name: string
   readonly steps: Steps
+  readonly mailbox: { readonly calls: number }
   finish(item: MailboxItem): void
   decline(item: MailboxItem, reason: Refusal, detail: string): void
   retryWake(item: MailboxItem): void
@@ -25,6 +26,8 @@ interface Receiver extends Subject {
 const outboxPatienceMillis = 60_000
 /** A repeated reminder that was quarantined leaves out its times for this long. */
 const quarantineMillis = 86_400_000
+/** While a call waits and a TestClock stands still, a backoff ends after this real time, and the attempts at this number. */
+const standstill = { millis: 100, attempts: 10 }
 
 export const settle = (actor: Receiver, item: MailboxItem, result: Result): void => {
   switch (result._tag) {
@@ -74,6 +77,7 @@ const crash = (actor: Receiver, item: MailboxItem, cause: Cause.Cause<unknown>):
   const { epoch, type: { supervision } } = actor
   const { counters, tasks } = epoch.env
   const tag = item.message?.tag ?? "a task"
+  const isAwaited = () => item._tag === "Call" || actor.mailbox.calls > 0
   counters.crashes++
   if (item.isInterrupted !== true) tasks.crashed(actor.key, `${tag} has crashed`, cause)
   if (isAsk(item)) {
@@ -92,7 +96,8 @@ const crash = (actor: Receiver, item: MailboxItem, cause: Cause.Cause<unknown>):
       ? Effect.zipLeft((item.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
       : Effect.succeed(false)
   )
-  actor.retryAfter(item, delay, () => giveUp(actor, item, textOf(cause)))
+  const bounded = tasks.unlessStill(delay, standstill.millis, crashes < standstill.attempts, isAwaited)
+  actor.retryAfter(item, bounded, () => giveUp(actor, item, textOf(cause)))
 }
 
 /** Lets the mailbox continue. The message becomes a dead letter, except that of `onWake`, which returns later. */

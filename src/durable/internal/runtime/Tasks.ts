@@ -7,12 +7,17 @@ import { type AnyFiber, fork, interruptAll, type References } from "../../../act
 import * as Clocks from "../../../edition/Clocks.js"
 import * as Durations from "../../../time/Durations.js"
 import { textOf } from "../errors.js"
+import { unescaped } from "../rows/rowKeys.js"
 
 /** A warning is repeated after this time at the earliest. */
 const quietMillis = 10_000
 
 export class Tasks {
   isStopped = false
+  /** Counts the requests for a later turn of the event loop. A test sees from it whether the node works. */
+  turns = 0
+  /** Tells a test of each crash and defect, also of those that are not logged. */
+  onCrash: ((text: string, cause: Cause.Cause<unknown>) => void) | undefined = undefined
   /** Milliseconds on the monotonic clock. */
   readonly now: () => number
   private readonly fibers = new Set<AnyFiber>()
@@ -28,8 +33,27 @@ export class Tasks {
     return Clocks.timeOfDay(this.clock)
   }
 
+  /** Whether only a test moves the time. */
   get isOnTestClock(): boolean {
-    return Clocks.asTestClock(this.clock) !== undefined
+    return Clocks.asTestClock(this.clock) !== undefined || "isManual" in this.clock
+  }
+
+  /**
+   * A test that waits for the node cannot move its clock. So on a TestClock, `wait` ends with `otherwise` if the time has
+   * stood still for `realMillis`, and it `isAwaited`.
+   */
+  unlessStill<A>(wait: Effect.Effect<A>, realMillis: number, otherwise: A, isAwaited = () => true): Effect.Effect<A> {
+    if (!this.isOnTestClock) return wait
+    const standstill = Effect.async<A>((resume) => {
+      let before = this.now()
+      const timer = setInterval(() => {
+        if (this.now() !== before || !isAwaited()) return void (before = this.now())
+        clearInterval(timer)
+        resume(Effect.succeed(otherwise))
+      }, realMillis)
+      return Effect.sync(() => clearInterval(timer))
+    })
+    return Effect.raceFirst(wait, standstill)
   }
 
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
@@ -51,6 +75,7 @@ export class Tasks {
 
   /** Calls a function in a later turn of the event loop. */
   soon(f: () => void): void {
+    this.turns++
     setImmediate(() => {
       if (!this.isStopped) this.guard(f)
     })
@@ -64,6 +89,7 @@ export class Tasks {
     try {
       f()
     } catch (error) {
+      this.onCrash?.("a defect of Synod has occurred", Cause.die(error))
       const consequence = owner?.abort === undefined ? "" : ". The partition starts again from the store"
       if (this.isNews("defect")) {
         this.run(Effect.logError(`durable actors: a defect of Synod has occurred${consequence}`, Cause.die(error)))
@@ -86,11 +112,13 @@ export class Tasks {
   }
 
   log(text: string, cause: Cause.Cause<unknown> = Cause.empty): void {
+    if (Cause.isDie(cause)) this.onCrash?.(text, cause)
     this.run(Effect.logWarning(`durable actors: ${text}`, cause))
   }
 
   /** Logs a failure of the user's code. A simulation learns of defects in this way, so only repetitions are left out. */
   crashed(actor: string, text: string, cause: Cause.Cause<unknown>): void {
+    this.onCrash?.(`${text} at ${unescaped(actor)}`, cause)
     if (!this.isNews(`${actor} ${text} ${textOf(cause)}`)) return
     this.run(Effect.annotateLogs(Effect.logWarning(`durable actors: ${text}`, cause), { actor }))
   }

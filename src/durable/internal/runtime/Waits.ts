@@ -55,6 +55,10 @@ export class Waits {
     return first?.describe()
   }
 
+  subjects(kind: Kind): ReadonlyArray<string> {
+    return Array.from(this.all[kind], (wait) => wait.describe())
+  }
+
   get nextReport(): number {
     let next = Infinity
     for (const waits of Object.values(this.all)) for (const { reportAt } of waits) next = Math.min(next, reportAt)
