@@ -7,6 +7,8 @@
 
 /** @since 0.1.0 */
 export * as Deterministic from "./lab/testing/Deterministic.js"
+/** @since 0.4.0 */
+export * as DurableActorTest from "./lab/testing/DurableActorTest.js"
 /** @since 0.3.0 */
 export * as Nodes from "./lab/testing/Nodes.js"
 /** @since 0.1.0 */

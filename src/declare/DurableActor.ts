@@ -75,7 +75,12 @@ export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tag
   readonly on: <const H extends Handlers<S, All>, const J extends JobHandlers<Job, All>>(
     handlers: H | ((self: SelfWith<All, Event, Job, C>) => H),
     ...jobs: [Job] extends [never] ? [] : [jobs: J]
-  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>, Indexes, C>
+  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>, Indexes, C, {
+    readonly message: All
+    readonly job: Job
+    readonly handlerNeeds: Exclude<Needs<H>, Scope.Scope | DurableActors>
+    readonly jobNeeds: { readonly [Tag in keyof J]: Exclude<Needs<Pick<J, Tag>>, Scope.Scope | DurableActors> }
+  }>
 }
 
 /**

@@ -123,7 +123,15 @@ const Show = DurableActor.make("Show", {
 test("a type with collections and indexes can be written with public names", () => {
   type Collections = { seats: DurableActor.CollectionSchema<number, typeof Seat.Type> }
   expect(Show).type.toBe<
-    DurableActor.Behavior<Hold, typeof Info.Type, never, never, { readonly city: string }, Collections>
+    DurableActor.Behavior<
+      Hold,
+      typeof Info.Type,
+      never,
+      never,
+      { readonly city: string },
+      Collections,
+      NonNullable<typeof Show._Parts>
+    >
   >()
   expect(Show).type.toBeAssignableTo<DurableActor.Behavior<Hold, typeof Info.Type>>()
 })

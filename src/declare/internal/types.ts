@@ -51,13 +51,16 @@ export interface Behavior<
   out Event = unknown,
   out R = never,
   out Indexes = unknown,
-  out C = unknown
+  out C = unknown,
+  out Parts = unknown
 > extends Type<M, S, Event, Indexes> {
   /** @internal */
   readonly code: Code
   readonly hasHandlers: true
   readonly _R?: R
   readonly _Collections?: C
+  /** For tests: all messages, the jobs, and the services that the handlers and each job need. */
+  readonly _Parts?: Parts
 }
 
 /**

@@ -1,0 +1,56 @@
+/**
+ * Knows which fibers of a node wait for a promise, a real timer or a request to the system. Such a wait ends by itself,
+ * unlike one for the clock or for a Deferred of the test. A fiber waits for the last resource that it has created.
+ */
+import * as Context from "effect/Context"
+import * as Option from "effect/Option"
+import { createHook } from "node:async_hooks"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import { CurrentOrigin } from "../../../../durable/internal/calls/Origin.js"
+import { Journal, type JournalService } from "../../../../durable/internal/journal/Journal.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+
+/** The types of resources that call back once. */
+const once = /^(PROMISE|Timeout|Immediate)$|REQ/
+
+const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Tag<I, S>): S | undefined =>
+  Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), tag))
+
+/** A fiber that outlives its step may run for ever. */
+const counts = (fiber: AnyFiber): boolean =>
+  Fibers.poll(fiber) === null && serviceOf(fiber, CurrentOrigin)?.isEnded !== true
+
+export class RealWork {
+  /** The number of resources so far. */
+  count = 0
+  private readonly last = new WeakMap<AnyFiber, number>()
+  private readonly waiting = new Map<number, AnyFiber>()
+
+  /** The fibers of the node are those that have this journal. */
+  constructor(private readonly journal: JournalService) {}
+
+  readonly hook = createHook({
+    init: (id, type, _trigger, resource) => {
+      const fiber = Fibers.current()
+      if (fiber === undefined || serviceOf(fiber, Journal) !== this.journal || !counts(fiber)) return
+      // `Effect.never` has an interval
+      if (!once.test(type) || ("_repeat" in resource && resource._repeat !== null)) return
+      this.count++
+      this.forget(fiber)
+      this.last.set(fiber, id)
+      this.waiting.set(id, fiber)
+    },
+    before: (id) => void this.waiting.delete(id),
+    promiseResolve: (id) => void this.waiting.delete(id)
+  })
+
+  /** Call it when a fiber waits for something else. */
+  forget(fiber = Fibers.current()): void {
+    if (fiber !== undefined) this.waiting.delete(this.last.get(fiber) ?? -1)
+  }
+
+  get isPending(): boolean {
+    for (const [id, fiber] of this.waiting) if (!counts(fiber)) this.waiting.delete(id)
+    return this.waiting.size > 0
+  }
+}

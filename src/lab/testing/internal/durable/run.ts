@@ -1,0 +1,107 @@
+/** `DurableActorTest.run` without its types. */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import { reply, type Tagged } from "../../../../actor/Actor.js"
+import { layerMemoryWith } from "../../../../durable/ActorStore.js"
+import { call, type CallOptions, type Mode, targetOf } from "../../../../durable/internal/calls/calls.js"
+import type { StepRecord } from "../../../../durable/internal/journal/Journal.js"
+import { DurableActors, make } from "../../../../durable/internal/node.js"
+import { nameOf } from "../../../../durable/internal/runtime/Waits.js"
+import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
+import { type Options as NodeOptions, type Settings, settingsOf } from "../../../../durable/internal/settings.js"
+import { assertKnown } from "../../../../durable/internal/stores/options.js"
+import type { Behavior, Code, Type } from "../../../../durable/internal/types.js"
+import { tagOf } from "../../../../edition/Schemas.js"
+import { Bench } from "./Bench.js"
+import { type Contents, remindersOf, rowsOf, stateOf, write } from "./contents.js"
+
+interface Options extends Contents, NodeOptions {
+  readonly jobs?: Code["jobs"]
+  readonly others?: ReadonlyArray<Type<never> | Behavior<never>>
+  readonly patience?: Duration.DurationInput
+}
+
+export const run = <A, E>(
+  behavior: Behavior<never>,
+  id: string,
+  { collections, jobs = {}, others = [], patience = 3_000, state, ...options }: Options,
+  test: (actor: object) => Effect.Effect<A, E>
+) =>
+  Effect.gen(function*() {
+    const { code, declared, name } = behavior
+    if (code === undefined) throw new RangeError(`${name} has no handlers; call .on first`)
+    assertKnown(`the jobs of ${name}`, jobs, (declared.jobs ?? []).map((Class) => String(tagOf(Class))))
+    assertKnown(`the collections of ${name}`, collections ?? {}, Object.keys(declared.collections ?? {}))
+    const settings = settingsOf(options)
+    const types = new Map([[name, { type: typeOf(declared), code: { ...code, jobs: { ...code.jobs, ...jobs } } }]])
+    for (const other of others) {
+      if (types.has(other.name)) throw new RangeError(`the test has ${other.name} twice; remove it from \`others\``)
+      types.set(other.name, "code" in other ? { type: typeOf(other.declared), code: other.code } : stubOf(other))
+    }
+    if (state !== undefined || collections !== undefined) yield* store(behavior, id, { collections, state }, settings)
+    const stubs = new Set(others.flatMap((other) => "code" in other ? [] : [other.name]))
+    const bench = new Bench(yield* Effect.clock, Duration.toMillis(patience), stubs)
+    yield* bench.start(types, settings)
+    const body = Effect.suspend(() => test(handleOf(bench, behavior, id))).pipe(
+      Effect.provideService(DurableActors, bench.node),
+      Effect.scoped,
+      Effect.exit
+    )
+    const exit = yield* Effect.raceFirst(body, Effect.interruptible(bench.watch))
+    // a crash explains more than the assertion that has failed because of it
+    yield* exit._tag === "Success" ? bench.settle : bench.check
+    return yield* exit
+  }).pipe(Effect.scoped, Effect.provide(layerMemoryWith({ partitions: 1 })))
+
+/** Returns a type that accepts its messages, and does nothing. */
+const stubOf = ({ declared }: Type<never>) => {
+  const type = typeOf({ ...declared, onWake: undefined, singletons: undefined })
+  const ignore = (state: unknown, { _tag }: Tagged) => type.has("success", _tag) ? reply(undefined, state) : state
+  const handlers = Object.fromEntries(declared.messages.map((Class) => [tagOf(Class)!, ignore]))
+  return { type, code: { handlers, jobs: {} } }
+}
+
+/** An earlier node writes the contents, so that even a singleton finds them at its first wake. */
+const store = (type: Type<never>, id: string, contents: Contents, settings: Settings) =>
+  Effect.scoped(Effect.gen(function*() {
+    const node = yield* make(new Map([[type.name, stubOf(type)]]), settings, true)
+    yield* node.ready
+    yield* write(targetOf(node, type, id), contents)
+  }))
+
+const handleOf = (bench: Bench, type: Type<never>, id: string): object => {
+  if (!bench.node.env.types.has(type.name)) {
+    throw new TypeError(`${type.name} is not in this test. Add it to \`others\``)
+  }
+  const target = targetOf(bench.node, type, id)
+  const { settle } = bench
+  const send = (mode: Mode, message: Tagged, options: CallOptions | undefined) =>
+    bench.call(`${message._tag} for ${nameOf(type.name, id)}`, call(target, message, mode, options))
+  const all = <A>(of: (step: StepRecord) => ReadonlyArray<A>) =>
+    Effect.map(
+      settle,
+      () =>
+        bench.records.flatMap((one) =>
+          one._tag === "Step" && one.outcome === "succeeded" && one.actor.type === type.name && one.actor.id === id
+            ? of(one)
+            : []
+        )
+    )
+  return {
+    ask: (request: Tagged, options?: CallOptions) => send("ask", request, options),
+    tell: (message: Tagged, options?: CallOptions) =>
+      send(options?.caller === undefined ? "tell" : "execute", message, options),
+    advance: (duration: Duration.DurationInput) =>
+      Duration.toMillis(duration) < Infinity
+        ? bench.advance(Duration.toMillis(duration))
+        : Effect.die(new RangeError("`advance` needs a finite duration")),
+    settle,
+    state: Effect.zipRight(settle, stateOf(target)),
+    rows: (collection: string) => Effect.zipRight(settle, rowsOf(target, collection)),
+    sent: all(({ sends }) => sends.map(({ message, to }) => ({ type: to.type, id: to.id, message }))),
+    published: all(({ events }) => events),
+    jobs: all(({ jobs }) => jobs.map(({ job }) => job)),
+    scheduled: Effect.zipRight(settle, remindersOf(target)),
+    other: (type: Type<never>, id: string) => handleOf(bench, type, id)
+  }
+}
