@@ -138,7 +138,12 @@ const shared = {
   "durable/internal/(actor-node/(?!simulated)|stores/archive/)": ["swarm/", "cli/internal/actors/"],
   "durable/internal/journal/": ["lab/"],
   "lab/explorer/internal/page/": ["lab/story/"],
-  "durable/internal/(?!actor-node/|stores/archive/|journal/)": ["swarm/", "gateway/", "lab/testing/internal/Globals"],
+  "durable/internal/(?!actor-node/|stores/archive/|journal/)": [
+    "lab/testing/internal/durable/",
+    "swarm/",
+    "gateway/",
+    "lab/testing/internal/Globals"
+  ],
   "gateway/internal/": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],

@@ -70,7 +70,7 @@ const quick = {
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
   "gateway": "Client.live ClientBundle ClientCalls ClientStreams Feeds Routes Routes.live Server Sockets.live",
-  "lab/testing": "ActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
+  "lab/testing": "ActorTest DurableActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "operations": "Api.live Stuck",
   "node": "ProtocolNode SlowClose"
 }
