@@ -3,13 +3,12 @@
 // would have to install packages that only the command line uses. All files are in one folder, because worker threads
 // are started from files in the folder of the current file.
 import { build } from "esbuild"
-import { chmodSync, readFileSync, writeFileSync } from "node:fs"
-import { join, resolve } from "node:path"
+import { chmodSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { brotliCompressSync } from "node:zlib"
 import { bundleName, isBundle } from "./inspector.mjs"
 import { licences } from "./licences.mjs"
-import { withShortLocals } from "./locals.mjs"
 import { root } from "./manifest.mjs"
 
 const threads = [
@@ -49,17 +48,6 @@ const sharedInspector = {
     })
 }
 
-/** `synod check --coverage` prints the code of claims. */
-const hasClaims = /^src\/(catalogue\/|lab\/model\/|protocols\/.*\/Invariants\.ts)/
-
-const shortenLocals = (outputs) => {
-  for (const [name, { inputs }] of Object.entries(outputs)) {
-    if (Object.keys(inputs).some((source) => hasClaims.test(source))) continue
-    const file = resolve(root, name)
-    writeFileSync(file, withShortLocals(readFileSync(file, "utf8")))
-  }
-}
-
 const common = {
   absWorkingDir: root,
   tsconfig: "config/tsconfig.base.json",
@@ -78,7 +66,7 @@ export const writeCommandLine = async (target) => {
     entryNames: "[name]",
     bundle: true,
     splitting: true,
-    // Node.js reads and parses the whole text at each start; functions keep their names, for errors
+    // Node.js reads and parses the whole text at each start; names stay, for errors
     minifyWhitespace: true,
     minifySyntax: true,
     metafile: true,
@@ -92,7 +80,6 @@ export const writeCommandLine = async (target) => {
         `import { createRequire as bundleRequire } from "node:module"; const require = bundleRequire(import.meta.url);`
     }
   })
-  shortenLocals(metafile.outputs)
   await build({ ...common, entryPoints: [`src/cli/${workload}.ts`], outfile: join(folder, `${workload}.js`) })
   await writeSwagger(folder)
   writeFileSync(join(folder, "LICENCES.txt"), licences(root, Object.keys(metafile.inputs)))
