@@ -13,6 +13,7 @@ export class Findings {
 interface Caller {
   readonly file: string
   readonly name: string
+  readonly offset: number
 }
 
 /** Returns the running functions, from the innermost. */
@@ -21,7 +22,11 @@ export const callers = (limit: number): ReadonlyArray<Caller> => {
   const holder: { stack?: ReadonlyArray<Caller> } = {}
   Error.stackTraceLimit = limit
   Error.prepareStackTrace = (_, sites) =>
-    sites.map((site) => ({ file: site.getFileName() ?? "", name: site.getFunctionName() ?? "" }))
+    sites.map((site) => ({
+      file: site.getFileName() ?? "",
+      name: site.getFunctionName() ?? "",
+      offset: site.getPosition()
+    }))
   Error.captureStackTrace(holder)
   const { stack = [] } = holder
   Object.assign(Error, { prepareStackTrace, stackTraceLimit })
@@ -30,10 +35,11 @@ export const callers = (limit: number): ReadonlyArray<Caller> => {
 
 const pathOf = (file: string): string => (file.startsWith("file:") ? fileURLToPath(file) : file).replaceAll("\\", "/")
 
-/** The folder of Synod's own code. */
+/** The folder of Synod's compiled code, and the one that a source map names instead. */
 const ownFolder = /^.*\/(src|dist)\//.exec(pathOf(callers(1)[0]?.file ?? ""))?.[0] ?? "\0"
+const ownFolders = [ownFolder, ownFolder.replace(/(dist|build\/src)\/$/, "src/")]
 
-export const isOwnFile = (file: string): boolean => pathOf(file).startsWith(ownFolder)
+export const isOwnFile = (file: string): boolean => ownFolders.some((folder) => pathOf(file).startsWith(folder))
 
 /** Returns the innermost line of the user's code that runs in a task, such as ` (src/order.ts:12)`. */
 export const lineHere = (): string => {

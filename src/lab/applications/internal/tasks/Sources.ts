@@ -9,7 +9,7 @@ import { Socket } from "node:net"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, startTime } from "../Application.js"
-import { isReadOfEffect, withChance } from "./effectReads.js"
+import { borrowForEffect, isReadOfEffect, withChance } from "./effectReads.js"
 import { lineHere } from "./Findings.js"
 import type { Sandbox } from "./Sandbox.js"
 
@@ -145,6 +145,7 @@ export const borrow = Globals.shared(() => {
   const refuse = (sources: Sources) => sources.refuse()
   const restore = [
     Globals.borrow(),
+    ...borrowForEffect(),
     syncBuiltinESMExports,
     intercept(globalThis, "fetch", refuse),
     intercept(Socket.prototype, "connect", refuse),

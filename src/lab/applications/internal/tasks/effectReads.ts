@@ -28,6 +28,9 @@ export interface Chance {
   readonly below: (count: number) => number
 }
 
+/** Replaces the globals that Effect itself uses, and returns the functions that restore them. Only Effect 4 needs that. */
+export const borrowForEffect = (): ReadonlyArray<() => void> => []
+
 export const withChance = <A, E, R>(effect: Effect.Effect<A, E, R>, chance: Chance): Effect.Effect<A, E, R> =>
   Effect.withRandom(
     effect,
