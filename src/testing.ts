@@ -5,6 +5,8 @@
  * @since 0.1.0
  */
 
+/** @since 0.4.0 */
+export * as ActorCheck from "./lab/applications/ActorCheck.js"
 /** @since 0.1.0 */
 export * as Deterministic from "./lab/testing/Deterministic.js"
 /** @since 0.4.0 */

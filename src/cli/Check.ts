@@ -30,7 +30,11 @@ import { checkOutput, writeText } from "./internal/output/outputs.js"
 import { printJson, printLine, printNote } from "./Output.js"
 
 const options = {
-  model,
+  model: model.pipe(
+    Options.withDescription(
+      "the name of the model, or a file that exports a model or an ActorCheck, such as ./queue.ts"
+    )
+  ),
   maxStates: integer("max-states", { min: 1, max: 1_000_000_000 }).pipe(
     Options.withDefault(100_000_000),
     Options.withDescription("maximum number of distinct states; defaults to 100000000")

@@ -27,10 +27,15 @@ interface Loaded {
 }
 
 /** Returns a command for the models of the catalogue, or for that of a file which its words name. */
-const withModels = async (words: ReadonlyArray<string>, make: (models: Models) => Command): Promise<Loaded> => {
+const withModels = async (
+  words: ReadonlyArray<string>,
+  make: (models: Models) => Command,
+  ...others: ReadonlyArray<"Check">
+): Promise<Loaded> => {
   const { catalogue, chooser, modelsFor } = await import("./models/modelOptions.js")
   const loaded = (models: Models): Loaded => ({ command: make(models), chooser: chooser(models) })
-  const models = await orThrow(modelsFor(words))
+  const models = await orThrow(modelsFor(words, ["Model", ...others]))
+  if (models.check) return { command: (await import("../CheckActors.js")).checkActorsOf(models.check, words) }
   const whole = async () => loaded({ entries: await orThrow(catalogue), own: undefined })
   return { ...loaded(models), ...(models.own === undefined && models.entries.length === 1 ? { whole } : {}) }
 }
@@ -74,7 +79,7 @@ const commands = {
   check: async (words: ReadonlyArray<string>): Promise<Loaded> => {
     // V8 counts only what is loaded afterwards
     if (asks(words, "--coverage")) (await import("./check/branches.js")).begin()
-    return withModels(words, (await import("../Check.js")).checkOf)
+    return withModels(words, (await import("../Check.js")).checkOf, "Check")
   },
   explore: async (words: ReadonlyArray<string>) => withModels(words, (await import("../Explore.js")).exploreOf),
   verify: async (words: ReadonlyArray<string>): Promise<Loaded> => {
@@ -105,7 +110,7 @@ const summaries: { readonly [name in Name | "demo bank" | "demo shop"]: string }
   simulate: "run durable actors, a protocol or the whole system in virtual time under faults",
   replay: "repeat a failure of `simulate`, or write it as a test or a page",
   shrink: "find a smaller form of a failure of `simulate`",
-  check: "visit every reachable state of a model, and check its properties",
+  check: "visit every reachable state of your actors or of a model, and check claims",
   explore: "show the state space of a model in a browser",
   verify: "check a protocol against the requirements of its problem, under faults",
   theory: "run a theorem of distributed systems",

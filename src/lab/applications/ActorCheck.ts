@@ -26,14 +26,13 @@
  * @since 0.4.0
  */
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import type { Tagged } from "../../actor/internal/types.js"
 import type { Type } from "../../declare/internal/types.js"
 import { show } from "../story/text.js"
 import { applicationOf } from "./internal/Application.js"
-import { explore } from "./internal/explore.js"
+import { check, checkAsPromise } from "./internal/check.js"
 import { injected, jsonOf, withOutside } from "./internal/Outside.js"
-import { reportOf } from "./internal/report.js"
+import { type Portable, runner } from "./internal/portable.js"
 import type { Options, Report, Table } from "./internal/types.js"
 
 /** @since 0.4.0 */
@@ -48,7 +47,8 @@ export type { Options, Report, Table, View } from "./internal/types.js"
  */
 export const make = <R = never>(options: Options<R>): Options<R> => {
   applicationOf(options)
-  return options
+  const portable: Portable<R> = { ...options, [runner]: checkAsPromise }
+  return portable
 }
 
 /**
@@ -58,11 +58,7 @@ export const make = <R = never>(options: Options<R>): Options<R> => {
  * @category running
  */
 export const run = <R = never>(options: Options<R>): Effect.Effect<Report> =>
-  Effect.scoped(Effect.gen(function*() {
-    const application = applicationOf(options)
-    const services = yield* Effect.orDie(Layer.build(application.services))
-    return reportOf(application, explore(application, services))
-  }))
+  Effect.map(check(options), ({ report }) => report)
 
 /**
  * Returns one of these values. The check tries each.

@@ -1,13 +1,16 @@
 /**
- * `it` of @effect/vitest, extended by `it.sim`, which runs a test under many schedules.
+ * `it` of @effect/vitest, extended by `it.sim`, which runs a test under many schedules, and by `it.check`.
  *
  * @since 0.1.0
  */
 import { it as effectIt } from "@effect/vitest"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import { shellWord } from "../../input/shellWord.js"
+import type * as ActorCheck from "../applications/ActorCheck.js"
+import { checkAsPromise } from "../applications/internal/check.js"
 import type * as Deterministic from "./Deterministic.js"
-import { simulate } from "./internal/simulate.js"
+import { simulate, writePage } from "./internal/simulate.js"
 
 /**
  * @since 0.1.0
@@ -32,6 +35,14 @@ export interface SimOptions extends Deterministic.CheckOptions {
  * @category models
  */
 export type Sim = <A, E>(name: string, options: SimOptions, program: Effect.Effect<A, E, Scope.Scope>) => void
+
+/**
+ * Registers a test that passes if a check of actors holds. `unknown` fails too. Only the check's own `timeout` applies.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export type Check = <R = never>(name: string, options: ActorCheck.Options<R> & Pick<SimOptions, "page">) => void
 
 type Environment = { readonly [name: string]: string | undefined }
 
@@ -63,7 +74,7 @@ export const fromEnvironment = (options: SimOptions, environment: Environment = 
 /** Quotes a test name for the shell, and as the regular expression that vitest expects. */
 const quoted = (name: string): string => `"${name.replaceAll(/^-|[^\w ,:-]/g, ".")}"`
 
-const shellWord = (path: string): string => /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
+const testLine = (file: string, name: string): string => `npx vitest run ${shellWord(file)} -t ${quoted(name)}`
 
 /**
  * Returns the shell command that runs a failed test again with the seed that failed.
@@ -72,7 +83,7 @@ const shellWord = (path: string): string => /^[\w./-]+$/.test(path) ? path : `'$
  * @category accessors
  */
 export const replayLine = (seed: number, file: string, name: string): string =>
-  `SYNOD_SEED=${seed} npx vitest run ${shellWord(file)} -t ${quoted(name)}`
+  `SYNOD_SEED=${seed} ${testLine(file, name)}`
 
 const sim: Sim = (name, options, program) =>
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
@@ -81,8 +92,23 @@ const sim: Sim = (name, options, program) =>
     await simulate(name, { ...given, page }, program, (seed) => `replay: ${replayLine(seed, task.file.name, name)}`)
   })
 
+/** A search blocks its thread, so no other test may run beside it. */
+const alone = { timeout: 0, concurrent: false, sequential: true }
+
+const check: Check = (name, options) =>
+  effectIt(name, { ...alone }, async ({ annotate, task }) => {
+    const { page = process.env["SYNOD_PAGE"], ...given } = options
+    // this waits for the worker's open calls to vitest, which would time out during a search of more than a minute
+    await annotate("a check of actors")
+    const { report, toHtml } = await checkAsPromise(given)
+    if (report.verdict === "holds") return
+    const written = page && toHtml ? writePage(page, toHtml(name)) : ""
+    throw new Error(`${report.text}\n\n${written}replay: ${testLine(task.file.name, name)}`)
+  })
+
 /**
- * `it` of @effect/vitest with `it.sim`. A failure prints the schedule that causes it, and the command that replays it.
+ * `it` of @effect/vitest with `it.sim` and `it.check`. A failure prints the run that causes it, and the command that
+ * replays it.
  *
  * @example
  * ```ts
@@ -99,4 +125,7 @@ const sim: Sim = (name, options, program) =>
  * @since 0.1.0
  * @category testing
  */
-export const it: typeof effectIt & { readonly sim: Sim } = Object.assign(effectIt, { sim })
+export const it: typeof effectIt & { readonly sim: Sim; readonly check: Check } = Object.assign(effectIt, {
+  sim,
+  check
+})

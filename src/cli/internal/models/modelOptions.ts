@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { Portable } from "../../../lab/applications/internal/portable.js"
 import type { Entry, Parameter } from "../../../lab/model/Entry.js"
 import { BadInput } from "../../Errors.js"
 import type { Chooser } from "../arguments/help.js"
@@ -17,16 +18,22 @@ export interface Models {
   readonly entries: ReadonlyArray<Entry>
   /** The module that has the only entry, for other threads. Undefined for the catalogue. */
   readonly own: { readonly word: string; readonly code: string } | undefined
+  /** The check of actors that the module has instead of a model. */
+  readonly check?: Portable
 }
 
 /** Returns the models for the words of a command: that of a file, if a word names one, or those of the catalogue. */
-export const modelsFor = (words: ReadonlyArray<string>): Effect.Effect<Models, BadInput> =>
+export const modelsFor = (
+  words: ReadonlyArray<string>,
+  tags: ReadonlyArray<"Model" | "Check">
+): Effect.Effect<Models, BadInput> =>
   Effect.gen(function*() {
     const word = moduleIn(words)
     if (word === undefined) return { entries: yield* published(words[0]), own: undefined }
     const module = yield* read(word)
-    const { entry } = yield* chosen(module, ["Model"])
-    return { entries: [entry], own: { word, code: module.code } }
+    const offer = yield* chosen(module, tags)
+    const own = { word, code: module.code }
+    return offer._tag === "Check" ? { entries: [], own, check: offer.check } : { entries: [offer.entry], own }
   })
 
 /** Returns the models for another thread, from the code of the module if there is one. */

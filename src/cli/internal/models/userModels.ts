@@ -1,10 +1,11 @@
 /**
- * What a module of the user offers to a command: models, scenarios, or protocols with a property pack.
+ * What a module of the user offers to a command: checks of actors, models, scenarios, or protocols with a property pack.
  *
  * A value is recognised by its fields. So it can come from another copy of the package, or from plain JavaScript.
  */
 import * as Effect from "effect/Effect"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import { type Portable, runner } from "../../../lab/applications/internal/portable.js"
 import type { ActionModel } from "../../../lab/model/ActionModel.js"
 import type { Entry } from "../../../lab/model/Entry.js"
 import type { Subject } from "../../../lab/model/Pack.js"
@@ -15,6 +16,7 @@ import type { Exports, OwnModule } from "./userModule.js"
 
 /** Something that a command can run. */
 export type Offer =
+  | { readonly _tag: "Check"; readonly check: Portable }
   | { readonly _tag: "Model"; readonly name: string; readonly entry: Entry }
   | { readonly _tag: "Scenario"; readonly name: string; readonly scenario: Scenario<Vocabulary> }
   | { readonly _tag: "Subject"; readonly name: string; readonly subject: Subject }
@@ -30,6 +32,7 @@ const plain = (name: string, build: Entry["build"]): Offer => ({
 
 /** Returns what a value is, or undefined if no command can run it. Throws the error of a model that is inconsistent. */
 const offerOf = (value: unknown): Offer | undefined => {
+  if (isObject(value) && runner in value) return { _tag: "Check", check: value as unknown as Portable } // only `make` sets it
   if (!isObject(value) || typeof value["name"] !== "string") return undefined
   const name = value["name"]
   // The fields that tell the kinds apart are checked, and TypeScript checks the others where the module is written.
@@ -54,7 +57,7 @@ const offerOf = (value: unknown): Offer | undefined => {
   return undefined
 }
 
-const kinds = "a SystemModel, an ActionModel, an Entry, a Scenario or a Subject"
+const kinds = "a SystemModel, an ActionModel, an Entry, a Scenario, a Subject or ActorCheck.make({ ... })"
 
 const listed = (names: ReadonlyArray<string>): string => names.join(", ")
 
@@ -101,6 +104,7 @@ const offersOf = (exports: Exports): ReadonlyMap<string, Offer> => {
 }
 
 const commands: { readonly [tag in Offer["_tag"]]: string } = {
+  Check: "`synod check`",
   Model: "`synod check`, `explore`, `simulate` or `verify`",
   Scenario: "`synod simulate`",
   Subject: "`synod verify`"

@@ -15,6 +15,7 @@ import { basename, dirname, join, resolve } from "node:path"
 import process from "node:process"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { reasonOf } from "../../../input/systemErrors.js"
+import { runnerName } from "../../../lab/applications/internal/portable.js"
 import { BadInput } from "../../Errors.js"
 
 // Shortens an index of this package, such as `synod/lab`, to the modules that a file of the user imports. esbuild would
@@ -73,15 +74,29 @@ export const read = (word: string): Effect.Effect<OwnModule, BadInput> =>
   Effect.gen(function*() {
     const { file, part } = nameAndPart(word)
     const code = yield* Effect.tryPromise({
-      try: () => compile(file),
-      catch: (error) => new BadInput({ message: `${file}: ${refusal(error)}` })
+      try: () => codeOf(file),
+      catch: (error) => new BadInput({ message: `${file}: ${withAdvice(refusal(error))}` })
     })
     const exports = yield* Effect.tryPromise({
       try: () => run(code),
-      catch: (error) => new BadInput({ message: `${file}${placeOf(error, file)}: ${reasonOf(error)}` })
+      catch: (error) =>
+        new BadInput({ message: `${file}${placeOf(error, file)}: ${withAdvice(reasonOf(error), code)}` })
     })
     return { file, part, code, exports }
   })
+
+/** A check of actors tells the user's code from Synod's by its file, so it must not be joined with Synod. */
+const codeOf = async (file: string): Promise<string> => {
+  const source = await readFile(file, "utf8").catch(() => "") // `compile` says why
+  const code = await compile(file, !source.includes("ActorCheck"))
+  return code.includes(runnerName) ? compile(file, false) : code
+}
+
+const withAdvice = (reason: string, code = ""): string =>
+  /\bvitest\b/i.test(reason) || /\/dist\/testing\.js"/.test(code)
+    ? `${reason.split("\n")[0]!.replace(/\.$/, "")}; synod/testing loads only under vitest. Import ActorCheck and ` +
+      "models from synod/lab, or run the file with vitest"
+    : reason
 
 /**
  * Runs the code of a module and returns its exports. It is imported from a temporary file, because Node does not find

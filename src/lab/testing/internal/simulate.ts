@@ -11,7 +11,7 @@ import * as Deterministic from "../Deterministic.js"
 import { summary } from "./story.js"
 
 /** Writes a page, and returns a line for the report. An error of the disk must not hide the failure. */
-const writePage = (path: string, html: string): string => {
+export const writePage = (path: string, html: string): string => {
   try {
     mkdirSync(dirname(path), { recursive: true })
     writeFileSync(path, html)

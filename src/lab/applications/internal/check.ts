@@ -1,0 +1,27 @@
+/** Runs a check for `ActorCheck.run`, `it.check` and `synod check`. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { pageOf } from "../../story/page.js"
+import { applicationOf } from "./Application.js"
+import { explore } from "./explore.js"
+import type { Checked } from "./portable.js"
+import { recordsOf, reportOf } from "./report.js"
+import type { Options } from "./types.js"
+
+export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
+  Effect.scoped(Effect.gen(function*() {
+    const application = applicationOf(options)
+    const services = yield* Effect.orDie(Layer.build(application.services))
+    const exploration = explore(application, services)
+    const { counterexample } = exploration
+    const report = reportOf(application, exploration)
+    const failure = report.text.split("\n\n")[0]!
+    return { report, toHtml: counterexample && ((title) => pageOf(recordsOf(counterexample), { title, failure })) }
+  }))
+
+export const checkAsPromise = async <R>(options: Options<R>): Promise<Checked> => {
+  const exit = await Effect.runPromiseExit(check(options))
+  if (exit._tag === "Failure") throw Cause.squash(exit.cause)
+  return exit.value
+}
