@@ -22,6 +22,7 @@ const tested = [
   "lab/explorer",
   "lab/story",
   "lab/testing",
+  "lab/applications",
   "client",
   "server"
 ]
@@ -48,6 +49,7 @@ const rooms = {
   "lab/checker": modelled,
   "lab/story": [...operated, "durable", ...searched, "lab/explorer"],
   "lab/testing": [...operated, "durable", ...searched, "lab/explorer", "lab/story"],
+  "lab/applications": [...operated, "durable", ...searched, "lab/explorer", "lab/story", "lab/testing"],
   "lab/explorer": [...served, ...searched],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
@@ -106,8 +108,20 @@ const features = {
 /** The internal files that other rooms may import: the start of their path, and of the paths of those importers. */
 const shared = {
   "core/internal/": [""],
-  "declare/internal/": ["actor/", "services/ReplicatedStateMachine", "durable/", "gateway/", "swarm/"],
-  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/", "durable/", "gateway/"],
+  "declare/internal/": [
+    "actor/",
+    "services/ReplicatedStateMachine",
+    "durable/",
+    "gateway/",
+    "swarm/",
+    "lab/applications/"
+  ],
+  "actor/internal/": [
+    "lab/(testing|applications)/",
+    "services/internal/(cluster|detector|lock)/",
+    "durable/",
+    "gateway/"
+  ],
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
   "protocols/two-phase-commit/internal/(epochs|recovery)": ["services/internal/commit/", "catalogue/checked/"],
@@ -139,13 +153,17 @@ const shared = {
   "durable/internal/journal/": ["lab/"],
   "lab/explorer/internal/page/": ["lab/story/"],
   "durable/internal/(?!actor-node/|stores/archive/|journal/)": [
+    "lab/applications/",
     "lab/testing/internal/durable/",
     "swarm/",
     "gateway/",
     "lab/testing/internal/Globals"
   ],
   "gateway/internal/": ["swarm/"],
-  "lab/testing/internal/": ["swarm/"],
+  "lab/testing/internal/": ["swarm/", "lab/applications/"],
+  "lab/applications/internal/check": ["lab/testing/Vitest"],
+  "lab/applications/internal/portable": ["cli/"],
+  "lab/checker/internal/(liveness/|search/|space/Space|tables/)": ["lab/applications/internal/search/"],
   "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/checker/internal/space/premises": ["cli/internal/check/"],
@@ -174,13 +192,18 @@ const fiberOwners =
 /** Entities of Effect Cluster can be served by durable actors. No other file of `services` imports these two. */
 const entities = "^src/services/(ActorEntity|internal/cluster/durableEntity)\\.ts$"
 
+/** `it.check` runs a check of actors, which builds on the rest of `lab/testing`. */
+const vitest = "^src/lab/testing/Vitest\\.ts$"
+
 const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
   comment: `src/${room} may import only: ${[room, ...allowed].join(", ")}`,
   severity: "error",
-  from: { path: `^src/${room}/`, pathNot: entities },
+  from: room === "lab/applications"
+    ? { path: [`^src/${room}/`, vitest] }
+    : { path: `^src/${room}/`, pathNot: [entities, vitest] },
   to: { path: "^src/", pathNot: `^src/(${[room, ...allowed].join("|")})/` }
 })).concat({
   name: "direction-services",

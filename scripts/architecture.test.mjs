@@ -11,7 +11,7 @@ const root = fileURLToPath(new URL("..", import.meta.url))
 
 const arrows = {
   cli: ["swarm"],
-  swarm: ["lab/testing", "catalogue", "client", "server", "gateway"],
+  swarm: ["lab/applications", "catalogue", "client", "server", "gateway"],
   gateway: ["durable"],
   server: ["http", "contract"],
   http: ["services", "input"],
@@ -22,6 +22,7 @@ const arrows = {
   "lab/explorer": ["services", "lab/simulation", "lab/checker"],
   "lab/story": ["lab/explorer", "durable"],
   "lab/testing": ["lab/story"],
+  "lab/applications": ["lab/testing"],
   catalogue: ["lab/simulation", "lab/checker"],
   "lab/simulation": ["lab/model"],
   "lab/checker": ["lab/model"],
@@ -95,6 +96,7 @@ for (const room of ["client", "contract"]) {
   file(`src/${room}/UsesNodePlatform.ts`, "@effect/platform-node/NodeHttpClient", "browser")
 }
 file("src/gateway/ActorClient.ts", "../durable/Room.js", "gateway-client")
+file("src/lab/testing/Vitest.ts", "../applications/Room.js")
 file("src/declare/UsesSchema.ts", "effect/Schema")
 file("src/declare/UsesNode.ts", "node:buffer", "declarations")
 file("src/lab/simulation/worker/main.ts", "node:worker_threads")

@@ -289,6 +289,9 @@ try {
   copyFileSync(join(installed, "examples", "models", "queue.ts"), join(temporary, "queue.ts"))
   const checked = run(process.execPath, [join(installed, manifest.bin.synod), "check", "./queue.ts"], temporary)
   if (checked.status !== 0) failures.push(`synod check does not read a model without esbuild:\n${checked.text}`)
+  const shopCheck = ["check", join(installed, "examples", "shop", "check.ts"), "--max-faults", "0"]
+  const actors = run(process.execPath, [join(installed, manifest.bin.synod), ...shopCheck], temporary)
+  if (actors.status !== 0) failures.push(`synod check does not check the shop from the package:\n${actors.text}`)
 
   const consumer = open.map((name, index) =>
     `import * as M${index} from "${specifier(name)}"\nexport const m${index} = M${index}\n`
