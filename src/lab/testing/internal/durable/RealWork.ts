@@ -16,7 +16,7 @@ const once = /^(PROMISE|Timeout|Immediate)$|REQ/
 const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Tag<I, S>): S | undefined =>
   Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), tag))
 
-/** A fiber that outlives its step may run for ever. */
+/** A fiber that outlives its step may run forever. */
 const counts = (fiber: AnyFiber): boolean =>
   Fibers.poll(fiber) === null && serviceOf(fiber, CurrentOrigin)?.isEnded !== true
 
