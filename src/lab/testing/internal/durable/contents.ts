@@ -15,7 +15,7 @@ export interface Contents {
 
 export const write = ({ id, node, partition, type }: Target, { collections = {}, state }: Contents) =>
   Effect.async<void>((resume) =>
-    node.hosting.wake(partition, type.name, id)!.offer({
+    node.hosting.wake(node.hosting.partitions.get(partition)!.epoch, type.name, id)!.offer({
       _tag: "Task",
       message: undefined,
       state: { value: state === undefined ? type.declared.initial(id) : state },
