@@ -155,12 +155,14 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
   services.jobs.named = (_, name) => void cancelledJobs.push(name)
   const actor = new Activation({ epoch, type, id, key: rowKeys.actorKey(type.name, id) }, code, services)
   actor.load()
-  // a wake is a task of its own
-  actor.isCalled = item !== undefined
   if (item === undefined) actor.call()
-  else actor.offer(item)
   sandbox.onIdle = () => {
     if (actor.status !== "Idle" || actor.mailbox.length > 0) return
+    if (item !== undefined && !actor.isCalled && actor.problem === undefined) {
+      // a wake is a task of its own, and an actor that is called while it loads would repeat it
+      actor.isCalled = true
+      return actor.offer(item)
+    }
     const [{ row }, record] = [actor.steps, lastRecord()]
     if (record === undefined || record.outcome === "refused") {
       return void sandbox.refuse(`does not run: ${actor.problem ?? record?.detail}. Correct that first`)
