@@ -56,10 +56,19 @@ const entriesOf = <A>(name: string, record: Readonly<Record<string, A>> = {}) =>
   return Object.entries(record)
 }
 
+/** Returns NaN for what is no duration. */
+const millisOf = (duration: Duration.DurationInput): number => {
+  try {
+    return Duration.toMillis(duration)
+  } catch {
+    return NaN
+  }
+}
+
 const clockOf = ({ clock }: Pick<Options, "clock">): Application["clock"] => {
   if (clock === undefined || clock === "stored") return clock
   demand(Array.isArray(clock), "clock must be \"stored\" or an array of durations")
-  const millis = clock.map((duration) => Duration.toMillis(duration))
+  const millis = clock.map(millisOf)
   demand(millis.every((one) => one > 0 && one < Infinity), "the durations of clock must be positive and finite")
   return millis
 }
@@ -82,6 +91,8 @@ export const applicationOf = <R>(options: Options<R>): Application => {
   }
   const claims = kinds.flatMap((kind) => entriesOf(kind, options[kind]).map(([name, holds]) => ({ name, kind, holds })))
   for (const { holds, name } of claims) demand(typeof holds === "function", `the claim "${name}" must be a function`)
+  demand(new Set(claims.map(({ name }) => name)).size === claims.length, "two claims have the same name")
+  demand(millisOf(timeout) > 0, "timeout must be a positive duration")
   demand(Array.isArray(allow) && allow.every((one) => problems.includes(one)), `allow can list ${problems.join(", ")}`)
   const isFractions = Array.isArray(random) && random.length > 0 && random.every((one) => one >= 0 && one < 1)
   demand(
@@ -110,7 +121,7 @@ export const applicationOf = <R>(options: Options<R>): Application => {
     clock: clockOf(options),
     random,
     symmetry,
-    timeout: Duration.toMillis(timeout),
+    timeout: millisOf(timeout),
     keptEvents: []
   }
 }
