@@ -2,22 +2,24 @@
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Fibers from "../../../../edition/Fibers.js"
+import * as Globals from "../../../testing/internal/Globals.js"
 import { callers, isOwnFile } from "./Findings.js"
 
 /** The files and the names of the functions that do so. */
 const bookkeeping =
   /[/\\]internal[/\\](fiberId\.js unsafeMake|fiberRuntime\.js (reportExitValue|log)|core-effect\.js (unsafeMakeSpan)?|metric\.js )$/
 
-/** A Schedule reads the clock as users do, so only the code that gets the result can tell. */
-const isForSchedule = (): boolean => {
+/** A Schedule and a log span read the clock as users do, so only the code that gets the result can tell. */
+const isForEffect = (): boolean => {
   const stack: ReadonlyArray<{ readonly effect_instruction_i1?: unknown }> =
     Reflect.get(Fibers.current() ?? {}, "_stack") ?? []
-  return String(stack.at(-1)?.effect_instruction_i1).includes("this.schedule.step(now, input, state)")
+  const next = String(stack.at(-1)?.effect_instruction_i1)
+  return next.includes("this.schedule.step(now, input, state)") || next.includes("core.currentLogSpan, List.prepend(")
 }
 
 /** Whether Effect reads the clock for itself. A read that this does not recognise counts as the user's. */
 export const isReadOfEffect = (isEffect: boolean): boolean => {
-  if (isEffect) return isForSchedule()
+  if (isEffect) return isForEffect()
   const caller = callers(6).find(({ file }) => !isOwnFile(file))
   return bookkeeping.test(`${caller?.file} ${caller?.name}`)
 }
@@ -28,8 +30,17 @@ export interface Chance {
   readonly below: (count: number) => number
 }
 
-/** Replaces the globals that Effect itself uses, and returns the functions that restore them. Only Effect 4 needs that. */
-export const borrowForEffect = (): ReadonlyArray<() => void> => []
+/** The file that draws the ids of spans. */
+const spanIds = /[/\\]effect[/\\]dist[/\\]\w+[/\\]internal[/\\]tracer\.js$/
+
+/** Replaces the globals that Effect itself uses, and returns the functions that restore them. */
+export const borrowForEffect = (): ReadonlyArray<() => void> => [
+  Globals.replace<() => number>(Math, "random", (real) => () => {
+    const world = Globals.current()
+    const caller = world && callers(4).find(({ file }) => !isOwnFile(file))
+    return world && spanIds.test(caller?.file ?? "") ? world.hash() * Math.SQRT2 % 1 : real()
+  })
+]
 
 export const withChance = <A, E, R>(effect: Effect.Effect<A, E, R>, chance: Chance): Effect.Effect<A, E, R> =>
   Effect.withRandom(
