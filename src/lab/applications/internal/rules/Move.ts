@@ -5,7 +5,7 @@
 import type { JournalRecord, NoteRecord } from "../../../../durable/internal/journal/Journal.js"
 import { type Application, startTime } from "../Application.js"
 import type { Runner } from "../tasks/Runner.js"
-import type { Address, Entry, Input, Question, Wait } from "../tasks/Task.js"
+import type { Address, Entry, Input, JobInput, Question, Run, Wait } from "../tasks/Task.js"
 import type { Problem } from "../types.js"
 import type { Cells, Kind, Pending, Slot, Source } from "./cells.js"
 
@@ -13,13 +13,19 @@ import type { Cells, Kind, Pending, Slot, Source } from "./cells.js"
 export type Event =
   | { readonly _tag: "Begin"; readonly task: string; readonly input: Input; readonly source?: Source | undefined }
   | { readonly _tag: "Answer"; readonly task: string; readonly question: Question; readonly answer: Entry }
-  | { readonly _tag: "Resume"; readonly task: string; readonly wait: Wait; readonly entry: Entry }
+  | { readonly _tag: "Resume"; readonly task: string; readonly wait: Wait; readonly entry: Extract<Entry, object> }
+  /** After `Begin` or `Resume`, a task has run as far as it can. */
+  | { readonly _tag: "Pause"; readonly task: string; readonly waits: Run["waits"] }
+  /** A step has stored a job. */
+  | { readonly _tag: "Store"; readonly task: string; readonly input: JobInput }
   /** A call is answered from its key, or closes a cycle. */
   | { readonly _tag: "Decline"; readonly call: string; readonly pending: Pending }
   /** The caller no longer waits. Its call continues as `late`, unless it is lost. */
   | { readonly _tag: "Detach"; readonly call: string; readonly late: string | undefined }
-  /** A step or an attempt ends without a commit. An attempt may continue as `stray`. */
-  | { readonly _tag: "Lose"; readonly task: string; readonly stray?: string | undefined }
+  /** An actor loses its host. The call that it was handling continues as `call`. */
+  | { readonly _tag: "Failover"; readonly actor: Address; readonly call: string | undefined }
+  /** An attempt ends without a commit. It may continue as `stray`. */
+  | { readonly _tag: "Lose"; readonly task: string; readonly stray: string | undefined }
   /** The result of a task takes effect. */
   | { readonly _tag: "End"; readonly task: string }
   /** All further attempts of a job fail, as the last one did or by their timeout. */

@@ -58,11 +58,14 @@ export interface Cells {
   table: { readonly table: string; readonly key: string; readonly json: string }
   reminders: { readonly actor: Address; readonly all: Readonly<Record<string, Scheduled>> }
   /** Only an actor with `onWake` has one, and none while it sleeps. */
-  wake: { readonly actor: Address; readonly status: "due" | "failed" | "awake" }
+  wake: Identified & { readonly actor: Address; readonly status: "due" | "failed" | "awake" }
+  /** A send stays in its queue until its step commits. */
   sends: { readonly from: Address; readonly to: Address; readonly queue: ReadonlyArray<Send> }
   call: Pending
   /** The task of a step has the name of its actor, which takes no other message meanwhile. */
   task: Task
+  /** The jobs of an actor whose attempts wait, by the names of their tasks. They share its host. */
+  attempts: Readonly<Record<string, true>>
   /** The outcome is undefined for a dead letter. */
   key: { readonly message: Packed; readonly outcome: string | undefined }
   count: number

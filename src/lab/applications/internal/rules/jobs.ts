@@ -25,12 +25,32 @@ const recordOf = (
   return { _tag: "Job", time: move.now, actor, key: identity, status, detail: detail ?? null, ...messages }
 }
 
+const attemptsOf = (move: Move, actor: Address): ReadonlyArray<string> =>
+  Object.keys(move.get("attempts", keyOf(actor)) ?? {})
+
+const setAttempts = (move: Move, actor: Address, names: ReadonlyArray<string>): void =>
+  move.set(
+    "attempts",
+    keyOf(actor),
+    names.length === 0 ? undefined : Object.fromEntries(names.map((one) => [one, true]))
+  )
+
+/** Notes an attempt that outlasts the move in which it has begun. */
+export const keepAttempt = (move: Move, name: string, actor: Address): void =>
+  setAttempts(move, actor, [...attemptsOf(move, actor), name])
+
+/** Whether a failover before the first operation of an attempt shows. Otherwise one move at its end stands for that. */
+export const showsFailover = (move: Move, { type }: Address): boolean =>
+  move.application.types.get(type)!.type.declared.onWake !== undefined
+
 /** Ends the present attempt of a job, so that the next can begin. With `stray`, what it was about to do may still happen. */
 const reset = (move: Move, name: string, stray?: Task["stray"]): string | undefined => {
   const identity = stray === "former owner" ? identityOf(move, name) : jobOf(move, name).identity
   const job = jobOf(move, name)
   const { failures, input, tape } = job
   const waits = waitsOf(move, job)
+  const attempts = attemptsOf(move, input.actor)
+  if (attempts.includes(name)) setAttempts(move, input.actor, attempts.filter((other) => other !== name))
   drop(move, name)
   move.set("task", name, { input, identity, failures })
   // the calls of an attempt arrive without it
@@ -55,7 +75,9 @@ export const commitJobs = (move: Move, actor: Address, { cancelledJobs, jobs }: 
     }
   }
   for (const { job, name } of jobs) {
-    move.add("task", `${prefix} ${name === undefined ? job[0] : `:${name}`}`, { input: { _tag: "Job", actor, job } })
+    const input: JobInput = { _tag: "Job", actor, job }
+    const task = move.add("task", `${prefix} ${name === undefined ? job[0] : `:${name}`}`, { input })
+    move.events.push({ _tag: "Store", task, input })
   }
 }
 
@@ -80,6 +102,9 @@ const giveUp = (move: Move, name: string, detail: string, isTimedOut: boolean): 
 
 export const beginAttempt = (move: Move, name: string): End | undefined => {
   const { input: { actor, job }, stray } = jobOf(move, name)
+  const places = move.application.types.get(actor.type)!.type.declared.jobOptions?.[job[0]]?.concurrency
+  const rivals = () => attemptsOf(move, actor).filter((other) => jobOf(move, other).input.job[0] === job[0])
+  if (stray === undefined && places !== undefined && rivals().length >= places) return move.end("impossible")
   if (stray !== undefined) {
     const which = stray === "interrupted" ? "had begun before it was interrupted" : "had stalled on a former host"
     move.note("outside", actor, `still has an attempt of ${job[0]} under way, which ${which}`)
@@ -109,13 +134,19 @@ export const moveJob = (move: Move, name: string): void => {
   lose(move, name, "former owner")
 }
 
-export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>): void => {
+export const loseAttempts = (move: Move, actor: Address): void =>
+  attemptsOf(move, actor).forEach((name) => moveJob(move, name))
+
+export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>, failOver: () => void): void => {
   const { failures = 0, hasEffect, input: { actor, job }, stray } = jobOf(move, name)
   if (stray !== undefined) return move.set("task", name, undefined)
-  const fault = move.fault(end._tag === "Succeeded" ? ["lost result", "stray"] : ["lost result"])
+  const fault = move.fault(
+    end._tag === "Succeeded" && !showsFailover(move, actor) ? ["lost result", "stray"] : ["lost result"]
+  )
   if (fault === "lost result") {
     move.note("fault", actor, `loses its host before the end of the job ${job[0]} is stored`)
-    return lose(move, name)
+    lose(move, name)
+    return failOver()
   }
   move.events.push({ _tag: "End", task: name })
   if (end._tag === "Succeeded") {

@@ -5,11 +5,11 @@ import { placeOf } from "../tasks/perform.js"
 import { type End, unpack, type Wait } from "../tasks/Task.js"
 import { deliverCall } from "./calls.js"
 import { type Cells, keyOf, type Kind, rowOf, type Task } from "./cells.js"
-import { beginAttempt, moveJob, timeOut } from "./jobs.js"
+import { beginAttempt, keepAttempt, moveJob, showsFailover, timeOut } from "./jobs.js"
 import type { Move } from "./Move.js"
 import { nextReminders } from "./reminders.js"
 import { beginStep, encoded, failOver, putToSleep, requireIdle, settle } from "./steps.js"
-import { drop, ownerOf, proceed, setQueue, waitsOf } from "./tasks.js"
+import { drop, ownerOf, proceed, waitsOf } from "./tasks.js"
 
 /** The moves that lead to the first states. */
 export const begin = (move: Move, faults: number): void => {
@@ -65,12 +65,19 @@ const attempt = (move: Move, name: string): End | undefined => {
 
 const continueTask = (move: Move, name: string, { input, stray, tape }: Task): void => {
   move.isOptional = stray !== undefined
-  if (input._tag === "Step" && move.fault(["failover"]) !== undefined) return failOver(move, name)
+  if (input._tag === "Step" && move.fault(["failover"]) !== undefined) return failOver(move, input.actor)
   if (input._tag === "Job" && stray === undefined) {
-    const fault = move.fault(tape === undefined ? [timeOut] : [timeOut, moveJob])
-    if (fault !== undefined) return fault(move, name)
+    const fault = move.fault(
+      tape !== undefined || showsFailover(move, input.actor) ? ["timeout", "failover"] : ["timeout"]
+    )
+    if (fault === "timeout") return timeOut(move, name)
+    if (fault === "failover") {
+      moveJob(move, name)
+      return failOver(move, input.actor)
+    }
   }
   const end = tape !== undefined ? resume(move, name) : input._tag === "Job" ? attempt(move, name) : proceed(move, name)
+  if (input._tag === "Job" && (stray ?? tape ?? end) === undefined) keepAttempt(move, name, input.actor)
   const hasArrived = move.events.some(({ _tag }) => _tag === "Resume")
   const isCalling = waitsOf(move, move.get("task", name)!).some(([, { _tag }]) => _tag === "Call")
   if (stray !== undefined && (isCalling || (stray === "interrupted" && hasArrived))) drop(move, name)
@@ -82,10 +89,9 @@ type Rules = { readonly [K in Kind]?: (move: Move, name: string, cell: Cells[K])
 export const rules: Rules = {
   call: deliverCall,
   task: continueTask,
-  sends: (move, _, { from, queue: [send, ...rest], to }) => {
+  sends: (move, _, { from, queue: [send], to }) => {
     requireIdle(move, to)
-    setQueue(move, from, to, rest)
-    beginStep(move, to, { _tag: "Send", from, send: send! }, send!.identity)
+    beginStep(move, to, { _tag: "Send", from, send: { message: send!.message } }, send!.identity)
   },
   reminders: (move, _, { actor, all }) => {
     const name = move.choose(nextReminders(all))
@@ -94,11 +100,13 @@ export const rules: Rules = {
     requireIdle(move, actor)
     beginStep(move, actor, { _tag: "Reminder", name }, all[name]!.identity)
   },
-  wake: (move, name, { actor, status }) => {
+  wake: (move, name, { actor, identity, status }) => {
     if (move.get("task", name) !== undefined) return move.end("impossible")
-    if (status !== "awake") return beginStep(move, actor, { _tag: "Wake" })
+    if (status !== "awake") return beginStep(move, actor, { _tag: "Wake" }, identity)
     move.spend("faults")
     move.note("fault", actor, "sleeps, or moves to another host")
+    const { singletons = [] } = move.application.types.get(actor.type)!.type.declared
+    if (singletons.includes(actor.id)) return failOver(move, actor)
     move.events.push({ _tag: "Sleep", actor })
     putToSleep(move, actor)
   }

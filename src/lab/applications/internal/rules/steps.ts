@@ -3,7 +3,7 @@ import * as records from "../../../../durable/internal/rows/records.js"
 import { placeOf } from "../tasks/perform.js"
 import { type Address, type End, type Item, type StepEnd, type StepInput, textOfBytes } from "../tasks/Task.js"
 import { canonical, keyOf, type Pending, type Source, type Task } from "./cells.js"
-import { commitJobs, endAttempt } from "./jobs.js"
+import { commitJobs, endAttempt, loseAttempts } from "./jobs.js"
 import type { Move } from "./Move.js"
 import { afterStep } from "./reminders.js"
 import { drop, noteEffect, proceed, queueOf, setQueue, textOfCall } from "./tasks.js"
@@ -61,21 +61,28 @@ export const beginStep = (move: Move, actor: Address, source: Source, identity?:
 }
 
 /** Ends a step without a commit. Its message runs again, perhaps after others, and its calls keep their keys. */
-export const failOver = (move: Move, name: string): void => {
+const loseStep = (move: Move, name: string): string | undefined => {
   const { identity, input, input: { actor }, source } = move.get("task", name) as Step // it has the name of an actor
   const tag = placeOf(input).slice(actor.type.length + 1)
   move.note("fault", actor, `loses its host before its step of ${tag} is stored, so ${tag} runs again`)
-  move.events.push({ _tag: "Lose", task: name })
   drop(move, name)
-  putToSleep(move, actor)
-  if (source._tag === "Call") move.add("call", source.name, { ...source.pending, identity })
   if (source._tag === "Send") {
-    setQueue(move, source.from, actor, [{ ...source.send, identity }, ...queueOf(move, source.from, actor)])
+    const [send, ...rest] = queueOf(move, source.from, actor)
+    setQueue(move, source.from, actor, [{ ...send!, identity }, ...rest])
   }
   if (source._tag === "Reminder") {
     const { all } = move.get("reminders", name)!
     move.set("reminders", name, { actor, all: { ...all, [source.name]: { ...all[source.name]!, identity } } })
   }
+  return source._tag === "Call" ? move.add("call", source.name, { ...source.pending, identity }) : undefined
+}
+
+/** An actor loses its host, and with it its running step and the attempts of all its jobs. */
+export const failOver = (move: Move, actor: Address): void => {
+  const call = move.get("task", keyOf(actor)) && loseStep(move, keyOf(actor))
+  move.events.push({ _tag: "Failover", actor, call })
+  loseAttempts(move, actor)
+  putToSleep(move, actor)
 }
 
 /** Gives a call its outcome, or none if that is unknown. */
@@ -102,7 +109,7 @@ const commitCall = (move: Move, { name, pending }: Source & { readonly _tag: "Ca
 }
 
 const commit = (move: Move, name: string, end: StepEnd): void => {
-  const { input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
+  const { identity, input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
   const { application: { keptEvents, maxReminders } } = move
   const { crash, events, jobs, sends, stored } = end
   // the second run of a handler that has touched nothing else looks like its first
@@ -110,7 +117,7 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
   const isVisible = hasWaited || move.runner.hasOutputs(input, tape!)
   if (isVisible && move.fault(["failover"]) !== undefined) {
     move.records.splice(move.records.findLastIndex(({ _tag }) => _tag === "Step"))
-    return failOver(move, name)
+    return failOver(move, actor)
   }
   move.events.push({ _tag: "End", task: name })
   const fired = source._tag === "Reminder" ? source.name : undefined
@@ -125,8 +132,11 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
   if (events.length > 0 && keptEvents.includes(actor.type)) {
     move.set("events", name, [...move.get("events", name) ?? [], ...events])
   }
+  if (source._tag === "Send") setQueue(move, source.from, actor, queueOf(move, source.from, actor).slice(1))
   for (const { message, to } of sends) setQueue(move, actor, to, [...queueOf(move, actor, to), { message }])
-  if (source._tag === "Wake") move.set("wake", name, { actor, status: crash === undefined ? "awake" : "failed" })
+  if (source._tag === "Wake") {
+    move.set("wake", name, crash === undefined ? { actor, status: "awake" } : { actor, status: "failed", identity })
+  }
   if (end.isDeadLetter) move.report("dead letters", `${placeOf(input)} becomes a dead letter: ${crash}`)
   else if (crash !== undefined && !end.isPassedOn) move.report("crashes", `${placeOf(input)} crashes: ${crash}`)
   if (source._tag === "Call") commitCall(move, source, end)
@@ -142,7 +152,7 @@ export const settle = (move: Move, name: string, end: End | undefined): void => 
   if (end === undefined) return
   if (end._tag === "Step") return commit(move, name, end)
   const { input } = move.get("task", name)!
-  if (input._tag !== "Client") return endAttempt(move, name, end)
+  if (input._tag !== "Client") return endAttempt(move, name, end, () => failOver(move, input.actor))
   move.set("task", name, undefined)
   move.events.push({ _tag: "End", task: name })
   if (end._tag === "Failed") move.report("failed clients", `the client ${input.name} fails: ${end.detail}`)

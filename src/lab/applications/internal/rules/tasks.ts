@@ -180,6 +180,7 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
     tape = [...tape, answer]
   }
   update(move, name, { tape })
+  move.events.push({ _tag: "Pause", task: name, waits: run.waits })
   const after = new Map(run.waits)
   const left = [...before].filter(([number, { _tag }]) =>
     _tag !== "Timer" && number !== entry?.wait && !after.has(number)

@@ -142,7 +142,7 @@ export const servicesOf = (sandbox: Sandbox): ActorServices => {
   }
 }
 
-const waitOf = (body: records.Body): Wait | undefined => {
+export const waitOf = (body: records.Body): Wait | undefined => {
   if (body._tag === "Poll") return { _tag: "Poll", to: { type: body.type, id: body.id }, after: body.after }
   if (body._tag !== "Message") return undefined
   const { caller, id, isAsk, key: given, message, type } = body

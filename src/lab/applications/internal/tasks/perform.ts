@@ -50,7 +50,7 @@ export const placeOf = (input: Input): string => {
   return `${type}.${message[0]}`
 }
 
-const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService => ({
+export const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService => ({
   choose: (texts) => Effect.sync(() => Number(sandbox.ask({ _tag: "Choice", texts }))),
   update: (table, key, f) =>
     Effect.flatMap(sandbox.wait({ _tag: "Table", table, key }), (before) => {
