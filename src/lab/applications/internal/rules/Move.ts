@@ -19,7 +19,7 @@ export type Event =
   /** A step has stored a job. */
   | { readonly _tag: "Store"; readonly task: string; readonly input: JobInput }
   /** A call is answered from its key, or closes a cycle. */
-  | { readonly _tag: "Decline"; readonly call: string; readonly pending: Pending }
+  | { readonly _tag: "Decline"; readonly call: string; readonly pending: Pending; readonly isCycle: boolean }
   /** The caller no longer waits. Its call continues as `late`, unless it is lost. */
   | { readonly _tag: "Detach"; readonly call: string; readonly late: string | undefined }
   /** An actor loses its host. The call that it was handling continues as `call`. */

@@ -36,8 +36,8 @@ const repeated = (move: Move, { call, from }: Pending, first: Cells["key"]): str
 /** The moves of a call. */
 export const deliverCall = (move: Move, name: string, pending: Pending): void => {
   const { asker, call, from, identity, isNotice } = pending
-  const decline = (outcome: string): void => {
-    move.events.push({ _tag: "Decline", call: name, pending })
+  const decline = (outcome: string, isCycle = false): void => {
+    move.events.push({ _tag: "Decline", call: name, pending, isCycle })
     move.set("call", name, undefined)
     answer(move, pending, outcome)
   }
@@ -61,7 +61,7 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     const detail = `${keyOf(call.to)} waits for the step that calls it with ${call.message[0]}; use self.send instead`
     move.note("call", from, `sends ${textOfCall(move, call)}, and is refused with Deadlock`)
     move.report("deadlocks", detail)
-    return decline(refusal("Deadlock", detail))
+    return decline(refusal("Deadlock", detail), true)
   }
   if (isBehind(move, name)) return move.end("impossible")
   requireIdle(move, call.to)

@@ -14,7 +14,7 @@ import { TimedOut } from "../../../../durable/internal/steps/timeouts.js"
 import { isPassedOn } from "../Outside.js"
 import { node, servicesOf, type TaskEpoch } from "./host.js"
 import type { Sandbox } from "./Sandbox.js"
-import { bytesOf, pack, type Reminder, type StepEnd, type StepInput, textOfBytes, unpack } from "./Task.js"
+import { bytesOf, pack, type Reminder, type StepEnd, type StepInput, type Stored, textOfBytes, unpack } from "./Task.js"
 
 const delivery: Delivery = {
   from: node,
@@ -87,6 +87,21 @@ const itemOf = (type: ActorType, input: StepInput, onKey: (key: StepEnd["key"]) 
   return { _tag: "Call", message, delivery, body: { ...body, isAsk, caller }, reservation, ...terms }
 }
 
+/** `table` has the rows of `actors` in the partition of the actor. */
+export const storedOf = (row: records.ActorRow, table: ReadonlyArray<readonly [string, Uint8Array]>): Stored => {
+  const rows = row.collections?.map(({ generation, name }) => {
+    const prefix = rowKeys.generationPrefix(generation)
+    const entries = table.filter(([key]) => key.startsWith(prefix))
+      .map(([key, value]) => [key.slice(prefix.length), textOfBytes(records.collectionRow.decode(value).bytes)])
+    return [name, Object.fromEntries(entries)]
+  })
+  return {
+    state: row.state && textOfBytes(row.state.bytes),
+    rows: rows && Object.fromEntries(rows),
+    lastEvent: row.lastEvent || undefined
+  }
+}
+
 const effectsOf = (epoch: TaskEpoch, row: records.ActorRow, before: ReadonlyMap<string, Uint8Array>) => {
   const writes = epoch.steps.flatMap(({ writes = [] }) => writes)
   const written = (name: string, earlier: Iterable<readonly [string, Uint8Array]> = []) =>
@@ -97,12 +112,6 @@ const effectsOf = (epoch: TaskEpoch, row: records.ActorRow, before: ReadonlyMap<
       ])
     ]
       .flatMap(([key, value]) => value === undefined ? [] : [[key, value] as const])
-  const rows = row.collections?.map(({ generation, name }) => {
-    const prefix = rowKeys.generationPrefix(generation)
-    const entries = written("actors", before).filter(([key]) => key.startsWith(prefix))
-      .map(([key, value]) => [key.slice(prefix.length), textOfBytes(records.collectionRow.decode(value).bytes)])
-    return [name, Object.fromEntries(entries)]
-  })
   const set = new Map(written("reminders"))
   const names = row.reminders.filter(([name]) => name.startsWith(":"))
   const reminders = names.filter(([, key]) => set.has(key)).map(([name, key]): [string, Reminder] => {
@@ -112,11 +121,7 @@ const effectsOf = (epoch: TaskEpoch, row: records.ActorRow, before: ReadonlyMap<
     return [name.slice(1), { message: pack(message!), due, delay, repeat }]
   })
   return {
-    stored: {
-      state: row.state && textOfBytes(row.state.bytes),
-      rows: rows && Object.fromEntries(rows),
-      lastEvent: row.lastEvent || undefined
-    },
+    stored: storedOf(row, written("actors", before)),
     keptReminders: names.filter(([, key]) => !set.has(key)).map(([name]) => name.slice(1)),
     reminders: Object.fromEntries(reminders),
     sends: epoch.steps.flatMap(({ sends = [] }) => sends).map(sendOf),

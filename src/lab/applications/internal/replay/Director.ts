@@ -1,0 +1,315 @@
+/** Follows the events of moves on a real node. It delays and it injects faults, but it makes up no message and no state. */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { constVoid } from "effect/Function"
+import { Refused } from "../../../../durable/internal/errors.js"
+import type { Job } from "../../../../durable/internal/jobs/Jobs.js"
+import * as records from "../../../../durable/internal/rows/records.js"
+import { actorKey, partitionOf, timeOfReminder } from "../../../../durable/internal/rows/rowKeys.js"
+import { laneOf } from "../../../../protocols/durable-actors/Lanes.js"
+import { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
+import { canonical, type Cells, keyOf, type Pending, rowOf, type Source } from "../rules/cells.js"
+import type { Event } from "../rules/Move.js"
+import { manyAttempts } from "../tasks/job.js"
+import { type Address, bytesOf, type Call, type JobInput, pack, type StepInput, unpack } from "../tasks/Task.js"
+import { demand, LiveTask } from "./LiveTask.js"
+import type { LiveCall, Stage } from "./Stage.js"
+
+type EventOf<Tag> = Extract<Event, { readonly _tag: Tag }>
+
+/** All maps have the names of the model's cells. */
+export class Director {
+  readonly tables = new Map<string, Cells["table"]>()
+  readonly tasks = new Map<string, LiveTask>()
+  hasCycle = false
+  hasFailedClient = false
+  /** The calls that have not begun, and the one that each actor handles. */
+  private readonly calls = new Map<string, LiveCall>()
+  private readonly handled = new Map<string, LiveCall>()
+  private readonly notices = new Set<string>()
+  private readonly jobs = new Map<string, Job>()
+  private readonly strays = new Set<string>()
+  private readonly lastAttempts = new Map<string, LiveTask>()
+  /** What the user's code gets for the key of each job. */
+  private readonly jobKeys = new Map<string, unknown>()
+  /** Starts or resumes the task whose answers follow. */
+  private action: () => void = constVoid
+
+  constructor(private readonly stage: Stage) {}
+
+  /** `rest` has the later events of the same move. */
+  follow(event: Event, rest: ReadonlyArray<Event>): void {
+    switch (event._tag) {
+      case "Begin":
+        return this.begin(event)
+      case "Resume":
+        return this.resume(event)
+      case "Answer":
+        return this.answer(event)
+      case "Pause":
+        return this.pause(event, rest)
+      case "End":
+        return this.end(event.task)
+      case "Store":
+        return this.store(event)
+      case "Decline":
+        return this.decline(event)
+      case "Detach":
+        return this.detach(event)
+      case "Lose":
+        return this.lose(event)
+      case "GiveUp":
+        return this.giveUp(event)
+      case "Failover":
+        return this.failOver(event)
+      case "Sleep":
+        return this.putToSleep(event.actor)
+    }
+  }
+
+  get allJobs(): ReadonlyArray<Job> {
+    const { jobs, partitions } = this.stage.hosting
+    return [...partitions.values()].flatMap(({ epoch }) => jobs.all(epoch))
+  }
+
+  private homeOf({ id, type }: Address) {
+    const { env, hosting } = this.stage
+    const key = actorKey(type, id)
+    const partition = partitionOf(key, env.store.partitions)
+    const { actors, epoch } = hosting.partitions.get(partition)!
+    return { key, partition, epoch, activation: actors.get(key), wake: () => hosting.wake(epoch, type, id)! }
+  }
+
+  private begin({ input, source, task: name }: EventOf<"Begin">): void {
+    const { stage } = this
+    const task = new LiveTask(stage.application, input)
+    this.tasks.set(name, task)
+    if (input._tag === "Step") this.action = this.startOfStep(input, source!)
+    else if (input._tag === "Job") this.action = this.startOfJob(name, input, task)
+    else {
+      const client = Effect.scoped(stage.application.clients[input.name]!)
+      this.action = () => stage.env.tasks.run(stage.provide(client), (exit) => task.exit = exit)
+    }
+  }
+
+  private startOfStep({ actor, now, stored }: StepInput, source: Source): () => void {
+    const { stage } = this
+    stage.today = Math.max(stage.today, now)
+    const start = this.arrivalOf(actor, source, now)
+    const { activation } = this.homeOf(actor)
+    demand(activation?.isRunning !== true, `${keyOf(actor)} is in another step`)
+    // `initial` runs in the step, where it gets its time and its ids
+    const isWoken = activation?.isCalled === true && activation.type.declared.onWake !== undefined
+    if (stored.state === undefined && !isWoken) this.putToSleep(actor)
+    return start
+  }
+
+  /** Waits until the node holds the message of a step. Returns what gives it to its actor. */
+  private arrivalOf(actor: Address, source: Source, now: number): () => void {
+    const { stage } = this
+    const { key, partition, wake } = this.homeOf(actor)
+    switch (source._tag) {
+      case "Wake":
+        return stage.take("wake", (one) => one.key === key)?.release ?? (() => wake().call())
+      case "Call": {
+        const call = this.callOf(source.name, source.pending)
+        this.handled.set(keyOf(actor), call)
+        return this.deliveryOf(call).release
+      }
+      case "Send":
+        return stage.until(`no send of ${keyOf(source.from)} arrives`, () =>
+          stage.take("delivery", ({ call }) => {
+            const send = laneOf(stage.env.driver.state, call.session, call.partition)?.calls.get(String(call.sequence))
+            return send?.to === key && send.from === this.homeOf(source.from).key
+          })).release
+      case "Reminder": {
+        const get = (table: "actors" | "reminders", key: string) =>
+          stage.read(stage.env.store.get([{ table, partition, key }]))[0]
+        const stored = get("actors", key)
+        const due = stored && new Map(records.actorRow.decode(stored).reminders).get(`:${source.name}`)
+        demand(due !== undefined, `${keyOf(actor)} has no reminder ${source.name}`)
+        const isEarly = typeof stage.application.clock === "object" && timeOfReminder(due) > Math.ceil(now)
+        demand(!isEarly, `the reminder ${source.name} is not due`)
+        stage.today = Math.max(stage.today, timeOfReminder(due))
+        const { value } = stage.until("no reminder fires", () => stage.take("reminder", (item) => item.key === due))
+        const row = records.reminderRow.decode(get("reminders", due)!) // `onWake` may have renewed it while it was held
+        return () => stage.real.offer.call(wake(), { ...value, row, message: row.message })
+      }
+    }
+  }
+
+  private callOf(name: string, { call, isNotice }: Pending): LiveCall {
+    const known = this.calls.get(name) ?? (isNotice === true ? this.notify(call) : undefined)
+    demand(known !== undefined, `nobody has sent ${call.message[0]}`)
+    this.calls.delete(name)
+    return known
+  }
+
+  private notify(call: Call): LiveCall | undefined {
+    if (!this.notices.has(canonical(call))) return undefined
+    const { caller, isAsk, to } = call
+    const message = unpack(this.stage.application.types.get(to.type)!.type, call.message)
+    const unset = { key: undefined, trace: undefined, origin: undefined }
+    const body = records.body.encode({ _tag: "Message", ...to, ...unset, message, isAsk, caller })
+    return this.stage.read(Effect.sync(() => this.stage.send({ partition: this.homeOf(to).partition, body })))
+  }
+
+  private deliveryOf({ body }: LiveCall) {
+    return this.stage.until(
+      "the call does not arrive",
+      () => this.stage.take("delivery", ({ call }) => call.body === body)
+    )
+  }
+
+  private startOfJob(name: string, { givenUp }: JobInput, task: LiveTask): () => void {
+    const { stage } = this
+    const job = this.jobs.get(name)!
+    if (this.strays.has(name)) return () => stage.real.start.call(stage.hosting.jobs, { ...job }, constVoid)
+    const isIt = ({ row, status }: Job) => row.key === job.row.key && status !== "removed"
+    const present = this.allJobs.find(isIt)
+    if (present?.isDelayed === true) stage.pass(present.failures!.delay)
+    this.lastAttempts.set(name, task)
+    return givenUp === undefined
+      ? stage.until(`${task.place} does not begin`, () => stage.take("attempt", isIt)).release
+      : stage.until(`${task.place} is not given up`, () => stage.take("giveUp", isIt)).release
+  }
+
+  private resume({ entry, task: name }: EventOf<"Resume">): void {
+    const task = this.tasks.get(name)!
+    const [, wait] = task.known.get(entry.wait)!
+    const call = this.stage.calls.get(wait)
+    const json = wait._tag === "Table" ? this.tables.get(rowOf(wait.table, wait.key))?.json : undefined
+    this.action = () => task.release(entry.wait, json)
+    if (call === undefined) return
+    if (wait._tag === "Poll") this.stage.run(this.deliveryOf(call).release)
+    const fault = entry.value === undefined ? undefined : records.outcome.decode(bytesOf(entry.value))
+    if (fault === undefined) call.result = Exit.fail(new OutcomeUnknown({ reason: "Deadline" }))
+    else if (call.isLost === true && fault._tag === "Refused" && fault.reason !== "Unknown") {
+      call.result = Exit.fail(new Refused({ reason: fault.reason, detail: fault.detail }))
+    }
+    // the later events come with the next poll
+    call.result = Exit.map(
+      this.stage.until(`${task.place} gets no answer`, () => call.result),
+      (outcome) => outcome._tag === "Events" ? { ...outcome, values: outcome.values.slice(0, 1) } : outcome
+    )
+  }
+
+  private answer(event: EventOf<"Answer">): void {
+    const task = this.tasks.get(event.task)!
+    task.answers.push(event)
+    if (event.question._tag !== "JobKey") return
+    const { key } = this.jobs.get(event.task)!.row
+    const isOneToOne = [...this.jobKeys].every(([real, name]) => (real === key) === (name === event.answer))
+    demand(isOneToOne, `${task.place} has another key`)
+    this.jobKeys.set(key, event.answer)
+  }
+
+  private pause({ task: name, waits }: EventOf<"Pause">, rest: ReadonlyArray<Event>): void {
+    const { stage, tables } = this
+    const task = this.tasks.get(name)!
+    const next = rest.find(({ _tag }) => _tag !== "Detach")
+    const isLost = next?._tag === "Failover" && keyOf(next.actor) === name
+    if (isLost) this.homeOf(next.actor).epoch.step = () => 0 // its commit does not reach the store
+    for (const output of stage.run(this.action, task).outputs) {
+      if (output._tag === "Notice") this.notices.add(canonical(output.call))
+      if (output._tag !== "Write") continue
+      const { json, key, table } = output
+      if (json === undefined) tables.delete(rowOf(table, key))
+      else tables.set(rowOf(table, key), { table, key, json })
+    }
+    if (isLost) stage.records.splice(stage.records.findLastIndex(({ _tag }) => _tag === "Step"))
+    task.answers = []
+    for (const [number, wait] of task.expect(waits)) {
+      if (wait._tag === "Call") this.calls.set(`${name} ${number}`, stage.calls.get(wait)!)
+    }
+    if (task.input?._tag === "Job" && task.input.givenUp !== undefined) this.tasks.delete(name)
+  }
+
+  private end(name: string): void {
+    const task = this.tasks.get(name)!
+    this.tasks.delete(name)
+    if (task.input?._tag === "Job") this.endAttempt(task)
+    if (task.input?._tag !== "Client") return
+    demand(task.exit !== undefined, `${task.place} does not end`)
+    this.hasFailedClient ||= task.exit._tag === "Failure"
+  }
+
+  private endAttempt({ attempt, elapsed, exit, place, timeout }: LiveTask): void {
+    const end = exit === undefined || elapsed > (timeout?.millis ?? Infinity) ? timeout?.expire : attempt?.finish
+    demand(end !== undefined, `${place} does not end`)
+    this.stage.run(end)
+  }
+
+  private store({ input: { actor, job }, task }: EventOf<"Store">): void {
+    const known = new Set(Array.from(this.jobs.values(), ({ row }) => row.key))
+    const real = this.allJobs.find(({ row }) =>
+      !known.has(row.key) && keyOf(row) === keyOf(actor) && String(pack(row.job)) === String(job)
+    )
+    demand(real !== undefined, `${keyOf(actor)} has no job ${job[0]}`)
+    this.jobs.set(task, real)
+  }
+
+  private decline({ call: name, isCycle, pending }: EventOf<"Decline">): void {
+    const call = this.callOf(name, pending)
+    if (!isCycle) return void this.stage.run(this.deliveryOf(call).release)
+    // the node finds cycles among the calls in its mailboxes, and these are held
+    const waiting = new Set([keyOf(pending.call.to)])
+    for (const actor of waiting) {
+      for (const [, wait] of this.tasks.get(actor)?.known.values() ?? []) {
+        if (wait._tag === "Call" && this.stage.calls.get(wait)!.result === undefined) waiting.add(keyOf(wait.call.to))
+      }
+    }
+    demand(waiting.has(pending.asker![0]), "the call closes no cycle")
+    this.hasCycle = call.isLost = true
+  }
+
+  private detach({ call: name, late }: EventOf<"Detach">): void {
+    const call = this.calls.get(name)
+    if (call === undefined) return
+    this.calls.delete(name)
+    if (late === undefined) call.isLost = true
+    else this.calls.set(late, call)
+  }
+
+  private lose({ stray, task: name }: EventOf<"Lose">): void {
+    const task = this.tasks.get(name)
+    this.tasks.delete(name)
+    if (stray === undefined) return
+    this.strays.add(stray)
+    this.jobs.set(stray, this.jobs.get(name)!)
+    if (task !== undefined) this.tasks.set(stray, task)
+  }
+
+  private giveUp({ isTimedOut, task: name }: EventOf<"GiveUp">): void {
+    const { stage } = this
+    const [{ row }, last] = [this.jobs.get(name)!, this.lastAttempts.get(name)]
+    const job = this.allJobs.find((one) => one.row.key === row.key)
+    const input: JobInput = { _tag: "Job", actor: row, job: pack(row.job) }
+    if (job?.status === "running") this.endAttempt(last!)
+    for (let count = 0; count < manyAttempts && !stage.held.giveUp.some(({ value }) => value === job); count++) {
+      const task = new LiveTask(stage.application, input)
+      task.isRepetition = true
+      stage.run(this.startOfJob(name, input, task), task)
+      this.endAttempt(isTimedOut ? task : Object.assign(task, { exit: last!.exit, elapsed: last!.elapsed }))
+    }
+  }
+
+  private failOver({ actor, call }: EventOf<"Failover">): void {
+    const { stage } = this
+    stage.pass() // the calls that were behind a send leave
+    const { activation, epoch, partition } = this.homeOf(actor)
+    // a lost host runs no finalizer
+    if (activation !== undefined) activation["fiber"] = activation.steps.resources = undefined
+    stage.run(epoch.abort)
+    stage.until(`${keyOf(actor)} gets no new owner`, () => !epoch.isOpen && stage.hosting.partitions.has(partition))
+    this.tasks.delete(keyOf(actor))
+    if (call !== undefined) this.calls.set(call, this.handled.get(keyOf(actor))!)
+  }
+
+  private putToSleep(actor: Address): void {
+    const { activation } = this.homeOf(actor)
+    if (activation === undefined) return
+    demand(activation.canSleep, `${keyOf(actor)} cannot sleep`)
+    this.stage.run(() => this.stage.hosting.stop(activation))
+  }
+}

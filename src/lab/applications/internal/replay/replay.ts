@@ -1,0 +1,174 @@
+/**
+ * Repeats a run of the model on the real runtime. The journal must have the same steps, and the store must show the violation.
+ * A run with a loop goes around it once.
+ */
+import type * as Context from "effect/Context"
+import { isDeepStrictEqual } from "node:util"
+import { textOf } from "../../../../durable/internal/errors.js"
+import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
+import * as records from "../../../../durable/internal/rows/records.js"
+import * as rowKeys from "../../../../durable/internal/rows/rowKeys.js"
+import type { Table } from "../../../../protocols/durable-actors/Rows.js"
+import { show } from "../../../story/text.js"
+import * as Globals from "../../../testing/internal/Globals.js"
+import { canonical, type Cells, keyOf, type Kind } from "../rules/cells.js"
+import type { Move } from "../rules/Move.js"
+import type { Counterexample } from "../search/Search.js"
+import type { Worlds } from "../search/Worlds.js"
+import { borrow } from "../tasks/Sources.js"
+import { storedOf } from "../tasks/step.js"
+import { type Address, textOfBytes } from "../tasks/Task.js"
+import { isVisible, truthOf, viewOf, type Visible } from "../view.js"
+import { Director } from "./Director.js"
+import { demand } from "./LiveTask.js"
+import { Stage } from "./Stage.js"
+
+type Replayed = Pick<Counterexample, "moves" | "violations" | "world">
+
+const maxPartitions = 1_024
+
+/** Returns the first difference, or undefined if there is none. */
+export const replay = (worlds: Worlds, services: Context.Context<never>, run: Replayed): string | undefined => {
+  const stage = new Stage(worlds.runner.application)
+  const director = new Director(stage)
+  const restore = [borrow(), ...stage.intercept(), () => Globals.enter(undefined)]
+  let place = "its start"
+  try {
+    const actors = actorsOf(run.moves)
+    stage.open(services, partitionsFor(run.moves, actors))
+    for (const { events, records } of run.moves) {
+      const [expected, count] = [records.flatMap(effectOf), stage.records.length]
+      place = expected[0]?.name ?? `a step after ${place.replace("a step after ", "")}`
+      events.forEach((event, at) => director.follow(event, events.slice(at + 1)))
+      compare(expected, stage.records.slice(count).flatMap(effectOf))
+    }
+    place = "its end"
+    confirm(worlds, run, stage, director)
+    return undefined
+  } catch (error) {
+    return `the real runtime does not repeat the run below. It differs at ${place}: ${textOf(error)}. ` +
+      "Keep state only in actors and in ActorCheck.table. If you do, please report this as a bug of Synod"
+  } finally {
+    for (const undo of restore.toReversed()) undo()
+  }
+}
+
+const actorsOf = (moves: ReadonlyArray<Move>): ReadonlyArray<Address> => {
+  const all = moves.flatMap(({ events }) => events)
+    .flatMap((event) => event._tag === "Begin" && event.input._tag === "Step" ? event.input.actor : [])
+  return [...new Map(all.map((actor) => [keyOf(actor), actor])).values()]
+}
+
+/** A failover ends the epoch of a partition, so its actor must be alone there. */
+const partitionsFor = (moves: ReadonlyArray<Move>, actors: ReadonlyArray<Address>): number => {
+  const moved = moves.flatMap(({ events }) => events).flatMap((event) => event._tag === "Failover" ? event.actor : [])
+  for (let count = 1;; count++) {
+    const of = ({ id, type }: Address) => rowKeys.partitionOf(rowKeys.actorKey(type, id), count)
+    if (moved.every((one) => actors.filter((other) => of(other) === of(one)).length === 1)) return count
+    demand(count < maxPartitions, "no number of partitions separates its actors")
+  }
+}
+
+type Summary = { readonly name: string } & Readonly<Record<string, unknown>>
+
+/** Returns what a step or a job has done, without the times and the names that a node chooses. */
+const effectOf = (record: JournalRecord): ReadonlyArray<Summary> => {
+  if (record._tag === "Note") return []
+  if (record._tag === "Job") {
+    const { actor, job, result, status } = record
+    const name = `the job ${job._tag} of ${keyOf(actor)}`
+    return status === "succeeded" || status === "given up" ? [{ name, job, status, result }] : []
+  }
+  const { actor, after, answer, before, events, message, outcome, rows, sends } = record
+  const name = `the step of ${message._tag} at ${keyOf(actor)}`
+  const reminders = record.reminders.map((one) => [one.name, one.message])
+  const jobs = record.jobs.map((one) => [one.name, one.job])
+  return [{
+    name,
+    message,
+    "earlier state": before,
+    outcome,
+    state: after,
+    answer,
+    rows,
+    sends,
+    events,
+    reminders,
+    jobs
+  }]
+}
+
+const compare = (expected: ReadonlyArray<Summary>, real: ReadonlyArray<Summary>): void => {
+  for (let at = 0; at < Math.max(expected.length, real.length); at++) {
+    const [one, other] = [expected[at], real[at]]
+    demand(one?.name === other?.name, `it has ${other?.name ?? "nothing"} in place of ${one?.name ?? "nothing"}`)
+    for (const [field, value] of Object.entries(one!)) {
+      const own = other![field]
+      if (!isDeepStrictEqual(own, value)) demand(false, `it has the ${field} ${show(own)}, and not ${show(value)}`)
+    }
+  }
+}
+
+const rowsOf = (stage: Stage, table: Table, partition: number, after = ""): Array<readonly [string, Uint8Array]> => {
+  const [page] = stage.read(stage.env.store.scan([{ table, partition, after, before: undefined, limit: 1_000 }]))
+  return [...page!.rows, ...page!.hasMore ? rowsOf(stage, table, partition, page!.rows.at(-1)![0]) : []]
+}
+
+/** Reads an actor from the store. That keeps only the latest events, so those come from the journal. */
+const cellsOf = (stage: Stage, actor: Address): ReadonlyArray<Visible> => {
+  const { application: { keptEvents, types }, env: { store } } = stage
+  const [name, key] = [keyOf(actor), rowKeys.actorKey(actor.type, actor.id)]
+  const rows = rowsOf(stage, "actors", rowKeys.partitionOf(key, store.partitions))
+  const value = new Map(rows).get(key)
+  const stored = value === undefined ? {} : storedOf(records.actorRow.decode(value), rows)
+  const events = stage.records.flatMap((one) => one._tag === "Step" && keyOf(one.actor) === name ? one.events : [])
+    .map((event) => textOfBytes(types.get(actor.type)!.type.write("event", "", event).bytes))
+  return [
+    ...canonical(stored) === "{}" ? [] : [{ kind: "actor", name, value: { actor, stored } } as const],
+    ...events.length > 0 && keptEvents.includes(actor.type) ? [{ kind: "events", name, value: events } as const] : []
+  ]
+}
+
+/** Compares the store with the last state of the model, and looks for each violation in it. */
+const confirm = (
+  { cells, runner }: Worlds,
+  { moves, violations, world }: Replayed,
+  stage: Stage,
+  director: Director
+) => {
+  const { application, env, hosting } = stage
+  const model = world.map((cell) => cells[cell]!)
+  const real: ReadonlyArray<Visible> = [
+    ...actorsOf(moves).flatMap((actor) => cellsOf(stage, actor)),
+    ...Array.from(director.tables, ([name, value]) => ({ kind: "table", name, value } as const))
+  ]
+  for (const { kind, name } of [...model, ...real].filter(({ kind }) => isVisible(kind))) {
+    const [one, other] = [model, real].map((all) => all.find((cell) => cell.kind === kind && cell.name === name)?.value)
+    demand(canonical(one) === canonical(other), `the ${kind} ${name} has another value`)
+  }
+  const all = <K extends Kind>(kind: K) => model.flatMap((cell) => cell.kind === kind ? [cell.value as Cells[K]] : [])
+  const stored = (table: Table) => [...hosting.partitions.keys()].flatMap((one) => rowsOf(stage, table, one))
+  const left = {
+    sends: [hosting.outbox.watch(), all("sends").flatMap(({ queue }) => queue).length],
+    jobs: [stored("jobs").length, all("task").filter(({ input, stray }) => input._tag === "Job" && !stray).length],
+    reminders: [
+      stored("reminders").filter(([, value]) => records.reminderRow.decode(value).message !== undefined).length,
+      all("reminders").flatMap((one) => Object.keys(one.all)).length
+    ]
+  }
+  for (const [name, [own, count]] of Object.entries(left)) {
+    demand(own === count, `${own} ${name} are left, not ${count}`)
+  }
+  const problems = new Map([
+    ["no dead letters", stored("dead_letters").length > 0],
+    ["no deadlocks", director.hasCycle || director.tasks.size + hosting.jobs.size > 0],
+    ["no crashes", env.counters.crashes > 0 || stage.held.wake.length > 0],
+    ["no failed clients", director.hasFailedClient]
+  ])
+  for (const { name } of violations) {
+    const claims = application.claims.filter((claim) => claim.name === name)
+    const truths = claims.map((claim) => runner.pure(name, () => truthOf(claim, viewOf(application, real))))
+    const isShown = truths.some((truth) => truth !== true) || (problems.get(name) ?? claims.length === 0)
+    demand(isShown, `"${name}" holds there`)
+  }
+}
