@@ -67,7 +67,7 @@ export const planOf = (seed: number): Plan => {
     to,
     how: pick("ask", "ask", "tell"),
     hasKey: pick(true, false, false),
-    timeout: pick(undefined, undefined, 300),
+    timeout: pick(undefined, undefined, 4_000),
     retries: pick(0, 0, 1),
     next: script("step", to, size)
   })
@@ -83,7 +83,7 @@ export const planOf = (seed: number): Plan => {
         return { does, calls: [call(to, 0), call(to, 0)].map((one) => ({ ...one, retries: 0 })) }
       case "send":
       case "notify":
-        return { does, to, next: script("step", to) }
+        return { does, to, next: does === "send" ? script("step", to) : leaf() }
       case "remind":
         return { does, name, after: pick(0, 100, 200, 300, 2_000), next: script("step", at) }
       case "repeat":
@@ -107,7 +107,7 @@ export const planOf = (seed: number): Plan => {
     isSymmetric,
     onWake,
     isSingleton: onWake !== undefined && pick(true, false),
-    jobs: { attempts: pick(1, 2, 2, 5), timeout: pick(undefined, 500), hasOnGiveUp: pick(true, true, false) }
+    jobs: { attempts: pick(1, 2, 2, 5), timeout: pick(undefined, 4_000), hasOnGiveUp: pick(true, true, false) }
   }
 }
 

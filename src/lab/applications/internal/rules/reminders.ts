@@ -37,12 +37,12 @@ export const afterStep = (move: Move, before: All, end: StepEnd, fired: string |
     return isNearer ? { ...one, within: gap } : one
   })
   /** The least time until each new one. A repetition and a reminder that `onWake` sets again may be due at once. */
-  const least = mapped(end.reminders, ({ delay, repeat }, name) => {
+  const least = mapped(end.reminders, ({ delay, isRepetition }, name) => {
     if (isWake && Object.hasOwn(before, name)) return undefined
-    return name === fired && repeat !== undefined && trigger!.repeat !== undefined ? 0 : delay
+    return isRepetition ? 0 : delay
   })
-  const added = mapped(end.reminders, (one, name): Scheduled => {
-    const period = least[name] === 0 && name === fired && one.repeat?._tag === "Every" ? one.repeat.millis : undefined
+  const added = mapped(end.reminders, ({ isRepetition, progress: _, ...one }): Scheduled => {
+    const period = isRepetition && one.repeat?._tag === "Every" ? one.repeat.millis : undefined
     const delay = period ?? one.delay
     const isKept = period === undefined ? delay === undefined : move.isTimed
     const due = one.repeat?._tag === "Cron" && !move.isTimed ? move.now : isKept ? one.due : move.now + delay!
@@ -57,7 +57,9 @@ export const afterStep = (move: Move, before: All, end: StepEnd, fired: string |
     const areDates = [one, two].every(({ delay, repeat }) => delay === undefined && repeat === undefined)
     if ((one.isExact === true && two.isExact === true) || (areDates && isNew && isOtherNew)) return two.due - one.due
     if (!isNew) return isOtherNew ? undefined : one.gaps[other]
-    const earlier = name === fired && least[name] === 0 && !isOtherNew ? trigger!.gaps[other] : undefined
+    const { isRepetition, progress } = end.reminders[name]!
+    if (isOtherNew && end.reminders[other]!.progress > progress) return undefined
+    const earlier = isRepetition && !isOtherNew ? trigger!.gaps[other] : undefined
     if (earlier !== undefined && one.delay !== undefined && earlier <= maxRatio * one.delay) return earlier - one.delay
     if (two.within === undefined || least[name] === undefined) return undefined
     const gap = two.within - least[name]

@@ -54,6 +54,11 @@ export class Sandbox implements Driver {
     return this.question !== undefined || this.isUnexplored
   }
 
+  /** It grows whenever time can have passed. */
+  get progress(): number {
+    return this.round + this.elapsed
+  }
+
   get hasTimers(): boolean {
     return this.timers.size > 0
   }

@@ -37,6 +37,13 @@ export interface Reminder {
   readonly repeat: Repeat | undefined
 }
 
+export interface NewReminder extends Reminder {
+  /** It is greater if the handler has waited since it set another one. */
+  readonly progress: number
+  /** Whether it is the next time of the one that fires, which its handler has left alone. */
+  readonly isRepetition: boolean
+}
+
 export interface Call {
   readonly to: Address
   readonly message: Packed
@@ -105,7 +112,7 @@ export interface StepEnd {
   readonly stored: Stored
   /** The names of the reminders that stay as they were, and those that the step has set. */
   readonly keptReminders: ReadonlyArray<string>
-  readonly reminders: Readonly<Record<string, Reminder>>
+  readonly reminders: Readonly<Record<string, NewReminder>>
   readonly sends: ReadonlyArray<{ readonly to: Address; readonly message: Packed }>
   readonly events: ReadonlyArray<string>
   readonly jobs: ReadonlyArray<{ readonly name: string | undefined; readonly job: Packed }>

@@ -120,7 +120,8 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
     membership: part<Environment["membership"]>({ isUpgraded: true, upgrade: constTrue, notes: new Map() }),
     driver: part<Environment["driver"]>({ link: part<Environment["driver"]["link"]>({ commitMillis: 0 }) }),
     counters: part<Environment["counters"]>({ steps: 0, crashes: 0, deadLetters: 0 }),
-    unique: () => String(serial++)
+    // the key of a reminder then shows when its step has set it
+    unique: () => `${serial++}@${sandbox.progress}`
   })
 }
 

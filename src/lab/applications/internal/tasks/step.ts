@@ -14,7 +14,16 @@ import { TimedOut } from "../../../../durable/internal/steps/timeouts.js"
 import { isPassedOn } from "../Outside.js"
 import { node, servicesOf, type TaskEpoch } from "./host.js"
 import type { Sandbox } from "./Sandbox.js"
-import { bytesOf, pack, type Reminder, type StepEnd, type StepInput, type Stored, textOfBytes, unpack } from "./Task.js"
+import {
+  bytesOf,
+  type NewReminder,
+  pack,
+  type StepEnd,
+  type StepInput,
+  type Stored,
+  textOfBytes,
+  unpack
+} from "./Task.js"
 
 const delivery: Delivery = {
   from: node,
@@ -102,7 +111,12 @@ export const storedOf = (row: records.ActorRow, table: ReadonlyArray<readonly [s
   }
 }
 
-const effectsOf = (epoch: TaskEpoch, row: records.ActorRow, before: ReadonlyMap<string, Uint8Array>) => {
+const effectsOf = (
+  epoch: TaskEpoch,
+  row: records.ActorRow,
+  before: ReadonlyMap<string, Uint8Array>,
+  repeats: boolean
+) => {
   const writes = epoch.steps.flatMap(({ writes = [] }) => writes)
   const written = (name: string, earlier: Iterable<readonly [string, Uint8Array]> = []) =>
     [
@@ -113,12 +127,18 @@ const effectsOf = (epoch: TaskEpoch, row: records.ActorRow, before: ReadonlyMap<
     ]
       .flatMap(([key, value]) => value === undefined ? [] : [[key, value] as const])
   const set = new Map(written("reminders"))
+  // a reminder gets its next time before its handler runs
+  const repetition = repeats
+    ? writes.find(({ table, value }) => table === "reminders" && value !== undefined)
+    : undefined
   const names = row.reminders.filter(([name]) => name.startsWith(":"))
-  const reminders = names.filter(([, key]) => set.has(key)).map(([name, key]): [string, Reminder] => {
+  const reminders = names.filter(([, key]) => set.has(key)).map(([name, key]): [string, NewReminder] => {
     const { message, repeat, scheduledAt } = records.reminderRow.decode(set.get(key)!)
     const due = rowKeys.timeOfReminder(key)
     const delay = scheduledAt === undefined || repeat?._tag === "Cron" ? undefined : due - scheduledAt
-    return [name.slice(1), { message: pack(message!), due, delay, repeat }]
+    const progress = Number(/@([\d.]+)[^/]*$/.exec(key)?.[1] ?? 0)
+    const isRepetition = key === repetition?.key
+    return [name.slice(1), { message: pack(message!), due, delay, repeat, progress, isRepetition }]
   })
   return {
     stored: storedOf(row, written("actors", before)),
@@ -178,7 +198,7 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
     const [crash, error] = [record.detail ?? undefined, record.cause && Cause.squash(record.cause)]
     sandbox.end = {
       _tag: "Step",
-      ...effectsOf(epoch, row, rows),
+      ...effectsOf(epoch, row, rows, item?._tag === "Reminder" && item.row.repeat !== undefined),
       cancelledJobs,
       key,
       crash,
