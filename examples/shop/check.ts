@@ -16,14 +16,14 @@ const provider = Layer.succeed(Payments, {
     })),
   refund: ({ payment }) => ActorCheck.mayFail(payments.update(payment, (one) => one && { ...one, status: "refunded" }))
 })
-const customer = (name: string) =>
-  DurableActor.ref(Order, name).pipe(
-    Effect.tap(DurableActor.ask(new Place({ tickets: [{ show: "quorum", seat: 7 }] }))),
-    Effect.tap(DurableActor.ask(new Pay({ card: "4242" })))
-  )
+const place = DurableActor.ask(new Place({ tickets: [{ show: "quorum", seat: 7 }] }))
+const pay = DurableActor.ask(new Pay({ card: "4242" }))
+const customer = (name: string) => DurableActor.ref(Order, name).pipe(Effect.tap(place), Effect.tap(pay))
+
 const buyers = ({ stateOf }: ActorCheck.View) => names.filter((name) => stateOf(Order, name).status === "paid")
 const charged = ({ entriesOf }: ActorCheck.View) =>
   entriesOf(payments).flatMap(([, { order, status }]) => status === "charged" ? order : [])
+const taken = ({ rowsOf }: ActorCheck.View) => rowsOf(ShowLive, "quorum", "taken")
 
 export default ActorCheck.make({
   actors: [ShowLive, OrderLive],
@@ -35,6 +35,6 @@ export default ActorCheck.make({
     "a seat is sold once": (view) => buyers(view).length <= 1,
     "nobody is charged twice": (view) => new Set(charged(view)).size === charged(view).length
   },
-  eventually: { "just the buyer has paid": (view) => String(charged(view)) === String(buyers(view)) },
-  atEnd: { "an unsold seat is free": (view) => view.rowsOf(ShowLive, "quorum", "taken").size === buyers(view).length }
+  eventually: { "just the buyer stays charged": (view) => String(charged(view)) === String(buyers(view)) },
+  atEnd: { "the seat is taken if it has a buyer, and else free": (view) => taken(view).size === buyers(view).length }
 })

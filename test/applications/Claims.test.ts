@@ -31,20 +31,20 @@ describe("claims", () => {
   )
   pair(
     "eventually fails in a cycle",
-    "for ever",
+    "forever",
     (hasBug) => check(blinking, { eventually: is("a", hasBug ? "" : "off") })
   )
   pair(
     "eventually fails if a reminder changes nothing",
-    "for ever",
+    "forever",
     (hasBug) => check({ Go, Next: () => hasBug ? "" : "done" }, { eventually: is("a", "done") })
   )
-  pair("a cycle does not starve a send", "for ever", (hasBug) =>
+  pair("a cycle does not starve a send", "forever", (hasBug) =>
     check({
       ...blinking,
       Go: (self, state) => [Go(self, state), self.send(Toy, hasBug ? "c" : "b", put("done"))]
     }, { eventually: is("b", "done") }))
-  pair("an answer that stays possible comes", "for ever", (hasBug) =>
+  pair("an answer that stays possible comes", "forever", (hasBug) =>
     check({
       Go: (self) => self.run(work()),
       job: { retry: Schedule.spaced("1 second") },

@@ -354,7 +354,7 @@ describe("a failure that needs no claim", () => {
     "would wait for itself",
     (hasBug) => check({ Go: () => Effect.ignore(get(hasBug ? "a" : "b")) })
   )
-  pair("is a job that never ends", "waits for ever", (hasBug) =>
+  pair("is a job that never ends", "waits forever", (hasBug) =>
     check({
       Go: (self) => self.run(work()),
       job: { timeout: hasBug ? undefined : "1 second", onGiveUp: () => next },

@@ -29,7 +29,12 @@ it("finds a double charge, because each attempt makes a new key", async () => {
 
 it("finds a refund that never comes, because a cancelled order ignores its payment", async () => {
   const check = await planted("refund", `case "cancelled":`, `case "new":`)
-  await gives(check, "violated", "violated: just the buyer has paid", /handles Paid.*\s+changes nothing/)
+  await gives(
+    check,
+    "violated",
+    "violated: just the buyer stays charged",
+    /handles Paid.*\s+changes nothing/
+  )
 })
 
 it("finds a payment that crosses the expiry", async () => {

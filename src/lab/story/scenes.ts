@@ -49,11 +49,13 @@ const isEndOf = (start: JobRecord, end: JobRecord): boolean =>
   end.status !== "started" && end.key === start.key && end.node === start.node &&
   nameOf(end.actor) === nameOf(start.actor)
 
+const deedsOf = ({ deeds = [] }: JournalRecord): ReadonlyArray<string> => deeds.map((deed) => plain(deed, 300))
+
 const sceneOfNote = (record: NoteRecord): Scene => ({
   record,
   who: nameOf(record.who),
   text: plain(record.text, 300) + (record.value === undefined ? "" : ` ${show(record.value)}`),
-  details: [],
+  details: deedsOf(record),
   isUnusual: record.kind === "dead letter" || record.isUnusual === true
 })
 
@@ -87,14 +89,17 @@ class Narrator {
       who,
       from,
       cause,
-      text: `handles ${message}${earlier === undefined ? "" : " again"}${originOf(record, from, cause)}${
-        key === undefined ? "" : ` with the key ${show(key)}`
-      }${(fate ?? earlier?.record.fate) === undefined ? "" : on(record)}`,
+      text: `${record.hasBegun === true ? "finishes" : "handles"} ${message}${earlier === undefined ? "" : " again"}${
+        originOf(record, from, cause)
+      }${key === undefined ? "" : ` with the key ${show(key)}`}${
+        (fate ?? earlier?.record.fate) === undefined ? "" : on(record)
+      }${record.remark ?? ""}`,
       details: [
+        ...deedsOf(record),
         ...fate === "unfinished" ? [] : [...effects, ...endOf(record, effects)],
         ...fate === undefined ? [] : [fates[fate]]
       ],
-      isUnusual: fate !== undefined || outcome === "crashed" || earlier !== undefined,
+      isUnusual: fate !== undefined || outcome === "crashed" || (earlier ?? record.remark) !== undefined,
       isRead
     }
     if (fate !== undefined || outcome === "crashed" || outcome === "refused") this.undone.set(identity, scene)
@@ -129,7 +134,7 @@ class Narrator {
       record: first,
       who,
       text,
-      details: [],
+      details: deedsOf(first),
       isUnusual: attempt > 1 || last.status === "failed" || last.status === "given up"
     }
     if (last.result !== undefined) {

@@ -8,6 +8,8 @@ import type { Address } from "../operations/Pauses.js"
 interface Sized {
   /** About the size of its values when they are encoded. */
   readonly bytes?: number
+  /** What its handler or attempt has done outside of its actor. Only a check sees that. */
+  readonly deeds?: ReadonlyArray<string> | undefined
 }
 
 /** One attempt to handle a message. Its values are decoded copies. Unless it has succeeded, it has changed nothing. */
@@ -41,6 +43,10 @@ export interface StepRecord extends Step, Sized {
   readonly key?: string | undefined
   /** The name of the reminder that fires. */
   readonly reminder?: string | undefined
+  /** Whether an earlier record has told its beginning. */
+  readonly hasBegun?: boolean
+  /** What is unusual about it, such as a late arrival. */
+  readonly remark?: string | undefined
   /** Why it has crashed. */
   readonly cause?: Cause.Cause<unknown>
   /**

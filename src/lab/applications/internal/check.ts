@@ -6,7 +6,8 @@ import { pageOf } from "../../story/page.js"
 import { applicationOf } from "./Application.js"
 import { explore } from "./explore.js"
 import type { Checked } from "./portable.js"
-import { recordsOf, reportOf } from "./report.js"
+import { reportOf } from "./report.js"
+import { recordsOf } from "./story.js"
 import type { Options } from "./types.js"
 
 export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>

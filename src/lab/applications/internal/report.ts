@@ -1,13 +1,15 @@
 /** Turns a search into verdicts, and says on what they depend. */
 import * as Duration from "effect/Duration"
-import type { JournalRecord } from "../../../durable/internal/journal/Journal.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import { linesOf } from "../../story/text.js"
-import { type Application, startTime } from "./Application.js"
+import { type Application, type Claim, startTime } from "./Application.js"
 import type { Exploration } from "./explore.js"
-import { type Counterexample, eachRunEnds } from "./search/Search.js"
+import { readingsOf } from "./readings.js"
+import { eachRunEnds } from "./search/Search.js"
+import { recordsOf } from "./story.js"
 import { manyAttempts } from "./tasks/job.js"
 import { problems, type Report, type Verdict } from "./types.js"
+import { viewOf } from "./view.js"
 
 const counted = (count: number, noun: string): string =>
   `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`
@@ -80,13 +82,21 @@ const neverRanOf = ({ types }: Application, ran: ReadonlySet<string>): ReadonlyA
     [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []].map((Class) => `${name}.${tagOf(Class)}`)
   ).filter((name) => !ran.has(name))
 
-export const recordsOf = ({ isEnd, loop, moves }: Counterexample): ReadonlyArray<JournalRecord> => {
-  const note = (text: string): JournalRecord => ({ _tag: "Note", time: startTime, kind: "time", who: "the run", text })
+const moments = { always: "Now", sometimes: "Now", atEnd: "At this end", eventually: "From now on" }
+
+const storyOf = (
+  { counterexample, worlds: { cells, runner: { application } } }: Exploration
+): ReadonlyArray<string> => {
+  if (counterexample === undefined) return []
+  const { violations, world } = counterexample
+  const view = viewOf(application, world.map((cell) => cells[cell]!))
+  const isFalse = ({ name }: Claim) => violations.some((one) => one.name === name && one.reason === undefined)
+  const lines = linesOf(recordsOf(counterexample))
   return [
-    ...moves.flatMap(({ records }, index) =>
-      index === loop ? [note("repeats the rest for ever"), ...records] : records
-    ),
-    ...isEnd && loop === undefined ? [note("ends, because nothing is left to do")] : []
+    ...lines.length === 0 ? ["No actor has made a step yet."] : lines,
+    ...application.claims.filter(isFalse).flatMap((claim) =>
+      section(`${moments[claim.kind]} "${claim.name}" is false. It reads:`, readingsOf(claim, view))
+    )
   ]
 }
 
@@ -141,7 +151,7 @@ export const reportOf = (given: Application, exploration: Exploration, mismatch?
   const report = {
     verdict,
     claims,
-    story: counterexample === undefined ? [] : linesOf(recordsOf(counterexample), { times: false }),
+    story: storyOf(exploration),
     unexplored,
     bounds: boundsOf(given, exploration),
     assumptions: assumptionsOf(given, exploration),

@@ -95,7 +95,7 @@ export interface Report {
   readonly verdict: Verdict
   /** The user's claims, and then those of each check. A check ends at its first violation, so the others are then unknown. */
   readonly claims: ReadonlyArray<{ readonly name: string; readonly verdict: Verdict; readonly reason?: string }>
-  /** The lines of a shortest run that violates a claim. */
+  /** The lines of a shortest run that violates a claim, and then the values that the claim reads. */
   readonly story: ReadonlyArray<string>
   /** What the check could not explore, each with its place and a way forward. */
   readonly unexplored: ReadonlyArray<string>

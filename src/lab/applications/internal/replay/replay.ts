@@ -12,7 +12,7 @@ import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { show } from "../../../story/text.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { canonical, type Cells, keyOf, type Kind } from "../rules/cells.js"
-import type { Move } from "../rules/Move.js"
+import type { Deed, Move } from "../rules/Move.js"
 import type { Counterexample } from "../search/Search.js"
 import type { Worlds } from "../search/Worlds.js"
 import { borrow } from "../tasks/Sources.js"
@@ -72,8 +72,8 @@ const partitionsFor = (moves: ReadonlyArray<Move>, actors: ReadonlyArray<Address
 type Summary = { readonly name: string } & Readonly<Record<string, unknown>>
 
 /** Returns what a step or a job has done, without the times and the names that a node chooses. */
-const effectOf = (record: JournalRecord): ReadonlyArray<Summary> => {
-  if (record._tag === "Note") return []
+const effectOf = (record: JournalRecord | Deed): ReadonlyArray<Summary> => {
+  if (record._tag === "Note" || record._tag === "Deed") return []
   if (record._tag === "Job") {
     const { actor, job, result, status } = record
     const name = `the job ${job._tag} of ${keyOf(actor)}`

@@ -7,7 +7,7 @@ import { type Application, startTime } from "../Application.js"
 import type { Runner } from "../tasks/Runner.js"
 import type { Address, Entry, Input, JobInput, Question, Run, Wait } from "../tasks/Task.js"
 import type { Problem } from "../types.js"
-import type { Cells, Kind, Pending, Slot, Source } from "./cells.js"
+import type { Cells, Kind, Pending, Slot, Source, Task } from "./cells.js"
 
 /** What the real runtime must do to repeat a move. Tasks and calls have the names of their cells. */
 export type Event =
@@ -32,12 +32,20 @@ export type Event =
   | { readonly _tag: "GiveUp"; readonly task: string; readonly isTimedOut: boolean }
   | { readonly _tag: "Sleep"; readonly actor: Address }
 
+/** What a task does before its end. Without a text, a step begins. */
+export interface Deed {
+  readonly _tag: "Deed"
+  readonly name: string
+  readonly task: Task
+  readonly text: string | undefined
+}
+
 /** Ends a rule. */
 const stop = { reason: "the move has ended" }
 
 export class Move {
   readonly writes = new Map<Slot, unknown>()
-  readonly records: Array<JournalRecord> = []
+  readonly records: Array<JournalRecord | Deed> = []
   readonly events: Array<Event> = []
   /** A move that stays possible is made at some time. Moves with equal labels count as one for that. */
   label = ""
@@ -142,6 +150,10 @@ export class Move {
 
   note(kind: NoteRecord["kind"], who: NoteRecord["who"], text: string): void {
     this.records.push({ _tag: "Note", time: this.now, kind, who, text })
+  }
+
+  deed(name: string, text?: string): void {
+    this.records.push({ _tag: "Deed", name, task: this.get("task", name)!, text })
   }
 
   /** Makes the next state violate a claim of each check, unless the user allows that. */

@@ -20,9 +20,9 @@ const recordOf = (
   detail?: string,
   result?: Packed
 ): JobRecord => {
-  const { identity = name, input: { actor, job } } = jobOf(move, name)
+  const { actor, job } = jobOf(move, name).input
   const messages = { job: messageOf(move, actor, job), result: result && messageOf(move, actor, result) }
-  return { _tag: "Job", time: move.now, actor, key: identity, status, detail: detail ?? null, ...messages }
+  return { _tag: "Job", time: move.now, actor, key: name, status, detail: detail ?? null, ...messages }
 }
 
 const attemptsOf = (move: Move, actor: Address): ReadonlyArray<string> =>
@@ -66,6 +66,7 @@ export const commitJobs = (move: Move, actor: Address, { cancelledJobs, jobs }: 
   const prefix = `job ${keyOf(actor)}`
   for (const name of cancelledJobs.map((one) => `${prefix} :${one}`)) {
     if (move.get("task", name) === undefined) continue
+    move.records.push(recordOf(move, name, "interrupted"))
     lose(move, name, "interrupted")
     move.set("task", name, undefined)
     const at = move.records.findLastIndex(({ _tag }) => _tag === "Step")
@@ -105,14 +106,8 @@ export const beginAttempt = (move: Move, name: string): End | undefined => {
   const places = move.application.types.get(actor.type)!.type.declared.jobOptions?.[job[0]]?.concurrency
   const rivals = () => attemptsOf(move, actor).filter((other) => jobOf(move, other).input.job[0] === job[0])
   if (stray === undefined && places !== undefined && rivals().length >= places) return move.end("impossible")
-  if (stray !== undefined) {
-    const which = stray === "interrupted" ? "had begun before it was interrupted" : "had stalled on a former host"
-    move.note("outside", actor, `still has an attempt of ${job[0]} under way, which ${which}`)
-  }
-  const at = move.records.length
-  const end = proceed(move, name)
-  move.records.splice(at, 0, recordOf(move, name, "started"))
-  return end
+  if (stray === undefined) move.records.push(recordOf(move, name, "started"))
+  return proceed(move, name)
 }
 
 /** Lets all attempts of a job time out, if it has a timeout and a limit of attempts. The last may still have its effect. */
@@ -160,6 +155,9 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
   if (end.maxAttempts === Infinity) return
   // an attempt without an effect can repeat until the job is given up, and fewer of them lead to nothing new
   const isLast = failures + 1 >= end.maxAttempts || (hasEffect !== true && end.maxAttempts > fewAttempts)
+  if (isLast && failures + 1 < end.maxAttempts) {
+    move.note("outside", actor, `tries ${job[0]} ${end.maxAttempts} times in all, and the further attempts fail alike`)
+  }
   if (isLast) giveUp(move, name, end.detail, false)
   else update(move, name, { failures: failures + 1 })
 }

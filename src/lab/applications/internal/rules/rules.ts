@@ -117,5 +117,5 @@ export const obstacleOf = (move: Move, task: Task): string | undefined => {
   const { input, stray, tape } = task
   const isSubscriber = input._tag === "Client" && waitsOf(move, task).some(([, { _tag }]) => _tag === "Poll")
   if (stray !== undefined || isSubscriber) return undefined
-  return `${placeOf(input)} ${tape === undefined ? "fails again and again" : "waits for ever"}`
+  return `${placeOf(input)} ${tape === undefined ? "fails again and again" : "waits forever"}`
 }

@@ -55,9 +55,8 @@ export const beginStep = (move: Move, actor: Address, source: Source, identity?:
     now: move.now
   }
   move.set("task", name, { input, source, identity })
-  const end = proceed(move, name)
-  if (end === undefined) move.note("call", actor, `begins ${placeOf(input).slice(actor.type.length + 1)}, and waits`)
-  settle(move, name, end)
+  move.deed(name)
+  settle(move, name, proceed(move, name))
 }
 
 /** Ends a step without a commit. Its message runs again, perhaps after others, and its calls keep their keys. */

@@ -14,15 +14,18 @@ import {
   type Run,
   unpack
 } from "../tasks/Task.js"
-import { keyOf, laneOf, rowOf, type Send, type Task } from "./cells.js"
+import { keyOf, laneOf, rowOf, type Send, type Source, type Task } from "./cells.js"
 import type { Move } from "./Move.js"
 
 /** Without the option `clock`, these durations may still find a violation. */
 const someDurations = [10 * 365 * 86_400_000]
 
-export const outside = "an outside system"
+export const outside = "the service"
 
 export const ownerOf = ({ input }: Task): Address | string => input._tag === "Client" ? input.name : input.actor
+
+export const senderOf = (source: Source | undefined): Address | string | undefined =>
+  source?._tag === "Call" ? source.pending.from : source?._tag === "Send" ? source.from : undefined
 
 export const messageOf = ({ application }: Move, { type: name }: Address, message: Packed): Tagged => {
   const { type } = application.types.get(name)!
@@ -82,15 +85,16 @@ const answerTo = (move: Move, name: string, question: Question): Entry => {
     case "Time":
       return timeFor(move, task)
     case "Id":
+      move.deed(name, "generates a random id")
       return newName(move, task)
     case "JobKey":
+      move.deed(name, `its key is ${show(identityOf(move, name))}`)
       return identityOf(move, name)
     case "Choice": {
       const [index, text] = move.choose([...question.texts.entries()])
       move.label += ` ${index}`
-      if (text !== "") {
-        move.note("outside", text.startsWith("draws") || task.input._tag === "Client" ? ownerOf(task) : outside, text)
-      }
+      const isOwn = text.startsWith("draws") || task.input._tag === "Client"
+      if (text !== "") move.deed(name, isOwn ? text : `${outside} ${text}`)
       return index
     }
   }
@@ -102,12 +106,15 @@ const apply = (move: Move, name: string, output: Output): void => {
   if (output._tag === "Notice") {
     const { call } = output
     move.add("call", `notice ${keyOf(call.to)} ${call.message[0]}`, { call, from: outside, isNotice: true })
-    return move.note("outside", outside, `sends ${textOfCall(move, call)}`)
+    return move.deed(name, `${outside} sends ${textOfCall(move, call)}`)
   }
   const { json, key, table } = output
   move.set("table", rowOf(table, key), json === undefined ? undefined : { table, key, json })
-  const change = json === undefined ? "removes" : `stores ${show(JSON.parse(json))} under`
-  move.note("outside", outside, `${change} ${show(key)} in ${table}`)
+  const place = `${table}[${show(key)}]`
+  move.deed(
+    name,
+    `${outside} ${json === undefined ? `removes ${place}` : `sets ${place} to ${show(JSON.parse(json))}`}`
+  )
 }
 
 const makeCall = (move: Move, task: string, wait: number, given: Call): void => {
@@ -115,6 +122,9 @@ const makeCall = (move: Move, task: string, wait: number, given: Call): void => 
   const { key, to } = given
   const call = key?.isDerived === true ? { ...given, key: { ...key, text: identityOf(move, task) + key.text } } : given
   move.set("call", name, { call, from, asker: [task, wait] })
+  if (typeof from !== "string") {
+    move.deed(task, `calls ${keyOf(to)} with ${show(messageOf(move, to, call.message))}, and waits`)
+  }
   const queue = queueOf(move, from, to)
   const last = queue.at(-1)
   if (last === undefined || typeof from === "string") return
@@ -166,7 +176,7 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
   move.events.push(
     entry ? { _tag: "Resume", task: name, wait: ended!, entry } : { _tag: "Begin", task: name, input, source }
   )
-  const from = source?._tag === "Call" ? source.pending.from : source?._tag === "Send" ? source.from : undefined
+  const from = senderOf(source)
   let run: Run
   for (;;) {
     run = move.runner.run(input, tape)
