@@ -61,6 +61,7 @@ const quick = {
   "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router Stash Stop Supervision " +
     "Supported Timers Placements.live",
   "actor-node": "Node.live Plan",
+  "applications": "EffectReads",
   "client": "Arguments",
   "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
   "collections": "Conformance.slow Declarations",
@@ -70,6 +71,7 @@ const quick = {
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
   "gateway": "Client.live ClientBundle ClientCalls ClientStreams Feeds Routes Routes.live Server Sockets.live",
+  "lab/story": "Words Story.slow",
   "lab/testing": "ActorTest DurableActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "operations": "Api.live Stuck",
   "node": "ProtocolNode SlowClose"

@@ -33,6 +33,13 @@ const options = {
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
+/** Sends what handlers and stubs log to standard error, so that standard output has only the report. */
+const withLogsAsNotes = <A>(run: () => Promise<A>): Promise<A> => {
+  const { debug, error, info, log } = console
+  Object.assign(console, { debug: error, info: error, log: error })
+  return run().finally(() => Object.assign(console, { debug, info, log }))
+}
+
 /**
  * Returns the command for this check. No signal has a listener during the search, so Ctrl-C ends it at once.
  *
@@ -55,7 +62,7 @@ export const checkActorsOf = (check: Portable, words: ReadonlyArray<string>) =>
         const elapsed = yield* Durations.makeStopwatch
         const before = process.cpuUsage()
         const { report, toHtml } = yield* Effect.tryPromise({
-          try: () => check[runner]({ ...check, maxFaults, maxStates, timeout }),
+          try: () => withLogsAsNotes(() => check[runner]({ ...check, maxFaults, maxStates, timeout })),
           catch: (error) => new BadInput({ message: `${file}: ${reasonOf(error)}` })
         })
         const { system, user } = process.cpuUsage(before)
