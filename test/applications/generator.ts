@@ -88,6 +88,8 @@ export const planOf = (seed: number): Plan => {
         return { does, name, after: pick(0, 100, 200, 300, 2_000), next: script("step", at) }
       case "repeat":
         return { does, name, every: pick(100, 200), next: leaf({ does: "stop", name, times: pick(2, 3) }) }
+      case "request":
+        return { does, timeout: pick(undefined, undefined, 4_000) }
       case "cancel":
         return { does, name }
       case "run":
@@ -123,7 +125,7 @@ const lineOf = ({ next }, { by }) => ({ script: next.name, by, seen: [] })
 const timesOf = (notes, name) => notes.filter((note) => note.startsWith(`${name} `)).length
 
 /** A script writes at most twice, so that a long Schedule adds few states. */
-const write = (_, { by, script }) =>
+const write = ({ as }, { by, script: own }, script = as ?? own) =>
   Effect.asVoid(ledger.update("all", (all = []) => timesOf(all, script) < 2 ? [...all, `${script} ${by}`] : all))
 
 const call = (action, context) => {
@@ -161,6 +163,7 @@ const actions = {
   crash: () => Effect.die("boom"),
   write,
   request: (action, context) => {
+    if (action.timeout !== undefined) return Effect.ignore(Effect.timeout(write(action, context), action.timeout))
     const request = ActorCheck.mayFail(write(action, context))
     return context._tag === "Work" ? request : Effect.catchAll(request, () => Effect.succeed("failed"))
   },

@@ -247,7 +247,9 @@ export class Stage {
     const inTask = (all: Handlers): Handlers =>
       wrapped(all, (handler) => (state, message) => {
         const result = handler(state, message)
-        return Effect.isEffect(result) && !(result instanceof Answered) ? this.provide(result) : result
+        return Effect.isEffect(result) && !(result instanceof Answered)
+          ? this.task.untilCommit(this.provide(result))
+          : result
       })
     return {
       handlers: typeof handlers === "function" ? (self) => inTask(handlers(self)) : inTask(handlers),

@@ -51,7 +51,7 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     return answer(
       move,
       pending,
-      isLost ? refusal("Unreachable", "the owner of the actor cannot be reached") : undefined
+      isLost ? refusal("Unreachable", "the owner of the actor is out of reach") : undefined
     )
   }
   const key = keyNameOf(pending)

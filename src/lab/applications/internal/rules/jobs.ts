@@ -4,7 +4,7 @@ import { unescaped } from "../../../../durable/internal/rows/rowKeys.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
 import { keyOf, type Task } from "./cells.js"
 import type { Move } from "./Move.js"
-import { drop, identityOf, messageOf, proceed, queueOf, setQueue, update, waitsOf } from "./tasks.js"
+import { drop, endOf, identityOf, messageOf, proceed, queueOf, setQueue, update, waitsOf } from "./tasks.js"
 
 type Job = Task & { readonly input: JobInput }
 
@@ -54,7 +54,9 @@ const reset = (move: Move, name: string, stray?: Task["stray"]): string | undefi
   drop(move, name)
   move.set("task", name, { input, identity, failures })
   // the calls of an attempt arrive without it
-  if (stray === undefined || waits.some(([, { _tag }]) => _tag === "Call")) return undefined
+  if (stray === undefined || endOf(move, job) !== undefined || waits.some(([, { _tag }]) => _tag === "Call")) {
+    return undefined
+  }
   return move.add("task", `stray ${keyOf(input.actor)} ${input.job[0]}`, { input, identity, tape, stray })
 }
 
@@ -132,9 +134,23 @@ export const moveJob = (move: Move, name: string): void => {
 export const loseAttempts = (move: Move, actor: Address): void =>
   attemptsOf(move, actor).forEach((name) => moveJob(move, name))
 
+/** An attempt without an effect can repeat until the job is given up, and fewer of them lead to nothing new. */
+const isLastAttempt = ({ failures = 0, hasEffect }: Job, maxAttempts: number): boolean =>
+  maxAttempts < Infinity && (failures + 1 >= maxAttempts || (hasEffect !== true && maxAttempts > fewAttempts))
+
+/** Whether the end of an attempt needs a move of its own. Until its result is stored, others can pass it or cancel it. */
+const endsLater = (move: Move, name: string, end: Exclude<End, StepEnd>): boolean => {
+  const job = jobOf(move, name)
+  const has = (tag: "Begin" | "Resume") => move.events.some((event) => event._tag === tag && event.task === name)
+  const hasResult = end._tag === "Succeeded" ? end.result !== undefined : isLastAttempt(job, end.maxAttempts)
+  return hasResult && (has("Resume") || (has("Begin") && job.hasEffect === true))
+}
+
 export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>, failOver: () => void): void => {
-  const { failures = 0, hasEffect, input: { actor, job }, stray } = jobOf(move, name)
+  const ended = jobOf(move, name)
+  const { failures = 0, input: { actor, job }, stray } = ended
   if (stray !== undefined) return move.set("task", name, undefined)
+  if (endsLater(move, name, end)) return keepAttempt(move, name, actor)
   const fault = move.fault(
     end._tag === "Succeeded" && !showsFailover(move, actor) ? ["lost result", "stray"] : ["lost result"]
   )
@@ -153,8 +169,7 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
   move.records.push(recordOf(move, name, "failed", end.detail))
   reset(move, name)
   if (end.maxAttempts === Infinity) return
-  // an attempt without an effect can repeat until the job is given up, and fewer of them lead to nothing new
-  const isLast = failures + 1 >= end.maxAttempts || (hasEffect !== true && end.maxAttempts > fewAttempts)
+  const isLast = isLastAttempt(ended, end.maxAttempts)
   if (isLast && failures + 1 < end.maxAttempts) {
     move.note("outside", actor, `tries ${job[0]} ${end.maxAttempts} times in all, and the further attempts fail alike`)
   }

@@ -9,7 +9,7 @@ import { beginAttempt, keepAttempt, moveJob, showsFailover, timeOut } from "./jo
 import type { Move } from "./Move.js"
 import { nextReminders } from "./reminders.js"
 import { beginStep, encoded, failOver, putToSleep, requireIdle, settle } from "./steps.js"
-import { drop, ownerOf, proceed, waitsOf } from "./tasks.js"
+import { drop, endOf, ownerOf, proceed, waitsOf } from "./tasks.js"
 
 /** The moves that lead to the first states. */
 export const begin = (move: Move, faults: number): void => {
@@ -63,7 +63,10 @@ const attempt = (move: Move, name: string): End | undefined => {
   return isLocal && !move.isTimed ? resume(move, name) : end
 }
 
-const continueTask = (move: Move, name: string, { input, stray, tape }: Task): void => {
+const continueTask = (move: Move, name: string, task: Task): void => {
+  const { input, stray, tape } = task
+  const reached = endOf(move, task)
+  if (reached !== undefined) return settle(move, name, reached)
   move.isOptional = stray !== undefined
   if (input._tag === "Step" && move.fault(["failover"]) !== undefined) return failOver(move, input.actor)
   if (input._tag === "Job" && stray === undefined) {

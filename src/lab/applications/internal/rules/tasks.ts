@@ -38,6 +38,9 @@ export const textOfCall = (move: Move, { message, to }: Call): string =>
 export const waitsOf = ({ runner }: Move, { input, tape }: Task): Run["waits"] =>
   tape === undefined ? [] : runner.run(input, tape).waits
 
+/** Only an attempt can have reached its end and still be a task. */
+export const endOf = ({ runner }: Move, { input, tape }: Task): End | undefined => tape && runner.run(input, tape).end
+
 export const update = (move: Move, name: string, change: Partial<Task>): Task => {
   const task = { ...move.get("task", name)!, ...change }
   move.set("task", name, task)

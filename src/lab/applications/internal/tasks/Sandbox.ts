@@ -39,6 +39,7 @@ export class Sandbox implements Driver {
   private records: Array<JournalRecord> = []
   private question: Question | undefined = undefined
   private isUnexplored = false
+  private hasNotified = false
   private position = 0
   private round = 0
   private serial = 0
@@ -95,6 +96,7 @@ export class Sandbox implements Driver {
   }
 
   emit(output: Output): void {
+    this.hasNotified ||= output._tag === "Notice"
     if (!this.isHalted) this.outputs.push(output)
   }
 
@@ -125,6 +127,11 @@ export class Sandbox implements Driver {
       this.waits.set(number, { wait, resume: (value) => resume(Effect.succeed(value)) })
       return Effect.sync(() => void this.waits.delete(number))
     })
+  }
+
+  /** Lets others move between the last operation of a handler and its commit. */
+  untilCommit<A, E>(handler: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.tap(handler, () => this.round > 0 || this.hasNotified ? this.wait({ _tag: "Return" }) : Effect.void)
   }
 
   after(millis: number, run: () => void, isOfUser: boolean): Cancellable {

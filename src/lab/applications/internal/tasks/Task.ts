@@ -95,7 +95,7 @@ export type Wait =
   | { readonly _tag: "Call"; readonly call: Call }
   | { readonly _tag: "Poll"; readonly to: Address; readonly after: number | undefined }
   | { readonly _tag: "Table"; readonly table: string; readonly key: string }
-  /** The way back from a table, on which a timeout can end the wait. */
+  /** The way back from a table or to a commit, on which a timeout can end the wait. */
   | { readonly _tag: "Return" }
   | { readonly _tag: "Timer"; readonly millis: number }
 

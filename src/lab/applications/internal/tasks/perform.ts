@@ -79,7 +79,7 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provid
   const inTask = (all: Handlers): Handlers =>
     wrapped(all, (handler) => (state, message) => {
       const result = handler(state, message)
-      return Effect.isEffect(result) && !(result instanceof Answered) ? provide(result) : result
+      return Effect.isEffect(result) && !(result instanceof Answered) ? sandbox.untilCommit(provide(result)) : result
     })
   return {
     handlers: typeof handlers === "function" ? (self) => inTask(handlers(self)) : inTask(handlers),
