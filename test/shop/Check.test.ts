@@ -3,19 +3,25 @@ import { expect, it } from "@effect/vitest"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import type { ActorCheck } from "synod/lab"
-import { gives } from "./toys.js"
+import { gives } from "../applications/toys.js"
 
 const pathOf = (file: string) => fileURLToPath(new URL(`../../${file}`, import.meta.url))
 const read = (file: string) => fs.readFileSync(pathOf(file), "utf8")
 
-const planted = async (name: string, right: string, wrong: string): Promise<ActorCheck.Options> => {
+const blockOf = (page: string, kind: string) => read(page).split(`\`\`\`${kind}\n`)[1]!.split("```")[0]!
+
+const load = async (name: string, files: Record<string, string>): Promise<ActorCheck.Options> => {
   const folder = pathOf(`build/planted/${name}`)
-  const parts = read("examples/shop/actors.ts").split(right)
-  expect(parts.length).toBe(2)
   fs.mkdirSync(folder, { recursive: true })
-  fs.writeFileSync(`${folder}/actors.ts`, parts.join(wrong))
-  for (const file of ["check.ts", "shared.ts"]) fs.writeFileSync(`${folder}/${file}`, read(`examples/shop/${file}`))
+  for (const [file, code] of Object.entries(files)) fs.writeFileSync(`${folder}/${file}.ts`, code)
   return (await import(/* @vite-ignore */ `${folder}/check.ts`)).default
+}
+
+const planted = (name: string, right: string, wrong: string) => {
+  const shop = (file: string) => read(`examples/shop/${file}.ts`)
+  const parts = shop("actors").split(right)
+  expect(parts.length).toBe(2)
+  return load(name, { actors: parts.join(wrong), check: shop("check"), shared: shop("shared") })
 }
 
 it("has at most 40 lines", () => {
@@ -29,12 +35,11 @@ it("finds a double charge, because each attempt makes a new key", async () => {
 
 it("finds a refund that never comes, because a cancelled order ignores its payment", async () => {
   const check = await planted("refund", `case "cancelled":`, `case "new":`)
-  await gives(
-    check,
-    "violated",
-    "violated: just the buyer stays charged",
-    /handles Paid.*\s+changes nothing/
-  )
+  let { text } = await gives(check, "violated", /handles Paid.*\s+changes nothing/)
+  for (const part of blockOf("README.md", "text").trim().split(/\s*[…\n]\s*/)) {
+    expect(text, "the README shows parts of this story").toContain(part)
+    text = text.slice(text.indexOf(part) + part.length)
+  }
 })
 
 it("finds a payment that crosses the expiry", async () => {
@@ -54,4 +59,12 @@ it("finds an order that releases the seat of another", async () => {
 it("finds a repeated webhook that counts as a late payment", async () => {
   const check = await planted("webhook", `case "cancelled":`, `case "cancelled": case "paid":`)
   await gives(check, "violated", `"paid" → "refunding"`)
+})
+
+it("the check of the guide prints what its page shows, and holds after its repair", async () => {
+  const block = (kind: string) => blockOf("docs/guide/checking.md", kind)
+  const side = (sign: string) =>
+    block("diff").split("\n").flatMap((line) => line[0] === sign ? line.slice(1) : []).join("\n")
+  await gives(await load("guide", { check: block("ts") }), "violated", block("text").trim())
+  await gives(await load("repaired", { check: block("ts").replace(side("-"), side("+")) }), "holds")
 })
