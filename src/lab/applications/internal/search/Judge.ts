@@ -51,7 +51,7 @@ export class Judge {
     return truths.get(view)!
   }
 
-  /** `isEnd` says that a run can stay in this state for ever. */
+  /** `isEnd` says that a run can stay in this state forever. */
   violationsOf(world: World, isEnd: boolean): ReadonlyArray<Violation> {
     const { cells, runner } = this.worlds
     const found: Array<Violation> = []

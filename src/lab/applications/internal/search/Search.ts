@@ -15,7 +15,7 @@ export interface Counterexample {
   readonly violations: ReadonlyArray<Violation>
   /** The first move leads to a first state. */
   readonly moves: ReadonlyArray<Move>
-  /** The index of the move from which the run repeats for ever. */
+  /** The index of the move from which the run repeats forever. */
   readonly loop: number | undefined
   /** The last state, and whether nothing is left to do in it. */
   readonly world: World
