@@ -31,6 +31,8 @@ export interface Application extends Readonly<typeof limits> {
   readonly timeout: number
   /** The types whose events somebody reads. The events of the others would only tell equal states apart. */
   readonly keptEvents: ReadonlyArray<string>
+  /** The types whose handlers change an outside system. Only there does it show that a step can begin before a commit. */
+  readonly outwardTypes: ReadonlyArray<string>
 }
 
 /** The time of day at which each run begins. */
@@ -122,6 +124,7 @@ export const applicationOf = <R>(options: Options<R>): Application => {
     random,
     symmetry,
     timeout: millisOf(timeout),
-    keptEvents: []
+    keptEvents: [],
+    outwardTypes: []
   }
 }

@@ -71,6 +71,8 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
       ? `no decision depends on the time that ${listed(uses.clock)} reads`
       : "the clocks agree"),
     uses.ids.size > 0 && `the random identifiers of ${listed(uses.ids)} are only compared for equality`,
+    worlds.runner.application.outwardTypes.length > 0 &&
+    `a former host of ${listed(worlds.runner.application.outwardTypes)} begins no handler after its successor has`,
     hasEndlessJobs && `a Schedule that allows ${counted(manyAttempts, "attempt")} has no end`,
     given.claims.some(({ kind }) => kind === "atEnd" || kind === "eventually") &&
     "a step or an answer that is possible again and again happens at some time"

@@ -28,6 +28,7 @@ const noteOf = (kind: NoteRecord["kind"], who: NoteRecord["who"], text: string, 
 })
 
 const strays = {
+  "abandoned": "LATE: its request was under way at the timeout",
   "interrupted": "LATE: its request was under way when the attempt was interrupted",
   "former owner": "AGAIN: an attempt has stalled on a former host"
 }

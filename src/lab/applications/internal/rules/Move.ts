@@ -5,7 +5,7 @@
 import type { JournalRecord, NoteRecord } from "../../../../durable/internal/journal/Journal.js"
 import { type Application, startTime } from "../Application.js"
 import type { Runner } from "../tasks/Runner.js"
-import type { Address, Entry, Input, JobInput, Question, Run, Wait } from "../tasks/Task.js"
+import type { Address, Entry, Input, JobInput, Output, Question, Run, Wait } from "../tasks/Task.js"
 import type { Problem } from "../types.js"
 import type { Cells, Kind, Pending, Slot, Source, Task } from "./cells.js"
 
@@ -26,6 +26,12 @@ export type Event =
   | { readonly _tag: "Failover"; readonly actor: Address; readonly call: string | undefined }
   /** An attempt ends without a commit. It may continue as `stray`. */
   | { readonly _tag: "Lose"; readonly task: string; readonly stray: string | undefined }
+  /** One attempt, which was lost, fails by its timeout. */
+  | { readonly _tag: "TimeOut"; readonly task: string }
+  /** A step ends, but neither its commit nor a later one reaches the store. Its call continues as `call`. */
+  | { readonly _tag: "Stall"; readonly actor: Address; readonly call: string | undefined }
+  /** An outside system does a request for which nobody waits any more. */
+  | { readonly _tag: "Arrive"; readonly outputs: ReadonlyArray<Output> }
   /** The result of a task takes effect. */
   | { readonly _tag: "End"; readonly task: string }
   /** All further attempts of a job fail, as the last one did or by their timeout. */

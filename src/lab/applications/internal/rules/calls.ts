@@ -6,7 +6,7 @@ import { unpack } from "../tasks/Task.js"
 import { type Cells, keyOf, type Pending } from "./cells.js"
 import type { Move } from "./Move.js"
 import { answer, beginStep, encoded, keyNameOf, requireIdle } from "./steps.js"
-import { detach, isBehind, messageOf, noteEffect, textOfCall, waitsOf } from "./tasks.js"
+import { detach, isBehind, messageOf, noteEffect, stallOf, textOfCall, waitsOf } from "./tasks.js"
 
 const refusal = (reason: Refusal & ("Deadlock" | "KeyReused" | "Unreachable"), detail: string): string =>
   encoded(reason === "Deadlock" ? { _tag: "Refused", reason, detail } : { _tag: "Refused", reason, detail })
@@ -63,7 +63,7 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     move.report("deadlocks", detail)
     return decline(refusal("Deadlock", detail), true)
   }
-  if (isBehind(move, name)) return move.end("impossible")
+  if (isBehind(move, name) || stallOf(move, call.to)?.handled.includes(name)) return move.end("impossible")
   requireIdle(move, call.to)
   move.set("call", name, undefined)
   beginStep(move, call.to, { _tag: "Call", name, pending }, key === undefined ? identity : key + call.message.join())

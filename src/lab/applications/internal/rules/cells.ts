@@ -47,9 +47,10 @@ export interface Task extends Identified {
   readonly hasEffect?: boolean | undefined
   /**
    * An attempt whose result no longer counts. One at a former owner may continue to its end. Of one that was interrupted,
-   * only the request under way may still arrive.
+   * only the request under way may still arrive. That also holds for the copy of a task that has abandoned its `request`.
    */
-  readonly stray?: "former owner" | "interrupted" | undefined
+  readonly stray?: "former owner" | "interrupted" | "abandoned" | undefined
+  readonly request?: number | undefined
 }
 
 export interface Cells {
@@ -66,6 +67,16 @@ export interface Cells {
   task: Task
   /** The jobs of an actor whose attempts wait, by the names of their tasks. They share its host. */
   attempts: Readonly<Record<string, true>>
+  /**
+   * An actor whose commits no longer reach the store. It goes on with this state until its failover. `handled` has the name of
+   * each call that it has handled since, and the queue of each send.
+   */
+  stalled: {
+    readonly actor: Address
+    readonly stored: Stored
+    readonly reminders: Readonly<Record<string, Scheduled>>
+    readonly handled: ReadonlyArray<string>
+  }
   /** The outcome is undefined for a dead letter. */
   key: { readonly message: Packed; readonly outcome: string | undefined }
   count: number

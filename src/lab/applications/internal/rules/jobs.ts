@@ -112,13 +112,26 @@ export const beginAttempt = (move: Move, name: string): End | undefined => {
   return proceed(move, name)
 }
 
-/** Lets all attempts of a job time out, if it has a timeout and a limit of attempts. The last may still have its effect. */
+/** Lets one attempt of a job time out, or all that its Schedule allows. The last may still have its effect. */
 export const timeOut = (move: Move, name: string): void => {
-  const { input } = jobOf(move, name)
+  const { failures = 0, input } = jobOf(move, name)
   const { actor, job: [tag] } = input
   const options = move.application.types.get(actor.type)!.type.declared.jobOptions?.[tag]
   const end = options?.timeout === undefined ? undefined : move.runner.run({ ...input, isTimedOut: true }, []).end
-  if (end?._tag !== "Failed" || end.maxAttempts === Infinity) return move.end("impossible")
+  if (end?._tag !== "Failed") return move.end("impossible")
+  const isEndless = end.maxAttempts === Infinity
+  // a failover stands for one timeout, unless it would disturb more or the count of the attempts matters
+  const isDistinct = showsFailover(move, actor) || end.maxAttempts <= fewAttempts ||
+    attemptsOf(move, actor).some((other) => other !== name) || move.get("task", keyOf(actor)) !== undefined
+  if (
+    move.choose([...isEndless ? [] : ["all"], ...isDistinct && failures + 1 < end.maxAttempts ? ["one"] : []]) === "one"
+  ) {
+    move.note("fault", actor, `gets no answer in time for an attempt of ${tag}`)
+    identityOf(move, name) // the next attempt has the same key
+    lose(move, name, "interrupted")
+    move.events.push({ _tag: "TimeOut", task: name })
+    return void update(move, name, { failures: isEndless ? undefined : failures + 1 })
+  }
   move.note("fault", actor, `gets no answer in time for any attempt of ${tag}`)
   lose(move, name, "interrupted")
   giveUp(move, name, end.detail, true)
@@ -151,9 +164,8 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
   const { failures = 0, input: { actor, job }, stray } = ended
   if (stray !== undefined) return move.set("task", name, undefined)
   if (endsLater(move, name, end)) return keepAttempt(move, name, actor)
-  const fault = move.fault(
-    end._tag === "Succeeded" && !showsFailover(move, actor) ? ["lost result", "stray"] : ["lost result"]
-  )
+  const isLast = end._tag === "Succeeded" || isLastAttempt(ended, end.maxAttempts)
+  const fault = move.fault(isLast && !showsFailover(move, actor) ? ["lost result", "stray"] : ["lost result"])
   if (fault === "lost result") {
     move.note("fault", actor, `loses its host before the end of the job ${job[0]} is stored`)
     lose(move, name)
@@ -169,7 +181,7 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
   move.records.push(recordOf(move, name, "failed", end.detail))
   reset(move, name)
   if (end.maxAttempts === Infinity) return
-  const isLast = isLastAttempt(ended, end.maxAttempts)
+  if (fault === "stray") lose(move, name, "former owner")
   if (isLast && failures + 1 < end.maxAttempts) {
     move.note("outside", actor, `tries ${job[0]} ${end.maxAttempts} times in all, and the further attempts fail alike`)
   }

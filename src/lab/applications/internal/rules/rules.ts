@@ -8,8 +8,8 @@ import { type Cells, keyOf, type Kind, rowOf, type Task } from "./cells.js"
 import { beginAttempt, keepAttempt, moveJob, showsFailover, timeOut } from "./jobs.js"
 import type { Move } from "./Move.js"
 import { nextReminders } from "./reminders.js"
-import { beginStep, encoded, failOver, putToSleep, requireIdle, settle } from "./steps.js"
-import { drop, endOf, ownerOf, proceed, waitsOf } from "./tasks.js"
+import { beginStep, encoded, failOver, putToSleep, remindersOf, requireIdle, settle } from "./steps.js"
+import { arrive, drop, endOf, ownerOf, proceed, stallOf, waitsOf } from "./tasks.js"
 
 /** The moves that lead to the first states. */
 export const begin = (move: Move, faults: number): void => {
@@ -68,6 +68,14 @@ const continueTask = (move: Move, name: string, task: Task): void => {
   const reached = endOf(move, task)
   if (reached !== undefined) return settle(move, name, reached)
   move.isOptional = stray !== undefined
+  if (stray === "abandoned") return arrive(move, name)
+  if (input._tag === "Step" && stray !== undefined) {
+    resume(move, name)
+    if (waitsOf(move, move.get("task", name)!).every(([, { _tag }]) => _tag === "Call")) {
+      move.set("task", name, undefined)
+    }
+    return
+  }
   if (input._tag === "Step" && move.fault(["failover"]) !== undefined) return failOver(move, input.actor)
   if (input._tag === "Job" && stray === undefined) {
     const fault = move.fault(
@@ -83,7 +91,7 @@ const continueTask = (move: Move, name: string, task: Task): void => {
   if (input._tag === "Job" && (stray ?? tape ?? end) === undefined) keepAttempt(move, name, input.actor)
   const hasArrived = move.events.some(({ _tag }) => _tag === "Resume")
   const isCalling = waitsOf(move, move.get("task", name)!).some(([, { _tag }]) => _tag === "Call")
-  if (stray !== undefined && (isCalling || (stray === "interrupted" && hasArrived))) drop(move, name)
+  if (stray === "interrupted" && (isCalling || hasArrived)) drop(move, name)
   else settle(move, name, end)
 }
 
@@ -92,11 +100,17 @@ type Rules = { readonly [K in Kind]?: (move: Move, name: string, cell: Cells[K])
 export const rules: Rules = {
   call: deliverCall,
   task: continueTask,
-  sends: (move, _, { from, queue: [send], to }) => {
-    requireIdle(move, to)
-    beginStep(move, to, { _tag: "Send", from, send: { message: send!.message } }, send!.identity)
+  stalled: (move, _, { actor }) => {
+    move.note("fault", actor, "moves to another host")
+    failOver(move, actor)
   },
-  reminders: (move, _, { actor, all }) => {
+  sends: (move, name, { from, queue, to }) => {
+    const send = queue[stallOf(move, to)?.handled.filter((lane) => lane === name).length ?? 0] ?? move.end("impossible")
+    requireIdle(move, to)
+    beginStep(move, to, { _tag: "Send", from, send: { message: send.message } }, send.identity)
+  },
+  reminders: (move, _, { actor }) => {
+    const all = remindersOf(move, actor)
     const name = move.choose(nextReminders(all))
     move.label += name
     move.reach(all[name]!.due)

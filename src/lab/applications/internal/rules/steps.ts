@@ -2,11 +2,11 @@
 import * as records from "../../../../durable/internal/rows/records.js"
 import { placeOf } from "../tasks/perform.js"
 import { type Address, type End, type Item, type StepEnd, type StepInput, textOfBytes } from "../tasks/Task.js"
-import { canonical, keyOf, type Pending, type Source, type Task } from "./cells.js"
+import { canonical, keyOf, laneOf, type Pending, type Source, type Task } from "./cells.js"
 import { commitJobs, endAttempt, loseAttempts } from "./jobs.js"
 import type { Move } from "./Move.js"
 import { afterStep } from "./reminders.js"
-import { drop, noteEffect, proceed, queueOf, setQueue, textOfCall } from "./tasks.js"
+import { drop, noteEffect, proceed, queueOf, setQueue, stallOf, textOfCall, waitsOf } from "./tasks.js"
 
 type Step = Task & { readonly input: StepInput; readonly source: Source }
 
@@ -41,14 +41,18 @@ const itemOf = (source: Source): Item => {
   return { _tag: "Call", call: { ...call, key: call.key && { ...call.key, text: "" } } }
 }
 
+/** Returns the reminders that can fire at the present host of an actor. */
+export const remindersOf = (move: Move, actor: Address) =>
+  stallOf(move, actor)?.reminders ?? move.get("reminders", keyOf(actor))?.all ?? {}
+
 export const beginStep = (move: Move, actor: Address, source: Source, identity?: string): void => {
   const name = keyOf(actor)
-  const scheduled = Object.entries(move.get("reminders", name)?.all ?? {})
+  const scheduled = Object.entries(remindersOf(move, actor))
   const input: StepInput = {
     _tag: "Step",
     actor,
     item: itemOf(source),
-    stored: move.get("actor", name)?.stored ?? {},
+    stored: (stallOf(move, actor) ?? move.get("actor", name))?.stored ?? {},
     reminders: Object.fromEntries(
       scheduled.map(([name, { delay, due, message, repeat }]) => [name, { delay, due, message, repeat }])
     ),
@@ -61,11 +65,19 @@ export const beginStep = (move: Move, actor: Address, source: Source, identity?:
 
 /** Ends a step without a commit. Its message runs again, perhaps after others, and its calls keep their keys. */
 const loseStep = (move: Move, name: string): string | undefined => {
-  const { identity, input, input: { actor }, source } = move.get("task", name) as Step // it has the name of an actor
+  const step = move.get("task", name) as Step // it has the name of an actor
+  const { identity, input, input: { actor }, source } = step
   const tag = placeOf(input).slice(actor.type.length + 1)
   move.note("fault", actor, `loses its host before its step of ${tag} is stored, so ${tag} runs again`)
   drop(move, name)
-  if (source._tag === "Send") {
+  if (
+    move.application.outwardTypes.includes(actor.type) && waitsOf(move, step).some(([, { _tag }]) => _tag === "Table")
+  ) {
+    const stray = move.add("task", `stray ${name} ${tag}`, { ...step, stray: "former owner" })
+    move.events.push({ _tag: "Lose", task: name, stray })
+  }
+  // no call of a stalled actor has left
+  if (source._tag === "Send" && stallOf(move, actor) === undefined) {
     const [send, ...rest] = queueOf(move, source.from, actor)
     setQueue(move, source.from, actor, [{ ...send!, identity }, ...rest])
   }
@@ -80,8 +92,25 @@ const loseStep = (move: Move, name: string): string | undefined => {
 export const failOver = (move: Move, actor: Address): void => {
   const call = move.get("task", keyOf(actor)) && loseStep(move, keyOf(actor))
   move.events.push({ _tag: "Failover", actor, call })
+  if (stallOf(move, actor) !== undefined) move.set("stalled", keyOf(actor), undefined)
   loseAttempts(move, actor)
   putToSleep(move, actor)
+}
+
+/** An actor does not wait for its commits. So its next handlers can act on a step that a failover then loses. */
+const stall = (move: Move, name: string, end: StepEnd): void => {
+  const { input: { actor }, source } = move.get("task", name) as Step // it has the name of an actor
+  const { handled: earlier = [] } = stallOf(move, actor) ?? {}
+  // only a stored reminder fires
+  const reminders = afterStep(move, remindersOf(move, actor), { ...end, reminders: {} }, undefined, false)
+  const call = loseStep(move, name)
+  const handled = earlier.concat(source._tag === "Send" ? laneOf(source.from, actor) : call ?? [])
+  if (stallOf(move, actor) === undefined) {
+    move.note("fault", actor, "goes on at its lost host, as if the step were stored")
+  }
+  move.events.push({ _tag: "Stall", actor, call })
+  move.set("stalled", name, { actor, stored: end.stored, reminders, handled })
+  if (source._tag === "Wake") move.set("wake", name, { actor, status: "awake" })
 }
 
 /** Gives a call its outcome, or none if that is unknown. */
@@ -109,14 +138,16 @@ const commitCall = (move: Move, { name, pending }: Source & { readonly _tag: "Ca
 
 const commit = (move: Move, name: string, end: StepEnd): void => {
   const { identity, input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
-  const { application: { keptEvents, maxReminders } } = move
+  const { application: { keptEvents, maxReminders, outwardTypes } } = move
   const { crash, events, jobs, sends, stored } = end
   // the second run of a handler that has touched nothing else looks like its first
   const hasWaited = tape!.some((entry) => typeof entry === "object")
   const isVisible = hasWaited || move.runner.hasOutputs(input, tape!)
-  if (isVisible && move.fault(["failover"]) !== undefined) {
+  const faults = [...isVisible ? ["failover"] : [], ...outwardTypes.includes(actor.type) ? ["stall"] : []]
+  const fault = stallOf(move, actor) !== undefined ? "stall" : faults.length > 0 ? move.fault(faults) : undefined
+  if (fault !== undefined) {
     move.records.splice(move.records.findLastIndex(({ _tag }) => _tag === "Step"))
-    return failOver(move, actor)
+    return fault === "stall" ? stall(move, name, end) : failOver(move, actor)
   }
   move.events.push({ _tag: "End", task: name })
   const fired = source._tag === "Reminder" ? source.name : undefined

@@ -14,7 +14,7 @@ import {
   type Run,
   unpack
 } from "../tasks/Task.js"
-import { keyOf, laneOf, rowOf, type Send, type Source, type Task } from "./cells.js"
+import { type Cells, keyOf, laneOf, rowOf, type Send, type Source, type Task } from "./cells.js"
 import type { Move } from "./Move.js"
 
 /** Without the option `clock`, these durations may still find a violation. */
@@ -52,6 +52,9 @@ export const setQueue = (move: Move, from: Address, to: Address, queue: Readonly
 
 export const queueOf = (move: Move, from: Address | string, to: Address): ReadonlyArray<Send> =>
   typeof from === "string" ? [] : move.get("sends", laneOf(from, to))?.queue ?? []
+
+export const stallOf = (move: Move, actor: Address): Cells["stalled"] | undefined =>
+  move.application.outwardTypes.includes(actor.type) ? move.get("stalled", keyOf(actor)) : undefined
 
 /** Notes that the attempt of a job has changed something. */
 export const noteEffect = (move: Move, name: string): void => {
@@ -105,6 +108,10 @@ const answerTo = (move: Move, name: string, question: Question): Entry => {
 
 const apply = (move: Move, name: string, output: Output): void => {
   if (output._tag === "Slept") return move.reach(move.now + output.millis)
+  const [{ input }, { outwardTypes }] = [move.get("task", name)!, move.application]
+  if (input._tag === "Step" && !outwardTypes.includes(input.actor.type)) {
+    throw new Restart({ outwardTypes: [...outwardTypes, input.actor.type] })
+  }
   noteEffect(move, name)
   if (output._tag === "Notice") {
     const { call } = output
@@ -130,13 +137,14 @@ const makeCall = (move: Move, task: string, wait: number, given: Call): void => 
   }
   const queue = queueOf(move, from, to)
   const last = queue.at(-1)
-  if (last === undefined || typeof from === "string") return
+  if (last === undefined || typeof from === "string" || move.get("task", task)!.stray !== undefined) return
   setQueue(move, from, to, [...queue.slice(0, -1), { ...last, blocks: [...last.blocks ?? [], name] }])
 }
 
-/** Whether a call still waits for an earlier send of its actor. */
+/** Whether a call still waits for an earlier send or commit of its actor. */
 export const isBehind = (move: Move, name: string): boolean => {
-  const { call, from } = move.get("call", name)!
+  const { asker, call, from } = move.get("call", name)!
+  if (typeof from !== "string" && asker?.[0] === keyOf(from) && stallOf(move, from) !== undefined) return true
   return queueOf(move, from, call.to).some(({ blocks }) => blocks?.includes(name))
 }
 
@@ -169,6 +177,26 @@ export const drop = (move: Move, name: string): void => {
   move.set("task", name, undefined)
 }
 
+/** Lets an outside system do an abandoned request, and send its notices. */
+export const arrive = (move: Move, name: string): void => {
+  const { input, request, tape: before } = move.get("task", name)!
+  const waits = new Map(move.runner.run(input, before!).waits)
+  const wait = waits.get(request!)!
+  const value = wait._tag === "Table" ? move.get("table", rowOf(wait.table, wait.key))?.json : undefined
+  let hasReturned = wait._tag === "Return"
+  for (let tape = [...before!, { wait: request!, value }];;) {
+    const { isUnexplored, outputs: all, question, waits: next } = move.runner.run(input, tape)
+    if (isUnexplored) return move.end("cut")
+    const outputs = all.filter(({ _tag }) => _tag !== "Slept")
+    for (const output of outputs) apply(move, name, output)
+    move.events.push({ _tag: "Arrive", outputs })
+    const back = next.find(([number, { _tag }]) => _tag === "Return" && !waits.has(number))
+    if (question === undefined && (back === undefined || hasReturned)) return move.set("task", name, undefined)
+    hasReturned ||= question === undefined
+    tape = [...tape, question === undefined ? { wait: back![0] } : answerTo(move, name, question)]
+  }
+}
+
 /** Starts a task, or ends one of its waits. Returns its end, if it reaches that. */
 export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number | string>): End | undefined => {
   const task = move.get("task", name)!
@@ -180,12 +208,16 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
     entry ? { _tag: "Resume", task: name, wait: ended!, entry } : { _tag: "Begin", task: name, input, source }
   )
   const from = senderOf(source)
+  // a step at a former host commits nothing, and its calls wait for a commit
+  const isCutOff = input._tag === "Step" && task.stray !== undefined
   let run: Run
   for (;;) {
     run = move.runner.run(input, tape)
     if (run.isUnexplored) return move.end("cut")
     for (const output of run.outputs) apply(move, name, output)
-    for (const record of run.records) move.records.push(record._tag === "Step" ? { ...record, from } : record)
+    for (const record of isCutOff ? [] : run.records) {
+      move.records.push(record._tag === "Step" ? { ...record, from } : record)
+    }
     const { question } = run
     if (question === undefined) break
     const answer = answerTo(move, name, question)
@@ -194,13 +226,30 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
   }
   update(move, name, { tape })
   move.events.push({ _tag: "Pause", task: name, waits: run.waits })
+  if (isCutOff) return run.end
   const after = new Map(run.waits)
   const left = [...before].filter(([number, { _tag }]) =>
     _tag !== "Timer" && number !== entry?.wait && !after.has(number)
   )
   // a timeout that ends a call is a fault, because a program may try again each time
   if (ended?._tag === "Timer" && left.some(([, { _tag }]) => _tag !== "Poll")) move.spend("faults")
-  for (const [number, wait] of left) if (wait._tag === "Call") detach(move, `${name} ${number}`, wait.call)
+  for (const [number, wait] of left) {
+    if (wait._tag === "Poll") continue
+    noteEffect(move, name)
+    if (wait._tag === "Call") detach(move, `${name} ${number}`, wait.call)
+    else {
+      const { identity } = task
+      const copy = move.add("task", `abandoned ${name}`, {
+        input,
+        source,
+        identity,
+        tape: task.tape,
+        stray: "abandoned",
+        request: number
+      })
+      if (wait._tag === "Return") arrive(move, copy)
+    }
+  }
   for (const [number, wait] of after) {
     if (wait._tag === "Call" && !before.has(number)) makeCall(move, name, number, wait.call)
   }
