@@ -23,7 +23,7 @@ export interface Application extends Readonly<typeof limits> {
   readonly services: Layer.Layer<never, unknown>
   readonly clients: Options<unknown>["clients"]
   readonly claims: ReadonlyArray<Claim>
-  readonly allow: ReadonlyArray<Problem>
+  readonly allow: ReadonlyArray<Problem | "variables">
   /** Durations are in milliseconds. */
   readonly clock: "stored" | ReadonlyArray<number> | undefined
   readonly random: Options["random"]
@@ -95,7 +95,8 @@ export const applicationOf = <R>(options: Options<R>): Application => {
   for (const { holds, name } of claims) demand(typeof holds === "function", `the claim "${name}" must be a function`)
   demand(new Set(claims.map(({ name }) => name)).size === claims.length, "two claims have the same name")
   demand(millisOf(timeout) > 0, "timeout must be a positive duration")
-  demand(Array.isArray(allow) && allow.every((one) => problems.includes(one)), `allow can list ${problems.join(", ")}`)
+  const allowed = [...problems, "variables"]
+  demand(Array.isArray(allow) && allow.every((one) => allowed.includes(one)), `allow can list ${allowed.join(", ")}`)
   const isFractions = Array.isArray(random) && random.length > 0 && random.every((one) => one >= 0 && one < 1)
   demand(
     random === undefined || random === "ids" || isFractions,

@@ -1,7 +1,6 @@
 /** Runs a check for `ActorCheck.run`, `it.check` and `synod check`. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import { pageOf } from "../../story/page.js"
 import { applicationOf } from "./Application.js"
 import { explore } from "./explore.js"
@@ -9,12 +8,13 @@ import type { Checked } from "./portable.js"
 import { reportOf } from "./report.js"
 import { recordsOf } from "./story.js"
 import type { Options } from "./types.js"
+import { prepare } from "./variables/prepare.js"
 
 export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
   Effect.scoped(Effect.gen(function*() {
     const application = applicationOf(options)
-    const services = yield* Effect.orDie(Layer.build(application.services))
-    const exploration = explore(application, services)
+    const prepared = yield* prepare(application)
+    const exploration = explore(application, prepared)
     const { counterexample } = exploration
     const report = reportOf(application, exploration)
     const failure = report.text.split("\n\n")[0]!

@@ -1,5 +1,4 @@
 /** Searches an application, first without faults and then with more. So a counterexample has as few as possible. */
-import type * as Context from "effect/Context"
 import { getHeapStatistics } from "node:v8"
 import { type Application, Restart } from "./Application.js"
 import { Judge } from "./search/Judge.js"
@@ -8,6 +7,7 @@ import { Symmetry } from "./search/Symmetry.js"
 import { Worlds } from "./search/Worlds.js"
 import { Runner } from "./tasks/Runner.js"
 import { borrow } from "./tasks/Sources.js"
+import type { Prepared } from "./variables/prepare.js"
 
 export interface Exploration {
   readonly worlds: Worlds
@@ -33,7 +33,7 @@ const exploreOnce = (runner: Runner, reachedLimit: () => Limit | undefined): Omi
   }
 }
 
-export const explore = (given: Application, services: Context.Context<never>): Exploration => {
+export const explore = (given: Application, prepared: Prepared): Exploration => {
   const deadline = performance.now() + given.timeout
   const reachedLimit = (): Limit | undefined => {
     const heap = getHeapStatistics()
@@ -45,7 +45,7 @@ export const explore = (given: Application, services: Context.Context<never>): E
   try {
     for (let application = given;;) {
       try {
-        return { ...exploreOnce(new Runner(application, services), reachedLimit), notes }
+        return { ...exploreOnce(new Runner(application, prepared), reachedLimit), notes }
       } catch (thrown) {
         if (!(thrown instanceof Restart)) throw thrown
         application = { ...application, ...thrown.change }

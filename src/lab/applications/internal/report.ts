@@ -62,7 +62,9 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
 const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArray<string> => {
   const { findings: { uses }, hasEndlessJobs } = worlds.runner
   return [
-    "all state is in the actors and in tables, and none in variables or files",
+    given.allow.includes("variables") ?
+      "no decision depends on a variable that changes, or that hides a clock or a source of chance" :
+      "all state is in the actors and in tables, and none in variables or files",
     "the outside systems do only what their stubs do",
     "the order of the fibers inside one handler, job or client does not matter",
     "the nodes run one release with default options, nothing is full, no key expires, and no operator acts",

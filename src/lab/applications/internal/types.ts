@@ -65,8 +65,8 @@ export interface Options<R = never> {
   readonly eventually?: Claims | undefined
   /** Claims that are true at some point of some run. They show that the check reaches what matters. */
   readonly sometimes?: Claims | undefined
-  /** What does not count as a failure. */
-  readonly allow?: ReadonlyArray<Problem> | undefined
+  /** What does not count as a failure. With `variables`, the code may change logs and caches that decide nothing. */
+  readonly allow?: ReadonlyArray<Problem | "variables"> | undefined
   /** Required if the code reads the clock: `stored` if no decision depends on a time, or the durations that it compares. */
   readonly clock?: "stored" | ReadonlyArray<Duration.DurationInput> | undefined
   /** Required if the code draws fractions: `ids` if they only become identifiers, or the values to try. */

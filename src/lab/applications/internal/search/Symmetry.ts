@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto"
 import { Restart } from "../Application.js"
 import type { Slot } from "../rules/cells.js"
+import { renameUuids } from "../tasks/Sources.js"
 import { ascending, type Change, type World, type Worlds } from "./Worlds.js"
 
 const ordersOf = (names: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<string>> =>
@@ -48,7 +49,7 @@ class Exchange {
     const { from, pattern, to } = this
     const image = text.replace(pattern, (name) => to[from.indexOf(name)]!)
     if (image !== text && image.replace(pattern, (name) => from[to.indexOf(name)]!) !== text) throw asymmetry("a text")
-    return image
+    return renameUuids(this.worlds.runner.findings, image, this.text)
   }
 
   readonly cell = (cell: number): number => {

@@ -6,6 +6,8 @@ export class Findings {
   readonly unexplored = new Set<string>()
   /** The handlers and jobs that have run, such as `Order.Pay`. */
   readonly ran = new Set<string>()
+  /** The name that each generated UUID stands for. */
+  readonly uuids = new Map<string, string>()
   /** The places that use each source. */
   readonly uses = { clock: new Set<string>(), random: new Set<string>(), ids: new Set<string>() }
 }
@@ -30,10 +32,12 @@ export const callers = (limit: number): ReadonlyArray<Caller> => {
   Error.captureStackTrace(holder)
   const { stack = [] } = holder
   Object.assign(Error, { prepareStackTrace, stackTraceLimit })
-  return stack
+  return Array.isArray(stack) ? stack : [] // it is a text while another stack is being formatted
 }
 
 const pathOf = (file: string): string => (file.startsWith("file:") ? fileURLToPath(file) : file).replaceAll("\\", "/")
+
+export const shortPath = (file: string): string => relative(".", pathOf(file))
 
 /** The folder of Synod's compiled code, and the one that a source map names instead. */
 const ownFolder = /^.*\/(src|dist)\//.exec(pathOf(callers(1)[0]?.file ?? ""))?.[0] ?? "\0"
@@ -49,7 +53,7 @@ export const lineHere = (): string => {
   Error.stackTraceLimit = stackTraceLimit
   for (const [, file, line] of stack.matchAll(/^\s+at (?:.*? \()?(.+):(\d+):\d+\)?$/gm)) {
     if (/^node:|node_modules/.test(file!) || isOwnFile(file!)) continue
-    return ` (${relative(".", pathOf(file!))}:${line})`
+    return ` (${shortPath(file!)}:${line})`
   }
   return ""
 }

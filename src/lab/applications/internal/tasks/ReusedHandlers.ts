@@ -6,10 +6,11 @@ import * as Effect from "effect/Effect"
 import type { Code, Handlers } from "../../../../declare/internal/types.js"
 import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
 import { cached } from "../../../../durable/internal/schemas/manifests.js"
+import { opaque, type Variables } from "../variables/Variables.js"
 import type { Address } from "./Task.js"
 
 /** Returns a value that always stands for the present one, also when its members have been taken out. */
-const following = <A>(present: () => A): A => {
+const standIn = <A>(present: () => A): A => {
   const value = present()
   if (typeof value === "function") {
     return ((...args: Array<unknown>) => Reflect.apply(present() as never, undefined, args)) as A
@@ -19,8 +20,16 @@ const following = <A>(present: () => A): A => {
   return new Proxy(value, { get: (_, name) => following(() => Reflect.get(present() as object, name)) })
 }
 
+const following = <A>(present: () => A): A => {
+  const value = standIn(present)
+  opaque.add(Object(value))
+  return value
+}
+
 export class ReusedHandlers {
   private readonly known = new Map<string, Code["handlers"]>()
+
+  constructor(private readonly variables: Variables) {}
 
   of({ id, type }: Address, { handlers }: Code): Code["handlers"] {
     if (typeof handlers !== "function") return handlers
@@ -29,7 +38,8 @@ export class ReusedHandlers {
       let made: Handlers | undefined
       return (self) => {
         present = self
-        return made ??= handlers(following(() => present))
+        if (made === undefined) this.variables.add(`a value of ${type}`, made = handlers(following(() => present)))
+        return made
       }
     })
   }

@@ -1,10 +1,12 @@
 /** Runs each task once for each tape, and looks for signs that an assumption of the check is wrong. */
-import type * as Context from "effect/Context"
-import { inspect } from "node:util"
+import { isDeepStrictEqual } from "node:util"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, startTime } from "../Application.js"
+import type { Prepared } from "../variables/prepare.js"
+import type { Variables } from "../variables/Variables.js"
 import { Findings } from "./Findings.js"
 import { perform, placeOf, type Setup } from "./perform.js"
+import { isOnlyShifted, probeMillis, restamped, unordered } from "./probes.js"
 import { ReusedHandlers } from "./ReusedHandlers.js"
 import { impure, Sandbox } from "./Sandbox.js"
 import { Sources } from "./Sources.js"
@@ -13,28 +15,25 @@ import type { Entry, Input, Run } from "./Task.js"
 /** Maximum number of answers that one task gets. */
 const maxTape = 64
 
-const yearMillis = 365 * 86_400_000
-/** A task that only stores the time does the same at these distances from the start. */
-const probeMillis = [-20 * yearMillis, 61_001, 4.6 * 86_400_000, 20.5 * yearMillis]
+/** A fiber that yields in a loop must let the others run at last. */
+const maxOvertakes = 1_000
+
+const unexplored: Run = { outputs: [], records: [], question: undefined, waits: [], end: undefined, isUnexplored: true }
 
 const effectsOf = ({ end, outputs, question, waits }: Run): string => JSON.stringify([end, outputs, question, waits])
-
-/** Returns what a run does, without the values that look like times. */
-const shapeOf = ({ end, question, records, waits }: Run): string => {
-  const calls = waits.map(([, wait]) => wait._tag === "Call" ? wait.call.message[0] : wait._tag)
-  const steps = records.map((record) => ({ ...record, cause: undefined, bytes: undefined, isStateChanged: undefined }))
-  const all = [end?._tag, end?._tag === "Succeeded" && end.result?.[0], question, calls, steps]
-  return inspect(all, { depth: 12, maxArrayLength: null, breakLength: Infinity, compact: true })
-    .replaceAll(/\d{10,}(\.\d+)?|\d{4}-\d\d-\d\d(T[\d:.]+)?/g, "")
-}
 
 export class Runner {
   readonly findings = new Findings()
   private readonly runs = new Map<string, Run>()
-  private readonly reused = new ReusedHandlers()
+  private readonly reused: ReusedHandlers
+  private readonly variables: Variables
+  /** Whether only tasks have run since the variables were compared. */
+  private isCompared = false
   private readonly setup: Setup
 
-  constructor(readonly application: Application, services: Context.Context<never>) {
+  constructor(readonly application: Application, { services, variables }: Prepared) {
+    this.variables = variables
+    this.reused = new ReusedHandlers(variables)
     const storedTime = application.clock === "stored" ? startTime : undefined
     this.setup = { application, services, findings: this.findings, limits: new Map(), storedTime }
   }
@@ -56,38 +55,67 @@ export class Runner {
       (tape.length > 0 && this.hasOutputs(input, tape.slice(0, -1)))
   }
 
-  /** Calls code that must use neither time nor chance. */
-  pure<A>(place: string, f: () => A): A {
+  /** Decides a claim. One that the check cannot follow counts as true, and makes the check unknown. */
+  pure(place: string, f: () => boolean | string): boolean | string {
     const sandbox = new Sandbox(place, [], this.findings)
-    sandbox.ask = () => {
-      throw new Error("a claim cannot use time or chance, also not through `initial`")
-    }
+    sandbox.ban = ". Let it read only what is stored. If `initial` does that, ask `idsOf` first"
+    this.isCompared = false
     Globals.enter(new Sources(sandbox, this.application, this.setup.storedTime))
     try {
-      return f()
+      const truth = f()
+      return sandbox.isHalted && !String(truth).startsWith("it returns") ? true : truth
     } finally {
       Globals.enter(undefined)
     }
   }
 
+  private perform(input: Input, tape: ReadonlyArray<Entry>, change: Partial<Setup> = {}): ReturnType<typeof perform> {
+    const { findings, setup, variables } = this
+    const place = placeOf(input)
+    if (!this.isCompared) variables.compare()
+    this.isCompared = true
+    const run = perform({ ...setup, probe: { onSlept: () => variables.compare(place) }, ...change }, input, tape)
+    variables.compare(place)
+    for (const problem of variables.problems) findings.unexplored.add(problem)
+    return run
+  }
+
   private verified(input: Input, tape: ReadonlyArray<Entry>): Run {
-    const { application, findings, reused, setup } = this
-    const run = perform(setup, input, tape)
-    const refused = (text: string): Run => {
+    const { application, findings, reused, setup, variables } = this
+    const run = this.perform(input, tape)
+    const note = (text: string): Run => {
       findings.unexplored.add(`${placeOf(input)} ${text}`)
-      return { ...run, isUnexplored: true }
+      return unexplored
     }
     if (run.isUnexplored) return run
-    if (tape.length > maxTape) return refused(`calls or chooses more than ${maxTape} times. Limit its repetitions`)
+    if (tape.length > maxTape) return note(`calls or chooses more than ${maxTape} times. Limit its repetitions`)
     const handlers = input._tag === "Step"
       ? reused.of(input.actor, application.types.get(input.actor.type)!.code)
       : undefined
-    if (effectsOf(perform({ ...setup, handlers }, input, tape)) !== effectsOf(run)) return refused(impure)
-    const isTimed = setup.storedTime !== undefined && run.time !== undefined &&
-      probeMillis.some((millis) =>
-        shapeOf(perform({ ...setup, findings: new Findings(), storedTime: startTime + millis }, input, tape)) !==
-          shapeOf(run)
+    const again = this.perform(input, tape, { handlers })
+    // the runs have not begun with the values of production, so a violation might not be real
+    if (variables.hasChanged) return unexplored
+    if (effectsOf(again) !== effectsOf(run)) return note(impure)
+    if (run.hasRace && run.question === undefined) {
+      const other = this.perform(input, tape, { findings: new Findings(), probe: { overtakes: maxOvertakes } })
+      if (!isDeepStrictEqual(unordered(other), unordered(run))) {
+        note("depends on the order of its fibers. Run them one after the other, or decide with ActorCheck.choose")
+      }
+    }
+    const differs = (other: Input | undefined, millis: number, storedTime: number) =>
+      other !== undefined &&
+      !isOnlyShifted(
+        application,
+        input,
+        run,
+        this.perform(other, tape, { findings: new Findings(), storedTime }),
+        millis
       )
-    return isTimed ? refused("does more with the time than store it. Give `clock` the durations that it compares") : run
+    const isTimed = setup.storedTime !== undefined &&
+      probeMillis.some((millis) =>
+        (run.time !== undefined && differs(input, millis, startTime + millis)) ||
+        differs(restamped(application, input, millis), millis, startTime)
+      )
+    return isTimed ? note("does more with the time than store it. Give `clock` the durations that it compares") : run
   }
 }

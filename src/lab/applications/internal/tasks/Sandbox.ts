@@ -1,11 +1,10 @@
 /** Runs the fibers of one task along its tape, in a fixed order and without the event loop. */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import { Ring } from "../../../../actor/internal/Ring.js"
 import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
 import type { Driver } from "../../../testing/internal/scheduling.js"
 import type { Cancellable } from "../../../testing/internal/Timers.js"
-import type { Findings } from "./Findings.js"
+import { type Findings, lineHere } from "./Findings.js"
 import type { End, Entry, Output, Question, Run, Wait } from "./Task.js"
 
 interface Timer {
@@ -29,12 +28,17 @@ export const impure = "behaves differently when it runs again. Keep state only i
 export class Sandbox implements Driver {
   /** The milliseconds that the task has slept. */
   elapsed = 0
-  /** What the clock has shown since the task last waited. */
-  time: number | undefined = undefined
   lastTime: number | undefined = undefined
   end: End | undefined = undefined
   /** Called when no fiber is ready. */
   onIdle: () => void = () => {}
+  /** Called before a sleep ends. Others could run during it. */
+  onSlept: () => void = () => {}
+  /** Whether two fibers were ready at once after the tape, and how often the later one may then go first. */
+  hasRace = false
+  overtakes = 0
+  /** Why the running code must ask no question. */
+  ban: string | undefined = undefined
   private outputs: Array<Output> = []
   private records: Array<JournalRecord> = []
   private question: Question | undefined = undefined
@@ -44,7 +48,7 @@ export class Sandbox implements Driver {
   private round = 0
   private serial = 0
   private operations = 0
-  private readonly ready = new Ring<() => void>()
+  private readonly ready: Array<() => void> = []
   private readonly timers = new Set<Timer>()
   private readonly waits = new Map<number, { readonly wait: Wait; readonly resume: (value?: string) => void }>()
 
@@ -114,6 +118,7 @@ export class Sandbox implements Driver {
   /** Throws if the tape has no answer. */
   ask(question: Question): number | string {
     if (this.isHalted) throw halt
+    if (this.ban !== undefined) throw this.refuse(`uses time or chance${lineHere()}${this.ban}`)
     const entry = this.next()
     if (typeof entry === "object") throw this.refuse(impure)
     if (entry !== undefined) return entry
@@ -159,10 +164,10 @@ export class Sandbox implements Driver {
   }
 
   private fire(timer: Timer): void {
+    this.onSlept()
     this.timers.delete(timer)
     if (timer.isOfUser && timer.at > this.elapsed) this.emit({ _tag: "Slept", millis: timer.at - this.elapsed })
     this.elapsed = Math.max(this.elapsed, timer.at)
-    this.time = undefined
     timer.run()
   }
 
@@ -174,7 +179,6 @@ export class Sandbox implements Driver {
     if (waiting === undefined) return void this.refuse(impure)
     this.waits.delete(entry.wait)
     this.round++
-    this.time = undefined
     waiting.resume(entry.value)
   }
 
@@ -183,7 +187,10 @@ export class Sandbox implements Driver {
       if (this.ready.length === 0) this.onIdle()
       if (this.ready.length > 0) {
         this.shouldYield()
-        this.ready.shift()!()
+        const isRace = this.ready.length > 1 && this.position === this.tape.length
+        this.hasRace ||= isRace
+        const run = isRace && this.overtakes-- > 0 ? this.ready.pop()! : this.ready.shift()!
+        run()
         continue
       }
       if (this.end !== undefined) {

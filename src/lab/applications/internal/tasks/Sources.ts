@@ -3,14 +3,16 @@ import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { Buffer } from "node:buffer"
+import childProcess from "node:child_process"
 import crypto from "node:crypto"
+import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { Socket } from "node:net"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, startTime } from "../Application.js"
 import { borrowForEffect, isReadOfEffect, withChance } from "./effectReads.js"
-import { lineHere } from "./Findings.js"
+import { callers, type Findings, lineHere } from "./Findings.js"
 import type { Sandbox } from "./Sandbox.js"
 
 /** The check tries each of this many integers. */
@@ -19,6 +21,7 @@ const maxOutcomes = 16
 const someFractions = [0, 0.5, 1 - 2 ** -53]
 /** Fewer random bytes are too few for an identifier. */
 const minIdBytes = 8
+const maxReads = 1_000
 
 const stub = "Move that into a service, and give the check a stub of it"
 
@@ -26,8 +29,22 @@ const stub = "Move that into a service, and give the check a stub of it"
 const bytesOfId = (id: string, length: number): Buffer =>
   crypto.createHash("shake256", { outputLength: length }).update(id).digest()
 
+const uuidOf = ({ uuids }: Findings, id: string): string => {
+  const uuid = bytesOfId(id, 15).toString("hex").replace(/^(.{8})(.{4})(.{3})(.{3})/, "$1-$2-4$3-8$4-")
+  uuids.set(uuid, id)
+  return uuid
+}
+
+/** Replaces each generated UUID in a text by the one that its renamed owner generates. */
+export const renameUuids = (findings: Findings, text: string, rename: (id: string) => string): string =>
+  findings.uuids.size === 0 ? text : text.replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, (uuid) => {
+    const id = findings.uuids.get(uuid)
+    return id === undefined ? uuid : uuidOf(findings, rename(id))
+  })
+
 export class Sources implements Globals.World {
   private hashes = 0
+  private reads = 0
   private readonly clock: Clock.Clock
 
   /** A `storedTime` is what the clock shows without a question. */
@@ -61,7 +78,8 @@ export class Sources implements Globals.World {
     const { sandbox } = this
     if (isReadOfEffect(isEffect)) return startTime + sandbox.elapsed
     this.note(sandbox.findings.uses.clock)
-    return sandbox.lastTime = sandbox.time ??= this.storedTime ?? Number(sandbox.ask({ _tag: "Time" }))
+    if (++this.reads > maxReads) throw sandbox.refuse(`reads the clock again and again${lineHere()}. Sleep instead`)
+    return sandbox.lastTime = this.storedTime ?? Number(sandbox.ask({ _tag: "Time" }))
   }
 
   private draw(values: ReadonlyArray<number>, suffix = ""): number {
@@ -75,6 +93,12 @@ export class Sources implements Globals.World {
     if (length < minIdBytes && this.application.random !== "ids") return Buffer.alloc(length, this.below(256))
     this.note(sandbox.findings.uses.ids)
     return bytesOfId(String(sandbox.ask({ _tag: "Id" })), length)
+  }
+
+  uuid(): string {
+    const { sandbox } = this
+    this.note(sandbox.findings.uses.ids)
+    return uuidOf(sandbox.findings, String(sandbox.ask({ _tag: "Id" })))
   }
 
   readonly now = (): number => this.read(false)
@@ -102,12 +126,16 @@ export class Sources implements Globals.World {
     return constVoid
   }
 
-  readonly onPromise = (): void => {
+  readonly onPromise = (promise: Promise<unknown>): void => {
     if (!this.sandbox.isHalted) this.sandbox.refuse(`uses a promise${lineHere()}. ${stub} that returns an Effect`)
+    Globals.microtask(() => void promise.catch(constVoid)) // its task has ended, so nobody else handles it
   }
 
-  readonly onResource = (type: string): void => {
-    if (type !== "PROMISE" && type === type.toUpperCase()) this.sandbox.refuse(`does I/O${lineHere()}. ${stub}`)
+  readonly onResource = (type: string, resource: object): void => {
+    if (type === "Timeout") {
+      this.sandbox.refuse(`sets a real timer${lineHere()}. Use Effect.sleep`)
+      Globals.microtask(() => clearTimeout(resource as NodeJS.Timeout)) // it has that type
+    } else if (type !== "PROMISE" && type === type.toUpperCase()) this.sandbox.refuse(`does I/O${lineHere()}. ${stub}`)
   }
 
   readonly refuse = (): never => {
@@ -122,6 +150,30 @@ export class Sources implements Globals.World {
   readonly onSettled = constVoid
 }
 
+export interface Original {
+  readonly kind: "time" | "chance" | "I/O"
+  readonly name: string
+  readonly target: object
+  readonly key: string
+}
+
+const members = (kind: Original["kind"], prefix: string, target: object, keys: string) =>
+  keys.split(" ").map((key) => [Reflect.get(target, key), { kind, name: prefix + key, target, key }] as const)
+
+/** The functions that no hook notices if a program has captured them before the check. */
+export const originals: ReadonlyMap<unknown, Original> = new Map([
+  ...members("time", "Date.", Date, "now"),
+  ...members("time", "", globalThis, "Date"),
+  ...members("time", "performance.", performance, "now"),
+  ...members("time", "process.", process, "hrtime uptime"),
+  ...members("chance", "Math.", Math, "random"),
+  ...members("chance", "crypto.", globalThis.crypto, "randomUUID getRandomValues"),
+  ...members("chance", "crypto.", crypto, "randomUUID randomFillSync randomBytes randomInt"),
+  ...members("I/O", "fs.", fs, "openSync readFileSync writeFileSync appendFileSync existsSync accessSync statSync"),
+  ...members("I/O", "fs.", fs, "lstatSync readdirSync mkdirSync renameSync copyFileSync rmSync unlinkSync readSync"),
+  ...members("I/O", "child_process.", childProcess, "execSync execFileSync spawnSync")
+])
+
 type Method = (this: unknown, ...args: Array<never>) => unknown
 
 const intercept = (target: object, key: string, use: (sources: Sources, ...args: Array<never>) => unknown) =>
@@ -132,8 +184,15 @@ const intercept = (target: object, key: string, use: (sources: Sources, ...args:
       return args.some((one) => typeof one === "function") ? world.refuse() : use(world, ...args)
     })
 
-const uuid = (sources: Sources): string =>
-  sources.bytes(15).toString("hex").replace(/^(.{8})(.{4})(.{3})(.{3})/, "$1-$2-4$3-8$4-")
+/** To format a stack may read source maps, and `callers` is then empty. */
+const refuseFiles = ({ key, target }: Original) =>
+  Globals.replace<Method>(target, key, (real) =>
+    function(...args) {
+      const world = Globals.current()
+      return world instanceof Sources && callers(1).length > 0 ? world.refuse() : real.apply(this, args)
+    })
+
+const uuid = (sources: Sources): string => sources.uuid()
 
 const fill = (sources: Sources, array: ArrayBufferView, offset = 0, size = array.byteLength - offset) => {
   new Uint8Array(array.buffer, array.byteOffset + offset, size).set(sources.bytes(size))
@@ -147,6 +206,7 @@ export const borrow = Globals.shared(() => {
     Globals.borrow(),
     ...borrowForEffect(),
     syncBuiltinESMExports,
+    ...[...originals.values()].filter(({ kind }) => kind === "I/O").map(refuseFiles),
     intercept(globalThis, "fetch", refuse),
     intercept(Socket.prototype, "connect", refuse),
     intercept(globalThis.crypto, "randomUUID", uuid),

@@ -20,7 +20,7 @@ const isForEffect = (): boolean => {
 /** Whether Effect reads the clock for itself. A read that this does not recognise counts as the user's. */
 export const isReadOfEffect = (isEffect: boolean): boolean => {
   if (isEffect) return isForEffect()
-  const caller = callers(6).find(({ file }) => !isOwnFile(file))
+  const caller = callers(10).find(({ file }) => !isOwnFile(file))
   return bookkeeping.test(`${caller?.file} ${caller?.name}`)
 }
 
@@ -37,7 +37,7 @@ const spanIds = /[/\\]effect[/\\]dist[/\\]\w+[/\\]internal[/\\]tracer\.js$/
 export const borrowForEffect = (): ReadonlyArray<() => void> => [
   Globals.replace<() => number>(Math, "random", (real) => () => {
     const world = Globals.current()
-    const caller = world && callers(4).find(({ file }) => !isOwnFile(file))
+    const caller = world && callers(6).find(({ file }) => !isOwnFile(file))
     return world && spanIds.test(caller?.file ?? "") ? world.hash() * Math.SQRT2 % 1 : real()
   })
 ]

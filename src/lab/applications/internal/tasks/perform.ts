@@ -35,6 +35,7 @@ export interface Setup extends Pick<JobParts, "limits"> {
   readonly storedTime: number | undefined
   /** Replaces the handlers of the task's actor. */
   readonly handlers?: Code["handlers"] | undefined
+  readonly probe?: Partial<Pick<Sandbox, "onSlept" | "overtakes">>
 }
 
 type Provide = <A, E>(effect: Effect.Effect<A, E, unknown>) => Effect.Effect<A, E>
@@ -82,7 +83,14 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provid
       return Effect.isEffect(result) && !(result instanceof Answered) ? sandbox.untilCommit(provide(result)) : result
     })
   return {
-    handlers: typeof handlers === "function" ? (self) => inTask(handlers(self)) : inTask(handlers),
+    handlers: typeof handlers !== "function" ? inTask(handlers) : (self) => {
+      sandbox.ban = " in `(self) => ...`, which runs at each wake. Move that into a handler"
+      try {
+        return inTask(handlers(self))
+      } finally {
+        sandbox.ban = undefined
+      }
+    },
     // a job that ignores its key needs no name, so its repetitions have equal states
     jobs: wrapped(jobs, (run) => (job, { id }) =>
       provide(run(job, {
@@ -138,8 +146,8 @@ export const perform = (
   setup: Setup,
   input: Input,
   tape: ReadonlyArray<Entry>
-): Run & { readonly time: number | undefined } => {
-  const sandbox = new Sandbox(placeOf(input), tape, setup.findings)
+): Run & { readonly time: number | undefined; readonly hasRace: boolean } => {
+  const sandbox = Object.assign(new Sandbox(placeOf(input), tape, setup.findings), setup.probe)
   const sources = new Sources(sandbox, setup.application, setup.storedTime)
   const clock = Clocks.make(
     () => startTime + sandbox.elapsed,
@@ -155,7 +163,7 @@ export const perform = (
   Globals.enter(sources)
   try {
     start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent, Context.empty())
-    return { ...sandbox.run(), time: sandbox.lastTime }
+    return { ...sandbox.run(), time: sandbox.lastTime, hasRace: sandbox.hasRace }
   } finally {
     Globals.enter(undefined)
   }
