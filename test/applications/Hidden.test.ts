@@ -1,6 +1,7 @@
 /* oxlint-disable eslint/no-restricted-imports, eslint/no-restricted-properties, house/no-wall-clock -- what plain JavaScript reads is the subject */
 /** A check never says `holds` because time, chance or state has escaped it. */
-import { Chunk, Clock, Context, DateTime, Effect, HashSet, Layer, Metric, Random, Ref, Schedule, Schema } from "effect"
+import { Chunk, Clock, Context, DateTime, Effect, HashSet, Layer, Metric, Random, Ref, Schedule } from "effect"
+import * as Schema from "effect/Schema"
 import { randomBytes, randomFillSync, randomInt, randomUUID } from "node:crypto"
 import { existsSync, stat } from "node:fs"
 import { Session } from "node:inspector"
@@ -157,7 +158,7 @@ cases("a clock with durations", {
 const table = ActorCheck.table<unknown>("table")
 const decides = /does more with the time than store it/
 const isLate = () => Number(Date.now() > Date.UTC(2040, 0))
-const times = { date: Schema.DateFromSelf, utc: Schema.DateTimeUtc, iso: Schema.String, seconds: Schema.Int }
+const times = { date: Schema.DateFromSelf, utc: Schema.DateTimeUtcFromNumber, iso: Schema.String, seconds: Schema.Int }
 class Times extends Actor.Message("Times", times) {}
 const Log = DurableActor.make("Log", {
   messages: [Times],

@@ -78,13 +78,24 @@ const readerOf = (value: object): () => ReadonlyArray<unknown> => {
     : () => Object.values(value).concat(Object.keys(value))
 }
 
+const copyOf = ({ object }: Scope): Scope["object"] =>
+  Object.fromEntries(
+    Object.getOwnPropertyNames(object).map((name) => {
+      try {
+        return [name, object[name]]
+      } catch { // it is not initialised
+        return [name, undefined]
+      }
+    })
+  )
+
 /** Returns the variables that a function can see. Of a library, those of the module are left out. */
 const variablesOf = (slots: Map<string, unknown>, isOfUser = true): Scope["object"] => {
   const scopes = Array.from(slots.get("[[Scopes]]") as ArrayLike<Scope> | undefined ?? []) // V8 defines it
     .filter(({ description }) => description !== "Global" && (isOfUser || description !== "Script"))
   // a loader such as that of Vite puts a module into a block of a function
   if (!isOfUser && scopes.pop()?.description !== "Module" && scopes.at(-1)?.description === "Block") scopes.pop()
-  return Object.assign(Object.create(null), ...scopes.toReversed().map(({ object }) => object))
+  return Object.assign(Object.create(null), ...scopes.toReversed().map(copyOf))
 }
 
 const redirected: Array<() => void> = []
@@ -256,7 +267,7 @@ export class Variables {
       reach(this.watch(path, () => {
         const { slots } = this.look(value, /GeneratorLocation|Scopes/)
         const [own] = Array.from(slots.get("[[Scopes]]") as ArrayLike<Scope> | undefined ?? []) // V8 defines it
-        return [JSON.stringify(slots.get("[[GeneratorLocation]]")), ...Object.values(own?.object ?? {})]
+        return [JSON.stringify(slots.get("[[GeneratorLocation]]")), ...Object.values(own ? copyOf(own) : {})]
       }))
     }
     const parent: object | null = Object.getPrototypeOf(value)
