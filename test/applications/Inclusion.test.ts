@@ -14,9 +14,9 @@ const expectInModel = async (application, endings, maxFaults) => {
   expect(missing, `the model lacks ${missing.join(" and ")}\n${report.text}`).toEqual([])
 }
 
-const law = (name: string, count: number, holdsFor: (seed: number) => Promise<void>) =>
+const law = (name: string, options: { from: number; seeds: number }, holdsFor: (seed: number) => Promise<void>) =>
   it(name, { timeout: 0 }, async ({ task }) => {
-    const { from = 1, seeds } = fromEnvironment({ seeds: scaled(count) })
+    const { from, seeds } = fromEnvironment(options)
     for (let seed = from; seed < from + seeds; seed++) {
       await holdsFor(seed).catch((cause) => {
         throw new Error(`${cause.message}\nreplay: ${replayLine(seed, task.file.name, name)}`, { cause })
@@ -24,7 +24,8 @@ const law = (name: string, count: number, holdsFor: (seed: number) => Promise<vo
     }
   })
 
-law("each simulated ending exists in the model", 8, async (seed) => {
+// these seeds have each theme once, and small models
+law("each simulated ending exists in the model", { from: 40, seeds: scaled(8) }, async (seed) => {
   const application = applicationOf(seed)
   const [calm, ...others] = await run(
     Effect.forEach(troubles, (one, i) => realEnding(application, one, 101 * seed + i))
@@ -34,7 +35,7 @@ law("each simulated ending exists in the model", 8, async (seed) => {
   await expectInModel(application, others, 6)
 })
 
-law("symmetry changes no ending", 4, async (seed) => {
+law("symmetry changes no ending", { from: 1, seeds: scaled(4) }, async (seed) => {
   let own = seed
   while (!planOf(own).isSymmetric) own += 1_001
   const application = applicationOf(own)
@@ -54,25 +55,29 @@ const send = (name, ...actions) => ({ does: "send", to: "b", next: script(name, 
 const write = (as?) => ({ does: "write", as })
 const job = (name, ...actions) => ({ does: "run", next: script(name, ...actions), result: script(`${name}!`, write()) })
 
-/** Looks for a real run with these writes in the ledger. The model must have its ending, with one fault for its trouble. */
+const ledgerOf = (writes) => JSON.stringify(["all", writes.split(" ").map((one) => `${one} ann`)])
+
+/** Looks for a real run with these writes in the ledger, or with this pattern. The model may need one fault for it. */
 const rare = (name, writes, { trouble, way, ...plan }, ...actions) =>
   it(name, async () => {
     const application = applicationOfPlan({ clients: { ann: script("ann", ask("a", "start", ...actions)) }, ...plan })
     for (let round = 0; round < 60; round++) {
       const ending = await run(realEnding(application, trouble, 8 * round + way))
-      if (!ending.includes(JSON.stringify(["all", writes.split(" ").map((one) => `${one} ann`)]))) continue
+      if (writes instanceof RegExp ? !writes.test(ending) : !ending.includes(ledgerOf(writes))) continue
       return expectInModel(application, [ending], trouble === "none" ? 0 : 1)
     }
     expect.fail("no real run has these writes")
   })
 
 const twoSends = [send("x", write()), send("y", write())]
+const calm = { trouble: "none", way: 0 }
+const remind = (name, after) => ({ does: "remind", name, after, next: script(name, write()) })
 const request = { does: "request" }
 
 rare(
   "the result of a job passes that of another",
   "x y y! x!",
-  { trouble: "none", way: 0 },
+  calm,
   job("x", write()),
   job("y", write())
 )
@@ -101,3 +106,15 @@ rare(
   { trouble: "isolation", way: 4 },
   job("x", ask("a", "first"), write(), ask("b", "second"), write("y"))
 )
+rare("a reminder passes a shorter one of its step", "start y x", calm, remind("y", 200), write(), remind("x", 100))
+rare("each attempt of a job has its effect", "x x", calm, job("x", write(), { does: "fail" }))
+rare("a cancelled job has its effect and no result", "x", calm, { ...job("x", write()), name: "j" }, {
+  ...send("y", { does: "cancelJob" }),
+  to: "a"
+})
+rare("a call with an unknown outcome has its effect", /start ann.*OutcomeUnknown/, { trouble: "outage", way: 0 })
+rare("a notice arrives twice", /"x ann","x ann".*"0"/, { trouble: "outage", way: 2 }, {
+  does: "notify",
+  to: "b",
+  next: script("x")
+})

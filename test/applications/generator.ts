@@ -7,13 +7,13 @@ import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
 
 /** `does` names an entry of `actions`. Most actions start another script, which is `next`. */
-export interface Action {
+interface Action {
   readonly does: string
   readonly next?: Script
   readonly [detail: string]: unknown
 }
 
-export interface Script {
+interface Script {
   readonly name: string
   readonly actions: ReadonlyArray<Action>
 }
