@@ -22,6 +22,7 @@ interface Settings {
   readonly onWake?: () => Next
   readonly singletons?: ReadonlyArray<string>
   readonly keptEvents?: number
+  readonly stepTimeout?: number
 }
 
 const declare = ({ job = {}, ...settings }: Settings) =>

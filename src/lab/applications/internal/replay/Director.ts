@@ -37,8 +37,7 @@ export class Director {
 
   constructor(private readonly stage: Stage) {}
 
-  /** `rest` has the later events of the same move. */
-  follow(event: Event, rest: ReadonlyArray<Event>): void {
+  follow(event: Event): void {
     switch (event._tag) {
       case "Begin":
         return this.begin(event)
@@ -47,7 +46,7 @@ export class Director {
       case "Answer":
         return this.answer(event)
       case "Pause":
-        return this.pause(event, rest)
+        return this.pause(event)
       case "End":
         return this.end(event.task)
       case "Store":
@@ -204,12 +203,9 @@ export class Director {
     this.jobKeys.set(key, event.answer)
   }
 
-  private pause({ task: name, waits }: EventOf<"Pause">, rest: ReadonlyArray<Event>): void {
+  private pause({ task: name, waits }: EventOf<"Pause">): void {
     const { stage, tables } = this
     const task = this.tasks.get(name)!
-    const next = rest.find(({ _tag }) => _tag !== "Detach")
-    const isLost = next?._tag === "Failover" && keyOf(next.actor) === name
-    if (isLost) this.homeOf(next.actor).epoch.step = () => 0 // its commit does not reach the store
     for (const output of stage.run(this.action, task).outputs) {
       if (output._tag === "Notice") this.notices.add(canonical(output.call))
       if (output._tag !== "Write") continue
@@ -217,7 +213,6 @@ export class Director {
       if (json === undefined) tables.delete(rowOf(table, key))
       else tables.set(rowOf(table, key), { table, key, json })
     }
-    if (isLost) stage.records.splice(stage.records.findLastIndex(({ _tag }) => _tag === "Step"))
     task.answers = []
     for (const [number, wait] of task.expect(waits)) {
       if (wait._tag === "Call") this.calls.set(`${name} ${number}`, stage.calls.get(wait)!)
@@ -228,6 +223,10 @@ export class Director {
   private end(name: string): void {
     const task = this.tasks.get(name)!
     this.tasks.delete(name)
+    const { commits } = task
+    task.commits = undefined
+    if (commits !== undefined) this.stage.run(() => commits.forEach((commit) => commit()), task)
+    if (task.step !== undefined) this.stage.records.push(task.step)
     if (task.input?._tag === "Job") this.endAttempt(task)
     if (task.input?._tag !== "Client") return
     demand(task.exit !== undefined, `${task.place} does not end`)
@@ -297,9 +296,9 @@ export class Director {
   private failOver({ actor, call }: EventOf<"Failover">): void {
     const { stage } = this
     stage.pass() // the calls that were behind a send leave
-    const { activation, epoch, partition } = this.homeOf(actor)
-    // a lost host runs no finalizer
-    if (activation !== undefined) activation["fiber"] = activation.steps.resources = undefined
+    const { epoch, key, partition } = this.homeOf(actor)
+    // a lost host interrupts no handler, and runs no finalizer
+    stage.hosting.partitions.get(partition)!.actors.delete(key)
     stage.run(epoch.abort)
     stage.until(`${keyOf(actor)} gets no new owner`, () => !epoch.isOpen && stage.hosting.partitions.has(partition))
     this.tasks.delete(keyOf(actor))

@@ -3,6 +3,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { Origin } from "../../../../durable/internal/calls/Origin.js"
+import type { StepRecord } from "../../../../durable/internal/journal/Journal.js"
 import { type Application, startTime } from "../Application.js"
 import { canonical, keyOf } from "../rules/cells.js"
 import { Findings } from "../tasks/Findings.js"
@@ -38,11 +39,16 @@ export class LiveTask extends Sandbox {
   /** Gives the runtime the end of an attempt. */
   attempt: { readonly origin: Origin; readonly finish: () => void } | undefined = undefined
   timeout: { readonly millis: number; readonly expire: () => void } | undefined = undefined
+  /** What a step does at its end. Undefined once it may commit. */
+  commits: Array<() => void> | undefined
+  /** The record of the latest attempt of a step. */
+  step: StepRecord | undefined = undefined
   private open: Run["waits"] = []
 
   /** Without an input, it runs the node between two tasks. */
   constructor(application: Application, readonly input?: Input, private readonly entries: Array<Entry> = []) {
     super(input === undefined ? "the node" : placeOf(input), entries, new Findings())
+    this.commits = input?._tag === "Step" ? [] : undefined
     this.sources = new Sources(this, application, application.clock === "stored" ? startTime : undefined)
   }
 

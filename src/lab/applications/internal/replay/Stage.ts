@@ -25,6 +25,7 @@ import * as records from "../../../../durable/internal/rows/records.js"
 import type { Environment } from "../../../../durable/internal/runtime/Environment.js"
 import { type Delivery, Epoch } from "../../../../durable/internal/runtime/Epoch.js"
 import { TimeOfDay } from "../../../../durable/internal/runtime/TimeOfDay.js"
+import { Steps } from "../../../../durable/internal/steps/Steps.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import type { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
@@ -76,6 +77,7 @@ export class Stage {
   hosting!: Hosting
   /** The time of day. The monotonic clock has its own pace, because the node needs ticks that take no time in the model. */
   today = startTime
+  /** The journal. It has only the last attempt of each step that has committed. */
   readonly records: Array<JournalRecord> = []
   readonly calls = new Map<Wait, LiveCall>()
   readonly held: { readonly [K in keyof Holdings]: Array<Held<Holdings[K]>> } = {
@@ -116,13 +118,16 @@ export class Stage {
       Object.create(actor, { code: { value: this.codeOf(actor.code) } })
     )
     const layer = Layer.provide(DurableActors.layer(actors, options), ActorStore.layerMemoryWith({ partitions }))
-    const journal = { add: (record: JournalRecord) => void this.records.push(record) }
+    const add = (record: JournalRecord): void => {
+      if (record._tag === "Step") this.task.step = record
+      else this.records.push(record)
+    }
     const program = Effect.flatMap(DurableActors.DurableActors, ({ caller, env }) => {
       Object.assign(this, { caller, env })
       return Effect.never
     }).pipe(Effect.provide(layer), Effect.withClock(clock)) as Effect.Effect<never> // the options demand each service
     Globals.enter(following(() => this.task.sources))
-    start(following(() => this.task), program, 0, Logger.make(constVoid), Context.add(services, Journal, journal))
+    start(following(() => this.task), program, 0, Logger.make(constVoid), Context.add(services, Journal, { add }))
     this.task.run()
     this.until("the node does not start", () => this.hosting?.partitions.size === partitions)
   }
@@ -190,6 +195,19 @@ export class Stage {
         const { task } = this
         const clock = this.clockOf((duration) => task.sleep(duration, false))
         return real(task.input === undefined ? effect : Effect.withClock(effect, clock), onExit)
+      }),
+      // a step waits before it takes effect. One that has failed changes nothing in memory, so only its commit waits
+      around(Steps.prototype, Steps.prototype["load"], (_, real, ...args) => {
+        const { commits } = this.task
+        if (commits === undefined) return real(...args)
+        const effect = Effect.async<void>((resume) => void commits.push(() => resume(Effect.void)))
+        return { _tag: "Running", isHandler: false, effect, end: () => real(...args) }
+      }),
+      around(Epoch.prototype, Epoch.prototype.step, ({ ticket }, real, step) => {
+        const { commits } = this.task
+        if (commits === undefined || (step.delivery ?? step.writes) === undefined) return real(step)
+        commits.push(() => real(step))
+        return ticket
       }),
       // a caller can give up while its call is behind a send, so the gate becomes a part of the call
       around(Origin.prototype, Origin.prototype.gate, (origin, real, callee) => {

@@ -37,9 +37,11 @@ export const replay = (worlds: Worlds, services: Context.Context<never>, run: Re
     const actors = actorsOf(run.moves)
     stage.open(services, partitionsFor(run.moves, actors))
     for (const { events, records } of run.moves) {
-      const [expected, count] = [records.flatMap(effectOf), stage.records.length]
+      const ended = new Set(events.flatMap((event) => event._tag === "End" ? event.task : []))
+      const isCommitted = (record: JournalRecord) => record._tag !== "Step" || ended.delete(keyOf(record.actor))
+      const [expected, count] = [records.toReversed().filter(isCommitted).reverse().flatMap(effectOf), stage.records.length]
       place = expected[0]?.name ?? `a step after ${place.replace("a step after ", "")}`
-      events.forEach((event, at) => director.follow(event, events.slice(at + 1)))
+      for (const event of events) director.follow(event)
       compare(expected, stage.records.slice(count).flatMap(effectOf))
     }
     place = "its end"
