@@ -5,6 +5,7 @@ import { pageOf } from "../../story/page.js"
 import { applicationOf } from "./Application.js"
 import { explore } from "./explore.js"
 import type { Checked } from "./portable.js"
+import { replay } from "./replay/replay.js"
 import { reportOf } from "./report.js"
 import { recordsOf } from "./story.js"
 import type { Options } from "./types.js"
@@ -16,7 +17,8 @@ export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
     const prepared = yield* prepare(application)
     const exploration = explore(application, prepared)
     const { counterexample } = exploration
-    const report = reportOf(application, exploration)
+    const mismatch = counterexample && replay(exploration.worlds, services, counterexample)
+    const report = reportOf(application, exploration, mismatch)
     const failure = report.text.split("\n\n")[0]!
     return { report, toHtml: counterexample && ((title) => pageOf(recordsOf(counterexample), { title, failure })) }
   }))

@@ -38,7 +38,7 @@ export const replay = (worlds: Worlds, services: Context.Context<never>, run: Re
     stage.open(services, partitionsFor(run.moves, actors))
     for (const { events, records } of run.moves) {
       const ended = new Set(events.flatMap((event) => event._tag === "End" ? event.task : []))
-      const isCommitted = (record: JournalRecord) => record._tag !== "Step" || ended.delete(keyOf(record.actor))
+      const isCommitted = (record: Move["records"][number]) => record._tag !== "Step" || ended.delete(keyOf(record.actor))
       const [expected, count] = [records.toReversed().filter(isCommitted).reverse().flatMap(effectOf), stage.records.length]
       place = expected[0]?.name ?? `a step after ${place.replace("a step after ", "")}`
       for (const event of events) director.follow(event)
@@ -74,7 +74,7 @@ const partitionsFor = (moves: ReadonlyArray<Move>, actors: ReadonlyArray<Address
 type Summary = { readonly name: string } & Readonly<Record<string, unknown>>
 
 /** Returns what a step or a job has done, without the times and the names that a node chooses. */
-const effectOf = (record: JournalRecord | Deed): ReadonlyArray<Summary> => {
+const effectOf = (record: Move["records"][number]): ReadonlyArray<Summary> => {
   if (record._tag === "Note" || record._tag === "Deed") return []
   if (record._tag === "Job") {
     const { actor, job, result, status } = record

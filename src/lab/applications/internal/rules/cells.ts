@@ -35,7 +35,7 @@ export type Source =
   | { readonly _tag: "Call"; readonly name: string; readonly pending: Pending }
   | { readonly _tag: "Send"; readonly from: Address; readonly send: Send }
   | { readonly _tag: "Reminder"; readonly name: string }
-  | { readonly _tag: "Wake" }
+  | { readonly _tag: "Wake"; readonly hasFailed?: boolean }
 
 export interface Task extends Identified {
   readonly input: Input

@@ -119,7 +119,8 @@ export const rules: Rules = {
   },
   wake: (move, name, { actor, identity, status }) => {
     if (move.get("task", name) !== undefined) return move.end("impossible")
-    if (status !== "awake") return beginStep(move, actor, { _tag: "Wake" }, identity)
+    if (status === "due") return beginStep(move, actor, { _tag: "Wake" })
+    if (status === "failed") return beginStep(move, actor, { _tag: "Wake", hasFailed: true }, identity)
     move.spend("faults")
     move.note("fault", actor, "sleeps, or moves to another host")
     const { singletons = [] } = move.application.types.get(actor.type)!.type.declared

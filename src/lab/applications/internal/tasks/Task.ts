@@ -58,7 +58,8 @@ export type Item =
   | { readonly _tag: "Call"; readonly call: Call }
   | { readonly _tag: "Send"; readonly message: Packed }
   | { readonly _tag: "Reminder"; readonly name: string }
-  | { readonly _tag: "Wake" }
+  /** One that has failed before has used up the restarts of its supervision. */
+  | { readonly _tag: "Wake"; readonly hasFailed?: boolean }
 
 export interface StepInput {
   readonly _tag: "Step"

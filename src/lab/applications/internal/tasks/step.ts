@@ -73,7 +73,10 @@ export const rowsOf = (type: ActorType, input: StepInput): Map<string, Uint8Arra
 
 const itemOf = (type: ActorType, input: StepInput, onKey: (key: StepEnd["key"]) => void): MailboxItem | undefined => {
   const { actor, item } = input
-  if (item._tag === "Wake") return undefined
+  if (item._tag === "Wake") {
+    const wake = item.hasFailed === true ? type.declared.onWake?.() : undefined
+    return wake && { _tag: "Wake", name: "", message: type.write("message", wake._tag, wake), crashes: Infinity }
+  }
   if (item._tag === "Reminder") {
     const { key, row } = reminderOf(type, input, item.name)
     return { _tag: "Reminder", message: row.message, key, row, bytes: 0, isDue: true, onEnd: constVoid }
