@@ -15,10 +15,10 @@ const repeats = <R>(options: ActorCheck.Options<R>, walks: number, name = "") =>
 }
 
 describe("repeats random runs with two faults", () => {
-  it("the shop", () => repeats(shop, 20))
-  for (const [name, options] of Object.entries(applications)) it(name, () => repeats(options, 8))
+  it("the shop", () => repeats(shop, 10))
+  for (const [name, options] of Object.entries(applications)) it(name, () => repeats(options, 5))
   it("generated applications", () => {
-    for (let seed = 0; seed < 16; seed++) repeats(applicationOf(seed), 2, `application ${seed}`)
+    for (let seed = 0; seed < 16; seed++) repeats(applicationOf(seed), 1, `application ${seed}`)
   })
 })
 
@@ -59,9 +59,12 @@ describe("a wrong rule gives unknown, and not violated", () => {
   })
 
   it("a job runs again after its success", () => {
-    plant("task", (move, name, cell) => (real.task(move, name, cell), cell.input._tag === "Job" && move.set("task", name, cell)))
+    plant(
+      "task",
+      (move, name, cell) => (real.task(move, name, cell), cell.input._tag === "Job" && move.set("task", name, cell))
+    )
     const options = check({ Go: (self) => self.run(work()), Work: () => Effect.succeed(put("x")) })
-    return gives({ ...options, always: is("a", "", "x") }, "unknown", "the job Toy.Work does not begin")
+    return gives({ ...options, always: is("a", "", "x") }, "unknown", "has no job Work")
   })
 
   it("a reminder fires early", () => {

@@ -1,4 +1,5 @@
 /** Random runs of the model, and small applications that use each of its rules. */
+/* oxlint-disable no-restricted-properties -- a check intercepts them */
 import { Clock, Cron, Effect, Layer, Random, Schedule, Stream } from "effect"
 import { DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
@@ -15,7 +16,8 @@ export type Walk = Pick<Counterexample, "moves" | "violations" | "world">
 
 /** A walk has up to two faults and 40 moves. */
 export const walkerOf = <R>(options: ActorCheck.Options<R>) => {
-  const application = { ...applicationOf(options), keptEvents: options.actors.map(({ name }) => name) }
+  const names = options.actors.map(({ name }) => name)
+  const application = { ...applicationOf(options), keptEvents: names, outwardTypes: names }
   const services = Effect.runSync(Effect.scoped(Layer.build(application.services)))
   const worlds = new Worlds(new Runner(application, services))
   const walk = (seed: number): Walk => {
@@ -44,10 +46,15 @@ const orElse = <A, R>(effect: Effect.Effect<A, { readonly _tag: string }, R>) =>
   Effect.match(effect, { onFailure: ({ _tag }) => _tag, onSuccess: String })
 const two = (code: Code, options: Partial<ActorCheck.Options> = {}) =>
   check(code, {
-    clients: { ann: Effect.retry(tell("a", go, "go"), { times: 2 }), bob: Effect.retry(execute("a", next), { times: 1 }) },
+    clients: {
+      ann: Effect.retry(tell("a", go, "go"), { times: 2 }),
+      bob: Effect.retry(execute("a", next), { times: 1 })
+    },
     ...options
   })
-const ring = (...ids: ReadonlyArray<string>) => ({ clients: Object.fromEntries(ids.map((id) => [id, execute(id, go)])) })
+const ring = (...ids: ReadonlyArray<string>) => ({
+  clients: Object.fromEntries(ids.map((id) => [id, execute(id, go)]))
+})
 const after = (id: string) => ({ a: "b", b: "c" })[id] ?? "a"
 const onGiveUp = (_: unknown, cause: string) => put(cause)
 const twoJobs: Code["Go"] = (self) => ["1", "2"].forEach((text) => self.run(work(text)))
@@ -67,7 +74,11 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Next: () => Effect.zipRight(tell("b", put("n")), get("b"))
   }),
   "concurrent asks": two({
-    Go: () => Effect.map(Effect.all([get("b"), get("b"), tell("b", put("g")), count("x"), count("x")], { concurrency: 5 }), String),
+    Go: () =>
+      Effect.map(
+        Effect.all([get("b"), get("b"), tell("b", put("g")), count("x"), count("x")], { concurrency: 5 }),
+        String
+      ),
     Next: () => Effect.race(get("b"), get("c"))
   }),
   "cycles": check({ Go: (self) => orElse(get(after(self.id))) }, ring("a", "b", "c")),
@@ -75,7 +86,11 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: () => orElse(Effect.retry(Effect.timeout(tell("b", next), 50), { times: 1 })),
     Next: () => orElse(Effect.timeout(Effect.delay(twice, 10), 20))
   }),
-  "a stepTimeout": two({ stepTimeout: 500, Go: () => Effect.zipRight(tell("b", put("g")), twice), Next: () => Effect.never }),
+  "a stepTimeout": two({
+    stepTimeout: 500,
+    Go: () => Effect.zipRight(tell("b", put("g")), twice),
+    Next: () => Effect.never
+  }),
   "keys": check({ Go: () => count("x"), Next: () => Effect.die("no") }, {
     clients: Object.fromEntries(
       [go, go, next, next, new Refuse()].map((message, i) => [i, Effect.retry(tell("a", message, "k"), { times: 1 })])
@@ -95,51 +110,78 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     onWake: () => next,
     singletons: ["a"],
     Go: twoJobs,
-    Next: (self) => self.id === "a" ? Effect.zipRight(tell("b", put("w")), get("b")) : self.remind("tick", { every: 1_000 }, put("t")),
+    Next: (self) =>
+      self.id === "a"
+        ? Effect.zipRight(tell("b", put("w")), get("b"))
+        : self.remind("tick", { every: 1_000 }, put("t")),
     Work: () => Effect.map(twice, put)
   }),
   "an onWake that fails": check({
     onWake: () => next,
-    Next: (self, state) => self.id === "a" && Effect.zipRight(tell("b", put("w")), state === "" ? Effect.die("no") : get("b")),
+    Next: (self, state) =>
+      self.id === "a" && Effect.zipRight(tell("b", put("w")), state === "" ? Effect.die("no") : get("b")),
     Go: () => "go"
   }),
   "jobs that ask": two({
     job: { retry: Schedule.recurs(1), onGiveUp },
     Go: (self) => (twoJobs(self, ""), self.send(Toy, "b", put("s"))),
     Next: () => twice,
-    Work: ({ text }) => count("j").pipe(Effect.zipRight(tell("b", put(text))), Effect.zipRight(execute("a", next)), Effect.as(put("r")))
+    Work: ({ text }) =>
+      count("j").pipe(Effect.zipRight(tell("b", put(text))), Effect.zipRight(execute("a", next)), Effect.as(put("r")))
   }),
-  "jobs that are given up": two({ Go: twoJobs, Work: (_, { key }) => Effect.asVoid(ActorCheck.mayFail(table.add(key, 1))) }),
+  "jobs that are given up": two({
+    Go: twoJobs,
+    Work: (_, { key }) => Effect.asVoid(ActorCheck.mayFail(table.add(key, 1)))
+  }),
   "jobs with a timeout": two({
     job: { timeout: 1_000, concurrency: 1, retry: Schedule.upTo(Schedule.spaced(1_000), 2_500), onGiveUp },
     Go: twoJobs,
-    Work: () => Effect.flatMap(ActorCheck.choose(twice, Effect.delay(twice, 2_000), Effect.never, get("b")), Effect.map(put))
+    Work: () =>
+      Effect.flatMap(ActorCheck.choose(twice, Effect.delay(twice, 2_000), Effect.never, get("b")), Effect.map(put))
   }),
   "cancelled jobs": two({
     Go: (self) => (self.run(work(), { name: "w" }), self.send(Toy, "a", next)),
     Next: (self, state) => state === "" ? (self.run(work(), { name: "w" }), "n") : self.cancelJob("w"),
-    Work: (_, { key }) => count(key).pipe(Effect.zipRight(ActorCheck.notify(Toy, "b", put(key))), Effect.zipRight(twice), Effect.zipRight(execute("a", next)))
+    Work: (_, { key }) =>
+      count(key).pipe(
+        Effect.zipRight(ActorCheck.notify(Toy, "b", put(key))),
+        Effect.zipRight(twice),
+        Effect.zipRight(execute("a", next))
+      )
   }),
   "reminders": two(reminding, { clock: "stored" }),
   "reminders on a clock": two(reminding, { clock: ["45 seconds", "3650 days"] }),
   "time and chance": two({
     Go: (self) => (self.run(work(crypto.randomUUID())), self.remind("r", { after: 10 }, next), `${Math.random()}`),
-    Next: () => Effect.map(Effect.all([Clock.currentTimeMillis, Effect.delay(Random.nextBoolean, 70), Clock.currentTimeMillis]), String),
+    Next: () =>
+      Effect.map(
+        Effect.all([Clock.currentTimeMillis, Effect.delay(Random.nextBoolean, 70), Clock.currentTimeMillis]),
+        String
+      ),
     Work: ({ text }) => Effect.map(count(text), () => put(`${Date.now()}`))
   }, { clock: ["5 minutes"], random: [0, 0.5] }),
-  "subscribers": check({ keptEvents: 3, Go: (self) => Effect.map(count("x"), (n) => [n, "e"].forEach((one) => self.publish(one))) }, {
+  "subscribers": check({
+    keptEvents: 3,
+    Go: (self) => Effect.map(count("x"), (n) => [n, "e"].forEach((one) => self.publish(one)))
+  }, {
     clients: {
       ann: Effect.repeatN(tell("a", go), 2),
       ...Object.fromEntries([undefined, 0].map((after) => [
         `after ${after}`,
-        Effect.flatMap(DurableActor.ref(Toy, "a"), (ref) =>
-          Stream.runForEach(DurableActor.events(ref, { after }), ({ event }) => tell("b", put(event))))
+        Effect.flatMap(
+          DurableActor.ref(Toy, "a"),
+          (ref) => Stream.runForEach(DurableActor.events(ref, { after }), ({ event }) => tell("b", put(event)))
+        )
       ]))
     }
   }),
   "collections and deletion": two({
     Go: (self) => (self.collections.rows.set(1, "g"), self.publish("e"), self.send(Toy, "a", next), twoJobs(self, "")),
-    Next: (self) => Effect.map(self.collections.rows.get(1), (row) => row._tag === "Some" ? self.delete() : self.collections.rows.set(2, "n")),
+    Next: (self) =>
+      Effect.map(
+        self.collections.rows.get(1),
+        (row) => row._tag === "Some" ? self.delete() : self.collections.rows.set(2, "n")
+      ),
     Work: () => Effect.map(twice, put)
   })
 }

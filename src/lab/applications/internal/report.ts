@@ -119,7 +119,9 @@ const textOf = (
   const shown = claims.filter((claim) => verdict !== "violated" || claim.verdict === verdict)
   const verdicts = shown.map(({ name, reason, verdict }) => `${verdict}: ${name}${reason ? `: ${reason}` : ""}`)
   const steps = story.length === 0 ? [] : ["", ...story]
-  if (verdict === "violated" && story.length > 0) return [...verdicts, ...steps, "", "The real runtime has repeated this run."].join("\n")
+  if (verdict === "violated" && story.length > 0) {
+    return [...verdicts, ...steps, "", "The real runtime has repeated this run."].join("\n")
+  }
   return [
     ...verdicts,
     ...section("Not explored:", unexplored),

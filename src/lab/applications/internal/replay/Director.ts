@@ -1,7 +1,7 @@
 /** Follows the events of moves on a real node. It delays and it injects faults, but it makes up no message and no state. */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { constVoid } from "effect/Function"
+import { constTrue, constVoid } from "effect/Function"
 import { Refused } from "../../../../durable/internal/errors.js"
 import type { Job } from "../../../../durable/internal/jobs/Jobs.js"
 import * as records from "../../../../durable/internal/rows/records.js"
@@ -11,7 +11,16 @@ import { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
 import { canonical, type Cells, keyOf, type Pending, rowOf, type Source } from "../rules/cells.js"
 import type { Event } from "../rules/Move.js"
 import { manyAttempts } from "../tasks/job.js"
-import { type Address, bytesOf, type Call, type JobInput, pack, type StepInput, unpack } from "../tasks/Task.js"
+import {
+  type Address,
+  bytesOf,
+  type Call,
+  type JobInput,
+  type Output,
+  pack,
+  type StepInput,
+  unpack
+} from "../tasks/Task.js"
 import { demand, LiveTask } from "./LiveTask.js"
 import type { LiveCall, Stage } from "./Stage.js"
 
@@ -59,6 +68,12 @@ export class Director {
         return this.lose(event)
       case "GiveUp":
         return this.giveUp(event)
+      case "TimeOut":
+        return this.failAttempt(event.task)
+      case "Arrive":
+        return this.perform(event.outputs)
+      case "Stall":
+        return this.stall(event)
       case "Failover":
         return this.failOver(event)
       case "Sleep":
@@ -66,7 +81,7 @@ export class Director {
     }
   }
 
-  get allJobs(): ReadonlyArray<Job> {
+  private get allJobs(): ReadonlyArray<Job> {
     const { jobs, partitions } = this.stage.hosting
     return [...partitions.values()].flatMap(({ epoch }) => jobs.all(epoch))
   }
@@ -94,19 +109,19 @@ export class Director {
   private startOfStep({ actor, now, stored }: StepInput, source: Source): () => void {
     const { stage } = this
     stage.today = Math.max(stage.today, now)
-    const start = this.arrivalOf(actor, source, now)
+    const start = this.arrivalOf(actor, source)
     const { activation } = this.homeOf(actor)
     demand(activation?.isRunning !== true, `${keyOf(actor)} is in another step`)
     // `initial` runs in the step, where it gets its time and its ids
     const isWoken = activation?.isCalled === true && activation.type.declared.onWake !== undefined
-    if (stored.state === undefined && !isWoken) this.putToSleep(actor)
+    if (stored.state === undefined && !isWoken && activation?.canSleep === true) this.putToSleep(actor)
     return start
   }
 
   /** Waits until the node holds the message of a step. Returns what gives it to its actor. */
-  private arrivalOf(actor: Address, source: Source, now: number): () => void {
+  private arrivalOf(actor: Address, source: Source): () => void {
     const { stage } = this
-    const { key, partition, wake } = this.homeOf(actor)
+    const { key, wake } = this.homeOf(actor)
     switch (source._tag) {
       case "Wake":
         return stage.take("wake", (one) => one.key === key)?.release ?? (() => wake().call())
@@ -121,20 +136,27 @@ export class Director {
             const send = laneOf(stage.env.driver.state, call.session, call.partition)?.calls.get(String(call.sequence))
             return send?.to === key && send.from === this.homeOf(source.from).key
           })).release
-      case "Reminder": {
-        const get = (table: "actors" | "reminders", key: string) =>
-          stage.read(stage.env.store.get([{ table, partition, key }]))[0]
-        const stored = get("actors", key)
-        const due = stored && new Map(records.actorRow.decode(stored).reminders).get(`:${source.name}`)
-        demand(due !== undefined, `${keyOf(actor)} has no reminder ${source.name}`)
-        const isEarly = typeof stage.application.clock === "object" && timeOfReminder(due) > Math.ceil(now)
-        demand(!isEarly, `the reminder ${source.name} is not due`)
-        stage.today = Math.max(stage.today, timeOfReminder(due))
-        const { value } = stage.until("no reminder fires", () => stage.take("reminder", (item) => item.key === due))
-        const row = records.reminderRow.decode(get("reminders", due)!) // `onWake` may have renewed it while it was held
-        return () => stage.real.offer.call(wake(), { ...value, row, message: row.message })
-      }
+      case "Reminder":
+        return this.firingOf(actor, source.name)
     }
+  }
+
+  private firingOf(actor: Address, name: string): () => void {
+    const { stage, stage: { application, env, today } } = this
+    const { key: own, partition, wake } = this.homeOf(actor)
+    const get = (table: "actors" | "reminders", key: string) => stage.read(env.store.get([{ table, partition, key }]))[0]
+    const stored = get("actors", own)
+    const key = stored && new Map(records.actorRow.decode(stored).reminders).get(`:${name}`)
+    demand(key !== undefined, `${keyOf(actor)} has no reminder ${name}`)
+    const row = records.reminderRow.decode(get("reminders", key)!) // `onWake` may have renewed it while it was held
+    const [due, isTimed] = [timeOfReminder(key), typeof application.clock === "object"]
+    // the model counts an interval from the end of its step, so the repetitions may have another phase
+    const slack = row.repeat?._tag === "Every" ? row.repeat.millis : 1
+    demand(!isTimed || due < today + slack, `the reminder ${name} is not due`)
+    stage.today = Math.max(today, due)
+    const { value } = stage.until("no reminder fires", () => stage.take("reminder", (item) => item.key === key))
+    if (isTimed) stage.today = today
+    return () => stage.real.offer.call(wake(), { ...value, row, message: row.message })
   }
 
   private callOf(name: string, { call, isNotice }: Pending): LiveCall {
@@ -163,10 +185,11 @@ export class Director {
   private startOfJob(name: string, { givenUp }: JobInput, task: LiveTask): () => void {
     const { stage } = this
     const job = this.jobs.get(name)!
-    if (this.strays.has(name)) return () => stage.real.start.call(stage.hosting.jobs, { ...job }, constVoid)
-    const isIt = ({ row, status }: Job) => row.key === job.row.key && status !== "removed"
-    const present = this.allJobs.find(isIt)
-    if (present?.isDelayed === true) stage.pass(present.failures!.delay)
+    task.isStray = this.strays.has(name)
+    if (task.isStray) return () => stage.real.start.call(stage.hosting.jobs, { ...job }, constVoid)
+    const present = this.jobOf(name)
+    const isIt = (one: Job) => one === present
+    if (present.isDelayed === true) stage.pass(present.failures!.delay)
     this.lastAttempts.set(name, task)
     return givenUp === undefined
       ? stage.until(`${task.place} does not begin`, () => stage.take("attempt", isIt)).release
@@ -204,15 +227,9 @@ export class Director {
   }
 
   private pause({ task: name, waits }: EventOf<"Pause">): void {
-    const { stage, tables } = this
+    const { stage } = this
     const task = this.tasks.get(name)!
-    for (const output of stage.run(this.action, task).outputs) {
-      if (output._tag === "Notice") this.notices.add(canonical(output.call))
-      if (output._tag !== "Write") continue
-      const { json, key, table } = output
-      if (json === undefined) tables.delete(rowOf(table, key))
-      else tables.set(rowOf(table, key), { table, key, json })
-    }
+    this.perform(stage.run(this.action, task).outputs)
     task.answers = []
     for (const [number, wait] of task.expect(waits)) {
       if (wait._tag === "Call") this.calls.set(`${name} ${number}`, stage.calls.get(wait)!)
@@ -220,12 +237,28 @@ export class Director {
     if (task.input?._tag === "Job" && task.input.givenUp !== undefined) this.tasks.delete(name)
   }
 
-  private end(name: string): void {
+  private perform(outputs: ReadonlyArray<Output>): void {
+    for (const output of outputs) {
+      if (output._tag === "Notice") this.notices.add(canonical(output.call))
+      if (output._tag !== "Write") continue
+      const { json, key, table } = output
+      if (json === undefined) this.tables.delete(rowOf(table, key))
+      else this.tables.set(rowOf(table, key), { table, key, json })
+    }
+  }
+
+  /** Removes a task, and lets it commit if it is a step. */
+  private finish(name: string): LiveTask {
     const task = this.tasks.get(name)!
-    this.tasks.delete(name)
     const { commits } = task
+    this.tasks.delete(name)
     task.commits = undefined
     if (commits !== undefined) this.stage.run(() => commits.forEach((commit) => commit()), task)
+    return task
+  }
+
+  private end(name: string): void {
+    const task = this.finish(name)
     if (task.step !== undefined) this.stage.records.push(task.step)
     if (task.input?._tag === "Job") this.endAttempt(task)
     if (task.input?._tag !== "Client") return
@@ -275,30 +308,52 @@ export class Director {
     this.tasks.delete(name)
     if (stray === undefined) return
     this.strays.add(stray)
-    this.jobs.set(stray, this.jobs.get(name)!)
-    if (task !== undefined) this.tasks.set(stray, task)
+    if (this.jobs.has(name)) this.jobs.set(stray, this.jobs.get(name)!)
+    if (task !== undefined) this.tasks.set(stray, Object.assign(task, { isStray: true }))
+  }
+
+  private jobOf(name: string): Job {
+    const { row } = this.jobs.get(name)!
+    const job = this.allJobs.find((one) => one.row.key === row.key)
+    demand(job !== undefined, `${keyOf(row)} has no job ${row.job.tag}`)
+    return job
+  }
+
+  /** Lets the present or the next attempt fail: like an earlier one, or otherwise by its timeout. */
+  private failAttempt(name: string, earlier?: LiveTask): void {
+    const { row, status } = this.jobOf(name)
+    if (status !== "running") {
+      const input: JobInput = { _tag: "Job", actor: row, job: pack(row.job) }
+      const { elapsed = 0, exit } = earlier ?? {}
+      const task = Object.assign(new LiveTask(this.stage.application, input), { isRepetition: true, elapsed, exit })
+      this.stage.run(this.startOfJob(name, input, task), task)
+    }
+    this.endAttempt(this.lastAttempts.get(name)!)
   }
 
   private giveUp({ isTimedOut, task: name }: EventOf<"GiveUp">): void {
-    const { stage } = this
-    const [{ row }, last] = [this.jobs.get(name)!, this.lastAttempts.get(name)]
-    const job = this.allJobs.find((one) => one.row.key === row.key)
-    const input: JobInput = { _tag: "Job", actor: row, job: pack(row.job) }
-    if (job?.status === "running") this.endAttempt(last!)
-    for (let count = 0; count < manyAttempts && !stage.held.giveUp.some(({ value }) => value === job); count++) {
-      const task = new LiveTask(stage.application, input)
-      task.isRepetition = true
-      stage.run(this.startOfJob(name, input, task), task)
-      this.endAttempt(isTimedOut ? task : Object.assign(task, { exit: last!.exit, elapsed: last!.elapsed }))
+    const [job, last] = [this.jobOf(name), this.lastAttempts.get(name)]
+    for (let count = 0; count < manyAttempts && !this.stage.held.giveUp.some(({ value }) => value === job); count++) {
+      this.failAttempt(name, isTimedOut ? undefined : last)
     }
+  }
+
+  private stall({ actor, call }: EventOf<"Stall">): void {
+    this.stage.stalled.add(this.homeOf(actor).partition)
+    this.finish(keyOf(actor))
+    if (call !== undefined) this.calls.set(call, this.handled.get(keyOf(actor))!)
   }
 
   private failOver({ actor, call }: EventOf<"Failover">): void {
     const { stage } = this
     stage.pass() // the calls that were behind a send leave
-    const { epoch, key, partition } = this.homeOf(actor)
-    // a lost host interrupts no handler, and runs no finalizer
+    const { activation, epoch, key, partition } = this.homeOf(actor)
+    // a former host has not learnt of its end, so it interrupts no handler and runs no finalizer
     stage.hosting.partitions.get(partition)!.actors.delete(key)
+    const believed = Object.assign(Object.create(epoch), { status: "serving", isNext: constTrue })
+    stage.hosting.quarantine.open(believed)
+    Object.assign(activation ?? {}, { epoch: believed })
+    stage.stalled.delete(partition)
     stage.run(epoch.abort)
     stage.until(`${keyOf(actor)} gets no new owner`, () => !epoch.isOpen && stage.hosting.partitions.has(partition))
     this.tasks.delete(keyOf(actor))

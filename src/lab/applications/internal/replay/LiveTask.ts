@@ -36,6 +36,7 @@ export class LiveTask extends Sandbox {
   exit: Exit.Exit<unknown, unknown> | undefined = undefined
   /** An attempt that only repeats a failure does not run the user's code. */
   isRepetition = false
+  isStray = false
   /** Gives the runtime the end of an attempt. */
   attempt: { readonly origin: Origin; readonly finish: () => void } | undefined = undefined
   timeout: { readonly millis: number; readonly expire: () => void } | undefined = undefined

@@ -24,6 +24,7 @@ import { Journal, type JournalRecord } from "../../../../durable/internal/journa
 import * as records from "../../../../durable/internal/rows/records.js"
 import type { Environment } from "../../../../durable/internal/runtime/Environment.js"
 import { type Delivery, Epoch } from "../../../../durable/internal/runtime/Epoch.js"
+import { StoreLink } from "../../../../durable/internal/runtime/StoreLink.js"
 import { TimeOfDay } from "../../../../durable/internal/runtime/TimeOfDay.js"
 import { Steps } from "../../../../durable/internal/steps/Steps.js"
 import * as Clocks from "../../../../edition/Clocks.js"
@@ -79,6 +80,8 @@ export class Stage {
   today = startTime
   /** The journal. It has only the last attempt of each step that has committed. */
   readonly records: Array<JournalRecord> = []
+  /** The partitions whose commits do not reach the store. */
+  readonly stalled = new Set<number>()
   readonly calls = new Map<Wait, LiveCall>()
   readonly held: { readonly [K in keyof Holdings]: Array<Held<Holdings[K]>> } = {
     delivery: [],
@@ -201,7 +204,7 @@ export class Stage {
         const { commits } = this.task
         if (commits === undefined) return real(...args)
         const effect = Effect.async<void>((resume) => void commits.push(() => resume(Effect.void)))
-        return { _tag: "Running", isHandler: false, effect, end: () => real(...args) }
+        return { _tag: "Running" as const, isHandler: false, effect, end: () => real(...args) }
       }),
       around(Epoch.prototype, Epoch.prototype.step, ({ ticket }, real, step) => {
         const { commits } = this.task
@@ -209,9 +212,17 @@ export class Stage {
         commits.push(() => real(step))
         return ticket
       }),
+      around(
+        StoreLink.prototype,
+        StoreLink.prototype["commit"],
+        (_, real, batches) => real(batches.filter(({ partition }) => !this.stalled.has(partition)))
+      ),
       // a caller can give up while its call is behind a send, so the gate becomes a part of the call
       around(Origin.prototype, Origin.prototype.gate, (origin, real, callee) => {
-        if (origin["epoch"].isOpen) gates.set(Fibers.current(), real(callee, Infinity, undefined))
+        // a job calls without a commit while it believes in its lease
+        const { input, isStray } = this.task
+        const isLeased = input?._tag === "Job" && (isStray || this.stalled.has(origin["epoch"].partition))
+        if (!isLeased) gates.set(Fibers.current(), real(callee, Infinity, undefined))
         return Effect.void
       }),
       around(Caller.prototype, Caller.prototype.call, (_, __, outgoing) =>

@@ -27,7 +27,7 @@ type Replayed = Pick<Counterexample, "moves" | "violations" | "world">
 
 const maxPartitions = 1_024
 
-/** Returns the first difference, or undefined if there is none. */
+/** Returns the first difference, or undefined if the runs agree. */
 export const replay = (worlds: Worlds, services: Context.Context<never>, run: Replayed): string | undefined => {
   const stage = new Stage(worlds.runner.application)
   const director = new Director(stage)
@@ -38,8 +38,11 @@ export const replay = (worlds: Worlds, services: Context.Context<never>, run: Re
     stage.open(services, partitionsFor(run.moves, actors))
     for (const { events, records } of run.moves) {
       const ended = new Set(events.flatMap((event) => event._tag === "End" ? event.task : []))
-      const isCommitted = (record: Move["records"][number]) => record._tag !== "Step" || ended.delete(keyOf(record.actor))
-      const [expected, count] = [records.toReversed().filter(isCommitted).reverse().flatMap(effectOf), stage.records.length]
+      const isCommitted = (record: JournalRecord | Deed) => record._tag !== "Step" || ended.delete(keyOf(record.actor))
+      const [expected, count] = [
+        records.toReversed().filter(isCommitted).toReversed().flatMap(effectOf),
+        stage.records.length
+      ]
       place = expected[0]?.name ?? `a step after ${place.replace("a step after ", "")}`
       for (const event of events) director.follow(event)
       compare(expected, stage.records.slice(count).flatMap(effectOf))
@@ -63,7 +66,9 @@ const actorsOf = (moves: ReadonlyArray<Move>): ReadonlyArray<Address> => {
 
 /** A failover ends the epoch of a partition, so its actor must be alone there. */
 const partitionsFor = (moves: ReadonlyArray<Move>, actors: ReadonlyArray<Address>): number => {
-  const moved = moves.flatMap(({ events }) => events).flatMap((event) => event._tag === "Failover" ? event.actor : [])
+  const moved = moves.flatMap(({ events }) => events).flatMap((event) =>
+    event._tag === "Failover" || event._tag === "Stall" ? event.actor : []
+  )
   for (let count = 1;; count++) {
     const of = ({ id, type }: Address) => rowKeys.partitionOf(rowKeys.actorKey(type, id), count)
     if (moved.every((one) => actors.filter((other) => of(other) === of(one)).length === 1)) return count
@@ -74,7 +79,7 @@ const partitionsFor = (moves: ReadonlyArray<Move>, actors: ReadonlyArray<Address
 type Summary = { readonly name: string } & Readonly<Record<string, unknown>>
 
 /** Returns what a step or a job has done, without the times and the names that a node chooses. */
-const effectOf = (record: Move["records"][number]): ReadonlyArray<Summary> => {
+const effectOf = (record: JournalRecord | Deed): ReadonlyArray<Summary> => {
   if (record._tag === "Note" || record._tag === "Deed") return []
   if (record._tag === "Job") {
     const { actor, job, result, status } = record
@@ -163,7 +168,10 @@ const confirm = (
   }
   const problems = new Map([
     ["no dead letters", stored("dead_letters").length > 0],
-    ["no deadlocks", director.hasCycle || director.tasks.size + hosting.jobs.size > 0],
+    [
+      "no deadlocks",
+      director.hasCycle || hosting.jobs.size > 0 || [...director.tasks.values()].some(({ isStray }) => !isStray)
+    ],
     ["no crashes", env.counters.crashes > 0 || stage.held.wake.length > 0],
     ["no failed clients", director.hasFailedClient]
   ])

@@ -55,7 +55,10 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     )
   }
   const key = keyNameOf(pending)
+  const stall = stallOf(move, call.to)
   const first = key === undefined || isBehind(move, name) ? undefined : move.get("key", key)
+  // a stored answer waits for a commit too, and a key stays locked until its own
+  if (stall !== undefined && (first !== undefined || stall.handled.includes(key ?? name))) return move.end("impossible")
   if (first !== undefined) return decline(repeated(move, pending, first))
   if (asker !== undefined && waitsFor(move, keyOf(call.to), asker[0])) {
     const detail = `${keyOf(call.to)} waits for the step that calls it with ${call.message[0]}; use self.send instead`
@@ -63,7 +66,7 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     move.report("deadlocks", detail)
     return decline(refusal("Deadlock", detail), true)
   }
-  if (isBehind(move, name) || stallOf(move, call.to)?.handled.includes(name)) return move.end("impossible")
+  if (isBehind(move, name)) return move.end("impossible")
   requireIdle(move, call.to)
   move.set("call", name, undefined)
   beginStep(move, call.to, { _tag: "Call", name, pending }, key === undefined ? identity : key + call.message.join())

@@ -68,8 +68,8 @@ export interface Cells {
   /** The jobs of an actor whose attempts wait, by the names of their tasks. They share its host. */
   attempts: Readonly<Record<string, true>>
   /**
-   * An actor whose commits no longer reach the store. It goes on with this state until its failover. `handled` has the name of
-   * each call that it has handled since, and the queue of each send.
+   * An actor whose commits no longer reach the store. It goes on with this state until its failover. `handled` has the key or the
+   * name of each call that it has handled since, the queue of each send, and each job that it has cancelled.
    */
   stalled: {
     readonly actor: Address

@@ -4,7 +4,7 @@ import { unescaped } from "../../../../durable/internal/rows/rowKeys.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
 import { keyOf, type Task } from "./cells.js"
 import type { Move } from "./Move.js"
-import { drop, endOf, identityOf, messageOf, proceed, queueOf, setQueue, update, waitsOf } from "./tasks.js"
+import { drop, endOf, identityOf, messageOf, proceed, queueOf, setQueue, stallOf, update, waitsOf } from "./tasks.js"
 
 type Job = Task & { readonly input: JobInput }
 
@@ -124,7 +124,10 @@ export const timeOut = (move: Move, name: string): void => {
   const isDistinct = showsFailover(move, actor) || end.maxAttempts <= fewAttempts ||
     attemptsOf(move, actor).some((other) => other !== name) || move.get("task", keyOf(actor)) !== undefined
   if (
-    move.choose([...isEndless ? [] : ["all"], ...isDistinct && failures + 1 < end.maxAttempts ? ["one"] : []]) === "one"
+    move.choose([
+      ...isEndless || stallOf(move, actor) !== undefined ? [] : ["all"],
+      ...isDistinct && failures + 1 < end.maxAttempts ? ["one"] : []
+    ]) === "one"
   ) {
     move.note("fault", actor, `gets no answer in time for an attempt of ${tag}`)
     identityOf(move, name) // the next attempt has the same key
@@ -163,8 +166,9 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
   const ended = jobOf(move, name)
   const { failures = 0, input: { actor, job }, stray } = ended
   if (stray !== undefined) return move.set("task", name, undefined)
-  if (endsLater(move, name, end)) return keepAttempt(move, name, actor)
   const isLast = end._tag === "Succeeded" || isLastAttempt(ended, end.maxAttempts)
+  const isStalled = isLast && stallOf(move, actor) !== undefined // its end needs a commit
+  if (isStalled || endsLater(move, name, end)) return keepAttempt(move, name, actor)
   const fault = move.fault(isLast && !showsFailover(move, actor) ? ["lost result", "stray"] : ["lost result"])
   if (fault === "lost result") {
     move.note("fault", actor, `loses its host before the end of the job ${job[0]} is stored`)

@@ -35,6 +35,7 @@ const valueOf = (move: Move, task: Task, wait: Wait): string | undefined => {
   if (wait._tag !== "Poll") return undefined
   const { type } = move.application.types.get(wait.to.type)!
   needEvents(move.application, type.name)
+  if (stallOf(move, wait.to) !== undefined) return move.end("impossible") // the answer waits for a commit
   if (move.get("task", keyOf(wait.to)) === undefined) requireIdle(move, wait.to)
   const events = move.get("events", keyOf(wait.to)) ?? []
   const [{ after = events.length }, first] = [wait, Math.max(1, events.length - type.keptEvents + 1)]
@@ -81,6 +82,8 @@ const continueTask = (move: Move, name: string, task: Task): void => {
     const fault = move.fault(
       tape !== undefined || showsFailover(move, input.actor) ? ["timeout", "failover"] : ["timeout"]
     )
+    const isCancelled = stallOf(move, input.actor)?.handled.includes(name) === true
+    if (isCancelled && (tape === undefined || fault === "timeout")) return move.end("impossible")
     if (fault === "timeout") return timeOut(move, name)
     if (fault === "failover") {
       moveJob(move, name)
@@ -124,7 +127,7 @@ export const rules: Rules = {
     move.spend("faults")
     move.note("fault", actor, "sleeps, or moves to another host")
     const { singletons = [] } = move.application.types.get(actor.type)!.type.declared
-    if (singletons.includes(actor.id)) return failOver(move, actor)
+    if (singletons.includes(actor.id) || stallOf(move, actor) !== undefined) return failOver(move, actor)
     move.events.push({ _tag: "Sleep", actor })
     putToSleep(move, actor)
   }

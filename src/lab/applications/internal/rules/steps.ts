@@ -104,7 +104,14 @@ const stall = (move: Move, name: string, end: StepEnd): void => {
   // only a stored reminder fires
   const reminders = afterStep(move, remindersOf(move, actor), { ...end, reminders: {} }, undefined, false)
   const call = loseStep(move, name)
-  const handled = earlier.concat(source._tag === "Send" ? laneOf(source.from, actor) : call ?? [])
+  const handled = earlier.concat(
+    source._tag === "Send"
+      ? laneOf(source.from, actor)
+      : source._tag === "Call"
+      ? keyNameOf(source.pending) ?? call!
+      : [],
+    end.cancelledJobs.map((job) => `job ${name} :${job}`)
+  )
   if (stallOf(move, actor) === undefined) {
     move.note("fault", actor, "goes on at its lost host, as if the step were stored")
   }

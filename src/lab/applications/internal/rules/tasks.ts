@@ -165,6 +165,13 @@ export const detach = (move: Move, name: string, { message, to }: Call, isLost =
     }
     move.set("call", name, undefined)
     late = hasLeft && !isLost ? move.add("call", late, { ...pending, asker: undefined }) : undefined
+    const stall = stallOf(move, to)
+    if (stall?.handled.includes(name) === true) {
+      move.set("stalled", keyOf(to), {
+        ...stall,
+        handled: stall.handled.filter((one) => one !== name).concat(late ?? [])
+      })
+    }
   }
   move.events.push({ _tag: "Detach", call: name, late })
 }
