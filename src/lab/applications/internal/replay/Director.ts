@@ -144,7 +144,8 @@ export class Director {
   private firingOf(actor: Address, name: string): () => void {
     const { stage, stage: { application, env, today } } = this
     const { key: own, partition, wake } = this.homeOf(actor)
-    const get = (table: "actors" | "reminders", key: string) => stage.read(env.store.get([{ table, partition, key }]))[0]
+    const get = (table: "actors" | "reminders", key: string) =>
+      stage.read(env.store.get([{ table, partition, key }]))[0]
     const stored = get("actors", own)
     const key = stored && new Map(records.actorRow.decode(stored).reminders).get(`:${name}`)
     demand(key !== undefined, `${keyOf(actor)} has no reminder ${name}`)
