@@ -1,7 +1,7 @@
 /** The real runtime repeats each run of the model, and no other. */
 import { afterEach, describe, expect, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
-import type { ActorCheck } from "synod/lab"
+import { ActorCheck } from "synod/lab"
 import shop from "../../examples/shop/check.js"
 import { rules } from "../../src/lab/applications/internal/rules/rules.js"
 import { applicationOf } from "./generator.js"
@@ -20,6 +20,19 @@ describe("repeats random runs with two faults", () => {
   it("generated applications", () => {
     for (let seed = 0; seed < 16; seed++) repeats(applicationOf(seed), 1, `application ${seed}`)
   })
+})
+
+it("the jobs of one actor respect their concurrency, which a replay does not enforce", async () => {
+  const running = ActorCheck.table<number>("running")
+  const add = (change: number) => Effect.asVoid(running.update("", (count = 0) => count + change))
+  const limitedTo = (concurrency: number) =>
+    check({
+      job: { concurrency },
+      Go: (self) => [work(), work()].forEach((job) => self.run(job)),
+      Work: () => Effect.zipRight(add(1), add(-1))
+    }, { maxFaults: 0, always: { alone: ({ entriesOf }) => entriesOf(running).every(([, count]) => count < 2) } })
+  await gives(limitedTo(1), "holds")
+  await gives(limitedTo(2), "violated")
 })
 
 it("says that it has repeated a counterexample", () =>

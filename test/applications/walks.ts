@@ -1,6 +1,7 @@
 /** Random runs of the model, and small applications that use each of its rules. */
-/* oxlint-disable no-restricted-properties -- a check intercepts them */
-import { Clock, Cron, Effect, Layer, Random, Schedule, Stream } from "effect"
+/* oxlint-disable no-restricted-properties, house/no-wall-clock -- a check intercepts them */
+import { onTestFinished } from "@effect/vitest"
+import { Clock, Cron, Effect, Exit, Random, Schedule, Schema, Scope, Stream } from "effect"
 import { DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
 import { applicationOf } from "../../src/lab/applications/internal/Application.js"
@@ -9,8 +10,9 @@ import type { Counterexample } from "../../src/lab/applications/internal/search/
 import { applied, type World, Worlds } from "../../src/lab/applications/internal/search/Worlds.js"
 import { Runner } from "../../src/lab/applications/internal/tasks/Runner.js"
 import { borrow } from "../../src/lab/applications/internal/tasks/Sources.js"
+import { prepare } from "../../src/lab/applications/internal/variables/prepare.js"
 import { pickerOf } from "./generator.js"
-import { check, type Code, execute, get, go, next, put, Refuse, tell, Toy, work } from "./toys.js"
+import { check, type Code, execute, get, Go, go, Next, next, put, Refuse, tell, Toy, work } from "./toys.js"
 
 export type Walk = Pick<Counterexample, "moves" | "violations" | "world">
 
@@ -18,8 +20,10 @@ export type Walk = Pick<Counterexample, "moves" | "violations" | "world">
 export const walkerOf = <R>(options: ActorCheck.Options<R>) => {
   const names = options.actors.map(({ name }) => name)
   const application = { ...applicationOf(options), keptEvents: names, outwardTypes: names }
-  const services = Effect.runSync(Effect.scoped(Layer.build(application.services)))
-  const worlds = new Worlds(new Runner(application, services))
+  const scope = Effect.runSync(Scope.make())
+  onTestFinished(() => Effect.runSync(Scope.close(scope, Exit.void)))
+  const prepared = Effect.runSync(Scope.extend(prepare(application), scope))
+  const worlds = new Worlds(new Runner(application, prepared))
   const walk = (seed: number): Walk => {
     const [pick, giveBack, moves] = [pickerOf(seed), borrow(), new Array<Walk["moves"][number]>()]
     const first = worlds.begin(2)
@@ -36,7 +40,11 @@ export const walkerOf = <R>(options: ActorCheck.Options<R>) => {
     const problems = world.map((cell) => worlds.cells[cell]!).filter(({ kind }) => kind === "problem")
     return { moves, world, violations: problems.map(({ name }) => ({ name: `no ${name}` })) }
   }
-  return { walk, replay: (run: Walk) => replay(worlds, services, run), unexplored: worlds.runner.findings.unexplored }
+  return {
+    walk,
+    replay: (run: Walk) => replay(worlds, prepared.services, run),
+    unexplored: worlds.runner.findings.unexplored
+  }
 }
 
 const table = ActorCheck.table<number>("counts")
@@ -67,6 +75,17 @@ const reminding: Code = {
   },
   Next: (self, state) => state.length > 40 ? self.cancel("tick") : Effect.map(get("b"), () => state + Date.now())
 }
+
+const Stamped = DurableActor.make("Stamped", {
+  messages: [Go, Next],
+  state: Schema.Struct({ id: Schema.String, at: Schema.Date, count: Schema.Int }),
+  initial: () => ({ id: crypto.randomUUID(), at: new Date(), count: 0 }),
+  indexes: { count: ({ count }) => count }
+}).on((self) => ({
+  Go: (state) => (self.remind("r", { after: 5 }, next), { ...state, count: state.count + 1 }),
+  Next: (state) => Effect.acquireRelease(Effect.as(count(crypto.randomUUID()), state), () => Effect.void)
+}))
+const stamp = (message: Go | Next) => Effect.flatMap(DurableActor.ref(Stamped, "s"), DurableActor.tell(message))
 
 export const applications: Readonly<Record<string, ActorCheck.Options>> = {
   "asks behind sends": two({
@@ -160,6 +179,11 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
       ),
     Work: ({ text }) => Effect.map(count(text), () => put(`${Date.now()}`))
   }, { clock: ["5 minutes"], random: [0, 0.5] }),
+  "an initial state with an id, an index and a finalizer": {
+    actors: [Stamped],
+    clients: { ann: stamp(go), bob: stamp(next) },
+    clock: [5]
+  },
   "subscribers": check({
     keptEvents: 3,
     Go: (self) => Effect.map(count("x"), (n) => [n, "e"].forEach((one) => self.publish(one)))

@@ -17,7 +17,7 @@ export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
     const prepared = yield* prepare(application)
     const exploration = explore(application, prepared)
     const { counterexample } = exploration
-    const mismatch = counterexample && replay(exploration.worlds, services, counterexample)
+    const mismatch = counterexample && replay(exploration.worlds, prepared.services, counterexample)
     const report = reportOf(application, exploration, mismatch)
     const failure = report.text.split("\n\n")[0]!
     return { report, toHtml: counterexample && ((title) => pageOf(recordsOf(counterexample), { title, failure })) }
