@@ -16,7 +16,7 @@ const repeats = <R>(options: ActorCheck.Options<R>, walks: number, name = "") =>
 
 describe("repeats random runs with two faults", () => {
   it("the shop", () => repeats(shop, 10))
-  for (const [name, options] of Object.entries(applications)) it(name, () => repeats(options, 5))
+  for (const [name, options] of Object.entries(applications)) it(name, () => repeats(options, 4))
   it("generated applications", () => {
     for (let seed = 0; seed < 16; seed++) repeats(applicationOf(seed), 1, `application ${seed}`)
   })

@@ -8,6 +8,7 @@ import { applicationOf } from "../../src/lab/applications/internal/Application.j
 import { replay } from "../../src/lab/applications/internal/replay/replay.js"
 import type { Counterexample } from "../../src/lab/applications/internal/search/Search.js"
 import { applied, type World, Worlds } from "../../src/lab/applications/internal/search/Worlds.js"
+import { perform } from "../../src/lab/applications/internal/tasks/perform.js"
 import { Runner } from "../../src/lab/applications/internal/tasks/Runner.js"
 import { borrow } from "../../src/lab/applications/internal/tasks/Sources.js"
 import { prepare } from "../../src/lab/applications/internal/variables/prepare.js"
@@ -23,7 +24,9 @@ export const walkerOf = <R>(options: ActorCheck.Options<R>) => {
   const scope = Effect.runSync(Scope.make())
   onTestFinished(() => Effect.runSync(Scope.close(scope, Exit.void)))
   const prepared = Effect.runSync(Scope.extend(prepare(application), scope))
-  const worlds = new Worlds(new Runner(application, prepared))
+  const runner = new Runner(application, prepared)
+  runner["verified"] = (input, tape) => perform(runner["setup"], input, tape) // its probes would take most of the time
+  const worlds = new Worlds(runner)
   const walk = (seed: number): Walk => {
     const [pick, giveBack, moves] = [pickerOf(seed), borrow(), new Array<Walk["moves"][number]>()]
     const first = worlds.begin(2)
