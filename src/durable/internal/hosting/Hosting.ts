@@ -113,6 +113,10 @@ export class Hosting implements ActorServices, Observer {
     noteDelivery(epoch)
   }
 
+  onReminder({ partition }: Epoch, key: string): void {
+    this.partitions.get(partition)!.reminders.expect(key)
+  }
+
   onDueRow({ partition }: Epoch, { key, table }: Row): void {
     const { keys, reminders } = this.partitions.get(partition)!
     ;(table === "expiry" ? keys : reminders).add(key)

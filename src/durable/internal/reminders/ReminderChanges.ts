@@ -40,6 +40,9 @@ const suffixOf = ({ message, repeat }: records.ReminderRow): readonly [ofRepeat:
   return [`=${hash(String(times)).toString(36)}=`, hash(content).toString(36)]
 }
 
+/** The names of a node end with a growing number. Behind their lengths, they sort in that order. */
+const sortable = (name: string): string => name.length.toString(36) + name
+
 /** `identity` begins with the time. */
 export const keyOfReminder = (row: records.ReminderRow, identity: string): string =>
   reminderPrefix(row.type) + identity + suffixOf(row).join("")
@@ -106,7 +109,7 @@ export class ReminderChanges {
   }
 
   private middleAt(due: number): string {
-    return `${ordered(due)}/${this.epoch.env.unique()}`
+    return `${ordered(due)}/${sortable(this.epoch.env.unique())}`
   }
 
   schedule(due: number, row: records.ReminderRow): void {

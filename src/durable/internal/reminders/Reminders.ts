@@ -41,6 +41,11 @@ export class Reminders {
     )
   }
 
+  /** Takes note of a row whose commit has begun. */
+  expect(key: string): void {
+    this.cursors.get(prefixOfReminder(key))?.fresh.set(key, false)
+  }
+
   /** Takes note of a durable row. */
   add(key: string): void {
     this.cursorOf(prefixOfReminder(key)).add(key)

@@ -55,6 +55,8 @@ export class Cursor {
   /** The rows of each owner since it has last caught up, and the owners whose rows the second takes. */
   readonly counts = new Map<string, number>()
   readonly backlogged = new Set<string>()
+  /** The rows that were submitted and that `refresh` has not seen, and whether each is durable. */
+  readonly fresh = new Map<string, boolean>()
 
   constructor(readonly epoch: Epoch, readonly timeline: Timeline, readonly first?: Cursor) {
     this.unfinished = first?.unfinished ?? new Set()
@@ -69,6 +71,7 @@ export class Cursor {
 
   /** Takes note of a row that is durable. */
   add(key: string): void {
+    if (this.fresh.has(key)) this.fresh.set(key, true)
     this.added = Math.min(this.added, this.timeline.timeOf(key))
     this.epoch.env.ticker.rouse()
   }
@@ -95,6 +98,7 @@ export class Cursor {
       this.retry = undefined
     }
     if (this.added < Infinity) {
+      for (const [key, isDurable] of this.fresh) if (isDurable) this.fresh.delete(key)
       const bound = this.timeline.boundOf(this.added)
       if (bound < this.after) this.after = bound
       this.due = Math.min(this.due, this.added)
@@ -201,7 +205,8 @@ export class DueRows {
       cursor.due = timeline.timeOf(key)
       if (this.budget < 1 || taken >= share) return
       cursor.after = key
-      if (unfinished.has(key)) continue
+      // an earlier row of the same commit may lie before this page; the cursor returns to both
+      if (unfinished.has(key) || (cursor.first ?? cursor).fresh.has(key)) continue
       if (cursor.isOfBacklog(row, due.hasMore)) {
         this.secondOf(cursor).add(key)
         skipped++

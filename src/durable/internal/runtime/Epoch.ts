@@ -36,6 +36,8 @@ export interface Step {
 /** The parts of a node that follow the steps of its epochs. */
 export interface Observer {
   readonly onSend: (epoch: Epoch, send: Send) => void
+  /** A row of `reminders` has been submitted. */
+  readonly onReminder: (epoch: Epoch, key: string) => void
   /** A row of `reminders` or `expiry` is durable. */
   readonly onDueRow: (epoch: Epoch, row: Row) => void
 }
@@ -123,6 +125,7 @@ export class Epoch {
       this.storeClock(due.length === 0 ? Infinity : this.env.time.now() > this.latestTime + 5_000 ? 0 : 1_000)
     }
     const ticket = ++this.ticket
+    for (const { key, table } of due) if (table === "reminders") observer.onReminder(this, key)
     if (due.length > 0) this.waiting.push([ticket, () => due.forEach((row) => observer.onDueRow(this, row))])
     if (onCommitted !== undefined) this.waiting.push([ticket, onCommitted])
     for (const send of sends) observer.onSend(this, send)

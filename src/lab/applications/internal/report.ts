@@ -5,7 +5,6 @@ import { linesOf } from "../../story/text.js"
 import { type Application, type Claim, startTime } from "./Application.js"
 import type { Exploration } from "./explore.js"
 import { readingsOf } from "./readings.js"
-import type { Cells } from "./rules/cells.js"
 import { eachRunEnds } from "./search/Search.js"
 import { recordsOf } from "./story.js"
 import { manyAttempts } from "./tasks/job.js"
@@ -62,9 +61,6 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
 
 const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArray<string> => {
   const { findings: { uses }, hasEndlessJobs } = worlds.runner
-  const hasOrderedReminders = worlds.cells.some(({ kind, value }) =>
-    kind === "reminders" && Object.keys((value as Cells["reminders"]).all).length > 1 // it has that kind
-  )
   return [
     given.allow.includes("variables") ?
       "no decision depends on a variable that changes, or that hides a clock or a source of chance" :
@@ -79,8 +75,6 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
     uses.ids.size > 0 && `the random identifiers of ${listed(uses.ids)} are only compared for equality`,
     worlds.runner.application.outwardTypes.length > 0 &&
     `a former host of ${listed(worlds.runner.application.outwardTypes)} begins no handler after its successor has`,
-    hasOrderedReminders &&
-    "the reminders of an actor fire in the order of their times, so no commit takes longer than their delays",
     hasEndlessJobs && `a Schedule that allows ${counted(manyAttempts, "attempt")} has no end`,
     given.claims.some(({ kind }) => kind === "atEnd" || kind === "eventually") &&
     "a step or an answer that is possible again and again happens at some time"

@@ -54,9 +54,10 @@ export const afterStep = (move: Move, before: All, end: StepEnd, fired: string |
   const gapOf = (name: string, other: string): number | undefined => {
     const [one, two] = [all[name]!, all[other]!]
     const [isNew, isOtherNew] = [Object.hasOwn(added, name), Object.hasOwn(added, other)]
+    // an older reminder may already wait in the mailbox
+    if (!isNew) return isOtherNew ? undefined : one.gaps[other]
     const areDates = [one, two].every(({ delay, repeat }) => delay === undefined && repeat === undefined)
     if ((one.isExact === true && two.isExact === true) || (areDates && isNew && isOtherNew)) return two.due - one.due
-    if (!isNew) return isOtherNew ? undefined : one.gaps[other]
     const { isRepetition, progress } = end.reminders[name]!
     if (isOtherNew && end.reminders[other]!.progress > progress) return undefined
     const earlier = isRepetition && !isOtherNew ? trigger!.gaps[other] : undefined

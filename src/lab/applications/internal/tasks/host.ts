@@ -49,7 +49,10 @@ export class TaskEpoch extends Epoch {
   outcome: Uint8Array | undefined = undefined
 
   constructor(env: Environment) {
-    super(env, { onSend: constVoid, onDueRow: constVoid }, 0, 1, { notes: new Map(), isUnclean: false })
+    super(env, { onSend: constVoid, onReminder: constVoid, onDueRow: constVoid }, 0, 1, {
+      notes: new Map(),
+      isUnclean: false
+    })
   }
 
   override get owned(): undefined {
