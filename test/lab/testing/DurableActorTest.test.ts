@@ -1,5 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Clock, Deferred, Effect, Fiber, Layer, Schema, Stream, TestClock } from "effect"
+import { execFile } from "node:child_process"
+import { Journal } from "../../../src/durable/internal/journal/Journal.js"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import { type Handle, run } from "synod/lab/testing/DurableActorTest"
 
@@ -50,6 +52,21 @@ const countsOne = (actor: Handle<typeof worker>) =>
   Effect.map(Effect.zipRight(go(actor), actor.state), (count) => expect(count).toBe(1))
 const askPeer = Effect.flatMap(DurableActor.ref(Peer, "b"), DurableActor.ask(new Count()))
 
+describe("the story", () => {
+  it.effect("follows a failed assertion", () =>
+    Effect.map(
+      defectOf(run(worker, "a", { jobs: { Work: () => Effect.fail(boom) } }, countsOne)),
+      ({ message }) => expect(message).toMatch(/^expected .*handles Go.*fails: .*boom/s)
+    ))
+
+  it.effect("reaches the journal of a simulation", () =>
+    Effect.gen(function*() {
+      const tags: Array<string> = []
+      yield* Effect.provideService(run(worker, "a", {}, go), Journal, { add: ({ _tag }) => void tags.push(_tag) })
+      expect(tags).toContain("Step")
+    }))
+})
+
 describe("time", () => {
   const every = (every: number) => probe((self) => self.remind("note", { every, after: 7 }, new Note()))
 
@@ -83,6 +100,39 @@ describe("time", () => {
     const Work = () => Effect.as(Effect.timeout(Effect.zipRight(realDelay(20), realDelay(20)), 1), new Note())
     return run(worker, "a", { jobs: { Work } }, countsOne)
   })
+
+  it.effect("Date shows the time of the actors in handlers, in jobs and in the test", () => {
+    const seen: Array<number> = []
+    // oxlint-disable-next-line house/no-wall-clock, eslint/no-restricted-properties -- it is the subject
+    const read = () => void seen.push(Date.now(), new Date().getTime())
+    const reader = probe((self) => {
+      read()
+      self.run(new Work())
+      self.remind("again", { after: day }, new Go())
+    })
+    return run(reader, "a", { jobs: { Work: () => Effect.sync(read) } }, (actor) =>
+      Effect.gen(function*() {
+        yield* go(actor)
+        yield* actor.advance(day)
+        read()
+        expect(seen).toEqual([...Array(4).fill(0), ...Array(6).fill(day)])
+      }))
+  })
+
+  const chains: Record<string, (done: () => void) => unknown> = {
+    "timers": (done) => setTimeout(() => setTimeout(done, 300), 5),
+    "awaits": async (done) => {
+      for (const millis of [5, 300]) await new Promise((next) => setTimeout(next, millis))
+      done()
+    },
+    "processes": (done) => execFile(process.execPath, ["-v"], () => execFile(process.execPath, ["-e", "0"], done))
+  }
+  for (const [name, chain] of Object.entries(chains)) {
+    it.effect(`a chain of ${name} takes no time`, () => {
+      const Work = () => Effect.async<Note>((resume) => void chain(() => resume(Effect.succeed(new Note()))))
+      return run(worker, "a", { jobs: { Work } }, countsOne)
+    })
+  }
 
   it.effect("a callback takes no time", () => {
     const Work = () => Effect.async<Note>((resume) => void setTimeout(() => resume(Effect.succeed(new Note())), 20))

@@ -167,16 +167,19 @@ const clear = (real: Stop): Stop => (handle) => {
   else real(handle)
 }
 
+/** A test of one actor has no simulation, and tells `Date` its time here. */
+export const testTime = { read: (): number | undefined => undefined }
+
+const virtualTime = (): number | undefined => testTime.read() ?? world?.now()
+
 /** `new Date()` returns the virtual time. Dates from numbers or text do not change. */
 const dates = (Real: DateConstructor): DateConstructor =>
   new Proxy(Real, {
-    construct: (target, args: ReadonlyArray<unknown>, made) =>
-      Reflect.construct(
-        target,
-        args.length === 0 && world !== undefined ? [world.now()] : args,
-        made
-      ) as object, // the target creates a Date
-    apply: (target) => world === undefined ? target() : String(new target(world.now()))
+    construct: (target, args: ReadonlyArray<unknown>, made) => {
+      const now = args.length === 0 ? virtualTime() : undefined
+      return Reflect.construct(target, now === undefined ? args : [now], made) as object // the target creates a Date
+    },
+    apply: (target) => String(new target(virtualTime() ?? target.now()))
   })
 
 const hrtime = (real: typeof process.hrtime): typeof process.hrtime => {
@@ -273,9 +276,6 @@ const formatting = (real: Format): Format =>
     return real.call(this, date)
   }
 
-const millis = (target: object, clock: "now" | "monotonic") => (real: () => number) => () =>
-  world === undefined ? real.call(target) : world[clock]()
-
 /**
  * Effect draws the hash of a plain object from `Math.random` at its first use, which may be in an earlier run. These
  * hashes have a stream of their own, so that they do not shift the random numbers of the program.
@@ -330,13 +330,11 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     ),
     replace(Tasks.prototype, "run", watchedTasks),
     replace(Promise, "race", race),
-    replace(Date, "now", millis(Date, "now")),
-    replace(globalThis, "Date", dates),
-    replace(Date.prototype, "constructor", () => Date),
+    borrowDate(),
     replaceGetter(Intl.DateTimeFormat.prototype, "format", formatting),
     replace(Intl.DateTimeFormat.prototype, "formatToParts", formatting),
     replaceGetter(Object.getPrototypeOf(performance), "timeOrigin", () => 0),
-    replace(performance, "now", millis(performance, "monotonic")),
+    replace(performance, "now", (real: () => number) => () => world?.monotonic() ?? real.call(performance)),
     replace(process, "hrtime", hrtime),
     replace(process, "uptime", (real: () => number) => () => world === undefined ? real() : world.monotonic() / 1_000),
     replace(process, "nextTick", tick(queueMicrotask)),
@@ -373,6 +371,13 @@ export const shared = (make: () => ReadonlyArray<() => void>): () => () => void 
     }
   }
 }
+
+/** Replaces only `Date`, until the returned function is called. */
+export const borrowDate: () => () => void = shared(() => [
+  replace(Date, "now", (real: () => number) => () => virtualTime() ?? real.call(Date)),
+  replace(globalThis, "Date", dates),
+  replace(Date.prototype, "constructor", () => Date)
+])
 
 /** Replaces the globals until the returned function is called. */
 export const borrow: () => () => void = shared(() => {

@@ -14,6 +14,7 @@ import type { ActorStore } from "../../../../durable/internal/stores/types.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { linesOf } from "../../../story/text.js"
+import { DateClock, showInDate } from "./dates.js"
 import { ManualClock } from "./ManualClock.js"
 import { RealWork } from "./RealWork.js"
 
@@ -40,7 +41,7 @@ export class Bench implements JournalService {
   node!: Node
   private failure: { readonly text: string; readonly cause?: Cause.Cause<unknown> | undefined } | undefined = undefined
   private readonly work: RealWork = new RealWork(this)
-  private readonly clock: ManualClock
+  readonly clock: ManualClock
   private readonly testClock: ReturnType<typeof Clocks.asTestClock>
   /** One fiber at a time moves the clock. */
   private readonly alone = Effect.unsafeMakeSemaphore(1).withPermits(1)
@@ -49,7 +50,8 @@ export class Bench implements JournalService {
   constructor(
     private readonly outer: Clock.Clock,
     private readonly patience: number,
-    private readonly stubs: ReadonlySet<string>
+    private readonly stubs: ReadonlySet<string>,
+    private readonly outerJournal: JournalService | undefined
   ) {
     this.testClock = Clocks.asTestClock(outer)
     // oxlint-disable-next-line house/no-wall-clock -- the node begins at the time of the test
@@ -63,10 +65,12 @@ export class Bench implements JournalService {
       this.node = yield* make(types, settings, true).pipe(
         Effect.provideService(Scope.Scope, scope),
         Effect.provideService(Journal, this),
+        Effect.provideService(DateClock, clock),
         Effect.withClock(clock.service),
         Effect.orDie
       )
       this.node.env.tasks.onCrash = (text, cause) => this.failure ??= { text, cause }
+      yield* showInDate(clock, this.node.env.tasks)
       yield* Effect.addFinalizer(() => this.stop(scope))
       yield* Effect.acquireRelease(Effect.sync(() => hook.enable()), () => Effect.sync(() => hook.disable()))
       yield* Effect.orDie(this.node.ready)
@@ -76,11 +80,13 @@ export class Bench implements JournalService {
 
   readonly add = (record: JournalRecord): void => {
     this.records.push(record)
+    this.outerJournal?.add(record)
     if (record._tag === "Note" && record.kind === "dead letter") {
       const { text, who } = record
       this.failure ??= { text: `${typeof who === "string" ? who : nameOf(who.type, who.id)} ${text}` }
     }
     if (record._tag !== "Step") return
+    this.outerJournal?.confirm?.(record) // this store loses nothing
     const { actor: { id, type }, detail, outcome, source, tag } = record
     if (source === "wake" && outcome === "failed") {
       this.failure ??= { text: `onWake of ${nameOf(type, id)} has failed: ${detail}` }
@@ -191,13 +197,21 @@ export class Bench implements JournalService {
   private fail(reason: string): Effect.Effect<never> {
     const { cause, text } = this.failure ??= { text: reason }
     const detail = cause === undefined || text.includes(textOf(cause)) ? text : `${text}: ${textOf(cause)}`
+    const message = detail.replace("is not in the list of DurableActors.layer", "is not in this test. Add it to `others`")
+    return Effect.die(new Error(this.withStory(message), cause && { cause: Cause.squash(cause) }))
+  }
+
+  /** Adds the latest steps to a failed assertion. A simulation tells them itself. */
+  explain(error: unknown): void {
+    if (error instanceof Error && error.name === "AssertionError" && this.outerJournal === undefined) {
+      error.message = this.withStory(error.message)
+    }
+  }
+
+  private withStory(text: string): string {
     const omitted = this.records.length - shownRecords
-    const message = [
-      detail.replace("is not in the list of DurableActors.layer", "is not in this test. Add it to `others`"),
-      ...omitted > 0 ? [`(${omitted} earlier records)`] : [],
-      ...linesOf(this.records.slice(-shownRecords))
-    ].join("\n  ")
-    return Effect.die(new Error(message, cause && { cause: Cause.squash(cause) }))
+    return [text, ...omitted > 0 ? [`(${omitted} earlier records)`] : [], ...linesOf(this.records.slice(-shownRecords))]
+      .join("\n  ")
   }
 
   /** Interrupts all handlers and jobs. Time passes for their finalizers. */

@@ -1,6 +1,7 @@
 /**
  * Knows which fibers of a node wait for a promise, a real timer or a request to the system. Such a wait ends by itself,
- * unlike one for the clock or for a Deferred of the test. A fiber waits for the last resource that it has created.
+ * unlike one for the clock or for a Deferred of the test. A fiber waits for the last resource that it has created,
+ * and then for the last one that the callback of that creates.
  */
 import * as Context from "effect/Context"
 import * as Option from "effect/Option"
@@ -11,9 +12,9 @@ import { Journal, type JournalService } from "../../../../durable/internal/journ
 import * as Fibers from "../../../../edition/Fibers.js"
 
 /** The types of resources that call back once. */
-const once = /^(PROMISE|Timeout|Immediate)$|REQ/
+const once = /^(PROMISE|Timeout|Immediate|PROCESSWRAP)$|REQ/
 
-const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Tag<I, S>): S | undefined =>
+export const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Tag<I, S>): S | undefined =>
   Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), tag))
 
 /** A fiber that outlives its step may run forever. */
@@ -25,13 +26,15 @@ export class RealWork {
   count = 0
   private readonly last = new WeakMap<AnyFiber, number>()
   private readonly waiting = new Map<number, AnyFiber>()
+  /** The fiber that has waited for the running callback, unless it has continued. */
+  private heir: AnyFiber | undefined = undefined
 
   /** The fibers of the node are those that have this journal. */
   constructor(private readonly journal: JournalService) {}
 
   readonly hook = createHook({
     init: (id, type, _trigger, resource) => {
-      const fiber = Fibers.current()
+      const fiber = Fibers.current() ?? this.heir
       if (fiber === undefined || serviceOf(fiber, Journal) !== this.journal || !counts(fiber)) return
       // `Effect.never` has an interval
       if (!once.test(type) || ("_repeat" in resource && resource._repeat !== null)) return
@@ -40,12 +43,17 @@ export class RealWork {
       this.last.set(fiber, id)
       this.waiting.set(id, fiber)
     },
-    before: (id) => void this.waiting.delete(id),
+    before: (id) => {
+      this.heir = this.waiting.get(id)
+      this.waiting.delete(id)
+    },
+    after: () => this.heir = undefined,
     promiseResolve: (id) => void this.waiting.delete(id)
   })
 
   /** Call it when a fiber waits for something else. */
   forget(fiber = Fibers.current()): void {
+    if (Fibers.current() === this.heir) this.heir = undefined
     if (fiber !== undefined) this.waiting.delete(this.last.get(fiber) ?? -1)
   }
 

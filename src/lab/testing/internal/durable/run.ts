@@ -1,10 +1,12 @@
 /** `DurableActorTest.run` without its types. */
+import * as Cause from "effect/Cause"
+import * as Option from "effect/Option"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { reply, type Tagged } from "../../../../actor/Actor.js"
 import { layerMemoryWith } from "../../../../durable/ActorStore.js"
 import { call, type CallOptions, type Mode, targetOf } from "../../../../durable/internal/calls/calls.js"
-import type { StepRecord } from "../../../../durable/internal/journal/Journal.js"
+import { Journal, type StepRecord } from "../../../../durable/internal/journal/Journal.js"
 import { DurableActors, make } from "../../../../durable/internal/node.js"
 import { nameOf } from "../../../../durable/internal/runtime/Waits.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
@@ -12,6 +14,7 @@ import { type Options as NodeOptions, type Settings, settingsOf } from "../../..
 import { assertKnown } from "../../../../durable/internal/stores/options.js"
 import type { Behavior, Code, Type } from "../../../../durable/internal/types.js"
 import { tagOf } from "../../../../edition/Schemas.js"
+import { DateClock } from "./dates.js"
 import { Bench } from "./Bench.js"
 import { type Contents, remindersOf, rowsOf, stateOf, write } from "./contents.js"
 
@@ -40,16 +43,19 @@ export const run = <A, E>(
     }
     if (state !== undefined || collections !== undefined) yield* store(behavior, id, { collections, state }, settings)
     const stubs = new Set(others.flatMap((other) => "code" in other ? [] : [other.name]))
-    const bench = new Bench(yield* Effect.clock, Duration.toMillis(patience), stubs)
+    const journal = Option.getOrUndefined(yield* Effect.serviceOption(Journal))
+    const bench = new Bench(yield* Effect.clock, Duration.toMillis(patience), stubs, journal)
     yield* bench.start(types, settings)
     const body = Effect.suspend(() => test(handleOf(bench, behavior, id))).pipe(
       Effect.provideService(DurableActors, bench.node),
+      Effect.provideService(DateClock, bench.clock),
       Effect.scoped,
       Effect.exit
     )
     const exit = yield* Effect.raceFirst(body, Effect.interruptible(bench.watch))
     // a crash explains more than the assertion that has failed because of it
     yield* exit._tag === "Success" ? bench.settle : bench.check
+    if (exit._tag === "Failure") bench.explain(Cause.squash(exit.cause))
     return yield* exit
   }).pipe(Effect.scoped, Effect.provide(layerMemoryWith({ partitions: 1 })))
 
