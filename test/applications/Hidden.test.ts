@@ -167,7 +167,40 @@ const Log = DurableActor.make("Log", {
 })
   .on({ Times: (all, { date, iso, seconds, utc }) => [...all, { date, iso, seconds, utc }] })
 
+const names = /makes a key, an id or a name from the time/
+const Lease = DurableActor.make("Probe", { ...declared, state: Schema.Array(Schema.Number), initial: () => [] })
+/** It stores a deadline, and then the time of a payment. `Put` comes last. */
+const lease = (Put: (times: ReadonlyArray<number>) => ReadonlyArray<number>, always: Options["always"]): Options => ({
+  ...stored,
+  actors: [Lease.on({ Go: (all) => Actor.reply(undefined, [...all, Date.now() + (all.length === 0 ? 500 : 0)]), Put })],
+  clients: {
+    ann: Effect.flatMap(DurableActor.ref(Lease, "a"), (ref) =>
+      Effect.all([DurableActor.ask(ref, new Go()), DurableActor.ask(ref, new Go()), DurableActor.tell(ref, last)]))
+  },
+  always
+})
+const last = new Put({ n: 0 })
+const isInTime = ([until = 0, paidAt = 0]: ReadonlyArray<number>) => paidAt <= until
+const closing = (when: (time: number) => Parameters<Self["remind"]>[1]) =>
+  handler((at, self) => {
+    if (at === 0) return Date.now()
+    self.remind("warn", when(Date.now() + 1_000), last)
+    self.remind("close", when(at + 9_000), new Put({ n: 1 }))
+    return 0
+  }, stored)
+
 cases("a stored clock", {
+  "notices a time in the key of a table": [names, doing(() => table.add(`at-${Date.now()}`, 1), stored)],
+  "notices a time in an id": [names, client(Effect.suspend(() => put(1, new Date().toISOString())), stored)],
+  "notices dates of reminders that can cross": [decides, closing((time) => ({ at: new Date(time) }))],
+  "notices a computed delay": [decides, closing((time) => ({ after: Math.max(0, time - Date.now()) }))],
+  "notices that stored times are compared": [decides, lease((all) => isInTime(all) ? all : [], {})],
+  "notices a claim that compares them": [decides, lease((all) => all, { a: (v) => isInTime(v.stateOf(Lease, "a")) })],
+  "takes a claim that only finds them": ["holds", lease((all) => all, { a: (v) => !v.stateOf(Lease, "a").includes(0) })],
+  "notices a window": [
+    decides,
+    handler((at) => at === 0 ? Date.now() : bad(Math.abs(Date.now() - at - 750_000) < 100_000), stored)
+  ],
   "takes each form of a time": ["holds", {
     ...stored,
     actors: [Log],
@@ -176,8 +209,8 @@ cases("a stored clock", {
       ann: Effect.gen(function*() {
         const [iso, seconds] = [new Date().toISOString(), Math.floor(Date.now() / 1_000)]
         const message = new Times({ date: new Date(), utc: yield* DateTime.now, iso, seconds })
-        yield* DurableActor.tell(yield* DurableActor.ref(Log, iso.slice(0, 10)), message, { key: `at-${Date.now()}` })
-        yield* table.add(iso, { seconds })
+        yield* DurableActor.tell(yield* DurableActor.ref(Log, "log"), message)
+        yield* table.add("last", { iso, seconds })
       })
     }
   }],

@@ -42,7 +42,7 @@ export class Judge {
     if (known !== undefined) return known
     const results = [world, ...symmetry.exchanges.map((exchange) => exchange.world(world))].map((one) => {
       const seen = viewOf(runner.application, one.map((cell) => cells[cell]!))
-      const truth = runner.pure(`the claim "${claim.name}"`, () => truthOf(claim, seen))
+      const truth = runner.pure(`the claim "${claim.name}"`, seen, (view) => truthOf(claim, view))
       truths.set(this.numberOf(one), truth)
       return truth === true
     })

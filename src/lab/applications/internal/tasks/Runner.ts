@@ -2,11 +2,12 @@
 import { isDeepStrictEqual } from "node:util"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, startTime } from "../Application.js"
+import type { View } from "../types.js"
 import type { Prepared } from "../variables/prepare.js"
 import type { Variables } from "../variables/Variables.js"
 import { Findings } from "./Findings.js"
 import { perform, placeOf, type Setup } from "./perform.js"
-import { isOnlyShifted, probeMillis, restamped, unordered } from "./probes.js"
+import { decides, denseMillis, probeMillis, restampedInput, restampedView, restampings, unordered, useOfTime } from "./probes.js"
 import { ReusedHandlers } from "./ReusedHandlers.js"
 import { impure, Sandbox } from "./Sandbox.js"
 import { Sources } from "./Sources.js"
@@ -18,6 +19,9 @@ const maxTape = 64
 /** A fiber that yields in a loop must let the others run at last. */
 const maxOvertakes = 1_000
 
+/** Only this many runs of one handler are repeated at all of `denseMillis`. */
+const maxDenseRuns = 8
+
 const unexplored: Run = { outputs: [], records: [], question: undefined, waits: [], end: undefined, isUnexplored: true }
 
 const effectsOf = ({ end, outputs, question, waits }: Run): string => JSON.stringify([end, outputs, question, waits])
@@ -25,6 +29,7 @@ const effectsOf = ({ end, outputs, question, waits }: Run): string => JSON.strin
 export class Runner {
   readonly findings = new Findings()
   private readonly runs = new Map<string, Run>()
+  private readonly denseRuns = new Map<string, number>()
   private readonly reused: ReusedHandlers
   private readonly variables: Variables
   /** Whether only tasks have run since the variables were compared. */
@@ -56,13 +61,17 @@ export class Runner {
   }
 
   /** Decides a claim. One that the check cannot follow counts as true, and makes the check unknown. */
-  pure(place: string, f: () => boolean | string): boolean | string {
+  pure(place: string, view: View, f: (view: View) => boolean | string): boolean | string {
     const sandbox = new Sandbox(place, [], this.findings)
     sandbox.ban = ". Let it read only what is stored. If `initial` does that, ask `idsOf` first"
     this.isCompared = false
     Globals.enter(new Sources(sandbox, this.application, this.setup.storedTime))
     try {
-      const truth = f()
+      const truth = f(view)
+      if (this.hasStamps) {
+        const others = [...restampings((restamp) => f(restampedView(view, restamp)))]
+        if (others.some(([other]) => other !== truth)) this.findings.unexplored.add(`${place} ${decides}`)
+      }
       return sandbox.isHalted && !String(truth).startsWith("it returns") ? true : truth
     } finally {
       Globals.enter(undefined)
@@ -81,7 +90,7 @@ export class Runner {
   }
 
   private verified(input: Input, tape: ReadonlyArray<Entry>): Run {
-    const { application, findings, reused, setup, variables } = this
+    const { application, findings, reused, variables } = this
     const run = this.perform(input, tape)
     const note = (text: string): Run => {
       findings.unexplored.add(`${placeOf(input)} ${text}`)
@@ -102,20 +111,29 @@ export class Runner {
         note("depends on the order of its fibers. Run them one after the other, or decide with ActorCheck.choose")
       }
     }
-    const differs = (other: Input | undefined, millis: number, storedTime: number) =>
-      other !== undefined &&
-      !isOnlyShifted(
-        application,
-        input,
-        run,
-        this.perform(other, tape, { findings: new Findings(), storedTime }),
-        millis
-      )
-    const isTimed = setup.storedTime !== undefined &&
-      probeMillis.some((millis) =>
-        (run.time !== undefined && differs(input, millis, startTime + millis)) ||
-        differs(restamped(application, input, millis), millis, startTime)
-      )
-    return isTimed ? note("does more with the time than store it. Give `clock` the durations that it compares") : run
+    const use = this.hasStamps ? this.atOtherTimes(input, tape, run) : undefined
+    return use === undefined ? run : note(use)
+  }
+
+  private get hasStamps(): boolean {
+    return this.setup.storedTime !== undefined && this.findings.uses.clock.size > 0
+  }
+
+  /** Returns why a stored clock is too little for a task, if a probe shows that. */
+  private atOtherTimes(input: Input, tape: ReadonlyArray<Entry>, run: ReturnType<typeof perform>): string | undefined {
+    const { application, denseRuns } = this
+    const stamped = [...restampings((restamp) => restampedInput(application, input, restamp))]
+    const distances = run.time === undefined ? [] : [...probeMillis]
+    const count = denseRuns.get(placeOf(input)) ?? 0
+    if (run.time !== undefined && stamped.length > 0 && count < maxDenseRuns) {
+      denseRuns.set(placeOf(input), count + 1)
+      distances.push(...denseMillis)
+    }
+    for (const [other, millis] of [...stamped, ...distances.map((millis) => [input, millis] as const)]) {
+      const change = { findings: new Findings(), storedTime: other === input ? startTime + millis : startTime }
+      const use = useOfTime(application, input, run, this.perform(other, tape, change), millis)
+      if (use !== undefined) return use
+    }
+    return undefined
   }
 }

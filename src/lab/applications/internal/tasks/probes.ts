@@ -1,12 +1,16 @@
 /** Compares the runs of one task at other times, and with another order of its fibers. */
-import { inspect, types as kinds } from "node:util"
+import * as Record from "effect/Record"
+import { inspect, isDeepStrictEqual, types as kinds } from "node:util"
 import { type Application, startTime } from "../Application.js"
+import type { View } from "../types.js"
 import { type Address, type Call, type Input, pack, type Packed, type Run, unpack } from "./Task.js"
 
 const dayMillis = 86_400_000
 const yearMillis = 365 * dayMillis
 /** A task that only stores the time does the same at these distances from the start. */
 export const probeMillis = [-20 * yearMillis, 61_001, 4.6 * dayMillis, 20.5 * yearMillis]
+/** From a second to two years. They find a window, such as a grace period. */
+export const denseMillis = Array.from({ length: 100 }, (_, i) => Math.round(1_000 * 1.2 ** i))
 const units = [1e-6, 1e-3, 1, 1_000, 60_000, 3_600_000, dayMillis]
 
 const messageOf = ({ types }: Application, to: Address, message: Packed): unknown => {
@@ -38,7 +42,7 @@ const shapeOf = (application: Application, input: Input, run: Run): ReadonlyArra
 }
 
 /** Whether two runs differ only in dates, and in numbers that have moved by `millis` in some unit. */
-export const isOnlyShifted = (
+const isOnlyShifted = (
   application: Application,
   input: Input,
   run: Run,
@@ -55,34 +59,103 @@ export const isOnlyShifted = (
     one.every((part, i) => part === two[i] || (i % 2 === 1 && hasMoved(Number(part), Number(two[i]))))
 }
 
-const moved = (value: unknown, millis: number): unknown => {
-  if (value === startTime) return startTime + millis
-  if (value === startTime / 1_000) return Math.floor((startTime + millis) / 1_000)
-  if (value === new Date(startTime).toISOString()) return new Date(startTime + millis).toISOString()
+/** A stored clock makes all times equal, so it would hide that these differ between two attempts. */
+const namesOf = ({ end, outputs, records, waits }: Run): unknown => [
+  [...outputs, ...waits.map(([, wait]) => wait)].map((one) =>
+    "call" in one ? [one.call.to, one.call.key] : "key" in one && one.key
+  ),
+  end?._tag === "Step" &&
+  [end.sends.map(({ to }) => to), end.jobs.map(({ name }) => name), end.cancelledJobs, Object.keys(end.reminders)],
+  records.map((record) => record._tag === "Step" && record.rows.map(({ key }) => key))
+]
+
+/** Returns what the order of the new reminders follows from. */
+const scheduleOf = ({ end }: Run): unknown => {
+  const all = Object.values(end?._tag === "Step" ? end.reminders : {}).filter(({ isRepetition }) => !isRepetition)
+  const dates = all.filter(({ delay, repeat }) => delay === undefined && repeat === undefined)
+  return [all.map(({ delay }) => delay), dates.map((one) => dates.map(({ due }) => due < one.due))]
+}
+
+export const decides = "does more with the time than store it. Give `clock` the durations that matter to it, such as " +
+  "`clock: [\"1 day\"]`"
+
+/** Says why a task needs a clock that moves, if the `other` run at a distance of `millis` shows that. */
+export const useOfTime = (application: Application, input: Input, run: Run, other: Run, millis: number) =>
+  !isOnlyShifted(application, input, run, other, millis) || !isDeepStrictEqual(scheduleOf(run), scheduleOf(other))
+    ? decides
+    : isDeepStrictEqual(namesOf(run), namesOf(other))
+    ? undefined
+    : "makes a key, an id or a name from the time. Let the clock move, as with `clock: [\"1 second\"]`"
+
+type Restamp = <A>(value: A) => A
+
+const isStamp = (millis: number): boolean => Math.abs(millis - startTime) < 2 * yearMillis
+
+/** `next` returns the distance for a timestamp. A field moves only when it is read. */
+const moved = (value: unknown, next: () => number): unknown => {
+  if (typeof value === "number") {
+    return isStamp(value) ? value + next() : isStamp(value * 1_000) ? value + Math.floor(next() / 1_000) : value
+  }
+  if (typeof value === "string" && /^[\d-]{10}T[\d:.]{12}Z$/.test(value) && isStamp(Date.parse(value))) {
+    return new Date(Date.parse(value) + next()).toISOString()
+  }
   if (typeof value !== "object" || value === null) return value
-  if (kinds.isDate(value)) return new Date(Number(moved(value.getTime(), millis)))
-  if (Array.isArray(value)) return value.map((part) => moved(part, millis))
+  if (kinds.isDate(value)) return new Date(Number(moved(value.getTime(), next)))
+  if (Array.isArray(value)) return value.map((part) => moved(part, next))
+  if (kinds.isMap(value)) return new Map(Array.from(value, ([key, part]) => [key, moved(part, next)]))
   if (ArrayBuffer.isView(value) || Object.keys(value).length === 0) return value
-  const members = Object.entries(value).map(([key, part]) => [key, { value: moved(part, millis), enumerable: true }])
+  const members = Object.entries(value).map(([key, part]) => {
+    let copy: unknown
+    return [key, { get: () => copy ??= moved(part, next), set: (other: unknown) => copy = other, enumerable: true }]
+  })
   return Object.create(Object.getPrototypeOf(value), Object.fromEntries(members))
 }
 
-/** Returns the step whose message was stamped at another time, if it has a timestamp. */
-export const restamped = (application: Application, input: Input, millis: number): Input | undefined => {
-  if (input._tag !== "Step") return undefined
-  const { actor, item } = input
-  if (item._tag !== "Call" && item._tag !== "Send") return undefined
-  const { message: before } = item._tag === "Call" ? item.call : item
-  try {
-    const value = moved(messageOf(application, actor, before), millis)
-    const message = pack(application.types.get(actor.type)!.type.write("message", before[0], value))
-    if (message[1] === before[1]) return undefined
-    return {
-      ...input,
-      item: item._tag === "Call" ? { ...item, call: { ...item.call, message } } : { ...item, message }
+/**
+ * Yields results of `use` with moved timestamps, and nothing if it reads none. Each round moves those whose number has a
+ * certain bit, so any two of them move apart in some round.
+ */
+export function* restampings<A>(use: (restamp: Restamp) => A) {
+  for (let bit = 1;; bit *= 2) {
+    for (const millis of probeMillis) {
+      let count = 0
+      const result = use((value) => moved(value, () => (++count & bit) === 0 ? 0 : millis) as never) // it is a copy
+      if (count < bit) return
+      yield [result, millis] as const
     }
-  } catch { // its Schema allows no such message
-    return undefined
+  }
+}
+
+export const restampedView = (view: View, restamp: Restamp): View => ({
+  ...view,
+  stateOf: (type, id) => restamp(view.stateOf(type, id)),
+  rowsOf: (type, id, name) => restamp(view.rowsOf(type, id, name)),
+  eventsOf: (type, id) => restamp(view.eventsOf(type, id)),
+  entriesOf: (table) => restamp(view.entriesOf(table))
+})
+
+export const restampedInput = ({ types }: Application, input: Input, restamp: Restamp): Input => {
+  if (input._tag === "Client") return input
+  const { type } = types.get(input.actor.type)!
+  const copy = (kind: "message" | "state" | "collection", value: Packed): Packed => {
+    try {
+      return pack(type.write(kind, value[0], restamp(type.read(kind, unpack(type, value), undefined))))
+    } catch { // its Schema allows no such value
+      return value
+    }
+  }
+  if (input._tag === "Job") return { ...input, job: copy("message", input.job) }
+  const withCopy = <A extends { readonly message: Packed }>(one: A): A => ({ ...one, message: copy("message", one.message) })
+  const { item, reminders, stored: { rows, state } } = input
+  return {
+    ...input,
+    item: item._tag === "Call" ? { ...item, call: withCopy(item.call) } : item._tag === "Send" ? withCopy(item) : item,
+    reminders: Record.map(reminders, withCopy),
+    stored: {
+      ...input.stored,
+      state: state && copy("state", ["", state])[1],
+      rows: rows && Record.map(rows, (all, name) => Record.map(all, (row) => copy("collection", [name, row])[1]))
+    }
   }
 }
 
