@@ -72,6 +72,10 @@ describe.sequential("synod check for actors", () => {
     assert.match(stdout, /Counter\.Add \(\S*visits\.ts:14\) reads the clock/)
   })
 
+  it("takes no id of a span for chance, although it has its own copy of Effect", async () => {
+    assert.strictEqual((await synod(["check", visits, "--max-faults", "0"])).status, 0)
+  })
+
   it("refuses what it cannot run", async () => {
     assert.include(refusal(await call(["check", visits, "--workers", "2"])), "has no option --workers")
     assert.include(refusal(await call(["check", visits, "--trace", join(folder, "a.json")])), "name a .html file")

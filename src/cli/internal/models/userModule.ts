@@ -88,8 +88,13 @@ export const read = (word: string): Effect.Effect<OwnModule, BadInput> =>
 /** A check of actors tells the user's code from Synod's by its file, so it must not be joined with Synod. */
 const codeOf = async (file: string): Promise<string> => {
   const source = await readFile(file, "utf8").catch(() => "") // `compile` says why
-  const code = await compile(file, !source.includes("ActorCheck"))
-  return code.includes(runnerName) ? compile(file, false) : code
+  // to join all of `synod/durable` needs its optional packages
+  const code = source.includes("ActorCheck") ?
+    undefined :
+    await compile(file).catch((error: unknown) =>
+      refusal(error).includes("Could not resolve") ? undefined : Promise.reject(error)
+    )
+  return code === undefined || code.includes(runnerName) ? compile(file, false) : code
 }
 
 const withAdvice = (reason: string, code = ""): string =>

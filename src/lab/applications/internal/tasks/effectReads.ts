@@ -1,6 +1,9 @@
 /** How Effect reads time and chance. Its fibers, logs, spans and Schedules read the clock for themselves. */
+import * as Context from "effect/Context"
+import * as DefaultServices from "effect/DefaultServices"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import * as Tracer from "effect/Tracer"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { callers, isOwnFile } from "./Findings.js"
@@ -42,9 +45,12 @@ export const borrowForEffect = (): ReadonlyArray<() => void> => [
   })
 ]
 
+/** The default tracer is that of the first copy of Effect in the process. In the command, `spanIds` is not its file. */
+const tracer = Context.get(DefaultServices.liveServices, Tracer.Tracer)
+
 export const withChance = <A, E, R>(effect: Effect.Effect<A, E, R>, chance: Chance): Effect.Effect<A, E, R> =>
   Effect.withRandom(
-    effect,
+    Effect.withTracer(effect, tracer),
     Object.create(Random.make(0), {
       PRNG: { value: { number: chance.fraction, integer: chance.below } },
       nextBoolean: { value: Effect.sync(() => chance.below(2) === 1) }
