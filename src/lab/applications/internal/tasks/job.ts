@@ -9,6 +9,8 @@ import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
 import type { Epoch } from "../../../../durable/internal/runtime/Epoch.js"
 import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
 import { TimedOut } from "../../../../durable/internal/steps/timeouts.js"
+import { show } from "../../../story/text.js"
+import { chainOf } from "../../../testing/internal/story.js"
 import type { Sandbox } from "./Sandbox.js"
 import { sendOf } from "./step.js"
 import { type JobInput, unpack } from "./Task.js"
@@ -45,7 +47,7 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
   let hasEnded = false
   const fail = (cause: Cause.Cause<unknown>): void => {
     const detail = textOf(cause)
-    const name = `${sandbox.place} ${detail}`
+    const name = `${sandbox.place} ${detail} ${show(chainOf(Cause.squash(cause)), 100_000)}`
     const known = givenUp === undefined ? limits.get(name) : 0
     hasEnded = true
     tasks.run(
