@@ -33,7 +33,7 @@ import { applicationOf } from "./internal/Application.js"
 import { check, checkAsPromise } from "./internal/check.js"
 import { injected, jsonOf, withOutside } from "./internal/Outside.js"
 import { type Portable, runner } from "./internal/portable.js"
-import type { Options, Report, Table } from "./internal/types.js"
+import type { Options, Report, Table, WithServices } from "./internal/types.js"
 
 /** @since 0.4.0 */
 export type { Options, Report, Table, View } from "./internal/types.js"
@@ -45,7 +45,10 @@ export type { Options, Report, Table, View } from "./internal/types.js"
  * @since 0.4.0
  * @category constructors
  */
-export const make = <R = never>(options: Options<R>): Options<R> => {
+export const make: {
+  <R>(options: WithServices<R>): Options<R>
+  <R = never>(options: Options<R>): Options<R>
+} = <R>(options: Options<R>): Options<R> => {
   applicationOf(options)
   const portable: Portable<R> = { ...options, [runner]: checkAsPromise }
   return portable
@@ -57,8 +60,10 @@ export const make = <R = never>(options: Options<R>): Options<R> => {
  * @since 0.4.0
  * @category running
  */
-export const run = <R = never>(options: Options<R>): Effect.Effect<Report> =>
-  Effect.map(check(options), ({ report }) => report)
+export const run: {
+  <R>(options: WithServices<R>): Effect.Effect<Report>
+  <R = never>(options: Options<R>): Effect.Effect<Report>
+} = <R>(options: Options<R>): Effect.Effect<Report> => Effect.map(check(options), ({ report }) => report)
 
 /**
  * Returns one of these values. The check tries each.

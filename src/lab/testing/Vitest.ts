@@ -9,6 +9,7 @@ import type * as Scope from "effect/Scope"
 import { shellWord } from "../../input/shellWord.js"
 import type * as ActorCheck from "../applications/ActorCheck.js"
 import { checkAsPromise } from "../applications/internal/check.js"
+import type { WithServices } from "../applications/internal/types.js"
 import type * as Deterministic from "./Deterministic.js"
 import { simulate, writePage } from "./internal/simulate.js"
 
@@ -42,7 +43,10 @@ export type Sim = <A, E>(name: string, options: SimOptions, program: Effect.Effe
  * @since 0.4.0
  * @category models
  */
-export type Check = <R = never>(name: string, options: ActorCheck.Options<R> & Pick<SimOptions, "page">) => void
+export interface Check {
+  <R>(name: string, options: WithServices<R> & Pick<SimOptions, "page">): void
+  <R = never>(name: string, options: ActorCheck.Options<R> & Pick<SimOptions, "page">): void
+}
 
 type Environment = { readonly [name: string]: string | undefined }
 
@@ -95,7 +99,7 @@ const sim: Sim = (name, options, program) =>
 /** A search blocks its thread, so no other test may run beside it. */
 const alone = { timeout: 0, concurrent: false, sequential: true }
 
-const check: Check = (name, options) =>
+const check: Check = <R>(name: string, options: ActorCheck.Options<R> & Pick<SimOptions, "page">) =>
   effectIt(name, { ...alone }, async ({ annotate, task }) => {
     const { page = process.env["SYNOD_PAGE"], ...given } = options
     // this waits for the worker's open calls to vitest, which would time out during a search of more than a minute

@@ -85,6 +85,9 @@ export interface Options<R = never> {
   readonly timeout?: Duration.DurationInput | undefined
 }
 
+/** TypeScript may compare the actors with the default of `R` before it reads an inline layer. These options need no default. */
+export type WithServices<R> = Options<R> & { readonly services: Layer.Layer<R, unknown> }
+
 export type Verdict = "holds" | "violated" | "unknown"
 
 /**
