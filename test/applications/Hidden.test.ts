@@ -174,8 +174,11 @@ const lease = (Put: (times: ReadonlyArray<number>) => ReadonlyArray<number>, alw
   ...stored,
   actors: [Lease.on({ Go: (all) => Actor.reply(undefined, [...all, Date.now() + (all.length === 0 ? 500 : 0)]), Put })],
   clients: {
-    ann: Effect.flatMap(DurableActor.ref(Lease, "a"), (ref) =>
-      Effect.all([DurableActor.ask(ref, new Go()), DurableActor.ask(ref, new Go()), DurableActor.tell(ref, last)]))
+    ann: Effect.flatMap(
+      DurableActor.ref(Lease, "a"),
+      (ref) =>
+        Effect.all([DurableActor.ask(ref, new Go()), DurableActor.ask(ref, new Go()), DurableActor.tell(ref, last)])
+    )
   },
   always
 })
@@ -196,7 +199,10 @@ cases("a stored clock", {
   "notices a computed delay": [decides, closing((time) => ({ after: Math.max(0, time - Date.now()) }))],
   "notices that stored times are compared": [decides, lease((all) => isInTime(all) ? all : [], {})],
   "notices a claim that compares them": [decides, lease((all) => all, { a: (v) => isInTime(v.stateOf(Lease, "a")) })],
-  "takes a claim that only finds them": ["holds", lease((all) => all, { a: (v) => !v.stateOf(Lease, "a").includes(0) })],
+  "takes a claim that only finds them": [
+    "holds",
+    lease((all) => all, { a: (v) => !v.stateOf(Lease, "a").includes(0) })
+  ],
   "notices a window": [
     decides,
     handler((at) => at === 0 ? Date.now() : bad(Math.abs(Date.now() - at - 750_000) < 100_000), stored)

@@ -1,7 +1,8 @@
 /** The story of a counterexample says what repeats, what is late, and who waits for whom. */
 import { expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Schedule } from "effect"
 import { ActorCheck } from "synod/lab"
+import { checkAsPromise } from "../../src/lab/applications/internal/check.js"
 import { check, get, gives, go, is, next, put, tell, work } from "./toys.js"
 
 const mails = ActorCheck.table<number>("mails")
@@ -16,7 +17,7 @@ it("shows a waiting handler, and what the claim reads", async () => {
     `3. Toy "a" finishes Go from ann with the key "go"`,
     `     state: "" → "x"`,
     "",
-    `Now "claim" is false. It reads:`,
+    `Now "claim" is false, with these values:`,
     `  Toy "a": "x"`
   ])
 })
@@ -60,3 +61,35 @@ it("tells equal crashes once", async () => {
   const { story } = await gives(check({ Go: () => Effect.die("oops") }), "violated", ", 5 times")
   expect(story.length).toBe(3)
 })
+
+it("names the line of a crash", () =>
+  gives(check({ Go: () => JSON.parse("{") }), "violated", /CRASHES.*Story\.test\.ts:\d+/))
+
+it("says that a reminder repeats", () =>
+  gives(
+    check({ Go: (self) => self.remind("r", { every: 5 }, put("x")) }, { always: is("a", "") }),
+    "violated",
+    "sets the repeated reminder"
+  ))
+
+it("has the values of the claim on its page", async () => {
+  const { toHtml } = await checkAsPromise(check({ Go: () => "x" }, { always: is("a", "") }))
+  expect(toHtml!("")).toContain("with these values")
+})
+
+it("tells two errors of a job with one text apart", () =>
+  gives(
+    check({
+      Go: (self) => self.run(work()),
+      Work: () =>
+        Effect.flatMap(ActorCheck.choose(503, 400, 502, 200), (status) =>
+          status === 200 ? Effect.void : Effect.fail(Object.assign(new Error("failed"), { status }))),
+      job: {
+        retry: Schedule.recurWhile((error: unknown) =>
+          Object(error).status >= 500
+        )
+      }
+    }, { maxFaults: 0 }),
+    "violated",
+    "chooses 400"
+  ))

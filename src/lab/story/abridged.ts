@@ -127,6 +127,13 @@ const chosen = (all: Scenes, failure: string, most: number): ReadonlySet<Scene> 
     keep(life.filter((_, i) => core.includes(life[i - 1]!) || core.includes(life[i + 1]!)))
     // a busy actor leaves room for the others
     keep(thinned(life.filter(({ isRead }) => isRead !== true)).slice(-Math.ceil(room / 2)))
+    if (life !== named.at(-1)) continue
+    // those who have talked to a named actor matter more than the trouble of others
+    const told = [...kept]
+    keep(told.flatMap(({ cause }) => cause ?? []))
+    for (const partner of new Set(told.map(({ from }) => from).toReversed())) {
+      keep(thinned(lives.get(partner ?? "")?.filter(({ isRead }) => isRead !== true) ?? []).slice(-Math.ceil(room / 3)))
+    }
   }
   if (main.size === 0) keep(thinned(steps.filter(({ isRead }) => isRead !== true)))
   const consequences = steps.filter(({ cause }) => cause !== undefined && kept.has(cause))

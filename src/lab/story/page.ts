@@ -94,8 +94,12 @@ const traceOf = (scenes: ReadonlyArray<Scene>, title: string): Trace => {
   const steps = [stepOf("start"), ...scenes.map((scene) => stepOf(kindOf(scene), laneOf(scene)))]
   const messages = scenes.flatMap((scene, i): ReadonlyArray<Message> => {
     const { cause, record, who } = scene
-    const arrow = (from: string, to: string, tag: string, sent = i + 1): ReadonlyArray<Message> => [
-      { from, to, content: plain(tag), origin: sent, sent, ended: i + 1, fate: "delivered", isCopy: false }
+    // a message arrives where its handler begins
+    const ended = 1 + (record._tag === "Step" && record.hasBegun === true
+      ? scenes.findLastIndex((one, at) => at < i && one.who === who && one.text.startsWith("begins "))
+      : i)
+    const arrow = (from: string, to: string, tag: string, sent = ended): ReadonlyArray<Message> => [
+      { from, to, content: plain(tag), origin: sent, sent, ended, fate: "delivered", isCopy: false }
     ]
     if (record._tag === "Job") return record.status === "started" ? arrow(who, jobs, record.job._tag) : []
     if (record._tag === "Note" || !["ask", "tell", "send"].includes(record.source)) return []

@@ -193,8 +193,10 @@ const effectsOf = (record: StepRecord): ReadonlyArray<string> => {
       reminders,
       maxEffects,
       "reminders",
-      ({ due, message, name }) =>
-        `sets the reminder ${show(name)} to ${show(message)} in ${durationOf(Math.max(0, due - record.time))}`
+      ({ due, isRepeated, message, name }) =>
+        `sets the ${isRepeated === true ? "repeated " : ""}reminder ${show(name)} to ${show(message)} in ${
+          durationOf(Math.max(0, due - record.time))
+        }`
     ),
     ...atMost(record.cancelledJobs, maxEffects, "jobs", (name) => `cancels the job ${show(name)}`),
     ...atMost(

@@ -105,6 +105,12 @@ describe("a story", () => {
     expect(texts).not.toContain("is late")
   })
 
+  it("prefers the causes of a named actor to the trouble of others", () => {
+    const noise = Array.from({ length: 200 }, (_, i) => job(`${i % 20}`))
+    const [cause, named, ...others] = scenesOf([job("bob"), job("ann"), ...noise])
+    expect(abridged([cause!, { ...named!, cause }, ...others], "ann", 30).scenes).toContain(cause)
+  })
+
   it("stays text on its page", () => {
     const text = `"><img src=x>`
     const fault = { _tag: "Note", time: 0, kind: "fault", who: text, text } as const

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Clock, Deferred, Effect, Fiber, Layer, Schema, Stream, TestClock } from "effect"
 import { execFile } from "node:child_process"
-import { Journal } from "../../../src/durable/internal/journal/Journal.js"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import { type Handle, run } from "synod/lab/testing/DurableActorTest"
+import { Journal } from "../../../src/durable/internal/journal/Journal.js"
 
 const day = 86_400_000
 const realDelay = (millis: number) => Effect.promise(() => new Promise<void>((done) => setTimeout(done, millis)))

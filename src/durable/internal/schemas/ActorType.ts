@@ -295,9 +295,12 @@ export class ActorType {
     try {
       return [{ format: this.format, tag, bytes }, Codec.decodeSync(codec, bytes)]
     } catch (error) {
+      let broken: string | undefined
       survey(codec, fields, (reason, location) => {
-        if (reason.endsWith(breach)) throw new TypeError(`${location()}: ${reason}`, { cause: error })
+        if (reason.endsWith(breach)) broken ??= `${location()}: ${reason}`
       }, root)
+      // from here, its stack still reaches the user's line
+      if (broken !== undefined) throw new TypeError(broken, { cause: error })
       throw new Misfit(`${root}: ${String(error)}`, { cause: error })
     }
   }

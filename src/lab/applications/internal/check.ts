@@ -19,7 +19,8 @@ export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
     const { counterexample } = exploration
     const mismatch = counterexample && replay(exploration.worlds, prepared.services, counterexample)
     const report = reportOf(application, exploration, mismatch)
-    const failure = report.text.split("\n\n")[0]!
+    const readings = report.story.includes("") ? report.story.slice(report.story.indexOf("")) : []
+    const failure = [report.text.split("\n\n")[0], ...readings].join("\n")
     return { report, toHtml: counterexample && ((title) => pageOf(recordsOf(counterexample), { title, failure })) }
   }))
 

@@ -46,7 +46,7 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
   const { uses } = worlds.runner.findings
   return [
     `${counted(Object.keys(clients).length, "client")}, and at most ${counted(maxFaults, "fault")} in a run`,
-    maxReminders < Infinity && `at most ${counted(maxReminders, "reminder")} change an actor in a run`,
+    maxReminders < Infinity && `at most ${counted(maxReminders, "reminder")} may change an actor in a run`,
     typeof clock === "object" &&
     `the clock begins at ${
         new Date(startTime).toISOString()
@@ -99,7 +99,7 @@ const storyOf = (
   return [
     ...lines.length === 0 ? ["No actor has made a step yet."] : lines,
     ...application.claims.filter(isFalse).flatMap((claim) =>
-      section(`${moments[claim.kind]} "${claim.name}" is false. It reads:`, readingsOf(claim, view))
+      section(`${moments[claim.kind]} "${claim.name}" is false, with these values:`, readingsOf(claim, view))
     )
   ]
 }

@@ -1,4 +1,5 @@
 /** Tells a counterexample. A rule knows only its own move, so whatever refers to an earlier one is added here. */
+import * as Cause from "effect/Cause"
 import type { JobRecord, JournalRecord, NoteRecord, StepRecord } from "../../../durable/internal/journal/Journal.js"
 import { nameOf } from "../../story/scenes.js"
 import { show } from "../../story/text.js"
@@ -7,6 +8,7 @@ import { keyOf, type Task } from "./rules/cells.js"
 import type { Deed, Move } from "./rules/Move.js"
 import { messageOf, ownerOf, senderOf, textOfCall } from "./rules/tasks.js"
 import type { Counterexample } from "./search/Search.js"
+import { lineIn } from "./tasks/Findings.js"
 
 export const recordsOf = ({ isEnd, loop, moves }: Counterexample): ReadonlyArray<JournalRecord> => {
   const story = new Story()
@@ -29,7 +31,7 @@ const noteOf = (kind: NoteRecord["kind"], who: NoteRecord["who"], text: string, 
 
 const strays = {
   "abandoned": "LATE: its request was under way at the timeout",
-  "interrupted": "LATE: its request was under way when the attempt was interrupted",
+  "interrupted": "LATE: its request was under way when the attempt was cancelled or timed out",
   "former owner": "AGAIN: an attempt has stalled on a former host"
 }
 
@@ -41,6 +43,14 @@ const workOf = (move: Move, { input, source }: Task): string => {
   if (item._tag === "Wake") return "to wake"
   const { message } = item._tag === "Reminder" ? reminders[item.name]! : item._tag === "Call" ? item.call : item
   return `${show(messageOf(move, actor, message))} from ${nameOf(senderOf(source) ?? "its reminder")}`
+}
+
+/** Adds the user's line to a crash. */
+const withLine = (record: StepRecord): StepRecord => {
+  const error = record.cause && Cause.squash(record.cause)
+  return error instanceof Error && record.detail !== null
+    ? { ...record, detail: record.detail + lineIn(error.stack ?? "") }
+    : record
 }
 
 class Story {
@@ -63,7 +73,7 @@ class Story {
   tell(move: Move): void {
     for (const record of move.records) {
       if (record._tag === "Deed") this.deed(move, record)
-      else if (record._tag === "Step") this.step(move, record)
+      else if (record._tag === "Step") this.step(move, withLine(record))
       else if (record._tag === "Job") this.job(record)
       else this.add(record)
     }

@@ -139,7 +139,7 @@ const commitCall = (move: Move, { name, pending }: Source & { readonly _tag: "Ca
   }
   if (isNotice !== true) return
   const isRepeated = end.crash === undefined && move.fault(["repeated"]) !== undefined
-  if (isRepeated) move.note("fault", from, `misses the answer, and will send ${textOfCall(move, call)} again`)
+  if (isRepeated) move.note("fault", from, `gets no answer to its call, and will send ${textOfCall(move, call)} again`)
   if (isRepeated || end.crash !== undefined) move.add("call", name, { call, from, isNotice })
 }
 

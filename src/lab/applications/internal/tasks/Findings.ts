@@ -51,6 +51,10 @@ export const lineHere = (): string => {
   Error.stackTraceLimit = 16
   const { stack = "" } = new Error("here")
   Error.stackTraceLimit = stackTraceLimit
+  return lineIn(stack)
+}
+
+export const lineIn = (stack: string): string => {
   for (const [, file, line] of stack.matchAll(/^\s+at (?:.*? \()?(.+):(\d+):\d+\)?$/gm)) {
     if (/^node:|node_modules/.test(file!) || isOwnFile(file!)) continue
     return ` (${shortPath(file!)}:${line})`

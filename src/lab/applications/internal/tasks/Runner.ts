@@ -7,7 +7,16 @@ import type { Prepared } from "../variables/prepare.js"
 import type { Variables } from "../variables/Variables.js"
 import { Findings } from "./Findings.js"
 import { perform, placeOf, type Setup } from "./perform.js"
-import { decides, denseMillis, probeMillis, restampedInput, restampedView, restampings, unordered, useOfTime } from "./probes.js"
+import {
+  decides,
+  denseMillis,
+  probeMillis,
+  restampedInput,
+  restampedView,
+  restampings,
+  unordered,
+  useOfTime
+} from "./probes.js"
 import { ReusedHandlers } from "./ReusedHandlers.js"
 import { impure, Sandbox } from "./Sandbox.js"
 import { Sources } from "./Sources.js"
@@ -123,11 +132,11 @@ export class Runner {
   private atOtherTimes(input: Input, tape: ReadonlyArray<Entry>, run: ReturnType<typeof perform>): string | undefined {
     const { application, denseRuns } = this
     const stamped = [...restampings((restamp) => restampedInput(application, input, restamp))]
-    const distances = run.time === undefined ? [] : [...probeMillis]
+    let distances = run.time === undefined ? [] : probeMillis
     const count = denseRuns.get(placeOf(input)) ?? 0
     if (run.time !== undefined && stamped.length > 0 && count < maxDenseRuns) {
       denseRuns.set(placeOf(input), count + 1)
-      distances.push(...denseMillis)
+      distances = distances.concat(denseMillis)
     }
     for (const [other, millis] of [...stamped, ...distances.map((millis) => [input, millis] as const)]) {
       const change = { findings: new Findings(), storedTime: other === input ? startTime + millis : startTime }

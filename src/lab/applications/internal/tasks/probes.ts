@@ -145,7 +145,10 @@ export const restampedInput = ({ types }: Application, input: Input, restamp: Re
     }
   }
   if (input._tag === "Job") return { ...input, job: copy("message", input.job) }
-  const withCopy = <A extends { readonly message: Packed }>(one: A): A => ({ ...one, message: copy("message", one.message) })
+  const withCopy = <A extends { readonly message: Packed }>(one: A): A => ({
+    ...one,
+    message: copy("message", one.message)
+  })
   const { item, reminders, stored: { rows, state } } = input
   return {
     ...input,

@@ -197,7 +197,10 @@ export class Bench implements JournalService {
   private fail(reason: string): Effect.Effect<never> {
     const { cause, text } = this.failure ??= { text: reason }
     const detail = cause === undefined || text.includes(textOf(cause)) ? text : `${text}: ${textOf(cause)}`
-    const message = detail.replace("is not in the list of DurableActors.layer", "is not in this test. Add it to `others`")
+    const message = detail.replace(
+      "is not in the list of DurableActors.layer",
+      "is not in this test. Add it to `others`"
+    )
     return Effect.die(new Error(this.withStory(message), cause && { cause: Cause.squash(cause) }))
   }
 

@@ -1,8 +1,8 @@
 /** `DurableActorTest.run` without its types. */
 import * as Cause from "effect/Cause"
-import * as Option from "effect/Option"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { reply, type Tagged } from "../../../../actor/Actor.js"
 import { layerMemoryWith } from "../../../../durable/ActorStore.js"
 import { call, type CallOptions, type Mode, targetOf } from "../../../../durable/internal/calls/calls.js"
@@ -14,9 +14,9 @@ import { type Options as NodeOptions, type Settings, settingsOf } from "../../..
 import { assertKnown } from "../../../../durable/internal/stores/options.js"
 import type { Behavior, Code, Type } from "../../../../durable/internal/types.js"
 import { tagOf } from "../../../../edition/Schemas.js"
-import { DateClock } from "./dates.js"
 import { Bench } from "./Bench.js"
 import { type Contents, remindersOf, rowsOf, stateOf, write } from "./contents.js"
+import { DateClock } from "./dates.js"
 
 interface Options extends Contents, NodeOptions {
   readonly jobs?: Code["jobs"]
