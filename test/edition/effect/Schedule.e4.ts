@@ -11,3 +11,5 @@ export const tapInput = (f) => (self) =>
   Schedule.fromStep(
     Effect.map(Schedule.toStep(self), (step) => (now, input) => Effect.andThen(f(input), step(now, input)))
   )
+
+export const recurWhile = (f) => Schedule.while(Schedule.forever, ({ input }) => Effect.succeed(f(input)))
