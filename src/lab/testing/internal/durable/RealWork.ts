@@ -26,6 +26,8 @@ export class RealWork {
   count = 0
   private readonly last = new WeakMap<AnyFiber, number>()
   private readonly waiting = new Map<number, AnyFiber>()
+  /** A child process calls back when its pipes have closed, which may be after its exit. */
+  private readonly pipes = new Map<number, AnyFiber>()
   /** The fiber that has waited for the running callback, unless it has continued. */
   private heir: AnyFiber | undefined = undefined
 
@@ -36,6 +38,7 @@ export class RealWork {
     init: (id, type, _trigger, resource) => {
       const fiber = Fibers.current() ?? this.heir
       if (fiber === undefined || serviceOf(fiber, Journal) !== this.journal || !counts(fiber)) return
+      if (type === "PIPEWRAP") this.pipes.set(id, fiber)
       // `Effect.never` has an interval
       if (!once.test(type) || ("_repeat" in resource && resource._repeat !== null)) return
       this.count++
@@ -44,7 +47,8 @@ export class RealWork {
       this.waiting.set(id, fiber)
     },
     before: (id) => {
-      this.heir = this.waiting.get(id)
+      this.heir = this.waiting.get(id) ?? this.pipes.get(id)
+      if (this.heir !== undefined) this.count++
       this.waiting.delete(id)
     },
     after: () => this.heir = undefined,
