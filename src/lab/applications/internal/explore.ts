@@ -45,7 +45,7 @@ export const explore = (given: Application, prepared: Prepared): Exploration => 
   try {
     for (let application = given;;) {
       try {
-        return { ...exploreOnce(new Runner(application, prepared), reachedLimit), notes }
+        return { ...exploreOnce(new Runner(application, prepared, deadline), reachedLimit), notes }
       } catch (thrown) {
         if (!(thrown instanceof Restart)) throw thrown
         application = { ...application, ...thrown.change }

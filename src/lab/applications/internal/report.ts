@@ -16,10 +16,25 @@ const counted = (count: number, noun: string): string =>
 
 const listed = (all: Iterable<string>): string => [...all].join(", ")
 
+const manyNames = 16
+const manyHistories = 500
+
+/** Names the likely causes of a search without an end. */
+const growthOf = ({ cells, runner }: Exploration["worlds"]): ReadonlyArray<string> => [
+  ...cells.filter(({ slot, value }) => slot.startsWith("count names ") && value === manyNames).map(({ name }) =>
+    `${name.slice("names ".length)} gets a new key or id in each round, so no state repeats. ` +
+    "Do not read the key of a job that only polls, or let a stub count the rounds in a table and end them"
+  ),
+  ...[...runner.histories].filter(([, count]) => count > manyHistories).sort((a, b) => b[1] - a[1]).slice(0, 1)
+    .map(([place, count]) =>
+      `${place} has run in ${counted(count, "way")}. If it retries a request, leave that to \`retry\` of \`jobOptions\``
+    )
+]
+
 const unexploredOf = (given: Application, { faults, search, worlds }: Exploration): ReadonlyArray<string> => {
   const { unexplored, uses } = worlds.runner.findings
   const has = (kind: string) => given.claims.some((claim) => claim.kind === kind)
-  const isBounded = search.hasCuts && unexplored.size === 0
+  const isBounded = search.hasCuts && unexplored.size === 0 && search.limit === undefined
   return [
     ...unexplored,
     given.clock === undefined && uses.clock.size > 0 &&
@@ -33,11 +48,11 @@ const unexploredOf = (given: Application, { faults, search, worlds }: Exploratio
         counted(faults, "fault")
       }. Raise that, use fewer ` +
       "clients, or declare a symmetry. If reminders keep changing a state, set maxReminders",
-    isBounded && has("eventually") &&
-    "maxReminders cuts some runs short, so their future is unknown. Raise it, or use always instead of eventually",
-    isBounded && has("atEnd") && !search.hasEnds &&
-    "no run ends within maxReminders. Raise it, or use always instead of atEnd",
-    worlds.runner.findings.ran.size === 0 && unexplored.size === 0 && "no handler has run. Let a client call an actor"
+    ...search.limit === undefined ? [] : growthOf(worlds),
+    isBounded && (has("eventually") || has("atEnd")) &&
+    "maxReminders cuts some runs short, so their future is unknown. Raise it, or use only always and sometimes",
+    worlds.runner.findings.ran.size === 0 && unexplored.size === 0 && !search.hasCuts &&
+    "no handler has run. Let a client call an actor"
   ].filter((text) => text !== false)
 }
 
@@ -53,7 +68,7 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
       }, and follows reminders and sleeps. It also makes at most ` +
       `${counted(maxClockJumps, "jump")} of ${
         listed([1, ...clock].map((one) => Duration.format(Duration.millis(one))))
-      }`,
+      } or ten years`,
     typeof random === "object" && uses.random.size > 0 && `${listed(uses.random)} draws only ${random.join(", ")}`,
     ...notes
   ].filter((text) => text !== false)
@@ -134,7 +149,7 @@ export const reportOf = (given: Application, exploration: Exploration, mismatch?
   const builtIn = [
     ...problems.filter((one) => !given.allow.includes(one)).map((one) => `no ${one}`),
     "no failed clients",
-    ...given.claims.some(({ kind }) => kind === "atEnd") && !(search.hasCuts && isComplete) ? [eachRunEnds] : []
+    ...given.claims.some(({ kind }) => kind === "atEnd") ? [eachRunEnds] : []
   ]
   const verdictOf = (name: string): Report["claims"][number] => {
     const found = mismatch === undefined ? counterexample?.violations.filter((one) => one.name === name) ?? [] : []

@@ -1,4 +1,5 @@
 /** Follows the events of moves on a real node. It delays and it injects faults, but it makes up no message and no state. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { constTrue, constVoid } from "effect/Function"
@@ -31,6 +32,7 @@ export class Director {
   readonly tables = new Map<string, Cells["table"]>()
   readonly tasks = new Map<string, LiveTask>()
   hasCycle = false
+  hasCrashedJob = false
   hasFailedClient = false
   /** The calls that have not begun, and the one that each actor handles. */
   private readonly calls = new Map<string, LiveCall>()
@@ -270,6 +272,7 @@ export class Director {
   private endAttempt({ attempt, elapsed, exit, place, timeout }: LiveTask): void {
     const end = exit === undefined || elapsed > (timeout?.millis ?? Infinity) ? timeout?.expire : attempt?.finish
     demand(end !== undefined, `${place} does not end`)
+    this.hasCrashedJob ||= exit?._tag === "Failure" && Cause.isDie(exit.cause)
     this.stage.run(end)
   }
 

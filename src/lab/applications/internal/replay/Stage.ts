@@ -35,6 +35,7 @@ import { start } from "../../../testing/internal/scheduling.js"
 import { type Application, startTime } from "../Application.js"
 import { Outside } from "../Outside.js"
 import { waitOf } from "../tasks/host.js"
+import { centuryMillis } from "../tasks/job.js"
 import { outsideOf } from "../tasks/perform.js"
 import type { Run, Wait } from "../tasks/Task.js"
 import { demand, LiveTask, take } from "./LiveTask.js"
@@ -59,6 +60,8 @@ type Method = (...args: Array<never>) => unknown
 
 const tickMillis = 100
 const maxTicks = 100
+/** A long outage comes before this attempt of a job, and ends a Schedule that is bounded by time. */
+const lateAttempt = 64
 /** Only the director ends a wait or lets an actor sleep. */
 const options = { sleepAfter: Infinity, keyLifetime: Infinity, sessionLifetime: Infinity, warnAfter: Infinity }
 
@@ -257,10 +260,11 @@ export class Stage {
         held.giveUp.push({ epoch: value.epoch, value, release: () => real(value, text) })
       }),
       // the time for which an attempt is held does not count for its Schedule
-      around(jobs, jobs["retry"], (_, real, job, ...rest) => {
+      around(jobs, jobs["retry"], (_, real, job, count, cause) => {
         const { delay = 0, lastAt = 0 } = job.failures ?? {}
-        Object.defineProperty(job.epoch, "age", { value: lastAt + delay, configurable: true })
-        real(job, ...rest)
+        const outage = count === lateAttempt ? centuryMillis : 0
+        Object.defineProperty(job.epoch, "age", { value: lastAt + delay + outage, configurable: true })
+        real(job, count, cause)
         Reflect.deleteProperty(job.epoch, "age")
       })
     ]

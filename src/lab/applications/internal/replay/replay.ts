@@ -172,7 +172,7 @@ const confirm = (
       "no deadlocks",
       director.hasCycle || hosting.jobs.size > 0 || [...director.tasks.values()].some(({ isStray }) => !isStray)
     ],
-    ["no crashes", env.counters.crashes > 0 || stage.held.wake.length > 0],
+    ["no crashes", env.counters.crashes > 0 || stage.held.wake.length > 0 || director.hasCrashedJob],
     ["no failed clients", director.hasFailedClient]
   ])
   for (const { name } of violations) {

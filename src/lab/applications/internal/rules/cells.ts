@@ -51,6 +51,8 @@ export interface Task extends Identified {
    */
   readonly stray?: "former owner" | "interrupted" | "abandoned" | undefined
   readonly request?: number | undefined
+  /** The time before the last jump of the clock in a step. */
+  readonly beforeJump?: number | undefined
 }
 
 export interface Cells {

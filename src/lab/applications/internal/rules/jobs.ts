@@ -43,8 +43,15 @@ export const keepAttempt = (move: Move, name: string, actor: Address): void =>
 export const showsFailover = (move: Move, { type }: Address): boolean =>
   move.application.types.get(type)!.type.declared.onWake !== undefined
 
+/** The check does not follow what an attempt does after its interruption. */
+export const requireNoCleanup = (move: Move, name: string): void => {
+  const { input, tape } = jobOf(move, name)
+  if (tape !== undefined && move.runner.run(input, tape).hasCleanup === true) move.end("cut")
+}
+
 /** Ends the present attempt of a job, so that the next can begin. With `stray`, what it was about to do may still happen. */
 const reset = (move: Move, name: string, stray?: Task["stray"]): string | undefined => {
+  if (stray === "interrupted") requireNoCleanup(move, name)
   const identity = stray === "former owner" ? identityOf(move, name) : jobOf(move, name).identity
   const job = jobOf(move, name)
   const { failures, input, tape } = job
@@ -183,6 +190,7 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
     return finish(move, name, end.result)
   }
   move.records.push(recordOf(move, name, "failed", end.detail))
+  if (end.isCrash === true) move.report("crashes", `the job ${actor.type}.${job[0]} crashes: ${end.detail}`)
   reset(move, name)
   if (end.maxAttempts === Infinity) return
   if (fault === "stray") lose(move, name, "former owner")

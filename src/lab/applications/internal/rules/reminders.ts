@@ -3,7 +3,7 @@
  * their delays or dates force it. Reminders of different actors have no order: after an outage all are overdue.
  */
 import type { StepEnd } from "../tasks/Task.js"
-import type { Scheduled } from "./cells.js"
+import type { Scheduled, Task } from "./cells.js"
 import type { Move } from "./Move.js"
 
 type All = Readonly<Record<string, Scheduled>>
@@ -27,7 +27,9 @@ const mapped = <A, B>(record: Readonly<Record<string, A>>, f: (value: A, name: s
   )
 
 /** Returns the reminders after a step. `fired` names the one that it has handled. */
-export const afterStep = (move: Move, before: All, end: StepEnd, fired: string | undefined, isWake: boolean): All => {
+export const afterStep = (move: Move, before: All, end: StepEnd, fired: string | undefined, step: Task): All => {
+  const { beforeJump = -Infinity, source } = step
+  const isWake = source?._tag === "Wake"
   const trigger = fired === undefined ? undefined : before[fired]
   const hasDates = move.application.clock !== "stored"
   const kept = mapped(before, (one, name) => {
@@ -41,14 +43,21 @@ export const afterStep = (move: Move, before: All, end: StepEnd, fired: string |
     if (isWake && Object.hasOwn(before, name)) return undefined
     return isRepetition ? 0 : delay
   })
-  const added = mapped(end.reminders, ({ isRepetition, progress: _, ...one }): Scheduled => {
+  // a delay counts from `remind`, and the time of a step can have passed before or after that
+  const early = mapped(end.reminders, ({ delay, due, isRepetition, progress }) => {
+    if (!move.isTimed || isRepetition || delay === undefined) return undefined
+    const time = progress === 0 ? due : beforeJump + delay
+    return time >= due && time < move.now + delay ? time : undefined
+  })
+  const dues = new Map(Object.keys(early).length > 0 && move.choose([false, true]) ? Object.entries(early) : [])
+  const added = mapped(end.reminders, ({ isRepetition, progress: _, ...one }, name): Scheduled => {
     const period = isRepetition && one.repeat?._tag === "Every" ? one.repeat.millis : undefined
     const delay = period ?? one.delay
     const isKept = period === undefined ? delay === undefined : move.isTimed
     const due = one.repeat?._tag === "Cron" && !move.isTimed ? move.now : isKept ? one.due : move.now + delay!
     const isExact = one.repeat === undefined &&
       (delay === undefined ? hasDates : move.isTimed && end.time !== undefined)
-    return { ...one, due, delay, within: delay, gaps: {}, isExact: isExact || undefined }
+    return { ...one, due: dues.get(name) ?? due, delay, within: delay, gaps: {}, isExact: isExact || undefined }
   })
   const all = { ...kept, ...added }
   const gapOf = (name: string, other: string): number | undefined => {

@@ -5,7 +5,7 @@ import { placeOf } from "../tasks/perform.js"
 import { type End, unpack, type Wait } from "../tasks/Task.js"
 import { deliverCall } from "./calls.js"
 import { type Cells, keyOf, type Kind, rowOf, type Task } from "./cells.js"
-import { beginAttempt, keepAttempt, moveJob, showsFailover, timeOut } from "./jobs.js"
+import { beginAttempt, keepAttempt, moveJob, requireNoCleanup, showsFailover, timeOut } from "./jobs.js"
 import type { Move } from "./Move.js"
 import { nextReminders } from "./reminders.js"
 import { beginStep, encoded, failOver, putToSleep, remindersOf, requireIdle, settle } from "./steps.js"
@@ -94,6 +94,7 @@ const continueTask = (move: Move, name: string, task: Task): void => {
   if (input._tag === "Job" && (stray ?? tape ?? end) === undefined) keepAttempt(move, name, input.actor)
   const hasArrived = move.events.some(({ _tag }) => _tag === "Resume")
   const isCalling = waitsOf(move, move.get("task", name)!).some(([, { _tag }]) => _tag === "Call")
+  if (stray === "interrupted") requireNoCleanup(move, name)
   if (stray === "interrupted" && (isCalling || hasArrived)) drop(move, name)
   else settle(move, name, end)
 }

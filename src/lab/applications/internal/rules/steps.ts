@@ -99,10 +99,11 @@ export const failOver = (move: Move, actor: Address): void => {
 
 /** An actor does not wait for its commits. So its next handlers can act on a step that a failover then loses. */
 const stall = (move: Move, name: string, end: StepEnd): void => {
-  const { input: { actor }, source } = move.get("task", name) as Step // it has the name of an actor
+  const step = move.get("task", name) as Step // it has the name of an actor
+  const { input: { actor }, source } = step
   const { handled: earlier = [] } = stallOf(move, actor) ?? {}
   // only a stored reminder fires
-  const reminders = afterStep(move, remindersOf(move, actor), { ...end, reminders: {} }, undefined, false)
+  const reminders = afterStep(move, remindersOf(move, actor), { ...end, reminders: {} }, undefined, step)
   const call = loseStep(move, name)
   const handled = earlier.concat(
     source._tag === "Send"
@@ -163,7 +164,7 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
       canonical(stored) === canonical(input.stored)
     if (!isIdle && move.count(`reminders ${name}`) > maxReminders) return move.end("cut")
   }
-  const all = afterStep(move, move.get("reminders", name)?.all ?? {}, end, fired, source._tag === "Wake")
+  const all = afterStep(move, move.get("reminders", name)?.all ?? {}, end, fired, move.get("task", name)!)
   move.set("reminders", name, Object.keys(all).length === 0 ? undefined : { actor, all })
   move.set("actor", name, Object.values(stored).every((part) => part === undefined) ? undefined : { actor, stored })
   if (events.length > 0 && keptEvents.includes(actor.type)) {

@@ -17,8 +17,8 @@ import {
 import { type Cells, keyOf, laneOf, rowOf, type Send, type Source, type Task } from "./cells.js"
 import type { Move } from "./Move.js"
 
-/** Without the option `clock`, these durations may still find a violation. */
-const someDurations = [10 * 365 * 86_400_000]
+/** This jump passes the limits that `clock` does not list, and those that the code rounds. */
+const farMillis = 10 * 365 * 86_400_000
 
 export const outside = "the service"
 
@@ -72,14 +72,19 @@ export const identityOf = (move: Move, name: string): string => {
   return task.identity ?? update(move, name, { identity: newName(move, task) }).identity!
 }
 
-const timeFor = (move: Move, task: Task): number => {
+const timeFor = (move: Move, name: string, task: Task): number => {
   const { application: { clock }, now } = move
-  if (typeof clock !== "object") throw new Restart({ clock: someDurations })
+  if (typeof clock !== "object") throw new Restart({ clock: [] })
   const dues = task.input._tag === "Step" ? Object.values(task.input.reminders).map(({ due }) => due - now) : []
   const jumps = [0, ...clock, ...dues.filter((millis) => millis > 0)].flatMap((millis) => [millis, millis + 1])
-  const jump = move.choose([...new Set(jumps)])
+  let jump = move.choose([...new Set([...jumps, farMillis])])
   if (jump === 0) return now
-  move.spend("jumps")
+  // the order of the jumps in a row does not matter, so they get shorter
+  for (let last = jump; last > 0; jump += last) {
+    move.spend("jumps")
+    last = last === farMillis ? 0 : move.choose([0, ...clock.filter((millis) => millis <= last)])
+  }
+  if (task.input._tag === "Step") update(move, name, { beforeJump: now })
   move.reach(now + jump)
   move.note("time", "the clock", `advances by ${Duration.format(Duration.millis(jump))}`)
   return now + jump
@@ -89,7 +94,7 @@ const answerTo = (move: Move, name: string, question: Question): Entry => {
   const task = move.get("task", name)!
   switch (question._tag) {
     case "Time":
-      return timeFor(move, task)
+      return timeFor(move, name, task)
     case "Id":
       move.deed(name, "generates a random id")
       return newName(move, task)
@@ -99,6 +104,7 @@ const answerTo = (move: Move, name: string, question: Question): Entry => {
     case "Choice": {
       const [index, text] = move.choose([...question.texts.entries()])
       move.label += ` ${index}`
+      move.isOptional ||= index > 0 && question.texts[0] === "" // a service need not ever fail
       const isOwn = text.startsWith("draws") || task.input._tag === "Client"
       if (text !== "") move.deed(name, isOwn ? text : `${outside} ${text}`)
       return index
@@ -197,9 +203,11 @@ export const arrive = (move: Move, name: string): void => {
     const outputs = all.filter(({ _tag }) => _tag !== "Slept")
     for (const output of outputs) apply(move, name, output)
     move.events.push({ _tag: "Arrive", outputs })
-    const back = next.find(([number, { _tag }]) => _tag === "Return" && !waits.has(number))
-    if (question === undefined && (back === undefined || hasReturned)) return move.set("task", name, undefined)
-    hasReturned ||= question === undefined
+    const back = next.find(([number, { _tag }]) =>
+      !waits.has(number) && (_tag === "Delay" || (_tag === "Return" && !hasReturned))
+    )
+    if (question === undefined && back === undefined) return move.set("task", name, undefined)
+    hasReturned ||= back?.[1]._tag === "Return"
     tape = [...tape, question === undefined ? { wait: back![0] } : answerTo(move, name, question)]
   }
 }
@@ -218,6 +226,9 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
   // a step at a former host commits nothing, and its calls wait for a commit
   const isCutOff = input._tag === "Step" && task.stray !== undefined
   let run: Run
+  // the choices of this attempt of a handler and of the last one, if they have done nothing else
+  let choices = entry === undefined ? "" : undefined
+  let crashed: string | undefined
   for (;;) {
     run = move.runner.run(input, tape)
     if (run.isUnexplored) return move.end("cut")
@@ -225,11 +236,19 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
     for (const record of isCutOff ? [] : run.records) {
       move.records.push(record._tag === "Step" ? { ...record, from } : record)
     }
+    if (run.outputs.some(({ _tag }) => _tag !== "Slept")) choices = undefined
+    if (run.records.some((record) => record._tag === "Step" && record.detail !== null)) {
+      // such a crash leaves no trace, so a series of equal ones stands for each other series
+      if (choices !== undefined && crashed !== undefined && choices !== crashed) return move.end("impossible")
+      crashed = choices
+      choices = ""
+    }
     const { question } = run
     if (question === undefined) break
     const answer = answerTo(move, name, question)
     move.events.push({ _tag: "Answer", task: name, question, answer })
     tape = [...tape, answer]
+    choices = choices !== undefined && question._tag === "Choice" ? `${choices} ${JSON.stringify(answer)}` : undefined
   }
   update(move, name, { tape })
   move.events.push({ _tag: "Pause", task: name, waits: run.waits })
@@ -244,7 +263,7 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
     if (wait._tag === "Poll") continue
     noteEffect(move, name)
     if (wait._tag === "Call") detach(move, `${name} ${number}`, wait.call)
-    else {
+    else if (wait._tag !== "Delay") {
       const { identity } = task
       const copy = move.add("task", `abandoned ${name}`, {
         input,

@@ -36,7 +36,6 @@ export class Search {
   /** The limit that has ended the search. */
   limit: Limit | undefined = undefined
   hasCuts = false
-  hasEnds = false
   private violating: number | undefined = undefined
   private readonly judge = { isDecided: false, state: this.visit.bind(this), step: undefined, ended: undefined }
   private readonly first: ReturnType<Worlds["begin"]>
@@ -73,12 +72,11 @@ export class Search {
       if (!change.isOptional && !isIdle(change) && status !== "cut") status = change.isCut ? "cut" : "open"
       if (length + change.added.length > maxParts) this.limit = "limit of memory"
     }
-    this.hasEnds ||= status === "end"
     if (judge.violationsOf(world, status === "end").length > 0) this.violating = number
     for (const { claim, reached } of this.goals) {
       reached.set(number, status !== "open" || (claim !== undefined && judge.truthOf(claim, world) === true))
     }
-    if (number % 32 === 0) this.limit ??= this.reachedLimit()
+    if (number % 32 === 0 || this.parts.worlds.runner.isLate) this.limit ??= this.reachedLimit()
     this.judge.isDecided = this.violating !== undefined || this.limit !== undefined
   }
 
@@ -133,6 +131,7 @@ export class Search {
     const end = search.run({ maxStates, maxDepth: Infinity, maxBytes: Infinity, isInterrupted: () => false })
     if (search.failure !== undefined) throw search.failure.error
     if (this.violating !== undefined) return this.pathTo(this.violating)
+    if (worlds.runner.isLate) this.limit = "timeout"
     if (end === "states") this.limit = "maxStates"
     return this.limit === undefined ? this.endlessRun() : undefined
   }

@@ -90,7 +90,7 @@ export class Symmetry {
           return false
         }
       }
-      if (!this.exchanges.every(isAlike)) throw asymmetry(`the ${worlds.cells[cell]!.slot}`)
+      if (!this.exchanges.every(isAlike) && !worlds.runner.isLate) throw asymmetry(`the ${worlds.cells[cell]!.slot}`)
     }
   }
 

@@ -37,6 +37,10 @@ const effectsOf = ({ end, outputs, question, waits }: Run): string => JSON.strin
 
 export class Runner {
   readonly findings = new Findings()
+  /** The number of tapes of each handler, job and client. */
+  readonly histories = new Map<string, number>()
+  /** Whether the deadline has kept a task from running. */
+  isLate = false
   private readonly runs = new Map<string, Run>()
   private readonly denseRuns = new Map<string, number>()
   private readonly reused: ReusedHandlers
@@ -45,7 +49,11 @@ export class Runner {
   private isCompared = false
   private readonly setup: Setup
 
-  constructor(readonly application: Application, { services, variables }: Prepared) {
+  constructor(
+    readonly application: Application,
+    { services, variables }: Prepared,
+    private readonly deadline = Infinity
+  ) {
     this.variables = variables
     this.reused = new ReusedHandlers(variables)
     const storedTime = application.clock === "stored" ? startTime : undefined
@@ -55,7 +63,10 @@ export class Runner {
   run(input: Input, tape: ReadonlyArray<Entry>): Run {
     const key = JSON.stringify([input, tape])
     let run = this.runs.get(key)
-    if (run === undefined) this.runs.set(key, run = this.verified(input, tape))
+    if (run !== undefined) return run
+    this.histories.set(placeOf(input), (this.histories.get(placeOf(input)) ?? 0) + 1)
+    this.isLate ||= performance.now() > this.deadline
+    this.runs.set(key, run = this.isLate ? unexplored : this.verified(input, tape))
     return run
   }
 
@@ -98,6 +109,12 @@ export class Runner {
     return run
   }
 
+  private hasCleanup(input: Input, tape: ReadonlyArray<Entry>, interruptAt: number): boolean {
+    const run = this.perform(input, tape, { findings: new Findings(), probe: { interruptAt } })
+    return run.isUnexplored || run.question !== undefined || run.waits.length > 0 ||
+      run.outputs.some(({ _tag }) => _tag !== "Slept")
+  }
+
   private verified(input: Input, tape: ReadonlyArray<Entry>): Run {
     const { application, findings, reused, variables } = this
     const run = this.perform(input, tape)
@@ -114,6 +131,13 @@ export class Runner {
     // the runs have not begun with the values of production, so a violation might not be real
     if (variables.hasChanged) return unexplored
     if (effectsOf(again) !== effectsOf(run)) return note(impure)
+    if (input._tag === "Job" && Array.from({ length: run.pauses }).some((_, at) => this.hasCleanup(input, tape, at))) {
+      Object.assign(run, { hasCleanup: true })
+      note(
+        "goes on after an interruption, in a finalizer or an uninterruptible region. " +
+          "A crash would skip that work, so give it a job of its own"
+      )
+    }
     if (run.hasRace && run.question === undefined) {
       const other = this.perform(input, tape, { findings: new Findings(), probe: { overtakes: maxOvertakes } })
       if (!isDeepStrictEqual(unordered(other), unordered(run))) {

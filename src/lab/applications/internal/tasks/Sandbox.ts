@@ -37,6 +37,10 @@ export class Sandbox implements Driver {
   /** Whether two fibers were ready at once after the tape, and how often the later one may then go first. */
   hasRace = false
   overtakes = 0
+  /** How often all fibers have waited after the tape, and at which of these times `interrupt` is called. */
+  pauses = 0
+  interruptAt = -1
+  interrupt: () => void = () => {}
   /** Why the running code must ask no question. */
   ban: string | undefined = undefined
   private outputs: Array<Output> = []
@@ -49,6 +53,8 @@ export class Sandbox implements Driver {
   private serial = 0
   private operations = 0
   private readonly ready: Array<() => void> = []
+  /** The fibers that go on when no other one is ready. */
+  private readonly yielded = new Set<() => void>()
   private readonly timers = new Set<Timer>()
   private readonly waits = new Map<number, { readonly wait: Wait; readonly resume: (value?: string) => void }>()
 
@@ -134,6 +140,18 @@ export class Sandbox implements Driver {
     })
   }
 
+  /** Waits if a timer or another fiber of the user could be faster. Those may not have begun yet. */
+  delay(): Effect.Effect<unknown> {
+    return Effect.async<unknown>((resume) => {
+      const run = () => {
+        this.yielded.delete(run)
+        resume(this.isWaiting || this.yielded.size > 0 ? this.wait({ _tag: "Delay" }) : Effect.void)
+      }
+      this.yielded.add(run)
+      return Effect.sync(() => void this.yielded.delete(run))
+    })
+  }
+
   /** Lets others move between the last operation of a handler and its commit. */
   untilCommit<A, E>(handler: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.tap(handler, () => this.round > 0 || this.hasNotified ? this.wait({ _tag: "Return" }) : Effect.void)
@@ -184,6 +202,7 @@ export class Sandbox implements Driver {
 
   private drive(): void {
     for (let fired = 0; !this.isHalted;) {
+      if (this.ready.length === 0) this.ready.push(...[...this.yielded].slice(0, 1))
       if (this.ready.length === 0) this.onIdle()
       if (this.ready.length > 0) {
         this.shouldYield()
@@ -198,6 +217,11 @@ export class Sandbox implements Driver {
           this.refuse("leaves a fiber, a finalizer or a timer behind. Use a job or a reminder instead")
         }
         return
+      }
+      if (this.position === this.tape.length && this.pauses++ === this.interruptAt) {
+        this.outputs = []
+        this.interrupt()
+        continue
       }
       const timers = this.nextTimers()
       if (this.waits.size === 0 && timers.length === 1) {

@@ -98,6 +98,8 @@ export type Wait =
   | { readonly _tag: "Table"; readonly table: string; readonly key: string }
   /** The way back from a table or to a commit, on which a timeout can end the wait. */
   | { readonly _tag: "Return" }
+  /** A stub without a table takes time too, so a timeout or another fiber can be faster. */
+  | { readonly _tag: "Delay" }
   | { readonly _tag: "Timer"; readonly millis: number }
 
 /** The answer to a question, or the end of the wait with this number. */
@@ -134,7 +136,7 @@ export type End =
   | StepEnd
   | { readonly _tag: "Succeeded"; readonly result: Packed | undefined }
   /** `maxAttempts` is what the Schedule of a job allows for this error. */
-  | { readonly _tag: "Failed"; readonly detail: string; readonly maxAttempts: number }
+  | { readonly _tag: "Failed"; readonly detail: string; readonly maxAttempts: number; readonly isCrash?: boolean }
 
 /** What a task does after the last entry of its tape. */
 export interface Run {
@@ -146,4 +148,6 @@ export interface Run {
   readonly end: End | undefined
   /** Whether it has done something that the check cannot follow. */
   readonly isUnexplored: boolean
+  /** Whether a job would still do something if it were interrupted here. */
+  readonly hasCleanup?: boolean
 }

@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import { interrupt } from "../../../../actor/internal/fiber.js"
 import { Origin } from "../../../../durable/internal/calls/Origin.js"
 import { textOf } from "../../../../durable/internal/errors.js"
 import { attempt, type Attempted, lastMessage, nextDelay } from "../../../../durable/internal/jobs/attempts.js"
@@ -11,13 +12,14 @@ import type { ActorType } from "../../../../durable/internal/schemas/ActorType.j
 import { TimedOut } from "../../../../durable/internal/steps/timeouts.js"
 import { show } from "../../../story/text.js"
 import { chainOf } from "../../../testing/internal/story.js"
+import { isPassedOn } from "../Outside.js"
 import type { Sandbox } from "./Sandbox.js"
 import { sendOf } from "./step.js"
 import { type JobInput, unpack } from "./Task.js"
 
 /** A Schedule that allows this many attempts, and a further one after a century, has no end. */
 export const manyAttempts = 1_000
-const centuryMillis = 100 * 365 * 86_400_000
+export const centuryMillis = 100 * 365 * 86_400_000
 
 const maxAttemptsOf = (attempted: Attempted, cause: Cause.Cause<unknown>): Effect.Effect<number> =>
   Effect.gen(function*() {
@@ -53,7 +55,7 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     tasks.run(
       Effect.map(known === undefined ? maxAttemptsOf(attempted, cause) : Effect.succeed(known), (maxAttempts) => {
         if (known === undefined) limits.set(name, maxAttempts)
-        sandbox.end = { _tag: "Failed", detail, maxAttempts }
+        sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash: ![...Cause.defects(cause)].every(isPassedOn) }
       })
     )
   }
@@ -61,13 +63,23 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     fail(Cause.fail(new TimedOut({ message: `it has taken more than ${timeout} ms (timeout)`, isAbandoned: false })))
   if (isTimedOut === true) return expire()
   sandbox.onIdle = () => {
-    if (!hasEnded && !sandbox.isWaiting && timeout < Infinity) expire()
+    if (hasEnded || sandbox.isWaiting || timeout === Infinity) return
+    if (sandbox.pauses !== sandbox.interruptAt) expire()
+    if (hasEnded) sandbox.pauses++
   }
   const origin = new Origin(epoch, attempted.actorKey, () => ({ name: "" }))
-  tasks.run(givenUp === undefined ? attempt(attempted, origin) : lastMessage(attempted, givenUp), (exit) => {
-    if (sandbox.elapsed > timeout) return expire()
-    if (exit._tag === "Failure") return fail(exit.cause)
+  sandbox.interrupt = () => {
     hasEnded = true
-    sandbox.end = { _tag: "Succeeded", result: exit.value.map(sendOf)[0]?.message }
-  })
+    interrupt(fiber!)
+  }
+  const fiber = tasks.run(
+    givenUp === undefined ? attempt(attempted, origin) : lastMessage(attempted, givenUp),
+    (exit) => {
+      if (hasEnded) return
+      if (sandbox.elapsed > timeout) return expire()
+      if (exit._tag === "Failure") return fail(exit.cause)
+      hasEnded = true
+      sandbox.end = { _tag: "Succeeded", result: exit.value.map(sendOf)[0]?.message }
+    }
+  )
 }

@@ -15,6 +15,7 @@ import { assertListed, type Environment } from "../../../../durable/internal/run
 import { Tasks } from "../../../../durable/internal/runtime/Tasks.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
 import * as Clocks from "../../../../edition/Clocks.js"
+import * as Fibers from "../../../../edition/Fibers.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { start, watchFibers } from "../../../testing/internal/scheduling.js"
 import { type Application, startTime } from "../Application.js"
@@ -35,7 +36,7 @@ export interface Setup extends Pick<JobParts, "limits"> {
   readonly storedTime: number | undefined
   /** Replaces the handlers of the task's actor. */
   readonly handlers?: Code["handlers"] | undefined
-  readonly probe?: Partial<Pick<Sandbox, "onSlept" | "overtakes">>
+  readonly probe?: Partial<Pick<Sandbox, "interruptAt" | "onSlept" | "overtakes">>
 }
 
 type Provide = <A, E>(effect: Effect.Effect<A, E, unknown>) => Effect.Effect<A, E>
@@ -51,8 +52,17 @@ export const placeOf = (input: Input): string => {
   return `${type}.${message[0]}`
 }
 
+/** A timeout or a race gives its code a new fiber, so one delay for each fiber is enough. */
+const delayed = new WeakSet<object>()
+
 export const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService => ({
-  choose: (texts) => Effect.sync(() => Number(sandbox.ask({ _tag: "Choice", texts }))),
+  choose: (texts) =>
+    Effect.suspend(() => {
+      const fiber = Fibers.current()!
+      const delay = delayed.has(fiber) ? Effect.void : sandbox.delay()
+      delayed.add(fiber)
+      return Effect.map(delay, () => Number(sandbox.ask({ _tag: "Choice", texts })))
+    }),
   update: (table, key, f) =>
     Effect.flatMap(sandbox.wait({ _tag: "Table", table, key }), (before) => {
       const json = f(before)
@@ -60,11 +70,12 @@ export const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService =>
       return sandbox.hasTimers ? Effect.as(sandbox.wait({ _tag: "Return" }), before) : Effect.succeed(before)
     }),
   notify: ({ declared, name }, id, message, caller) =>
-    Effect.sync(() => {
+    Effect.suspend(() => {
       const type = typeOf(declared)
       assertListed(env, type)
       const value = pack(type.write("message", message._tag, message))
       sandbox.emit({ _tag: "Notice", call: { to: { type: name, id }, message: value, isAsk: true, caller } })
+      return Effect.asVoid(sandbox.delay())
     })
 })
 
@@ -146,7 +157,7 @@ export const perform = (
   setup: Setup,
   input: Input,
   tape: ReadonlyArray<Entry>
-): Run & { readonly time: number | undefined; readonly hasRace: boolean } => {
+): Run & { readonly time: number | undefined; readonly hasRace: boolean; readonly pauses: number } => {
   const sandbox = Object.assign(new Sandbox(placeOf(input), tape, setup.findings), setup.probe)
   const sources = new Sources(sandbox, setup.application, setup.storedTime)
   const clock = Clocks.make(
@@ -163,7 +174,7 @@ export const perform = (
   Globals.enter(sources)
   try {
     start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent, Context.empty())
-    return { ...sandbox.run(), time: sandbox.lastTime, hasRace: sandbox.hasRace }
+    return { ...sandbox.run(), time: sandbox.lastTime, hasRace: sandbox.hasRace, pauses: sandbox.pauses }
   } finally {
     Globals.enter(undefined)
   }
