@@ -1,4 +1,5 @@
 /** A check follows slow services, failures and long pauses, and proves nothing by their absence or by their help. */
+/* oxlint-disable no-restricted-properties -- the check intercepts Date */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { ActorCheck } from "synod/lab"

@@ -1,5 +1,5 @@
-import { Effect, Schema } from "effect"
-import { Actor, DurableActor } from "synod/durable"
+import { Effect, Layer, Schema } from "effect"
+import { Actor, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import { nextTime } from "synod/durable/internal/reminders/schedules"
 import { ActorCheck } from "synod/lab"
 import { afterStep, nextReminders } from "synod/lab/applications/internal/rules/reminders"
@@ -7,6 +7,7 @@ import { it } from "synod/testing"
 import { expect } from "vitest"
 import { seedsTo } from "../scale.js"
 import { pickerOf } from "./generator.js"
+import * as toys from "./toys.js"
 
 /** Takes random steps at concrete times, and tells the rule only their delays. Returns them if it forbids a firing. */
 const forbiddenRunOf = (seed) => {
@@ -100,3 +101,24 @@ for (
     ["a repeated reminder can hurry itself", { 1: [x(100, 100), y(150)], x: [x(0, 100)] }, "xxy xyx"]
   ]
 ) it.effect(law, () => Effect.map(ordersOf(scripts), (found) => expect(found).toBe(orders)))
+
+it.sim(
+  "a due reminder has the message that onWake has given it, as in the check",
+  { seeds: 1 },
+  Effect.suspend(() => {
+    const actor = toys.toy({
+      onWake: () => toys.next,
+      Next: (
+        self,
+        state
+      ) => (self.remind("once", { after: "10 seconds" }, toys.put(state ? "new" : "old")), `${state}.`)
+    })
+    return Effect.gen(function*() {
+      yield* toys.tell("a", toys.go)
+      yield* Effect.sleep("15 seconds")
+      expect(yield* toys.get("a")).toBe("..new.")
+    }).pipe(
+      Effect.provide(Layer.provide(DurableActors.layer([actor], { sleepAfter: "1 second" }), ActorStore.layerMemory))
+    )
+  })
+)

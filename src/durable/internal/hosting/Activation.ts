@@ -430,6 +430,13 @@ export class Activation implements Actor, Runnable {
   /** Like `isAdmitted`: whether the name of a reminder still has its row. */
   private isCurrent(item: ReminderItem): boolean {
     const { epoch, steps, steps: { row, ticket } } = this
+    // a single reminder keeps its key when `onWake` sets it again, and it may have been read before
+    const renewed = steps.renewed?.get(item.key)
+    if (renewed?.key === item.key) {
+      steps.renewed!.delete(item.key)
+      this.mailbox.retry({ ...item, ...renewed, message: renewed.row.message })
+      return false
+    }
     if (row.reminders.some(([, key]) => key === item.key)) return true
     const head = row.collections?.find(({ name }) => name === reminderNames)
     if (head !== undefined && item.named?.ticket !== ticket) {

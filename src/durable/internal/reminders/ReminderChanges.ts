@@ -48,7 +48,7 @@ export const keyOfReminder = (row: records.ReminderRow, identity: string): strin
   reminderPrefix(row.type) + identity + suffixOf(row).join("")
 
 export class ReminderChanges {
-  /** The repeated reminders that `onWake` has given another message, by their former keys. */
+  /** The reminders that `onWake` may have given another message, by their former keys. */
   renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
   /** The latest time of day at which it has scheduled a reminder without a fixed date. */
   scheduledAt = -Infinity
@@ -132,7 +132,7 @@ export class ReminderChanges {
     const isSame = repeat !== undefined && (earlier.startsWith("~") ? earlier.includes(ofRepeat) : time <= due)
     if (!isSame && time > this.epoch.env.time.now()) return this.write(due, row)
     const key = this.write(time, row, middleOfReminder(earlier))
-    if (key !== earlier) (this.renewed ??= new Map()).set(earlier, { key, row })
+    if (key !== earlier || repeat === undefined) (this.renewed ??= new Map()).set(earlier, { key, row })
     return key
   }
 

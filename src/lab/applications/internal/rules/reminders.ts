@@ -3,7 +3,7 @@
  * their delays or dates force it. Reminders of different actors have no order: after an outage all are overdue.
  */
 import type { StepEnd } from "../tasks/Task.js"
-import type { Scheduled, Task } from "./cells.js"
+import type { Scheduled } from "./cells.js"
 import type { Move } from "./Move.js"
 
 type All = Readonly<Record<string, Scheduled>>
@@ -27,9 +27,14 @@ const mapped = <A, B>(record: Readonly<Record<string, A>>, f: (value: A, name: s
   )
 
 /** Returns the reminders after a step. `fired` names the one that it has handled. */
-export const afterStep = (move: Move, before: All, end: StepEnd, fired: string | undefined, step: Task): All => {
-  const { beforeJump = -Infinity, source } = step
-  const isWake = source?._tag === "Wake"
+export const afterStep = (
+  move: Move,
+  before: All,
+  end: StepEnd,
+  fired: string | undefined,
+  isWake: boolean,
+  beforeJump = -Infinity
+): All => {
   const trigger = fired === undefined ? undefined : before[fired]
   const hasDates = move.application.clock !== "stored"
   const kept = mapped(before, (one, name) => {
@@ -50,7 +55,8 @@ export const afterStep = (move: Move, before: All, end: StepEnd, fired: string |
     return time >= due && time < move.now + delay ? time : undefined
   })
   const dues = new Map(Object.keys(early).length > 0 && move.choose([false, true]) ? Object.entries(early) : [])
-  const added = mapped(end.reminders, ({ isRepetition, progress: _, ...one }, name): Scheduled => {
+  const added = mapped(end.reminders, (reminder, name): Scheduled => {
+    const { isRepetition, progress: _progress, ...one } = reminder
     const period = isRepetition && one.repeat?._tag === "Every" ? one.repeat.millis : undefined
     const delay = period ?? one.delay
     const isKept = period === undefined ? delay === undefined : move.isTimed

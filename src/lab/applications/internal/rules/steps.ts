@@ -99,11 +99,10 @@ export const failOver = (move: Move, actor: Address): void => {
 
 /** An actor does not wait for its commits. So its next handlers can act on a step that a failover then loses. */
 const stall = (move: Move, name: string, end: StepEnd): void => {
-  const step = move.get("task", name) as Step // it has the name of an actor
-  const { input: { actor }, source } = step
+  const { input: { actor }, source } = move.get("task", name) as Step // it has the name of an actor
   const { handled: earlier = [] } = stallOf(move, actor) ?? {}
   // only a stored reminder fires
-  const reminders = afterStep(move, remindersOf(move, actor), { ...end, reminders: {} }, undefined, step)
+  const reminders = afterStep(move, remindersOf(move, actor), { ...end, reminders: {} }, undefined, false)
   const call = loseStep(move, name)
   const handled = earlier.concat(
     source._tag === "Send"
@@ -145,7 +144,7 @@ const commitCall = (move: Move, { name, pending }: Source & { readonly _tag: "Ca
 }
 
 const commit = (move: Move, name: string, end: StepEnd): void => {
-  const { identity, input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
+  const { beforeJump, identity, input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
   const { application: { keptEvents, maxReminders, outwardTypes } } = move
   const { crash, events, jobs, sends, stored } = end
   // the second run of a handler that has touched nothing else looks like its first
@@ -164,7 +163,7 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
       canonical(stored) === canonical(input.stored)
     if (!isIdle && move.count(`reminders ${name}`) > maxReminders) return move.end("cut")
   }
-  const all = afterStep(move, move.get("reminders", name)?.all ?? {}, end, fired, move.get("task", name)!)
+  const all = afterStep(move, move.get("reminders", name)?.all ?? {}, end, fired, source._tag === "Wake", beforeJump)
   move.set("reminders", name, Object.keys(all).length === 0 ? undefined : { actor, all })
   move.set("actor", name, Object.values(stored).every((part) => part === undefined) ? undefined : { actor, stored })
   if (events.length > 0 && keptEvents.includes(actor.type)) {

@@ -202,7 +202,7 @@ export class Sandbox implements Driver {
 
   private drive(): void {
     for (let fired = 0; !this.isHalted;) {
-      if (this.ready.length === 0) this.ready.push(...[...this.yielded].slice(0, 1))
+      if (this.ready.length === 0 && this.yielded.size > 0) this.ready.push([...this.yielded][0]!)
       if (this.ready.length === 0) this.onIdle()
       if (this.ready.length > 0) {
         this.shouldYield()
