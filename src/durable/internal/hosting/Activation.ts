@@ -195,17 +195,19 @@ export class Activation implements Actor, Runnable {
     if (this.wait === wait && fiber) this.fiber = fiber
   }
 
-  /** Reads the row of the actor. */
+  /** Reads the row of the actor, and with it the row that a purge may have left in its place. */
   load(): void {
-    const { epoch: { env, partition, pauses }, key } = this
-    const read = (key: string, onValue: (value: Uint8Array | undefined) => void): void =>
-      env.reads.get({ key: { table: "actors", partition, key }, reader: this, onValue })
-    const onRow = (value: Uint8Array | undefined): void => {
-      this.stored = value
-      this.become("Loaded")
-    }
+    const { env, partition, pauses } = this.epoch
+    const keys = pauses.hasPurges ? [this.key, purgedKey(this.key)] : [this.key]
+    let left = keys.length
     this.predecessor = undefined
-    read(key, (value) => value === undefined && pauses.hasPurges ? read(purgedKey(key), onRow) : onRow(value))
+    for (const key of keys) {
+      const onValue = (value: Uint8Array | undefined): void => {
+        this.stored = key === this.key ? value ?? this.stored : this.stored ?? value
+        if (--left === 0) this.become("Loaded")
+      }
+      env.reads.get({ key: { table: "actors", partition, key }, reader: this, onValue })
+    }
   }
 
   turn(): void {

@@ -241,11 +241,14 @@ export class Hosting implements ActorServices, Observer {
     const deadline = arrivedAt + timeout
     const offer = (reservation?: Reservation): void =>
       wake(id)?.offer({ _tag: "Call", message, delivery, body, reservation, arrivedAt, deadline, blocked })
-    if (key === undefined) offer()
-    else {keys.admit(
-        { type, actorKey: actorKey(type.name, id), key, message, delivery, deadline, isAsk: body.isAsk },
-        offer
-      )}
+    if (key === undefined) return offer()
+    const call = { type, actorKey: actorKey(type.name, id), key, message, delivery, deadline, isAsk: body.isAsk }
+    // the state and the key then share one call of the store. Only a new key lets `onWake` run
+    const early = partition.actors.has(call.actorKey) ? undefined : wake(id)
+    keys.admit(call, offer, () => {
+      if (early?.status === "Loading" && early.canSleep && !early.isCalled) this.stop(early)
+      epoch.decline(delivery, "Overloaded", "its key could not be read before the deadline")
+    })
   }
 
   /** Another attempt of a call has arrived, which names the steps that wait for it now. */

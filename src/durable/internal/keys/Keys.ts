@@ -123,12 +123,11 @@ export class Keys {
     return Number.isFinite(this.byAge.due) || Number.isFinite(this.byTime.due)
   }
 
-  /** Answers a message whose key is known, and otherwise passes it on. */
-  admit(call: KeyedCall, onNew: (reservation: Reservation) => void): void {
+  /** Answers a message whose key is known, and otherwise passes it on. The read of the key ends at the deadline. */
+  admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
     const { epoch } = this
     const name = nameOf(call.actorKey, call.key)
     const hash = hashOf(markOf(call.actorKey), stableNameOf(call))
-    const onExpired = () => epoch.decline(call.delivery, "Overloaded", "its key could not be read before the deadline")
     const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name]
     this.locks.hold(
       { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
