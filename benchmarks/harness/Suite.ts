@@ -49,8 +49,8 @@ export interface Implementation {
    * shows this.
    */
   readonly share?: number
-  /** Runs in the worker process of this implementation. */
-  readonly start: () => Promise<Started>
+  /** Runs in the worker process of this implementation. With `--quick`, it may fill its store with less. */
+  readonly start: (isQuick?: boolean) => Promise<Started>
   /**
    * The command of a program that implements the worker's line protocol itself. Returns undefined if it is not
    * installed.
@@ -71,6 +71,8 @@ export interface Group {
   readonly operations: number
   /** For `--quick`. */
   readonly quickOperations: number
+  /** Replaces both: a round has `factor` times the rate that an implementation reaches in another group of the suite. */
+  readonly pace?: { readonly group: string; readonly implementation: string; readonly factor: number }
   /** Maximum number of warm-ups and rounds, if each takes long. */
   readonly atMost?: { readonly warmups: number; readonly rounds: number }
   /** The time limit of a start or a round in minutes. Defaults to 5. */

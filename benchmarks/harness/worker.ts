@@ -1,12 +1,12 @@
 /**
- * The worker process: one implementation of one group. usage: node worker.js SUITE GROUP IMPLEMENTATION
+ * The worker process: one implementation of one group. usage: node worker.js SUITE GROUP IMPLEMENTATION [quick]
  */
 import process from "node:process"
 import { createInterface } from "node:readline"
 import { suites } from "../suites/index.js"
 import type { Started } from "./Suite.js"
 
-const [suiteName, groupName, name] = process.argv.slice(2)
+const [suiteName, groupName, name, size] = process.argv.slice(2)
 const say = (line: string): boolean => process.stdout.write(`${line}\n`)
 
 const main = async (): Promise<void> => {
@@ -14,7 +14,7 @@ const main = async (): Promise<void> => {
   const group = suite?.groups.find((group) => group.name === groupName)
   const implementation = group?.implementations.find((implementation) => implementation.name === name)
   if (implementation === undefined) throw new Error(`no such implementation: ${suiteName} ${groupName} ${name}`)
-  const started = await implementation.start()
+  const started = await implementation.start(size === "quick")
   say("= {}")
   try {
     await serve(started)

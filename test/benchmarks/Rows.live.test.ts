@@ -1,16 +1,11 @@
 /** The cases with collections and indexes give the expected results on each store, and notice wrong ones. */
-import { rmSync } from "node:fs"
-import { afterAll, describe, expect, it } from "vitest"
+import { describe, expect, it } from "vitest"
 import { choose } from "../../benchmarks/harness/Choice.js"
-import { temporaryFolder } from "../../benchmarks/harness/Machine.js"
 import type { Started } from "../../benchmarks/harness/Suite.js"
 import { requires } from "../../benchmarks/suites/commit/postgres.js"
 import { rowGroups } from "../../benchmarks/suites/durable/rows/index.js"
 import { raising } from "../../benchmarks/suites/durable/rows/seats.js"
 import { change, find, heap } from "../../benchmarks/suites/durable/rows/synod.js"
-
-const archives = temporaryFolder("archives")
-afterAll(() => rmSync(archives, { recursive: true }))
 
 const checksumOf = async (started: Promise<Started>, n: number) => {
   const { run, stop } = await started
@@ -21,10 +16,10 @@ const checksumOf = async (started: Promise<Started>, n: number) => {
   }
 }
 
-describe.each(["in memory", "on disk", "in PostgreSQL"] as const)("%s", (store) => {
+describe.each(["on disk", "in PostgreSQL"] as const)("%s", (store) => {
   const test = it.skipIf(store === "in PostgreSQL" && !requires.installed())
   test("each change counts", async () => expect(await checksumOf(change(store, 20), 100)).toBe("100"))
-  test("each query finds its city", async () => expect(await checksumOf(find(store, 150, archives), 3)).toBe("3"))
+  test("each query finds its city", async () => expect(await checksumOf(find(store, 150), 3)).toBe("3"))
 })
 
 it("the pages of a large actor have each row once", async () => {

@@ -1,7 +1,7 @@
 /** The durable actor of all cases. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { Actor, DurableActor } from "synod"
+import { Actor, DurableActor } from "synod/durable"
 
 export class Add extends Actor.Request("Add", { success: Schema.Int }) {}
 

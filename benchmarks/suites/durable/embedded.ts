@@ -1,25 +1,15 @@
 /** Counters that the process of their one node calls itself, without HTTP. */
-import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import { readFileSync, rmSync } from "node:fs"
-import { ActorStore, DurableActors, Network, Raft, Storage } from "synod"
-import * as DiskActorStore from "synod/durable/DiskActorStore"
+import { ActorNode } from "synod/durable"
 import { temporaryFolder } from "../../harness/Machine.js"
 import type { Started } from "../../harness/Suite.js"
 import { add, Counter } from "./counter.js"
 import { counting } from "./workload.js"
 
-export const raftIn = (directory: string) =>
-  Layer.provideMerge(
-    Raft.layer({ node: "a", nodes: ["a"] }),
-    Layer.merge(Network.layerMemory(), Storage.layerFile({ directory }))
-  )
-
-const start = async (store: typeof DiskActorStore.layer) => {
+const start = async () => {
   const folder = temporaryFolder("durable")
-  const runtime = ManagedRuntime.make(
-    DurableActors.layer([Counter]).pipe(Layer.provide(store), Layer.provide(raftIn(folder)))
-  )
+  const runtime = ManagedRuntime.make(ActorNode.layer([Counter], { data: folder }))
   await runtime.runPromise(add("probe"))
   return {
     add: (id: string) => runtime.runPromise(add(id)),
@@ -27,8 +17,8 @@ const start = async (store: typeof DiskActorStore.layer) => {
   }
 }
 
-export const inMemory = async (ids: number): Promise<Started> => {
-  const { add, stop } = await start(ActorStore.layerConsensus)
+export const awake = async (ids: number): Promise<Started> => {
+  const { add, stop } = await start()
   return { run: counting(add, { ids, inFlight: 64 }), stop }
 }
 
@@ -38,7 +28,7 @@ export const ownMegabytes = (): number =>
 
 /** Creates `ids` actors, and then asks them in a scattered order. So most requests of a large store wake an actor. */
 export const onDisk = async (ids: number): Promise<Started> => {
-  const { add, stop } = await start(DiskActorStore.layer)
+  const { add, stop } = await start()
   await counting(add, { ids, inFlight: 1_024 })(ids)
   const run = counting(add, { ids, inFlight: 64, initial: 1, stride: 7_919 })
   return { run: async (n) => ({ ...await run(n), figures: { "MB": ownMegabytes() } }), stop }

@@ -14,7 +14,7 @@ import { rmSync } from "node:fs"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import { temporaryFolder } from "../../harness/Machine.js"
 import type { Started } from "../../harness/Suite.js"
-import { raftIn } from "./embedded.js"
+import { raftIn } from "./raft.js"
 import { counting } from "./workload.js"
 
 const Counter = Entity.make("Counter", [

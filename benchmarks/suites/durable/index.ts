@@ -1,18 +1,26 @@
-/** A durable counter for each id, with fsync, asked over HTTP. Each implementation runs in processes of its own. */
+/** Durable counters and accounts, with fsync, asked over HTTP. Each implementation runs in processes of its own. */
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
-import { hint, peerVersion } from "./peers.js"
+import { arrivals, counters, transfers, type Workload } from "./clients.js"
+import { hint, peerVersion, startRestate, startWorkerd } from "./peers.js"
 import { rowGroups } from "./rows/index.js"
+import { failover as killing, type Program, start } from "./synod.js"
 import type { Shape } from "./workload.js"
 
-const ours = (name: string, role: "ours" | "floor", kind: string, nodes: number, shape: Shape): Implementation => ({
+const ours = (
+  name: string,
+  role: "ours" | "floor",
+  program: Program,
+  nodes: number,
+  workload: Workload
+): Implementation => ({
   name,
   role,
   version: versionOf("effect"),
-  start: () => import("./synod.js").then(({ start }) => start(kind, nodes, shape))
+  start: () => start(program, nodes).then(workload)
 })
 
-const external = (name: string, peer: "restate" | "workerd", module: string, shape: Shape): Implementation => ({
+const external = (name: string, peer: "restate" | "workerd", module: string, workload: Workload): Implementation => ({
   name,
   role: "external",
   peer,
@@ -21,8 +29,12 @@ const external = (name: string, peer: "restate" | "workerd", module: string, sha
     return peerVersion(module)
   },
   requires: { installed: () => peerVersion(module) !== "", hint },
-  start: () => import("./peers.js").then((peers) => peers[peer](shape))
+  start: () => (peer === "restate" ? startRestate() : startWorkerd()).then(workload)
 })
+
+const oneNode = (workload: Workload) => ours("DurableActor over Raft", "ours", "server", 1, workload)
+
+const restate = (workload: Workload) => external("Restate, one node", "restate", "@restatedev/restate-server", workload)
 
 const group = (name: string, shape: Shape, operations: number, nodes = 1): Group => ({
   name,
@@ -32,19 +44,46 @@ const group = (name: string, shape: Shape, operations: number, nodes = 1): Group
   quickOperations: shape.inFlight * 8,
   expected: String,
   settings: { ids: shape.ids, "in flight": shape.inFlight, nodes },
-  implementations: [
-    ours(
-      nodes === 1 ? "DurableActor over Raft" : "DurableActor over Raft, three nodes",
-      "ours",
-      "durable",
-      nodes,
-      shape
-    ),
-    ...nodes === 1 ? [ours("by hand: an actor with KeyValue.put", "floor", "by hand", 1, shape)] : [],
-    external("Restate, one node", "restate", "@restatedev/restate-server", shape),
-    ...nodes === 1 ? [external("Durable Objects in workerd", "workerd", "workerd", shape)] : []
-  ]
+  implementations: nodes === 1
+    ? [
+      oneNode(counters(shape)),
+      ours("by hand: an actor with KeyValue.put", "floor", "byHand", 1, counters(shape)),
+      restate(counters(shape)),
+      external("Durable Objects in workerd", "workerd", "workerd", counters(shape))
+    ]
+    : [ours("DurableActor over Raft, three nodes", "ours", "server", nodes, counters(shape)), restate(counters(shape))]
 })
+
+const spread = { ids: 1_000, inFlight: 64 }
+const capacity = group("1,000 ids, 64 in flight", spread, 12_000)
+
+const traffic = { accounts: 1_000, inFlight: 64 }
+
+const transfer: Group = {
+  name: "a keyed transfer over HTTP",
+  unit: "transfers per second",
+  basis: "wall",
+  operations: 6_000,
+  quickOperations: 400,
+  expected: String,
+  settings: { accounts: traffic.accounts, "in flight": traffic.inFlight },
+  implementations: [oneNode(transfers(traffic)), { ...restate(transfers(traffic)), share: 0.2 }]
+}
+
+const seconds = 4
+
+const latency: Group = {
+  name: "latency at half of Restate's capacity",
+  unit: "ms at the 99th percentile",
+  basis: "value",
+  operations: 1,
+  quickOperations: 1,
+  pace: { group: capacity.name, implementation: "Restate, one node", factor: seconds / 2 },
+  isOnRequest: true,
+  expected: String,
+  settings: { ids: spread.ids, connections: spread.inFlight, seconds },
+  implementations: [oneNode(arrivals(spread, seconds)), { ...restate(arrivals(spread, seconds)), share: 1 }]
+}
 
 const embedded = () => import("./embedded.js")
 
@@ -61,7 +100,7 @@ const processorTime: Group = {
       name: "DurableActor over Raft",
       role: "ours",
       version: versionOf("effect"),
-      start: async () => (await embedded()).inMemory(100)
+      start: async () => (await embedded()).awake(100)
     },
     {
       name: "persisted Entity of @effect/cluster over Raft",
@@ -78,7 +117,7 @@ const onDisk = (name: string, role: "ours" | "floor", ids: number): Implementati
   name,
   role,
   version: versionOf("lmdb"),
-  start: async () => (await embedded()).onDisk(ids)
+  start: async (isQuick) => (await embedded()).onDisk(isQuick ? ids / 100 : ids)
 })
 
 const million: Group = {
@@ -108,7 +147,7 @@ const failover: Group = {
     name: "DurableActor over Raft, three nodes",
     role: "ours",
     version: versionOf("effect"),
-    start: async () => (await import("./synod.js")).failover(200)
+    start: () => killing(200)
   }]
 }
 
@@ -116,10 +155,12 @@ export const durable: Suite = {
   name: "durable",
   usesDisk: true,
   groups: [
-    group("1,000 ids, 64 in flight", { ids: 1_000, inFlight: 64 }, 12_000),
+    capacity,
     group("one id, 64 in flight", { ids: 1, inFlight: 64 }, 4_000),
     group("one at a time", { ids: 1, inFlight: 1 }, 1_000),
-    group("three nodes, 1,000 ids, 64 in flight", { ids: 1_000, inFlight: 64 }, 8_000, 3),
+    group("three nodes, 1,000 ids, 64 in flight", spread, 8_000, 3),
+    transfer,
+    latency,
     processorTime,
     million,
     failover,

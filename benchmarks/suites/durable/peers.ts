@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { join } from "node:path"
 import { temporaryFolder } from "../../harness/Machine.js"
 import { freePorts } from "../../harness/Ports.js"
-import type { Started } from "../../harness/Suite.js"
 import { spawnLeashed } from "../replicated/processes.js"
-import { measured, pause, type Shape } from "./workload.js"
+import { opening } from "./bank.js"
+import { pause } from "./workload.js"
 
 export const hint =
   "npm install workerd @restatedev/restate-server @restatedev/restate-sdk in a folder, and name it in " +
@@ -36,13 +36,8 @@ export class Actor {
 export default { fetch: (request, env) => env.ACTOR.get(env.ACTOR.idFromName(request.url.split("/")[4])).fetch(request) }
 `
 
-export const workerd = async (shape: Shape): Promise<Started> => {
-  const { port, stop } = await startWorkerd(counter)
-  return measured(port, shape, stop)
-}
-
 /** The module `worker` exports the class `Actor`, and gets its namespace as `ACTOR`. */
-export const startWorkerd = async (worker: string) => {
+export const startWorkerd = async (worker = counter) => {
   const folder = temporaryFolder("workerd")
   const [port] = await freePorts(1)
   mkdirSync(join(folder, "data"))
@@ -77,14 +72,23 @@ const add = async (context) => {
   context.set("count", count)
   return count
 }
-const services = [restate.object({ name: "counter", handlers: { add } })]
+const balanceOf = async (context) => await context.get("balance") ?? ${opening}
+const transfer = async (context, { to, amount }) => {
+  const balance = await balanceOf(context)
+  if (amount <= 0 || amount > balance) throw new restate.TerminalError("bad amount")
+  context.set("balance", balance - amount)
+  context.objectSendClient({ name: "account" }, to).deposit(amount)
+  return balance - amount
+}
+const deposit = async (context, amount) => context.set("balance", await balanceOf(context) + amount)
+const balance = restate.handlers.object.shared(balanceOf)
+const options = { journalRetention: 0 } // Synod keeps no history of finished calls either
+const services = [
+  restate.object({ name: "counter", handlers: { add }, options }),
+  restate.object({ name: "account", handlers: { transfer, deposit, balance }, options })
+]
 http2.createServer(restate.createEndpointHandler({ services, logger: () => {} })).listen(${port}, "127.0.0.1")
 `
-
-export const restate = async (shape: Shape): Promise<Started> => {
-  const { port, stop } = await startRestate()
-  return measured(port, shape, stop)
-}
 
 export const startRestate = async () => {
   const folder = temporaryFolder("restate")

@@ -1,6 +1,6 @@
 /** The client of all implementations. It raises counters, and checks their answers. */
-import http from "node:http"
-import type { Round, Started } from "../../harness/Suite.js"
+import { quantile } from "../../harness/Statistics.js"
+import type { Round } from "../../harness/Suite.js"
 
 export interface Shape {
   readonly ids: number
@@ -43,30 +43,29 @@ export const counting = (add: (id: string) => Promise<number>, shape: Shape) => 
   }
 }
 
-/** Raises a counter by an HTTP request. */
-export const post = (agent: http.Agent, port: number) => (id: string): Promise<number> =>
-  new Promise((resolve, reject) => {
-    http.request({ host: "127.0.0.1", port, agent, method: "POST", path: `/counter/${id}/add` }, (response) => {
-      let text = ""
-      response.on("data", (data) => text += data)
-      response.on("end", () => response.statusCode === 200 ? resolve(Number(text)) : reject(new Error(text)))
-    }).on("error", reject).end()
-  })
+/**
+ * A round plans `n` arrivals evenly over `seconds`, and its value is the 99th percentile of their latencies. A latency
+ * counts from the planned arrival, so it includes the wait for a free connection.
+ */
+export const arriving = (add: (id: string) => Promise<number>, shape: Shape, seconds: number) => {
+  let plan = { next: 0, gap: 0 }
+  let latencies: Array<number> = []
+  const raise = counting(async (id) => {
+    const arrival = plan.next += plan.gap
+    while (performance.now() < arrival) await pause(arrival - performance.now())
+    const count = await add(id)
+    latencies.push(performance.now() - arrival)
+    return count
+  }, shape)
+  return async (n: number): Promise<Round> => {
+    plan = { next: performance.now(), gap: 1_000 * seconds / n }
+    latencies = []
+    const round = await raise(n)
+    const figures = { "ms at the median": quantile(latencies, 0.5), "arrivals a second": n / seconds }
+    return { ...round, value: quantile(latencies, 0.99), figures }
+  }
+}
 
 export const untilServing = async (add: (id: string) => Promise<number>): Promise<void> => {
   while (await add("probe").then(() => false, () => true)) await pause()
-}
-
-/** The connections stay open. */
-export const measured = async (port: number, shape: Shape, stop: () => Promise<void>): Promise<Started> => {
-  const agent = new http.Agent({ keepAlive: true, maxSockets: shape.inFlight })
-  const add = post(agent, port)
-  await untilServing(add)
-  return {
-    run: counting(add, shape),
-    stop: () => {
-      agent.destroy()
-      return stop()
-    }
-  }
 }

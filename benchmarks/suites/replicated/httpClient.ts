@@ -15,9 +15,9 @@ export interface Connections {
 /** Ends an answer in chunks. Trailers may come between the last chunk and this line. */
 const emptyLine = "\r\n\r\n"
 
-/** A request with its length. `path` and `body` are ASCII. */
-export const requestOf = (method: string, path: string, body = ""): string =>
-  `${method} ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${body.length}\r\n\r\n${body}`
+/** A request with its length. `path` and `body` are ASCII, and each line of `headers` ends with CR LF. */
+export const requestOf = (method: string, path: string, body = "", headers = ""): string =>
+  `${method} ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`
 
 /** `count` connections, spread over the ports in turn. */
 export const open = (ports: ReadonlyArray<number>, count: number): Connections => {

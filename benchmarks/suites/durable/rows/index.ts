@@ -7,19 +7,19 @@ import { inFlight } from "./seats.js"
 import type { Store } from "./stores.js"
 import type * as Synod from "./synod.js"
 
-const stores: ReadonlyArray<Store> = ["in memory", "on disk", "in PostgreSQL"]
+const stores: ReadonlyArray<Store> = ["on disk", "in PostgreSQL"]
 
 const on = (
   store: Store,
   name: string,
   role: "ours" | "floor",
-  start: (synod: typeof Synod) => Promise<Started>
+  start: (synod: typeof Synod, part: number) => Promise<Started>
 ): Implementation => ({
   name,
   role,
   version: versionOf("effect"),
   ...(store === "in PostgreSQL" && { peer: "postgresql", requires }),
-  start: () => import("./synod.js").then(start)
+  start: async (isQuick) => start(await import("./synod.js"), isQuick ? 0.01 : 1)
 })
 
 const common = { isOnRequest: true, expected: String }
@@ -33,7 +33,7 @@ const change = (store: Store): Group => ({
   quickOperations: 500,
   settings: { "in flight": inFlight },
   implementations: [
-    on(store, "200,000 rows", "ours", (synod) => synod.change(store, 200_000)),
+    on(store, "200,000 rows", "ours", (synod, part) => synod.change(store, 200_000 * part)),
     on(store, "200 rows", "floor", (synod) => synod.change(store, 200))
   ]
 })
@@ -47,7 +47,7 @@ const overHttp: Group = {
   quickOperations: 500,
   settings: { "in flight": inFlight },
   implementations: [
-    ...stores.map((store) => on(store, store, "ours", (synod) => synod.changeOverHttp(store, 200_000))),
+    ...stores.map((store) => on(store, store, "ours", (synod, part) => synod.changeOverHttp(store, 200_000 * part))),
     {
       name: "a Durable Object with SQLite in workerd",
       role: "peer",
@@ -56,7 +56,7 @@ const overHttp: Group = {
         return peerVersion("workerd")
       },
       requires: { installed: () => peerVersion("workerd") !== "", hint },
-      start: () => import("./workerd.js").then(({ start }) => start(200_000))
+      start: (isQuick) => import("./workerd.js").then(({ start }) => start(isQuick ? 2_000 : 200_000))
     }
   ]
 }
@@ -71,21 +71,20 @@ const heap: Group = {
   atMost: { warmups: 0, rounds: 1 },
   expected: (n) => String(n * (n - 1) / 2),
   settings: { "in flight": inFlight },
-  implementations: stores.slice(1).map((store) => on(store, store, "ours", (synod) => synod.heap(store)))
+  implementations: stores.map((store) => on(store, store, "ours", (synod) => synod.heap(store)))
 }
 
 const find = (store: Store): Group => ({
   ...common,
-  name: `find 50 of 500,000 actors ${store}`,
+  name: `find 50 of 50,000 actors ${store}`,
   unit: "ms for each query",
   basis: "value",
   operations: 100,
   quickOperations: 20,
-  limitMinutes: 15,
   settings: { "in flight": 1 },
   implementations: [
-    on(store, "500,000 actors", "ours", (synod) => synod.find(store, 500_000)),
-    on(store, "5,000 actors", "floor", (synod) => synod.find(store, 5_000))
+    on(store, "50,000 actors", "ours", (synod, part) => synod.find(store, 50_000 * part)),
+    on(store, "500 actors", "floor", (synod) => synod.find(store, 500))
   ]
 })
 

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { Actor, DurableActor } from "synod"
+import { Actor, DurableActor } from "synod/durable"
 import { buyer, pageRows } from "./seats.js"
 
 class Fill extends Actor.Request("Fill", { payload: { to: Schema.Int }, success: Schema.Int }) {}

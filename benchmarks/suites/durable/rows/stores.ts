@@ -1,14 +1,10 @@
-/** The three stores, each for one node and with fsync. */
-import * as Layer from "effect/Layer"
+/** The two stores of `ActorNode`, each for one node and with fsync. */
 import { rmSync } from "node:fs"
-import { ActorStore, Network } from "synod"
-import * as DiskActorStore from "synod/durable/DiskActorStore"
-import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+import type { ActorNode } from "synod/durable"
 import { temporaryFolder } from "../../../harness/Machine.js"
 import * as Postgres from "../../commit/postgres.js"
-import { raftIn } from "../embedded.js"
 
-export type Store = "in memory" | "on disk" | "in PostgreSQL"
+export type Store = "on disk" | "in PostgreSQL"
 
 interface Prepared {
   /** A folder, or the port of the server. */
@@ -27,9 +23,7 @@ export const prepare = async (store: Store): Promise<Prepared> => {
   return { place, remove: () => rmSync(place, { recursive: true, force: true }) }
 }
 
-export const layerOf = (store: Store, place: string): Layer.Layer<ActorStore.ActorStore, unknown> => {
-  if (store === "in memory") return Layer.provide(ActorStore.layerConsensus, raftIn(place))
-  if (store === "on disk") return Layer.provide(DiskActorStore.layer, raftIn(place))
-  const server = { host: "127.0.0.1", port: Number(place), username: "synod", database: "postgres" }
-  return Layer.provide(PostgresActorStore.layerConnect(server, { node: "a" }), Network.layerMemory())
-}
+export const settingsOf = (store: Store, place: string): ActorNode.Settings =>
+  store === "on disk"
+    ? { data: place }
+    : { postgresUrl: `postgres://synod@127.0.0.1:${place}/postgres`, listen: "127.0.0.1:0" }

@@ -1,53 +1,27 @@
 /** The workloads on one node with default options. */
-import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Stream from "effect/Stream"
-import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { GCProfiler } from "node:v8"
-import { ActorArchive, ActorStore, DurableActors } from "synod"
-import { root } from "../../../harness/Checkout.js"
+import { ActorNode, DurableActors } from "synod/durable"
 import { freePort } from "../../../harness/Ports.js"
 import { treeCpuSeconds, writtenBytes } from "../../../harness/ProcessTree.js"
 import type { Round, Started } from "../../../harness/Suite.js"
 import { spawnLeashed } from "../../replicated/processes.js"
 import { ownMegabytes } from "../embedded.js"
 import { randomBelow } from "../workload.js"
-import { archiveOf, cityOf, matches, Order } from "./orders.js"
+import { cityOf, createOrders, matches, Order } from "./orders.js"
 import { type Call, overHttp, pageRows, raising } from "./seats.js"
 import { calls, Show } from "./show.js"
-import { layerOf, prepare, type Store } from "./stores.js"
+import { prepare, settingsOf, type Store } from "./stores.js"
 
-/** Reports the size of each key and value that the node commits. */
-const metered = (onWrite: (bytes: number) => void) =>
-  Layer.effect(
-    ActorStore.ActorStore,
-    Effect.map(ActorStore.ActorStore, (store): ActorStore.ActorStore["Type"] => ({
-      ...store,
-      commit: (batches) => {
-        for (const { writes } of batches) {
-          for (const { key, value } of writes) onWrite(key.length + (value?.length ?? 0))
-        }
-        return store.commit(batches)
-      }
-    }))
-  )
-
-const embedded = async (store: Store, type: typeof Order | typeof Show, archive?: string) => {
+const embedded = async (store: Store, type: typeof Order | typeof Show) => {
   const { place, remove, server } = await prepare(store)
-  let committed = 0
-  const runtime = ManagedRuntime.make(
-    DurableActors.layer([type]).pipe(
-      Layer.provide(metered((bytes) => committed += bytes)),
-      Layer.provide(Layer.effectDiscard(archive === undefined ? Effect.void : ActorArchive.importFile(archive))),
-      Layer.provide(layerOf(store, place))
-    )
-  )
+  const runtime = ManagedRuntime.make(ActorNode.layer([type], settingsOf(store, place)))
   const call: Call = (verb, number) => runtime.runPromise(calls[verb](number))
   const total = (read: (pid: number) => number | undefined): number =>
     (read(process.pid) ?? 0) + (server === undefined ? 0 : read(server) ?? 0)
-  const costs = () => ({ committed, seconds: total(treeCpuSeconds), written: total(writtenBytes) })
+  const costs = () => ({ seconds: total(treeCpuSeconds), written: total(writtenBytes) })
   return { runtime, call, costs, stop: () => runtime.dispose().finally(remove) }
 }
 
@@ -61,7 +35,7 @@ export const change = async (store: Store, rows: number): Promise<Started> => {
     const before = last
     last = costs()
     const each = (name: keyof typeof last): number => (last[name] - before[name]) / n
-    const figures = { "bytes committed": each("committed"), "bytes written": each("written") }
+    const figures = { "bytes written": each("written") }
     return { ...round, value: 1e6 * each("seconds"), figures }
   }
   return { run, stop }
@@ -76,8 +50,9 @@ export const changeOverHttp = async (store: Store, rows: number): Promise<Starte
 }
 
 /** The checksum counts the queries that have found exactly the orders of their city. */
-export const find = async (store: Store, actors: number, archives = join(root, "build")): Promise<Started> => {
-  const { runtime, stop } = await embedded(store, Order, await archiveOf(actors, archives))
+export const find = async (store: Store, actors: number): Promise<Started> => {
+  const { runtime, stop } = await embedded(store, Order)
+  await runtime.runPromise(createOrders(actors))
   const query = async (city: string) =>
     Array.from(await runtime.runPromise(Stream.runCollect(DurableActors.find(Order, "city", { equals: city }))))
   await query("")
