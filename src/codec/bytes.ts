@@ -1,7 +1,7 @@
 /** The binary writer and reader. `network/Bytes` exports them, and states their formats. */
 import * as Data from "effect/Data"
 import { Buffer } from "node:buffer"
-import { bufferOf, copyOf, keptOf, loopBytes } from "./slab.js"
+import { bufferOf, copyOf, heapBytes, keptOf, loopBytes, shortTextOf } from "./slab.js"
 
 /**
  * A value that cannot be encoded, or bytes that are not an encoding. `offset` is the position in the frame, or -1 when
@@ -35,11 +35,8 @@ const positiveBase = 240 - 1
 const negativeBase = 247 - 1
 const float64Kind = 254
 const shortString = 48
-/**
- * Decoding by character creates a string for each character, which takes 7 ns and 20 bytes. A call into Node takes 80
- * ns and creates one string.
- */
-const shortDecoded = 8
+/** A call into Node takes 80 ns, and decodes a longer string faster than a loop does. */
+const shortDecoded = 24
 const replacement = "\uFFFD"
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
@@ -232,7 +229,7 @@ export class Writer {
 
   /** Returns a copy of what was written. */
   finish(): Uint8Array {
-    return this.length <= loopBytes ? copyOf(this.bytes, 0, this.length) : this.bytes.slice(0, this.length)
+    return this.length <= heapBytes ? copyOf(this.bytes, 0, this.length) : this.bytes.slice(0, this.length)
   }
 }
 
@@ -387,15 +384,9 @@ export class Reader {
       if (size % 2 === 1) this.fail("half a UTF-16 unit")
       return Buffer.from(this.bytes.buffer, this.bytes.byteOffset + at, size).toString("utf16le")
     }
-    if (size <= shortDecoded) {
-      let out = ""
-      let i = 0
-      for (; i < size; i++) {
-        const code = this.bytes[at + i]!
-        if (code > 127) break
-        out += String.fromCharCode(code)
-      }
-      if (i === size) return out
+    if (size <= shortDecoded || this.bytes.length <= heapBytes) {
+      const ascii = shortTextOf(this.bytes, at, size, 127)
+      if (ascii !== undefined) return ascii
     }
     this.text ??= bufferOf(this.bytes)
     const text = this.text.toString("utf8", at, at + size)

@@ -15,7 +15,8 @@ export const bufferOf = (bytes: Uint8Array): Buffer =>
  */
 const slabBytes = 8_192
 const largestPiece = slabBytes / 4
-const heapBytes = 64
+/** An array of up to this size is in the heap. The first use of its `buffer` moves it out, which takes as long. */
+export const heapBytes = 64
 let slab = new Uint8Array(slabBytes)
 let slabUsed = 0
 
@@ -24,13 +25,13 @@ export const loopBytes = 16
 
 /** `bytes.slice` would return a view for a Buffer. */
 export const copyOf = (bytes: Uint8Array, at: number, n: number): Uint8Array => {
-  if (n <= loopBytes) {
+  if (n <= heapBytes) {
     const copy = new Uint8Array(n)
     for (let i = 0; i < n; i++) copy[i] = bytes[at + i]!
     return copy
   }
   const source = new Uint8Array(bytes.buffer, bytes.byteOffset + at, n)
-  if (n <= heapBytes || n > largestPiece) return source.slice()
+  if (n > largestPiece) return source.slice()
   if (slabUsed + n > slabBytes) {
     slab = new Uint8Array(slabBytes)
     slabUsed = 0
@@ -39,6 +40,16 @@ export const copyOf = (bytes: Uint8Array, at: number, n: number): Uint8Array => 
   slabUsed += n
   piece.set(source)
   return piece
+}
+
+/** An array for each length. */
+const codes = Array.from({ length: heapBytes + 1 }, (_, length) => Array.from({ length }, () => 0))
+
+/** Returns up to `heapBytes` bytes as one character each, or undefined if one is above `maxCode`. */
+export const shortTextOf = (bytes: Uint8Array, at: number, n: number, maxCode: number): string | undefined => {
+  const all = codes[n]!
+  for (let i = 0; i < n; i++) if ((all[i] = bytes[at + i]!) > maxCode) return undefined
+  return String.fromCharCode.apply(undefined, all)
 }
 
 /** A shorter range is copied even from a final array. */

@@ -28,6 +28,9 @@ export const isKnown = ({ annotations }: AST.Declaration): boolean => {
     (Predicate.hasProperty(constructor, "_tag") && known.includes(String(constructor._tag)))
 }
 
+export const isBytes = ({ annotations }: AST.Declaration): boolean =>
+  Predicate.isTagged(annotations[AST.TypeConstructorAnnotationId], "Uint8Array")
+
 export const compile = (ast: AST.Declaration, go: Compile): Node | undefined => {
   const own = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
   if (own !== undefined) {

@@ -7,6 +7,7 @@ import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
 import * as Schemas from "../../edition/Schemas.js"
 import { CodecError } from "../bytes.js"
+import { isBytes } from "./declaredCodec.js"
 import { partsOf } from "./defaults.js"
 import type { Compile, Node } from "./node.js"
 import { lossesOf, mayDrop } from "./overlaps.js"
@@ -46,17 +47,19 @@ export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): Index
   const rivals: Array<ReadonlyArray<number>> = []
   const rivalsOf = (index: number) =>
     rivals[index] ??= types.flatMap((other, i) => i !== index && mayDrop(types[index]!, other) ? [i] : [])
-  return (value) => {
-    let first = findExact(value)
-    if (first < 0 && mode.isStored) first = (findTyped ??= firstOf(ast, types.map(unfiltered), typedGuards()))(value)
-    if (first < 0 || rivalsOf(first).length === 0) return first
-    const all = [first, ...rivalsOf(first)]
+  const bestOf = (all: ReadonlyArray<number>, value: unknown): number => {
     const losses = lossesOf(all.map((i) => types[i]!), value)
     let best = 0
     for (const guards of losses[0] === 0 ? [] : mode.isStored ? [exact, typedGuards()] : [exact]) {
       for (let at = 1; at < all.length; at++) if (losses[at]! < losses[best]! && guards[all[at]!]!(value)) best = at
     }
     return all[best]!
+  }
+  return (value) => {
+    let first = findExact(value)
+    if (first < 0 && mode.isStored) first = (findTyped ??= firstOf(ast, types.map(unfiltered), typedGuards()))(value)
+    if (first < 0 || rivalsOf(first).length === 0) return first
+    return bestOf([first, ...rivalsOf(first)], value)
   }
 }
 
@@ -65,7 +68,10 @@ export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): Index
  * below it. So they are left to their own unions, unless they decide between two members.
  */
 const firstOf = (ast: AST.Union, members: ReadonlyArray<AST.AST>, guards: ReadonlyArray<Guard>): IndexOf => {
-  const whole: IndexOf = (value) => guards.findIndex((guard) => guard(value))
+  const whole: IndexOf = (value) => {
+    for (let i = 0; i < guards.length; i++) if (guards[i]!(value)) return i
+    return -1
+  }
   if (!hasSuspend(ast)) return whole
   let levels: ReadonlyArray<Guard> | undefined
   return (value) => {
@@ -156,10 +162,17 @@ export const quickGuardOf = (ast: AST.AST): Guard | undefined => {
       const { indexSignatures, propertySignatures: fields } = ast
       if (indexSignatures.length > 0 || fields.length === 0) return undefined
       const guards = quickGuardsOf(fields.map(({ type }) => type))
-      return guards && ((value) =>
-        Predicate.isRecord(value) &&
-        fields.every(({ isOptional, name }, i) => Object.hasOwn(value, name) ? guards[i]!(value[name]) : isOptional))
+      return guards && ((value) => {
+        if (!Predicate.isRecord(value)) return false
+        for (let i = 0; i < fields.length; i++) {
+          const { isOptional, name } = fields[i]!
+          if (!(Object.hasOwn(value, name) ? guards[i]!(value[name]) : isOptional)) return false
+        }
+        return true
+      })
     }
+    case "Declaration":
+      return isBytes(ast) ? Predicate.isUint8Array : undefined
     default:
       return plainGuardOf(ast)
   }
