@@ -301,13 +301,18 @@ const successor = <V>(
   return branch
 }
 
-export function* walk<V>(node: Node<V>): IterableIterator<readonly [string, V]> {
-  if (node instanceof Leaf) yield [node.key, node.value]
-  else if (node instanceof Collision) { for (const leaf of node.leaves) yield [leaf.key, leaf.value] }
-  else for (const child of childrenOf(node)) yield* walk(child)
+export function* walk<V>(root: Node<V>): IterableIterator<readonly [string, V]> {
+  const stack = [root]
+  for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
+    if (node instanceof Leaf) yield [node.key, node.value]
+    else {
+      const children = node instanceof Collision ? node.leaves : childrenOf(node)
+      for (let i = children.length - 1; i >= 0; i--) stack.push(children[i]!)
+    }
+  }
 }
 
-/** Collects the same entries as `walk`, in a third of the time. */
+/** Collects the same entries as `walk`, without a generator. */
 export const collect = <V>(node: Node<V>, into: Array<readonly [string, V]>): void => {
   if (node instanceof Leaf) into.push([node.key, node.value])
   else if (node instanceof Collision) { for (const { key, value } of node.leaves) into.push([key, value]) }

@@ -39,8 +39,8 @@ export const stage = <V>(owned: Owned<V>, step: Staged<V>, out: Out<V>): Owned<V
  */
 export const tidy = <V>(owned: Owned<V>, writes: ReadonlyArray<Write<V>>): Owned<V> => {
   let { queue } = owned
-  for (const write of writes.toReversed()) {
-    queue = { last: { ticket: 0, writes: [write], sends: [], answer: undefined, mayGrow: false }, earlier: queue }
+  for (let i = writes.length - 1; i >= 0; i--) {
+    queue = { last: { ticket: 0, writes: [writes[i]!], sends: [], answer: undefined, mayGrow: false }, earlier: queue }
   }
   return queue === owned.queue ? owned : withSteps(owned, queue, owned.inFlight)
 }
@@ -56,31 +56,44 @@ const sizeOf = <V>(config: Config<V>, write: Write<V> | undefined): number =>
     ? 0
     : overheadBytes + write.key.length + (write.value === undefined ? 0 : config.sizeOf(write.value))
 
+/** Up to this number of writes, a search for the same row is faster than a map. */
+const fewWrites = 32
+
 /** Makes a batch of the oldest steps that fit into a commit. Only the last write of each row remains. */
 const seal = <V>(config: Config<V>, owned: Owned<V>): Owned<V> => {
   const steps = stepsOf(owned.queue)
-  const rows = new Map<string, Write<V>>()
+  const rows: Array<Write<V>> = []
+  const places = steps.reduce((sum, { writes }) => sum + writes.length, 0) > fewWrites
+    ? new Map<string, number>()
+    : undefined
+  const placeOf = ({ key, table }: Write<V>): number => {
+    if (places !== undefined) return places.get(`${table}/${key}`) ?? rows.length
+    let place = 0
+    while (place < rows.length && (rows[place]!.table !== table || rows[place]!.key !== key)) place++
+    return place
+  }
   let bytes = overheadBytes
   let taken = 0
   for (const { writes } of steps) {
     let most = writes.reduce((sum, write) => sum + sizeOf(config, write), bytes)
     if (most > config.maxCommitBytes) {
-      const replaced = new Set(writes.map(({ key, table }) => rows.get(`${table}/${key}`)))
-      for (const write of replaced) most -= sizeOf(config, write)
+      for (const place of new Set(writes.map(placeOf))) most -= sizeOf(config, rows[place])
     }
     if (taken > 0 && most > config.maxCommitBytes) break
     for (const write of writes) {
-      const row = `${write.table}/${write.key}`
-      bytes += sizeOf(config, write) - sizeOf(config, rows.get(row))
-      rows.set(row, write)
+      const place = placeOf(write)
+      if (place < rows.length) bytes -= sizeOf(config, rows[place])
+      else places?.set(`${write.table}/${write.key}`, place)
+      bytes += sizeOf(config, write)
+      rows[place] = write
     }
     taken++
   }
   const { epoch, partition } = owned
   const sequence = owned.sequence + 1
   const queue = steps.slice(taken).reduce<Queue<V> | undefined>((earlier, last) => ({ last, earlier }), undefined)
-  const batch = { partition, epoch, sequence, writes: [...rows.values()] }
-  return withSteps(owned, queue, { batch, steps: steps.slice(0, taken) })
+  const batch = { partition, epoch, sequence, writes: rows }
+  return withSteps(owned, queue, { batch, steps: queue === undefined ? steps : steps.slice(0, taken) })
 }
 
 /** Sends batches in as few commits as their size allows. */
@@ -178,8 +191,7 @@ export const settle = <V>(config: Config<V>, state: State<V>, result: Result, ou
     }
     if (step.answer === undefined) continue
     const { delivery, outcome } = step.answer
-    const isStored = Sessions.entryOf(owned, delivery.call)?.isStored === true
-    owned = Sessions.withEntry(owned, delivery.call, { isHandled: true, isStored, outcome })
+    owned = Sessions.confirm(owned, delivery.call, outcome)
     reply(delivery, "Done", outcome, out)
   }
   if (ticket > 0) out.emit({ _tag: "Committed", partition, ticket })

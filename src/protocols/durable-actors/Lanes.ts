@@ -9,6 +9,7 @@ import { isHost } from "./Imports.js"
 import {
   type Answer,
   type Config,
+  isDurable,
   type Lane,
   nodeOf,
   type Out,
@@ -18,7 +19,9 @@ import {
   withCalls
 } from "./Types.js"
 
-const keyOf = (session: string, partition: number): string => `${partition}<${session}`
+/** A node has one session of its own. */
+const keyOf = (session: string, partition: number): string =>
+  isDurable(session) ? `${partition}<${session}` : String(partition)
 
 export const laneOf = <V>(state: State<V>, session: string, partition: number): Lane<V> | undefined =>
   state.lanes.get(keyOf(session, partition))
@@ -29,6 +32,12 @@ export const nextSequence = <V>(state: State<V>, partition: number): number =>
 
 const withLane = <V>(state: State<V>, lane: Lane<V>): State<V> =>
   withCalls(state, state.owned, state.lanes.set(keyOf(lane.session, lane.partition), lane))
+
+/** Returns a lane whose owner has been told its floor, with other times for its repetition. */
+const timed = <V>(lane: Lane<V>, overdue: number, wait: number, delay: number): Lane<V> => {
+  const { calls, floor, next, partition, session, source } = lane
+  return { session, source, partition, calls, floor, next, told: floor, overdue, wait, delay }
+}
 
 /** Adds a call behind all others of its lane, and sends it. `source` is the sending partition, or -1. */
 export const add = <V>(
@@ -124,13 +133,7 @@ export const reroute = <V>(config: Config<V>, before: State<V>, state: State<V>,
     if (lane.calls.size === 0 || before.routes[lane.partition] === state.routes[lane.partition]) continue
     resend(state, lane, lane.next, out)
     const { minResendTicks } = config
-    next = withLane(next, {
-      ...lane,
-      told: lane.floor,
-      overdue: lane.next,
-      wait: minResendTicks,
-      delay: minResendTicks
-    })
+    next = withLane(next, timed(lane, lane.next, minResendTicks, minResendTicks))
   }
   return next
 }
@@ -153,14 +156,19 @@ const callsPerTick = 200
 
 export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<V> => {
   let next = state
-  for (const [, lane] of state.lanes) {
+  for (const [key, lane] of state.lanes) {
     const { floor, overdue, partition, session, wait } = lane
     const { owner } = state.routes[partition]!
     if (lane.told < floor) {
       if (isHost(owner)) out.send(nodeOf(owner), { _tag: "Release", partition, session, floor })
     } else if (lane.calls.size === 0) continue
+    if (lane.calls.size === 0 && lane.source >= 0) {
+      // its partition has the next number, and a tick must not visit each pair of partitions
+      next = withCalls(next, next.owned, next.lanes.delete(key))
+      continue
+    }
     if (lane.calls.size === 0 || wait > 0) {
-      next = withLane(next, { ...lane, told: floor, wait: Math.max(0, wait - 1) })
+      next = withLane(next, timed(lane, overdue, Math.max(0, wait - 1), lane.delay))
       continue
     }
     resend(state, lane, overdue, out)
@@ -170,7 +178,7 @@ export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<
     const longest = config.maxResendTicks *
       Math.min(3, Math.ceil(lane.calls.size / callsPerTick / config.maxResendTicks))
     const delay = floor < overdue ? Math.min(2 * lane.delay, longest) : config.minResendTicks
-    next = withLane(next, { ...lane, told: floor, overdue: lane.next, wait: delay, delay })
+    next = withLane(next, timed(lane, lane.next, delay, delay))
   }
   return next
 }

@@ -12,6 +12,7 @@ import {
   type Pending,
   type Release,
   type Step,
+  withSends,
   withSession
 } from "./Types.js"
 
@@ -24,11 +25,13 @@ export const lastSend = <V>(owned: Owned<V>, from: string, to: string): number |
 const outboxKey = (partition: number, sequence: number): string => `${partition}/${sequence}`
 
 /** Counts a send as unanswered. */
-const track = <V>(owned: Owned<V>, { call, sequence }: Outgoing<V>): Owned<V> => ({
-  ...owned,
-  last: owned.last.set(pairOf(call), sequence),
-  backlog: owned.backlog.set(call.from, (owned.backlog.get(call.from) ?? 0) + 1)
-})
+const track = <V>(owned: Owned<V>, { call, sequence }: Outgoing<V>, next = owned.next): Owned<V> =>
+  withSends(
+    owned,
+    next,
+    owned.last.set(pairOf(call), sequence),
+    owned.backlog.set(call.from, (owned.backlog.get(call.from) ?? 0) + 1)
+  )
 
 /**
  * Takes the stored rows. A later owner may have changed them while they were read, so the partition sends and serves
@@ -140,15 +143,17 @@ export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out:
     const value = config.encode({ _tag: "Sent", from, to, after, body })
     sends.push(send)
     writes.push({ table: "outbox", key: outboxKey(partition, sequence), value })
-    owned = track({ ...owned, next: owned.next.set(String(partition), sequence + 1) }, send)
+    owned = track(owned, send, owned.next.set(String(partition), sequence + 1))
   }
   for (const partition of sends.length === 0 ? [] : new Set(sends.map(({ partition }) => partition))) {
     writes.push(Sessions.counter(config, `next/${partition}`, owned.next.get(String(partition))!))
   }
   if (answer !== undefined && Sessions.entryOf(owned, answer.delivery.call) !== undefined) {
     const { call } = answer.delivery
+    const isAtFloor = Sessions.isAtFloor(owned, call)
     // a send may be repeated after any time, and the state may then give it another effect
-    const isStored = writes.length > 0 || isDurable(call.session)
+    const isStored = !isAtFloor && (writes.length > 0 || isDurable(call.session))
+    if (isAtFloor) writes.push(Sessions.floorRow(config, call.session, call.sequence + 1))
     if (isStored) {
       const value = config.encode({ _tag: "Receipt", sentAt: call.sentAt, outcome: answer.outcome })
       writes.push({ table: "answers", key: Sessions.receiptKey(call.session, call.sequence), value })
@@ -167,5 +172,5 @@ export const delivered = <V>(
   const backlog = count === 0 ? owned.backlog.delete(call.from) : owned.backlog.set(call.from, count)
   const last = owned.last.get(pairOf(call)) === sequence ? owned.last.delete(pairOf(call)) : owned.last
   const removal: Write<V> = { table: "outbox", key: outboxKey(partition, sequence), value: undefined }
-  return Commits.tidy({ ...owned, backlog, last }, [removal])
+  return Commits.tidy(withSends(owned, owned.next, last, backlog), [removal])
 }

@@ -55,6 +55,30 @@ export const withEntry = <V>(owned: Owned<V>, call: Call<V>, entry: Entry<V> | u
   return withSession(owned, call.session, { floor, entries, answered, latestSentAt, isIdle })
 }
 
+/** Whether a call is the first that a partition still sends. Its step stores the next floor in place of a receipt. */
+export const isAtFloor = <V>(owned: Owned<V>, { sequence, session }: Call<V>): boolean =>
+  isDurable(session) && owned.sessions.get(session)?.floor === sequence
+
+export const floorRow = <V>(config: Config<V>, session: string, floor: number): Write<V> =>
+  counter(config, `floor/${session}`, floor)
+
+/** Notes that the step of a call is durable. Only then may the floor pass it, because a duplicate is then answered. */
+export const confirm = <V>(owned: Owned<V>, call: Call<V>, outcome: V): Owned<V> => {
+  const { sequence, session: name } = call
+  const entry = entryOf(owned, call)
+  if (entry === undefined) return owned
+  const { isStored } = entry
+  if (isStored || !isDurable(name)) return withEntry(owned, call, { isHandled: true, isStored, outcome })
+  const { answered, entries, isIdle, latestSentAt } = owned.sessions.get(name)!
+  return withSession(owned, name, {
+    floor: sequence + 1,
+    entries: entries.delete(String(sequence)),
+    answered,
+    latestSentAt,
+    isIdle
+  })
+}
+
 const isWithin = (ranges: ReadonlyArray<Range>, sequence: number): boolean => {
   let [low, high] = [0, ranges.length]
   while (low < high) {
@@ -130,7 +154,7 @@ export const raise = <V>(
   let { answered } = session
   if (isDurable(name)) {
     for (const range of answered) if (range[1] < floor) writes.push(rangeRemoval(name, range))
-    writes.push(counter(config, `floor/${name}`, floor))
+    writes.push(floorRow(config, name, floor))
   }
   if (answered.length > 0) answered = answered.filter(([, last]) => last >= floor)
   return { floor, entries, answered, latestSentAt: session.latestSentAt, isIdle: session.isIdle }

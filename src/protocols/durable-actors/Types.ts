@@ -336,6 +336,7 @@ export const withCalls = <V>(state: State<V>, owned: State<V>["owned"], lanes: S
 }
 
 export const withOwned = <V>(state: State<V>, owned: Owned<V>): State<V> => {
+  if (state.owned[owned.partition] === owned) return state
   const all = state.owned.slice()
   all[owned.partition] = owned
   return withCalls(state, all, state.lanes)
@@ -363,6 +364,16 @@ export const withSteps = <V>(
     sequence,
     inFlight
   }
+}
+
+export const withSends = <V>(
+  owned: Owned<V>,
+  next: Owned<V>["next"],
+  last: Owned<V>["last"],
+  backlog: Owned<V>["backlog"]
+): Owned<V> => {
+  const { epoch, forgotten, inFlight, partition, phase, queue, sequence, sessions, tombstones } = owned
+  return { partition, epoch, phase, sessions, forgotten, tombstones, next, last, backlog, queue, sequence, inFlight }
 }
 
 export const withSession = <V>(owned: Owned<V>, name: string, session: Session<V>): Owned<V> =>

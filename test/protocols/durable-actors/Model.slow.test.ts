@@ -17,7 +17,7 @@ describe("durable actors, checked to exhaustion", () => {
     ["a crash and a lost message", { crashes: 1, drops: 1 }, 669],
     ["a restart and a duplicate", { restarts: 1, duplicates: 1 }, 3_145],
     ["a read at a former owner", { workload: "read", expulsions: 1 }, 3_898],
-    ["sends through a crash", { workload: "sends", crashes: 1 }, 8_454],
+    ["sends through a crash", { workload: "sends", crashes: 1 }, 4_906],
     ["an orderly handover", { leaves: 1, delays: 1 }, 3_458],
     ["a refusal", { refusals: 1, delays: 1 }, 908],
     ["a late call of a forgotten session", { timeouts: 1, delays: 1, sweeps: 1 }, 1_114]

@@ -14,7 +14,11 @@ class Partition {
   /** The calls whose steps are durable, in order. */
   readonly executed = []
   private delivered = []
-  private readonly out = { send: () => {}, setTimer: () => {}, emit: ({ delivery }) => this.delivered.push(delivery) }
+  private readonly out = {
+    send: (_, { sequence }) => expect(this.executed, "only a durable step is answered").toContain(sequence),
+    setTimer: () => {},
+    emit: ({ delivery }) => this.delivered.push(delivery)
+  }
   owned
 
   restart() {
@@ -40,7 +44,10 @@ class Partition {
     const steps = []
     for (let rest = this.owned.queue; rest !== undefined; rest = rest.earlier) steps.unshift(rest.last)
     for (const { answer, writes } of steps.splice(0, count)) {
-      if (answer !== undefined) this.executed.push(answer.delivery.call.sequence)
+      if (answer !== undefined) {
+        this.executed.push(answer.delivery.call.sequence)
+        this.owned = Sessions.confirm(this.owned, answer.delivery.call, answer.outcome)
+      }
       for (const row of writes) {
         if (row.value === undefined) this.rows.delete(`${row.table}/${row.key}`)
         else this.rows.set(`${row.table}/${row.key}`, row)
@@ -56,8 +63,9 @@ it("ranges of answered sends replace their receipts, and no restart between two 
     const below = (bound) => choice.below(bound, "test")
     const partition = new Partition()
     const isDone = (sequence) => partition.executed.includes(sequence)
+    const firstWaiting = () => sequences.find((sequence) => !isDone(sequence)) ?? 24
     // a report may be old, or come from a former owner of the sender, so it names any of the executed calls
-    const floor = () => 1 + below(sequences.find((sequence) => !isDone(sequence)) ?? 25)
+    const floor = () => 1 + below(firstWaiting())
     const someRange = () => {
       const first = 1 + below(24)
       let last = first
@@ -70,7 +78,7 @@ it("ranges of answered sends replace their receipts, and no restart between two 
       () => partition.commit(1 + below(4)),
       () => partition.commit(1 + below(4)),
       () => below(3) === 0 && partition.restart(),
-      () => below(12) === 0 && partition.receive(1, 1)
+      () => below(seed % 2 === 0 ? 12 : 1) === 0 && partition.receive(firstWaiting(), floor())
     ]
     partition.restart()
     for (let left = 300; left > 0; left--) actions[below(actions.length)]()
@@ -86,6 +94,20 @@ it("ranges of answered sends replace their receipts, and no restart between two 
     partition.commit(Infinity)
     expect([...partition.rows.keys()], `seed ${seed}`).toEqual(["counters/floor/p1"])
   }
+})
+
+it("sends that come one after the other leave no receipt, and need no release", () => {
+  const partition = new Partition()
+  partition.restart()
+  for (const sequence of [1, 1, 2, 1, 3]) {
+    partition.receive(sequence, 1)
+    partition.commit(Infinity)
+    expect([...partition.rows.keys()]).toEqual(["counters/floor/p1"])
+  }
+  partition.restart()
+  partition.receive(3, 1)
+  partition.commit(Infinity)
+  expect(partition.executed).toEqual([1, 2, 3])
 })
 
 it("ranges that touch or overlap become one, and those of a node are not stored", () => {
