@@ -243,8 +243,12 @@ export class FileJournal {
   }
 
   stats(): Stats {
+    const { batches, bytes, checkpoints, frames } = this.counts
     return {
-      ...this.counts,
+      batches,
+      frames,
+      bytes,
+      checkpoints,
       lastSequence: this.last,
       durableSequence: this.durable,
       queuedBytes: this.queued(),

@@ -1,7 +1,7 @@
 /** The machine of a store with its rows in a map on disk. A value is stored as text, with one character for each byte. */
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
-import { bufferOf } from "../../../codec/slab.js"
+import { bufferOf, heapBytes, shortTextOf } from "../../../codec/slab.js"
 import type { Definition } from "../../../services/DiskState.js"
 import { type LmdbMap, openLmdb } from "../../../services/internal/replica/disk/lmdb/map.js"
 import { prefixOf } from "../../../services/internal/replica/disk/tables.js"
@@ -9,9 +9,17 @@ import { type Command, command, type Result, result } from "./commands.js"
 import { execute, type ReadonlyRows, type Rows, type Sections } from "./machine.js"
 
 const bytesOf = (text: string): Uint8Array => {
+  if (text.length <= heapBytes) {
+    const bytes = new Uint8Array(text.length)
+    for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)
+    return bytes
+  }
   const { buffer, byteOffset, length } = Buffer.from(text, "latin1")
   return new Uint8Array(buffer, byteOffset, length)
 }
+
+const textOf = (bytes: Uint8Array): string =>
+  bytes.length <= heapBytes ? shortTextOf(bytes, 0, bytes.length, 255)! : bufferOf(bytes).toString("latin1")
 
 /** The rows are in the first table of the map. */
 const table = prefixOf("")
@@ -32,8 +40,8 @@ const sectionsOf = (map: Pick<LmdbMap, "entries" | "get">): Sections => ({
 const rowsOf = (map: LmdbMap): ReadonlyRows & Rows => ({
   ...sectionsOf(map),
   set: (section, key, value) => {
-    if (value === undefined) map.delete(table + section + key)
-    else map.set(table + section + key, bufferOf(value).toString("latin1"))
+    if (value === undefined) map.remove(table + section + key)
+    else map.set(table + section + key, textOf(value))
   },
   retain(commands) {
     for (const one of commands) execute(this, one)

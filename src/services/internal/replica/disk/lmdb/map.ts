@@ -88,6 +88,9 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     return true
   }
 
+  /** Like `delete`, without the read. */
+  readonly remove = (key: string): void => this.backlog.setEntry(checkedKey(key), undefined)
+
   readonly entries = (range?: DirectedRange): IterableIterator<readonly [string, string]> => this.rows(range)
 
   readonly count = (prefix: string): number => this.inVersion((version) => version.count(prefix))
@@ -195,9 +198,12 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     const { trees } = this
     try {
       const totals = trees.summary()
+      const { entries, notes } = groups.length === 1
+        ? groups[0]!
+        : { entries: latestOf(groups, "entries"), notes: latestOf(groups, "notes") }
       const writes = [
-        trees.entries.prepare(totals.entries, latestOf(groups, "entries"), encodeValue),
-        trees.notes.prepare(totals.notes, latestOf(groups, "notes"), (bytes) => Buffer.from(bytes))
+        trees.entries.prepare(totals.entries, entries, encodeValue),
+        trees.notes.prepare(totals.notes, notes, (bytes) => Buffer.from(bytes))
       ]
       return trees.root.batch(() => {
         trees.summarize(totals)

@@ -109,9 +109,13 @@ export class CheckedTree {
 
   /** Changes `total`, and returns how to write the changes in a batch. `undefined` removes a row. */
   prepare<A>(total: Total, changes: ReadonlyMap<string, A | undefined>, encode: (value: A) => Buffer): () => void {
-    const rows = Array.from(changes, ([key, change]) => {
+    const rows: Array<{ key: string; value: Buffer | undefined; checksum: number | undefined }> = []
+    changes.forEach((change, key) => {
+      const { count } = total
       const value = change === undefined ? undefined : encode(change)
-      return { key, value, checksum: this.account(total, transientKey(key), value) }
+      const checksum = this.account(total, transientKey(key), value)
+      // many rows are removed before LMDB has got them
+      if (value !== undefined || total.count < count) rows.push({ key, value, checksum })
     })
     return () => {
       for (const { checksum, key, value } of rows) {
