@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { paced } from "synod/edition/Pacing"
+import { surrounded } from "synod/edition/Surroundings"
 import { settle } from "../virtualTime.js"
 
 const makeGate = () => {
@@ -31,7 +31,7 @@ describe("a paced fiber", () => {
       Effect.gen(function*() {
         const [gate, latch, seen] = [makeGate(), yield* Effect.makeLatch(), []]
         const run = (name) => Effect.map(wait(latch), () => seen.push(name))
-        const fiber = yield* Effect.fork(paced(run("paced"), gate))
+        const fiber = yield* Effect.fork(surrounded(run("paced"), { gate }))
         yield* Effect.zipRight(Effect.fork(run("free")), settle)
         gate.isClosed = true
         yield* Effect.zipRight(latch.open, settle)

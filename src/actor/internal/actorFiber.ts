@@ -119,7 +119,11 @@ export const onLeave = (ask: Ask, leave: () => void): void => {
     resume(exit)
     if (!ask.answered) leave()
   }
-  const asker = ask.asker as Asker | undefined // `askFromFiber` created it
+  onInterruption(ask.asker as Asker | undefined, leave) // `askFromFiber` created it
+}
+
+/** Calls `leave` if a fiber is interrupted in its present wait. */
+export const onInterruption = (asker: Asker | undefined, leave: () => void): void => {
   const interruptor = asker?._asyncInterruptor
   if (asker === undefined || interruptor === null || interruptor === undefined) return
   asker._asyncInterruptor = (effect) => {

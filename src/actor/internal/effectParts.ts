@@ -12,6 +12,7 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   start: ["function"],
   resume: ["function"],
   setFiberRef: ["function"],
+  setFiberRefs: ["function"],
   isInterrupted: ["function"],
   currentContext: ["object"],
   currentScheduler: ["object"],

@@ -82,6 +82,9 @@ export const fork = <A, E>(
   options: { readonly immediate?: boolean } = {}
 ): Fiber.Fiber<A, E> => Effect.runForkWith(refs)(options.immediate === false ? later(effect) : effect)
 
+export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E> =>
+  Effect.runForkWith(refs)
+
 export const canWait = (fiber: AnyFiber): boolean => fiber.cache.scheduler.executionMode !== "sync"
 
 export const ended = (fiber: AnyFiber): Effect.Effect<void> => Effect.asVoid(exitOf(fiber))

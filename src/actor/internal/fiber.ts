@@ -11,6 +11,7 @@ import * as FiberId from "effect/FiberId"
 import * as FiberRef from "effect/FiberRef"
 import * as FiberRefs from "effect/FiberRefs"
 import type * as FiberStatus from "effect/FiberStatus"
+import { constVoid } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Runtime from "effect/Runtime"
 import * as RuntimeFlags from "effect/RuntimeFlags"
@@ -40,6 +41,7 @@ interface InternalFiber extends Fiber.RuntimeFiber<unknown, unknown> {
   readonly currentScheduler: Scheduler.Scheduler
   readonly currentSupervisor: Supervisor.Supervisor<unknown>
   readonly _fiberRefs: References
+
   readonly isInterrupted: () => boolean
   /** Resumes a parked fiber that is interrupted. */
   _asyncInterruptor: Resume | null
@@ -215,6 +217,18 @@ export const fork = <A, E>(
     fiberRefs: refs,
     runtimeFlags: Runtime.defaultRuntimeFlags
   }))(effect, options)
+
+/** Like `fork`, for many fibers. They share one copy of the FiberRefs. */
+export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) => Fiber.RuntimeFiber<A, E> => {
+  const id = FiberId.unsafeMake()
+  const shared = inOneQueue(FiberRefs.forkAs(refs, id), id)
+  return <A, E>(effect: Effect.Effect<A, E>) => {
+    const fiber = makeFiber(anyFiberClass, shared, constVoid, effect)
+    runNow(fiber, effect)
+    return fiber as Fiber.RuntimeFiber<A, E> // it runs this effect
+  }
+}
+const anyFiberClass = fiberClass(Effect.runFork(Effect.void))
 
 /** Returns whether a fiber can wait for another turn of the event loop. Under `Effect.runSync` it cannot. */
 export const canWait = (fiber: AnyFiber): boolean =>

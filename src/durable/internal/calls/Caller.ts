@@ -1,5 +1,7 @@
 /** The calls of a node that wait for their answers, and their deadlines. */
 import * as Effect from "effect/Effect"
+import { onInterruption } from "../../../actor/internal/actorFiber.js"
+import { type Asker, askerOf, awaitAnswer, withStatus } from "../../../actor/internal/fiber.js"
 import { isImporter, obstacleOf } from "../../../protocols/durable-actors/Imports.js"
 import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
@@ -75,44 +77,53 @@ export class Caller {
   }
 
   /** A refusal of the owner is a failure, and every other outcome a success. */
-  call({ blocked, body, callee, from, partition, timeout }: OutgoingCall): Result {
-    return Effect.async((resume) => {
-      const { driver, membership, settings: { maxCalls }, tasks } = this.env
-      if (this.problem !== undefined) return resume(this.failure({ body, callee }, this.problem))
-      if (this.waiting.size >= maxCalls) {
-        return resume(
-          this.failure(
-            { body, callee },
-            new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })
-          )
-        )
-      }
-      const count = callee === undefined ? 0 : this.counts.get(callee) ?? 0
-      if (count >= 8 * (maxCalls - this.waiting.size)) {
-        const detail = `${count} of ${this.waiting.size} calls wait for ${unescaped(callee!)} (maxCalls)`
-        return resume(this.failure({ body, callee }, new Refused({ reason: "Overloaded", detail })))
-      }
-      if (callee !== undefined) this.counts.set(callee, count + 1)
-      const beganAt = tasks.now()
-      const sequence = nextSequence(driver.state, partition)
-      const waiting: Waiting = {
-        partition,
-        callee,
-        from,
-        body,
-        sequence,
-        blocked,
-        beganAt,
-        deadline: beganAt + timeout,
-        resume,
-        isSent: false,
-        caughtUpAt: membership.caughtUpAt
-      }
-      this.waiting.set(this.keyOf(waiting), waiting)
-      blocked?.probes.add(waiting.probe = () => this.probe(waiting))
-      driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
-      return Effect.sync(() => this.abandon(waiting))
+  call(outgoing: OutgoingCall): Result {
+    return withStatus((fiber, status) => {
+      const asker = askerOf(fiber, status)
+      return awaitAnswer(fiber, asker, (resume) => this.begin(outgoing, asker, resume)) as Result // `begin` resumes it with one
     })
+  }
+
+  private begin(
+    { blocked, body, callee, from, partition, timeout }: OutgoingCall,
+    asker: Asker | undefined,
+    resume: Waiting["resume"]
+  ): void {
+    const { driver, membership, settings: { maxCalls }, tasks } = this.env
+    if (this.problem !== undefined) return resume(this.failure({ body, callee }, this.problem))
+    if (this.waiting.size >= maxCalls) {
+      return resume(
+        this.failure(
+          { body, callee },
+          new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })
+        )
+      )
+    }
+    const count = callee === undefined ? 0 : this.counts.get(callee) ?? 0
+    if (count >= 8 * (maxCalls - this.waiting.size)) {
+      const detail = `${count} of ${this.waiting.size} calls wait for ${unescaped(callee!)} (maxCalls)`
+      return resume(this.failure({ body, callee }, new Refused({ reason: "Overloaded", detail })))
+    }
+    if (callee !== undefined) this.counts.set(callee, count + 1)
+    const beganAt = tasks.now()
+    const sequence = nextSequence(driver.state, partition)
+    const waiting: Waiting = {
+      partition,
+      callee,
+      from,
+      body,
+      sequence,
+      blocked,
+      beganAt,
+      deadline: beganAt + timeout,
+      resume,
+      isSent: false,
+      caughtUpAt: membership.caughtUpAt
+    }
+    this.waiting.set(this.keyOf(waiting), waiting)
+    blocked?.probes.add(waiting.probe = () => this.probe(waiting))
+    driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
+    onInterruption(asker, () => this.abandon(waiting))
   }
 
   /** Only messages count: the polls of subscribers and the calls of operators have no callee. */

@@ -187,10 +187,15 @@ export const call = (
       : caller === undefined
       ? given
       : `\0${JSON.stringify([caller, given])}`
-    const later = given === undefined ? { stable: derived?.stable, minLifetime: origin?.minKeyLifetime } : undefined
     const key = text === undefined
       ? undefined
-      : { text, isDerived: given === undefined, layout: type.layoutOf(tag), ...later }
+      : {
+        text,
+        isDerived: given === undefined,
+        layout: type.layoutOf(tag),
+        stable: given === undefined ? derived?.stable : undefined,
+        minLifetime: given === undefined ? origin?.minKeyLifetime : undefined
+      }
     const span = settings.tracing ? Fibers.spanOf(fiber) : undefined
     const trace = span?.sampled === true ? { traceId: span.traceId, spanId: span.spanId } : undefined
     const body = records.body.encode({

@@ -69,6 +69,9 @@ export class Activation implements Actor, Runnable {
   readonly key: string
   readonly mailbox: Mailbox
   lastUsed = 0
+  /** Its neighbours among the actors that may sleep. */
+  older: Activation | undefined = undefined
+  newer: Activation | undefined = undefined
   /** Why this node cannot run the actor. */
   problem: string | undefined = undefined
   /** Whether its row has been decoded. Steps without a handler need no more. */

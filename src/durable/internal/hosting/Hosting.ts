@@ -29,6 +29,7 @@ import { Activation, type ActorServices } from "./Activation.js"
 import { removeDeadLetter } from "./deadLetters.js"
 import type { TaskItem } from "./MailboxItem.js"
 import { Quarantine } from "./Quarantine.js"
+import { Recency } from "./Recency.js"
 import { Stops } from "./Stops.js"
 
 interface Partition {
@@ -64,7 +65,7 @@ export class Hosting implements ActorServices, Observer {
   readonly partitions = new Map<number, Partition>()
   readonly backlogged = new Set<Activation>()
   /** The actors that may sleep, from the one whose last message is the oldest. */
-  private readonly awake = new Set<Activation>()
+  private readonly awake = new Recency<Activation>()
   private awakeBytes = 0
   private retriedAt = 0
   readonly subscribers = new Map<string, Subscribers>()
@@ -308,7 +309,7 @@ export class Hosting implements ActorServices, Observer {
     const { settings: { maxAwakeActors, maxAwakeBytes, sleepAfter }, tasks } = this.env
     const now = tasks.now()
     let busy = 0
-    for (const actor of this.awake) {
+    for (let actor = this.awake.oldest; actor !== undefined; actor = this.awake.oldest) {
       const isCrowded = this.awake.size > maxAwakeActors || this.awakeBytes + this.cache.bytes > maxAwakeBytes
       if (!isCrowded && actor.lastUsed + sleepAfter > now) return actor.lastUsed + sleepAfter - now
       if (actor.canSleep && this.subscribers.get(actor.key)?.keepsAwake !== true) this.stop(actor)

@@ -7,6 +7,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
+import { surrounded } from "../../../edition/Surroundings.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
 import { Origin } from "../calls/Origin.js"
@@ -302,7 +303,10 @@ export class Jobs implements Runnable {
     job.startedAt = wait.since
     ticker.rouse()
     journal?.add(jobRecordOf(this.env, row, "started"))
-    const handler = Effect.ensuring(this.continuations.pace(attempt(job, origin)), Effect.sync(() => waits.end(wait)))
+    const handler = Effect.ensuring(
+      surrounded(attempt(job, origin), { gate: this.continuations.gate }),
+      Effect.sync(() => waits.end(wait))
+    )
     let isPreempted = false
     if (job.suspect !== undefined) {
       job.suspect.preempt = () => {

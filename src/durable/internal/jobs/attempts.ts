@@ -8,13 +8,14 @@ import * as Tracer from "effect/Tracer"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import { tagOf } from "../../../edition/Schemas.js"
+import { surrounded } from "../../../edition/Surroundings.js"
 
 import { CurrentOrigin, type Origin } from "../calls/Origin.js"
 import { textOf } from "../errors.js"
 import type * as records from "../rows/records.js"
 import { done, type Epoch, type Send, sizeOf } from "../runtime/Epoch.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { detachedEffect } from "../steps/asyncContext.js"
+import { detached } from "../steps/asyncContext.js"
 import type { JobOptions } from "../types.js"
 
 export interface Attempted {
@@ -78,7 +79,7 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
     { parent, kind: "consumer", attributes: { actor: actorKey } },
     (span) => Effect.withParentSpan(run({ traceId: span.traceId, spanId: span.spanId }), span)
   )
-  return Effect.provideService(detachedEffect(traced), CurrentOrigin, origin)
+  return surrounded(traced, { services: [[CurrentOrigin, origin]], around: detached() })
 }
 
 /** Returns the delay before the next attempt, or undefined if the job is given up. `failures` has the latest failure. */

@@ -47,9 +47,6 @@ export interface KeyedCall {
 const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDerived" | "text">): string =>
   `${actorKey}/${isDerived ? "d" : "k"}${part(text)}`
 
-const stableNameOf = ({ actorKey, key }: KeyedCall): string =>
-  nameOf(actorKey, { ...key, text: key.stable ?? key.text })
-
 /** Leads a purge to the answers of an actor. Its first character begins their keys, and the others are in their rows. */
 const markOf = (actorKey: string): string => hashed(actorKey).slice(0, 9)
 
@@ -127,12 +124,20 @@ export class Keys {
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
     const { epoch } = this
     const name = nameOf(call.actorKey, call.key)
-    const hash = hashOf(markOf(call.actorKey), stableNameOf(call))
+    const mark = markOf(call.actorKey)
+    const hash = hashOf(
+      mark,
+      call.key.stable === undefined
+        ? name
+        : nameOf(call.actorKey, { isDerived: call.key.isDerived, text: call.key.stable })
+    )
     const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name]
     this.locks.hold(
       { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
       ([hashedRow, namedRow], release) => {
-        if (hashedRow === undefined && namedRow === undefined) return onNew(this.reserve(call, name, hash, release))
+        if (hashedRow === undefined && namedRow === undefined) {
+          return onNew(this.reserve(call, { name, mark, hash }, release))
+        }
         release()
         const first = Effect.suspend(() =>
           hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
@@ -177,7 +182,11 @@ export class Keys {
     })
   }
 
-  private reserve(call: KeyedCall, name: string, hash: string, release: () => void): Reservation {
+  private reserve(
+    call: KeyedCall,
+    { hash, mark, name }: Record<"hash" | "mark" | "name", string>,
+    release: () => void
+  ): Reservation {
     const { key, message, type } = call
     const { epoch } = this
     const { settings, time, unique } = epoch.env
@@ -196,7 +205,7 @@ export class Keys {
       const row = {
         digest,
         format,
-        actor: format === undefined ? markOf(call.actorKey).slice(1) : undefined,
+        actor: format === undefined ? mark.slice(1) : undefined,
         second: key.isDerived ? second : undefined,
         outcome: isDeadLetter ? deadLettered() : outcome
       }

@@ -132,13 +132,14 @@ const LaterBody = Union(
 )
 export type Body = Exclude<typeof Body.Type, { readonly _tag: "Message" }> | typeof LaterBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
-const [hasLaterKey, hasLaterCall] = [hasAny("stable", "minLifetime"), hasAny("caller", "isView")]
+const isLaterCall = ({ caller, isView, key }: BodyOf<"Message">): boolean =>
+  (caller ?? isView ?? key?.stable ?? key?.minLifetime) !== undefined
 export const body: Layout<Body> = twoLayouts(
   Body,
   LaterBody,
   (one) =>
     one._tag === "Message"
-      ? (one.key !== undefined && hasLaterKey(one.key)) || hasLaterCall(one) :
+      ? isLaterCall(one) :
       one._tag !== "Poll" && one._tag !== "Remove"
 )
 
@@ -203,13 +204,22 @@ const ActorRow = Struct({
   eventOffsets: optional(List(Schema.Tuple(Num, Num)))
 })
 export type ActorRow = WithJson<typeof ActorRow.Type>
+const isLaterRow = (row: ActorRow): boolean =>
+  row.kept !== undefined || row.collections !== undefined || row.entries !== undefined || row.eventOffsets !== undefined
 export const actorRow = withJson<typeof ActorRow.Type>(twoLayouts(
   Struct(actorFields),
   ActorRow,
-  (row: ActorRow) =>
-    row.kept !== undefined || row.collections !== undefined || row.entries !== undefined ||
-    row.eventOffsets !== undefined
+  isLaterRow
 ))
+
+/** Most steps change only the state. V8 takes microseconds to spread a row that is itself a copy. */
+export const withState = (row: ActorRow, state: Value | undefined, keptBy: string | undefined): ActorRow => {
+  if (keptBy !== row.keptBy) return { ...row, state, keptBy }
+  const { firstEvent, id, lastEvent, reminders } = row
+  return isLaterRow(row) || row.json !== undefined || keptBy !== undefined
+    ? { ...row, state }
+    : { id, state, reminders, firstEvent, lastEvent }
+}
 
 const rowFields = { format: Text, bytes: Bytes }
 const CollectionRow = Struct({ ...rowFields, keptBy: optional(Text) })

@@ -1,16 +1,25 @@
 /** The keys of rows. They are a stored format. */
-import { createHash } from "node:crypto"
+import { hash as digest } from "node:crypto"
 import { hash } from "../../../protocols/durable-actors/Placement.js"
 
 const longest = 256
 
 const escaped = (unit: string): string => `%${unit.charCodeAt(0).toString(16).padStart(4, "0")}`
 
+/** Whether a text needs no escape. This takes a fraction of the time of a replacement. */
+const isPlain = (text: string): boolean => {
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i)
+    if (code < 32 || code > 126 || code === 37 || code === 47) return false
+  }
+  return true
+}
+
 /** Returns printable ASCII without a slash. Different texts stay different. A long one ends with its SHA-256. */
 export const part = (text: string): string => {
-  const plain = text.replace(/[^ -$&-.0-~]/g, escaped)
+  const plain = isPlain(text) ? text : text.replace(/[^ -$&-.0-~]/g, escaped)
   if (plain.length <= longest) return plain
-  return `${plain.slice(0, longest - 48)}%h${createHash("sha256").update(plain).digest("base64url")}`
+  return `${plain.slice(0, longest - 48)}%h${digest("sha256", plain, "base64url")}`
 }
 
 /** Returns the text of a part, for people. A long one stays cut. */
@@ -62,7 +71,7 @@ export const identityOfReminder = (key: string): string => middleOfReminder(key)
 export const timeOfReminder = (key: string): number => timeOf(key.slice(prefixOfReminder(key).length))
 
 /** Returns a short name of a text, with 78 bits of its SHA-256. */
-export const hashed = (text: string): string => createHash("sha256").update(text).digest("base64url").slice(0, 13)
+export const hashed = (text: string): string => digest("sha256", text, "base64url").slice(0, 13)
 
 export const eventKey = (actorKey: string, number: number): string => `${actorKey}/${ordered(number)}`
 

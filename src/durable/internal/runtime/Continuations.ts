@@ -2,9 +2,9 @@
  * The fibers of one actor, or of the jobs, that continue after a wait. Many waits can end in one turn of the event loop. Those
  * that no longer fit into a slice take their turns at the scheduler.
  */
-import type * as Effect from "effect/Effect"
+
 import { Ring } from "../../../actor/internal/Ring.js"
-import { type Gate, paced } from "../../../edition/Pacing.js"
+import type { Gate } from "../../../edition/Surroundings.js"
 import type { Environment } from "./Environment.js"
 import type { Runnable } from "./Scheduler.js"
 
@@ -14,8 +14,8 @@ export class Continuations implements Gate, Runnable {
   constructor(private readonly env: Environment, readonly group: string) {}
 
   /** A TestClock measures no work, and a test expects fibers to have continued when it has moved the clock. */
-  pace<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return this.env.tasks.isOnTestClock ? effect : paced(effect, this)
+  get gate(): Gate | undefined {
+    return this.env.tasks.isOnTestClock ? undefined : this
   }
 
   isOpen(): boolean {

@@ -103,7 +103,7 @@ export class Scheduler {
     if (this.isScheduled || this.isPaused || this.shares.length === 0) return
     this.isScheduled = true
     this.tasks.soon(() => {
-      if (!this.isPaused) detached(() => this.slice())
+      if (!this.isPaused) detached()(() => this.slice())
       this.isScheduled = false
       this.schedule()
       this.afterSlice()

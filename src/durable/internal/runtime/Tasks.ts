@@ -3,7 +3,7 @@ import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { type AnyFiber, fork, interruptAll, type References } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, forkerOf, interruptAll, type References } from "../../../actor/internal/fiber.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import * as Durations from "../../../time/Durations.js"
 import { textOf } from "../errors.js"
@@ -20,11 +20,13 @@ export class Tasks {
   onCrash: ((text: string, cause: Cause.Cause<unknown>) => void) | undefined = undefined
   /** Milliseconds on the monotonic clock. */
   readonly now: () => number
+  private readonly fork: ReturnType<typeof forkerOf>
   private readonly fibers = new Set<AnyFiber>()
   private readonly warned = new Map<string, number>()
 
-  constructor(private readonly references: References, private readonly clock: Clock.Clock) {
+  constructor(references: References, private readonly clock: Clock.Clock) {
     this.now = Durations.stopwatch(clock)
+    this.fork = forkerOf(references)
   }
 
   /** Returns what the clock of this machine shows. `TimeOfDay` decides whether to believe it. */
@@ -59,7 +61,7 @@ export class Tasks {
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
   run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     if (this.isStopped) return undefined
-    const fiber = fork(this.references, Effect.exit(effect)) // Effect logs the failure of a fiber
+    const fiber = this.fork(Effect.exit(effect)) // Effect logs the failure of a fiber
     this.fibers.add(fiber)
     fiber.addObserver((exit) => {
       this.fibers.delete(fiber)
@@ -127,7 +129,7 @@ export class Tasks {
   stop(watch: Effect.Effect<void>): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.isStopped = true
-      const watcher = fork(this.references, watch)
+      const watcher = this.fork(watch)
       return Effect.zipRight(interruptAll([...this.fibers]), interruptAll([watcher]))
     })
   }

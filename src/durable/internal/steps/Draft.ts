@@ -301,7 +301,7 @@ export class Draft {
     }
     if (state !== this.row.state) {
       const isKept = this.row.keptBy === undefined || this.row.keptBy === type.format
-      this.row = isKept ? { ...this.row, state } : { ...this.row, state, keptBy: undefined }
+      this.row = records.withState(this.row, state, isKept ? this.row.keptBy : undefined)
     }
     if (this.row === this.before) return
     const isEmpty = state === undefined && this.row.lastEvent === 0 && this.row.reminders.length === 0 &&

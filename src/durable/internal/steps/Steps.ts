@@ -1,6 +1,5 @@
 /** The steps of an actor that is awake: it runs a handler, checks the result, and submits it. */
 import * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -8,6 +7,7 @@ import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import { type Gate, surrounded } from "../../../edition/Surroundings.js"
 import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Origin.js"
 import { ActorCollections, type CollectionServices, type Plan } from "../collections/ActorCollections.js"
 import type { Changes } from "../collections/Changes.js"
@@ -29,7 +29,7 @@ import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { reservedBytes } from "../settings.js"
 import type { Code, Handlers } from "../types.js"
-import { detached, detachedEffect } from "./asyncContext.js"
+import { type Detached, detached } from "./asyncContext.js"
 import { Draft } from "./Draft.js"
 import { chargeOfJob, chargeOfSend, type Outbox } from "./Outbox.js"
 import { Resources } from "./Resources.js"
@@ -175,6 +175,7 @@ export class Steps implements Subject {
     const { code, epoch } = this
     const trace = epoch.env.settings.tracing ? traceOf(item) : undefined
     let result: unknown
+    let around: Detached | undefined
     if (epoch.env.journal !== undefined) this.recording = new Recording(epoch.env.journal, this, item, this.state.own)
     this.ownCollections?.rows.stalls.reset()
     try {
@@ -185,21 +186,21 @@ export class Steps implements Subject {
       const isRepeated = item._tag === "Reminder" && item.row.repeat !== undefined
       const draft = this.open(item, isRepeated ? { message: this.converted(item.message!) } : undefined)
       this.draft = draft
-      if (typeof code.handlers === "function") draft.owner = {}
+      if (typeof code.handlers === "function") around = detached(draft.owner = {})
       if (trace !== undefined) result = this.traced(draft, trace, message, handler)
-      else if (draft.owner === undefined) result = handler(this.state.value, message)
-      else result = detached(() => handler(this.state.value, message), draft.owner)
+      else if (around === undefined) result = handler(this.state.value, message)
+      else result = around(() => handler(this.state.value, message))
     } catch (error) {
       this.undo()
       return crashed(error)
     }
     if (result instanceof Answered || !Effect.isEffect(result)) return this.finish(message._tag, result)
-    const effect = this.provide(this.draft, result as Effect.Effect<unknown, unknown>)
+    const effect = this.provide(this.draft, result as Effect.Effect<unknown, unknown>, around)
     return { _tag: "Running", isHandler: true, effect, end: (exit) => this.end(message._tag, exit) }
   }
 
-  private pace<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return (this.continuations ??= new Continuations(this.epoch.env, this.type.name)).pace(effect)
+  private get gate(): Gate | undefined {
+    return (this.continuations ??= new Continuations(this.epoch.env, this.type.name)).gate
   }
 
   private traced(draft: Draft, trace: records.Trace, message: Tagged, handler: NonNullable<Handlers[string]>): unknown {
@@ -213,7 +214,11 @@ export class Steps implements Subject {
     })
   }
 
-  private provide(draft: Draft, handler: Effect.Effect<unknown, unknown>): Effect.Effect<unknown, unknown> {
+  private provide(
+    draft: Draft,
+    handler: Effect.Effect<unknown, unknown>,
+    around = detached()
+  ): Effect.Effect<unknown, unknown> {
     const { actor, epoch, key } = this
     const scope = (this.resources ??= new Resources(epoch.env.tasks, nameOf(this.type.name, this.id))).open()
     let identity: Identity | undefined
@@ -223,9 +228,11 @@ export class Steps implements Subject {
       actor,
       minKeyLifetime
     })
-
-    const context = Context.add(Context.make(CurrentOrigin, origin), Scope.Scope, scope)
-    return this.pace(Effect.provide(detachedEffect(origin.enter(handler), draft.owner), context))
+    return surrounded(origin.enter(handler), {
+      services: [[CurrentOrigin, origin], [Scope.Scope, scope]],
+      around,
+      gate: this.gate
+    })
   }
 
   /** Ends the attempt whose handler has returned an Effect. */
@@ -288,7 +295,7 @@ export class Steps implements Subject {
       exit._tag === "Success"
         ? this.load(draft, change, outcome, undo)
         : ended({ _tag: "Crashed", cause: exit.cause })
-    return { _tag: "Running", isHandler: false, effect: this.pace(effect), end }
+    return { _tag: "Running", isHandler: false, effect: surrounded(effect, { gate: this.gate }), end }
   }
 
   /** Returns the encoded answer, and what becomes of the state. */

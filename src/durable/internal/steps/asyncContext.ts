@@ -2,9 +2,7 @@
  * The context of `node:async_hooks` in which handlers run. It keeps the `AsyncLocalStorage` of callers away from them, and
  * it tells to which step a promise or a timer belongs.
  */
-import type * as Effect from "effect/Effect"
 import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from "node:async_hooks"
-import * as Tracers from "../../../edition/Tracers.js"
 
 /** The context in which this module was loaded. It belongs to no request. */
 const root = new AsyncResource("synod")
@@ -18,13 +16,12 @@ const create = (): AsyncResource => new AsyncResource("synod.step")
 const contextOf = (owner: object | undefined): AsyncResource =>
   root.runInAsyncScope(owner === undefined ? create : () => owners.run(owner, create))
 
-/** Calls a function in a new context. */
-export const detached = <A>(f: () => A, owner?: object): A => contextOf(owner).runInAsyncScope(f)
+export type Detached = <A>(f: () => A) => A
 
-/** Runs an effect in a new context. Otherwise its fiber would continue in the context of whoever resumes it. */
-export const detachedEffect = <A, E, R>(effect: Effect.Effect<A, E, R>, owner?: object): Effect.Effect<A, E, R> => {
+/** Returns how to call functions in one new context. A fiber needs it for each operation, or it continues in that of whoever resumes it. */
+export const detached = (owner?: object): Detached => {
   const context = contextOf(owner)
-  return Tracers.within(effect, (operation) => context.runInAsyncScope(operation))
+  return (f) => context.runInAsyncScope(f)
 }
 
 /** Returns the owner of the running code. A socket serves many steps, so its callbacks have none. */

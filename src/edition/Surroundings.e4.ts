@@ -1,0 +1,55 @@
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import * as Scheduler from "effect/Scheduler"
+import * as Tracer from "effect/Tracer"
+import { hasDefaultScheduler, microtasks } from "./resumption.js"
+
+export interface Gate {
+  isOpen(): boolean
+  defer(task: () => void): void
+}
+
+export interface Surroundings {
+  readonly services?: ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
+  readonly around?: <X>(f: () => X) => X
+  readonly gate?: Gate | undefined
+}
+
+/** A fiber continues on the stack of the code that resumes it, so it must yield before its first operation. */
+const paced = (parent: Fiber.Fiber<unknown, unknown>, gate: Gate): Scheduler.Scheduler => {
+  const inner = parent.cache.scheduler
+  const isDefault = hasDefaultScheduler(parent)
+  return {
+    executionMode: inner.executionMode,
+    shouldYield: (fiber) => inner.shouldYield(fiber) || (fiber.currentOpCount <= 1 && !gate.isOpen()),
+    makeDispatcher: () => {
+      const dispatcher = isDefault ? microtasks : inner.makeDispatcher()
+      return {
+        scheduleTask: (task, ...rest) =>
+          dispatcher.scheduleTask(() => gate.isOpen() ? task() : gate.defer(task), ...rest),
+        flush: () => dispatcher.flush()
+      }
+    }
+  }
+}
+
+const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"]>): Tracer.Tracer =>
+  Tracer.make({
+    span: (options) => tracer.span(options),
+    context: (operation, fiber) =>
+      around(() => tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber))
+  })
+
+export const surrounded = <A, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  { around, gate, services = [] }: Surroundings
+): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) => {
+    let { context } = fiber
+    for (const [tag, service] of services) context = Context.add(context, tag as Context.Key<never, unknown>, service) // it is one
+    if (around !== undefined) context = Context.add(context, Tracer.Tracer, within(fiber.getRef(Tracer.Tracer), around))
+    if (gate !== undefined) context = Context.add(context, Scheduler.Scheduler, paced(fiber, gate))
+    fiber.setContext(context)
+    return effect
+  })

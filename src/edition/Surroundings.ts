@@ -1,0 +1,76 @@
+/** Changes the services, the Tracer and the Scheduler of a fiber at once. Effect 4 keeps all three in another way. */
+import * as Context from "effect/Context"
+import { currentServices } from "effect/DefaultServices"
+import * as Effect from "effect/Effect"
+import * as FiberRef from "effect/FiberRef"
+import * as FiberRefs from "effect/FiberRefs"
+import type { Scheduler } from "effect/Scheduler"
+import * as Tracer from "effect/Tracer"
+
+export interface Gate {
+  /** Whether a fiber may continue now. */
+  isOpen(): boolean
+  /** Runs a task later. The gate is open meanwhile. */
+  defer(task: () => void): void
+}
+
+export interface Surroundings {
+  readonly services?: ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
+  /** Runs each operation. */
+  readonly around?: <X>(f: () => X) => X
+  /** Can put a fiber off when it continues after a wait. */
+  readonly gate?: Gate | undefined
+}
+
+const paced = (inner: Scheduler, gate: Gate): Scheduler => ({
+  shouldYield: (fiber) => inner.shouldYield(fiber),
+  scheduleTask: (task, priority, fiber) =>
+    inner.scheduleTask(() => gate.isOpen() ? task() : gate.defer(task), priority, fiber)
+})
+
+const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"]>): Tracer.Tracer => ({
+  span: (...args) => tracer.span(...args),
+  context: (operation, fiber) => around(() => tracer.context(operation, fiber)),
+  [Tracer.TracerTypeId]: Tracer.TracerTypeId
+})
+
+interface InternalFiber {
+  readonly _fiberRefs: FiberRefs.FiberRefs
+  readonly setFiberRefs: (refs: FiberRefs.FiberRefs) => void
+}
+
+/** `new Map(map)` takes several times as long. */
+const copyOf = <K, V>(map: ReadonlyMap<K, V>): Map<K, V> => {
+  const copy = new Map<K, V>()
+  map.forEach((value, key) => copy.set(key, value))
+  return copy
+}
+
+/**
+ * The fiber keeps the surroundings until it ends, and so do those that it forks. The operators of Effect would copy all its
+ * FiberRefs twice for each of them, which costs more than most handlers.
+ */
+export const surrounded = <A, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  { around, gate, services }: Surroundings
+): Effect.Effect<A, E, R> =>
+  Effect.withFiberRuntime((fiber) => {
+    const inner = fiber as unknown as InternalFiber // `actor/internal/effectVersion` checks these parts
+    const locals = copyOf(inner._fiberRefs.locals)
+    const set = <V>(ref: FiberRef.FiberRef<V>, value: V): void => {
+      const stack = locals.get(ref) ?? []
+      locals.set(ref, [[fiber.id(), value], ...stack[0]?.[0] === fiber.id() ? stack.slice(1) : stack])
+    }
+    if (services !== undefined) {
+      const all = copyOf(fiber.currentContext.unsafeMap)
+      for (const [{ key }, service] of services) all.set(key, service)
+      set(FiberRef.currentContext, Context.unsafeMake(all))
+    }
+    if (around !== undefined) {
+      const all = copyOf(fiber.currentDefaultServices.unsafeMap)
+      set(currentServices, Context.unsafeMake(all.set(Tracer.Tracer.key, within(fiber.currentTracer, around))))
+    }
+    if (gate !== undefined) set(FiberRef.currentScheduler, paced(fiber.currentScheduler, gate))
+    inner.setFiberRefs(FiberRefs.unsafeMake(locals))
+    return effect
+  })
