@@ -67,6 +67,21 @@ describe("the story", () => {
     }))
 })
 
+describe("a test does not pass", () => {
+  const fails = <A, E>(test: Effect.Effect<A, E>, text: RegExp) =>
+    Effect.map(defectOf(test), ({ message }) => expect(message).toMatch(text))
+  const aDay = (actor: Handle<typeof worker>) => Effect.zipRight(Effect.fork(go(actor)), actor.advance(day))
+
+  it.effect("if a job has turned an assertion into an error", () => {
+    const Work = () => Effect.tryPromise(async () => expect(1).toBe(2))
+    return fails(run(worker, "a", { jobs: { Work } }, go), /assertion in the job Work.*expected 1/)
+  })
+  it.effect("if a step never ends", () => fails(run(probe(() => Effect.never), "a", {}, aDay), /Go.* has not ended/))
+  it.effect("if a background fiber crashes", () =>
+    fails(run(probe(() => Effect.forkDaemon(Effect.delay(Effect.die(boom), 5))), "a", {}, aDay), /background.*boom/))
+  it.effect("if it turns the clock back", () => fails(run(worker, "a", {}, (actor) => actor.advance(-5)), /negative/))
+})
+
 describe("time", () => {
   const every = (every: number) => probe((self) => self.remind("note", { every, after: 7 }, new Note()))
 
@@ -101,7 +116,7 @@ describe("time", () => {
     return run(worker, "a", { jobs: { Work } }, countsOne)
   })
 
-  it.effect("Date shows the time of the actors in handlers, in jobs and in the test", () => {
+  it.effect("Date shows the time of the actors in handlers, in the callbacks of jobs and in the test", () => {
     const seen: Array<number> = []
     // oxlint-disable-next-line house/no-wall-clock, eslint/no-restricted-properties -- it is the subject
     const read = () => void seen.push(Date.now(), new Date().getTime())
@@ -110,7 +125,9 @@ describe("time", () => {
       self.run(new Work())
       self.remind("again", { after: day }, new Go())
     })
-    return run(reader, "a", { jobs: { Work: () => Effect.sync(read) } }, (actor) =>
+    return run(reader, "a", {
+      jobs: { Work: () => Effect.promise(() => new Promise((done) => setTimeout(done, 1)).then(read)) }
+    }, (actor) =>
       Effect.gen(function*() {
         yield* go(actor)
         yield* actor.advance(day)

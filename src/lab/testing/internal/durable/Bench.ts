@@ -14,6 +14,7 @@ import type { ActorStore } from "../../../../durable/internal/stores/types.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { linesOf } from "../../../story/text.js"
+import { assertionIn } from "../Failures.js"
 import { DateClock, showInDate } from "./dates.js"
 import { ManualClock } from "./ManualClock.js"
 import { RealWork } from "./RealWork.js"
@@ -40,7 +41,10 @@ export class Bench implements JournalService {
   readonly records: Array<JournalRecord> = []
   node!: Node
   private failure: { readonly text: string; readonly cause?: Cause.Cause<unknown> | undefined } | undefined = undefined
-  private readonly work: RealWork = new RealWork(this)
+  private readonly work: RealWork = new RealWork(
+    this,
+    (cause) => this.failure ??= { text: "a background fiber has crashed", cause }
+  )
   readonly clock: ManualClock
   private readonly testClock: ReturnType<typeof Clocks.asTestClock>
   /** One fiber at a time moves the clock. */
@@ -85,6 +89,10 @@ export class Bench implements JournalService {
       const { text, who } = record
       this.failure ??= { text: `${typeof who === "string" ? who : nameOf(who.type, who.id)} ${text}` }
     }
+    const assertion = record._tag === "Job" && record.cause && assertionIn(Cause.squash(record.cause))
+    if (assertion) {
+      this.failure ??= { text: `an assertion in the job ${record.job._tag} has failed`, cause: Cause.die(assertion) }
+    }
     if (record._tag !== "Step") return
     this.outerJournal?.confirm?.(record) // this store loses nothing
     const { actor: { id, type }, detail, outcome, source, tag } = record
@@ -113,6 +121,14 @@ export class Bench implements JournalService {
   }
 
   readonly settle: Effect.Effect<void> = Effect.suspend(() => this.advance(0))
+
+  /** An actor that is stuck shows its old state, so an assertion on that proves nothing. */
+  readonly finish: Effect.Effect<void> = Effect.flatMap(this.settle, () => {
+    const step = this.node.env.waits.first("step")
+    return step === undefined
+      ? Effect.void
+      : this.fail(`${step} has not ended with the test. If it sleeps, use \`advance\``)
+  })
 
   /** Dies if there has been a failure. */
   readonly check: Effect.Effect<void> = Effect.suspend(() => this.failure ? this.fail(this.failure.text) : Effect.void)

@@ -3,6 +3,7 @@
  * unlike one for the clock or for a Deferred of the test. A fiber waits for the last resource that it has created,
  * and then for the last one that the callback of that creates.
  */
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Option from "effect/Option"
 import { createHook } from "node:async_hooks"
@@ -12,7 +13,7 @@ import { Journal, type JournalService } from "../../../../durable/internal/journ
 import * as Fibers from "../../../../edition/Fibers.js"
 
 /** The types of resources that call back once. */
-const once = /^(PROMISE|Timeout|Immediate|PROCESSWRAP)$|REQ/
+export const once = /^(PROMISE|Timeout|Immediate|PROCESSWRAP)$|REQ/
 
 export const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Tag<I, S>): S | undefined =>
   Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), tag))
@@ -25,19 +26,25 @@ export class RealWork {
   /** The number of resources so far. */
   count = 0
   private readonly last = new WeakMap<AnyFiber, number>()
+  private readonly observed = new WeakSet<AnyFiber>()
   private readonly waiting = new Map<number, AnyFiber>()
   /** A child process calls back when its pipes have closed, which may be after its exit. */
   private readonly pipes = new Map<number, AnyFiber>()
   /** The fiber that has waited for the running callback, unless it has continued. */
   private heir: AnyFiber | undefined = undefined
 
-  /** The fibers of the node are those that have this journal. */
-  constructor(private readonly journal: JournalService) {}
+  /** The fibers of the node are those that have this journal. `onCrash` gets the defect of one that has outlived its step. */
+  constructor(
+    private readonly journal: JournalService,
+    private readonly onCrash: (cause: Cause.Cause<unknown>) => void
+  ) {}
 
   readonly hook = createHook({
     init: (id, type, _trigger, resource) => {
       const fiber = Fibers.current() ?? this.heir
-      if (fiber === undefined || serviceOf(fiber, Journal) !== this.journal || !counts(fiber)) return
+      if (fiber === undefined || serviceOf(fiber, Journal) !== this.journal) return
+      this.observe(fiber)
+      if (!counts(fiber)) return
       if (type === "PIPEWRAP") this.pipes.set(id, fiber)
       // `Effect.never` has an interval
       if (!once.test(type) || ("_repeat" in resource && resource._repeat !== null)) return
@@ -58,7 +65,18 @@ export class RealWork {
   /** Call it when a fiber waits for something else. */
   forget(fiber = Fibers.current()): void {
     if (Fibers.current() === this.heir) this.heir = undefined
-    if (fiber !== undefined) this.waiting.delete(this.last.get(fiber) ?? -1)
+    if (fiber === undefined) return
+    this.waiting.delete(this.last.get(fiber) ?? -1)
+    this.observe(fiber)
+  }
+
+  private observe(fiber: AnyFiber): void {
+    const origin = serviceOf(fiber, CurrentOrigin)
+    if (origin === undefined || this.observed.has(fiber)) return
+    this.observed.add(fiber)
+    fiber.addObserver((exit) => {
+      if (origin.isEnded && exit._tag === "Failure" && Cause.isDie(exit.cause)) this.onCrash(exit.cause)
+    })
   }
 
   get isPending(): boolean {

@@ -54,7 +54,7 @@ export const run = <A, E>(
     )
     const exit = yield* Effect.raceFirst(body, Effect.interruptible(bench.watch))
     // a crash explains more than the assertion that has failed because of it
-    yield* exit._tag === "Success" ? bench.settle : bench.check
+    yield* exit._tag === "Success" ? bench.finish : bench.check
     if (exit._tag === "Failure") bench.explain(Cause.squash(exit.cause))
     return yield* exit
   }).pipe(Effect.scoped, Effect.provide(layerMemoryWith({ partitions: 1 })))
@@ -98,9 +98,9 @@ const handleOf = (bench: Bench, type: Type<never>, id: string): object => {
     tell: (message: Tagged, options?: CallOptions) =>
       send(options?.caller === undefined ? "tell" : "execute", message, options),
     advance: (duration: Duration.DurationInput) =>
-      Duration.toMillis(duration) < Infinity
+      Duration.toMillis(duration) < Infinity && !String(duration).startsWith("-")
         ? bench.advance(Duration.toMillis(duration))
-        : Effect.die(new RangeError("`advance` needs a finite duration")),
+        : Effect.die(new RangeError("`advance` needs a finite duration that is not negative")),
     settle,
     state: Effect.zipRight(settle, stateOf(target)),
     rows: (collection: string) => Effect.zipRight(settle, rowsOf(target, collection)),
