@@ -111,7 +111,10 @@ const chosen = (all: Scenes, failure: string, most: number): ReadonlySet<Scene> 
     }
   }
   const odd = new Set([...steps.filter(({ isUnusual }) => isUnusual), ...repeatedCalls(all)])
-  const named = [...lives.values()].filter(([first]) => isNamedIn(failure, actorOf(first!.record)!))
+  const named = [...lives.values()].filter((life) =>
+    isNamedIn(failure, actorOf(life[0]!.record)!) ||
+    life.some(({ record }) => record._tag === "Job" && isNamedIn(failure, { type: "job", id: record.key }))
+  )
   const ranks = [
     named,
     ...[isGrave, (scene: Scene) => odd.has(scene)].map((test) => [...lives.values()].filter((life) => life.some(test)))

@@ -89,10 +89,17 @@ const testLine = (file: string, name: string): string => `npx vitest run ${shell
 export const replayLine = (seed: number, file: string, name: string): string =>
   `SYNOD_SEED=${seed} ${testLine(file, name)}`
 
+/** All tests share `SYNOD_PAGE`, so each also gets a file of its own beside it. */
+const pagesOf = ({ id, name }: { readonly id: string; readonly name: string }): ReadonlyArray<string> | undefined => {
+  const shared = process.env["SYNOD_PAGE"]
+  const own = `${name.slice(0, 60)}-${id}`.replaceAll(/\W+/g, "-")
+  return shared ? [...new Set([shared, shared.replace(/\.html?$/i, `.${own}$&`)])] : undefined
+}
+
 const sim: Sim = (name, options, program) =>
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
   effectIt(name, { timeout: 0 }, async ({ task }) => {
-    const { page = process.env["SYNOD_PAGE"], ...given } = fromEnvironment(options)
+    const { page = pagesOf(task), ...given } = fromEnvironment(options)
     await simulate(name, { ...given, page }, program, (seed) => `replay: ${replayLine(seed, task.file.name, name)}`)
   })
 
@@ -101,7 +108,7 @@ const alone = { timeout: 0, concurrent: false, sequential: true }
 
 const check: Check = <R>(name: string, options: ActorCheck.Options<R> & Pick<SimOptions, "page">) =>
   effectIt(name, { ...alone }, async ({ annotate, task }) => {
-    const { page = process.env["SYNOD_PAGE"], ...given } = options
+    const { page = pagesOf(task), ...given } = options
     // this waits for the worker's open calls to vitest, which would time out during a search of more than a minute
     await annotate("a check of actors")
     const { report, toHtml } = await checkAsPromise(given)

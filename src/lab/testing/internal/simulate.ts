@@ -10,12 +10,15 @@ import * as Sides from "../../../edition/Sides.js"
 import * as Deterministic from "../Deterministic.js"
 import { summary } from "./story.js"
 
-/** Writes a page, and returns a line for the report. An error of the disk must not hide the failure. */
-export const writePage = (path: string, html: string): string => {
+/** Writes a page to each path, and returns a line with the last. An error of the disk must not hide the failure. */
+export const writePage = (paths: string | ReadonlyArray<string>, html: string): string => {
+  const all = [paths].flat()
   try {
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(path, html)
-    return `page: ${resolve(path)}\n`
+    for (const path of all) {
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, html)
+    }
+    return `page: ${resolve(all.at(-1)!)}\n`
   } catch (error) {
     return `the page was not written: ${String(error)}\n`
   }
@@ -24,7 +27,10 @@ export const writePage = (path: string, html: string): string => {
 /** Rejects with the report of a failure. `replay` returns the line that tells how to repeat a seed. */
 export const simulate = async <A, E>(
   name: string,
-  options: Deterministic.CheckOptions & { readonly timeout?: number; readonly page?: string | undefined },
+  options: Deterministic.CheckOptions & {
+    readonly timeout?: number
+    readonly page?: string | ReadonlyArray<string> | undefined
+  },
   program: Effect.Effect<A, E, Scope.Scope>,
   replay: (seed: number) => string
 ): Promise<void> => {
