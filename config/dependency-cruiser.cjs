@@ -161,7 +161,7 @@ const shared = {
   ],
   "gateway/internal/": ["swarm/"],
   "lab/testing/internal/": ["swarm/", "lab/applications/"],
-  "lab/applications/internal/check": ["lab/testing/Vitest"],
+  "lab/applications/internal/(check|types)": ["lab/testing/Vitest"],
   "lab/applications/internal/portable": ["cli/"],
   "lab/checker/internal/(liveness/|search/|space/Space|tables/)": ["lab/applications/internal/search/"],
   "services/internal/sort/scratchFile": ["swarm/"],

@@ -61,7 +61,7 @@ const quick = {
   "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router Stash Stop Supervision " +
     "Supported Timers Placements.live",
   "actor-node": "Node.live Plan",
-  "applications": "Claims EffectReads Hidden Production Story",
+  "applications": "Claims.slow EffectReads FalseProofs.slow Hidden.slow Production.slow Story",
   "client": "Arguments",
   "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
   "collections": "Conformance.slow Declarations",

@@ -40,6 +40,7 @@ const check = ActorCheck.make({
 export default check
 export const timed = { ...check, actors: [Counter.on({ Add: () => Math.sign(Date.now()) })] }
 export const broken = { ...check, services: Layer.fail(new Error("no database")) }
+export const spinning = { ...check, actors: [Counter.on(() => ({ Add: () => Effect.sync(() => { for (;;); }) }))] }
 export const endless = {
   ...check,
   services: Layer.effectDiscard(Effect.sync(() => console.log("begun"))),
@@ -86,6 +87,12 @@ describe.sequential("synod check for actors", () => {
     assert.include(refusal(await synod(["check", test])), "from synod/lab")
   })
 
+  it("names a handler that does not return", async () => {
+    const { status, stdout } = await synod(["check", `${visits}#spinning`, "--budget", "5000"])
+    assert.include(stdout, "Counter.Add has not returned in time")
+    assert.strictEqual(status, 1)
+  })
+
   it("logs to standard error, and ends at Ctrl-C", async () => {
     const child = spawn(process.execPath, [built, "check", `${visits}#endless`], {
       timeout: 120_000,
@@ -103,14 +110,18 @@ it("it.check fails with its report unless the check holds", async () => {
 import check, { timed } from "./visits.ts"
 it.check("holds", { ...check, maxFaults: 0 })
 it.check("twice", check)
+it.check("other", check)
 it.check("timed", timed)`
   )
   file("vitest.config.mjs", "export default { test: { testTimeout: 1, server: { deps: { external: [/dist/] } } } }")
   const env = { SYNOD_PAGE: join(folder, "pages", "twice.html"), NO_COLOR: "1", GITHUB_ACTIONS: "" }
   const vitest = join(root, "node_modules", "vitest", "vitest.mjs")
   const { stderr, stdout } = await run(process.execPath, [vitest, "run", "--root", folder], { env })
-  assert.include(stdout, "2 failed | 1 passed", stderr)
-  assert.include(stderr, `page: ${env.SYNOD_PAGE}\nreplay: npx vitest run visits.test.ts -t "twice"`)
+  assert.include(stdout, "3 failed | 1 passed", stderr)
+  for (const name of ["twice", "other"]) {
+    const [, page] = new RegExp(`page: (.*)\nreplay: npx vitest run visits.test.ts -t "${name}"`).exec(stderr)!
+    assert.match(readFileSync(page!, "utf8"), new RegExp(`<title>[^<]*${name}`))
+  }
   assert.include(stderr, "visits.ts:14) reads the clock")
   assert.include(readFileSync(env.SYNOD_PAGE, "utf8"), "a visit counts once")
 })

@@ -4,13 +4,13 @@ import { Effect, Schema } from "effect"
 import { Actor, DurableActor, type DurableActors } from "synod/durable"
 import { ActorCheck } from "synod/lab"
 
-export class No extends Schema.TaggedError<No>()("No", {}) {}
+class No extends Schema.TaggedError<No>()("No", {}) {}
 export class Go extends Actor.Message("Go") {}
 export class Next extends Actor.Message("Next") {}
-export class Put extends Actor.Message("Put", { text: Schema.String }) {}
-export class Get extends Actor.Request("Get", { success: Schema.String }) {}
+class Put extends Actor.Message("Put", { text: Schema.String }) {}
+class Get extends Actor.Request("Get", { success: Schema.String }) {}
 export class Refuse extends Actor.Request("Refuse", { success: Schema.Void, failure: No }) {}
-export class Work extends Actor.Message("Work", { text: Schema.String }) {}
+class Work extends Actor.Message("Work", { text: Schema.String }) {}
 type Message = Go | Next | Put | Get | Refuse
 
 export const [go, next] = [new Go(), new Next()]
@@ -46,10 +46,11 @@ type Handler = (self: Self, state: string) => unknown
 export interface Code extends Settings {
   readonly Go?: Handler
   readonly Next?: Handler
+  readonly Put?: () => string
   readonly Work?: (job: Work, context: DurableActor.JobContext) => Program<Message | void>
 }
 
-export const toy = ({ Go, Next, Work = () => Effect.void, ...settings }: Code = {}) =>
+export const toy = ({ Go, Next, Put, Work = () => Effect.void, ...settings }: Code = {}) =>
   declare(settings).on((self) => {
     const step = (handler: Handler | undefined) => (state: string) => {
       const after = (result: unknown) => typeof result === "string" ? result : state
@@ -59,7 +60,7 @@ export const toy = ({ Go, Next, Work = () => Effect.void, ...settings }: Code = 
     return {
       Go: step(Go),
       Next: step(Next),
-      Put: (state, { text }) => state + text,
+      Put: (state, { text }) => Put?.() ?? state + text,
       Get: (state) => Actor.reply(state, state),
       Refuse: () => Effect.fail(new No())
     }
@@ -83,7 +84,7 @@ export const is = (id: string, ...states: ReadonlyArray<string>) => ({
   claim: ({ stateOf }: ActorCheck.View) => states.includes(stateOf(Toy, id))
 })
 
-export const run = <R>(options: ActorCheck.Options<R>) => Effect.runPromise(ActorCheck.run(options))
+const run = <R>(options: ActorCheck.Options<R>) => Effect.runPromise(ActorCheck.run(options))
 
 /** Expects a verdict, and parts of its text. */
 export const gives = async <R>(

@@ -91,14 +91,14 @@ export const mayFail = <A, E, R, Failure = Error>(
   effect: Effect.Effect<A, E, R>,
   error?: Failure
 ): Effect.Effect<A, E | Failure, R> => {
-  const perhaps = (text: string, message: string): Effect.Effect<void, Failure> =>
+  const perhaps = (text: string, message: string, isAtOnce = false): Effect.Effect<void, Failure> =>
     Effect.flatMap(
-      withOutside((outside) => outside.choose(["", text])),
+      withOutside((outside) => outside.choose(["", text], isAtOnce)),
       (index) => index === 0 ? Effect.void : Effect.fail(injected(error ?? new Error(message) as Failure)) // see its default
     )
   return Effect.flatMap(
     perhaps("cannot be reached", "no connection"),
-    () => Effect.tap(effect, () => perhaps("has done its work, but its answer is lost", "no answer"))
+    () => Effect.tap(effect, () => perhaps("has done its work, but its answer is lost", "no answer", true))
   )
 }
 

@@ -26,6 +26,9 @@ export interface Application extends Readonly<typeof limits> {
   readonly allow: ReadonlyArray<Problem | "variables">
   /** Durations are in milliseconds. */
   readonly clock: "stored" | ReadonlyArray<number> | undefined
+  /** The dates in the option `clock`, and the time before them at which each run begins. */
+  readonly dates: ReadonlyArray<number>
+  readonly start: number
   readonly random: Options["random"]
   readonly symmetry: ReadonlyArray<string>
   readonly timeout: number
@@ -35,7 +38,7 @@ export interface Application extends Readonly<typeof limits> {
   readonly outwardTypes: ReadonlyArray<string>
 }
 
-/** The time of day at which each run begins. */
+/** The time of day at which each run begins, unless `clock` has an earlier date. */
 export const startTime = Date.UTC(2030, 0, 1)
 
 /** Thrown when the search has learnt that it needs other settings. It begins again with them. */
@@ -67,12 +70,14 @@ const millisOf = (duration: Duration.DurationInput): number => {
   }
 }
 
-const clockOf = ({ clock }: Pick<Options, "clock">): Application["clock"] => {
-  if (clock === undefined || clock === "stored") return clock
-  demand(Array.isArray(clock), "clock must be \"stored\" or an array of durations")
-  const millis = clock.map(millisOf)
+const clockOf = ({ clock }: Pick<Options, "clock">): Pick<Application, "clock" | "dates" | "start"> => {
+  if (clock === undefined || clock === "stored") return { clock, dates: [], start: startTime }
+  demand(Array.isArray(clock), "clock must be \"stored\" or an array of durations and dates")
+  const millis = clock.filter((one) => !(one instanceof Date)).map(millisOf)
   demand(millis.every((one) => one > 0 && one < Infinity), "the durations of clock must be positive and finite")
-  return millis
+  const dates = clock.filter((one) => one instanceof Date).map(Number)
+  demand(dates.every((one) => one > 0), "the dates of clock must be valid, and after the start of 1970")
+  return { clock: millis, dates, start: Math.min(startTime, ...dates.map((one) => one - 1)) }
 }
 
 /** Throws a `RangeError` for an unknown or invalid option. */
@@ -121,7 +126,7 @@ export const applicationOf = <R>(options: Options<R>): Application => {
     clients,
     claims,
     allow,
-    clock: clockOf(options),
+    ...clockOf(options),
     random,
     symmetry,
     timeout: millisOf(timeout),

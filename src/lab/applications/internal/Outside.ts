@@ -9,7 +9,7 @@ import { chainOf } from "../../testing/internal/story.js"
 
 export interface OutsideService {
   /** Returns an index. Each text says what its choice means in a story, and an empty one is left out. */
-  readonly choose: (texts: ReadonlyArray<string>) => Effect.Effect<number>
+  readonly choose: (texts: ReadonlyArray<string>, isAtOnce?: boolean) => Effect.Effect<number>
   /** Replaces the JSON text under a key, and returns the earlier one. */
   readonly update: (
     table: string,
@@ -50,8 +50,9 @@ export const injected = <E>(error: E): E => {
   return error
 }
 
-/** Whether an error comes from a call or from `mayFail`. Code that passes it on has no fault of its own. */
+/** Whether an error is a fault, or has its own claim. Code that passes it on has no bug, unlike code that reuses a key. */
 export const isPassedOn = (error: unknown): boolean =>
   chainOf(error).some((one) =>
-    injections.has(Object(one)) || [Refused, OutcomeUnknown, StepFailed].some((Class) => one instanceof Class)
+    injections.has(Object(one)) || one instanceof OutcomeUnknown || one instanceof StepFailed ||
+    (one instanceof Refused && (one.reason === "Unreachable" || one.reason === "Deadlock"))
   )

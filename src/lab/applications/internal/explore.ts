@@ -8,25 +8,37 @@ import { Worlds } from "./search/Worlds.js"
 import { Runner } from "./tasks/Runner.js"
 import { borrow } from "./tasks/Sources.js"
 import type { Prepared } from "./variables/prepare.js"
+import { within } from "./watchdog.js"
 
 export interface Exploration {
   readonly worlds: Worlds
   readonly judge: Judge
   /** The last search, and the number of faults in it. */
-  readonly search: Search
+  readonly search: Pick<Search, "hasCuts" | "limit" | "states">
   readonly faults: number
   readonly counterexample: Counterexample | undefined
   /** Why the search has changed its settings. */
   readonly notes: ReadonlyArray<string>
 }
 
+/** The search gets this time after its deadline to end by itself. */
+const graceMillis = 2_000
+
 const exploreOnce = (runner: Runner, reachedLimit: () => Limit | undefined): Omit<Exploration, "notes"> => {
   const worlds = new Worlds(runner)
   const symmetry = new Symmetry(worlds, runner.application.symmetry)
   const judge = new Judge(worlds, symmetry)
   for (let faults = 0;; faults++) {
-    const search = new Search({ worlds, symmetry, judge }, faults, reachedLimit)
-    const counterexample = search.run()
+    let search: Exploration["search"] = { hasCuts: false, limit: undefined, states: 0 }
+    const counterexample = within(
+      Math.max(0, runner.deadline - performance.now()) + graceMillis,
+      () => (search = new Search({ worlds, symmetry, judge }, faults, reachedLimit)).run(),
+      (place) => {
+        search.limit = "timeout"
+        if (place !== undefined) runner.findings.unexplored.add(`${place} has not returned in time. End its loop`)
+        return undefined
+      }
+    )
     if (counterexample !== undefined || search.limit !== undefined || faults === runner.application.maxFaults) {
       return { worlds, judge, search, faults, counterexample }
     }

@@ -2,14 +2,15 @@
 import * as Duration from "effect/Duration"
 import { tagOf } from "../../../edition/Schemas.js"
 import { linesOf } from "../../story/text.js"
-import { type Application, type Claim, startTime } from "./Application.js"
+import type { Application, Claim } from "./Application.js"
 import type { Exploration } from "./explore.js"
 import { readingsOf } from "./readings.js"
+import { type Cells, keyOf } from "./rules/cells.js"
 import { eachRunEnds } from "./search/Search.js"
 import { recordsOf } from "./story.js"
 import { manyAttempts } from "./tasks/job.js"
 import { problems, type Report, type Verdict } from "./types.js"
-import { viewOf } from "./view.js"
+import { unwritten, viewOf } from "./view.js"
 
 const counted = (count: number, noun: string): string =>
   `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`
@@ -23,8 +24,14 @@ const manyHistories = 500
 const growthOf = ({ cells, runner }: Exploration["worlds"]): ReadonlyArray<string> => [
   ...cells.filter(({ slot, value }) => slot.startsWith("count names ") && value === manyNames).map(({ name }) =>
     `${name.slice("names ".length)} gets a new key or id in each round, so no state repeats. ` +
-    "Do not read the key of a job that only polls, or let a stub count the rounds in a table and end them"
+    "Use self.send in place of a call, do not read the key of a job that only polls, or end the loop after a few rounds"
   ),
+  ...new Set(cells.flatMap(({ kind, value }) => {
+    const lane = kind === "sends" ? value as Cells["sends"] : undefined // it has that kind
+    return lane?.queue.length === manyNames
+      ? `the sends from ${keyOf(lane.from)} to ${keyOf(lane.to)} pile up. Let the next one wait for an answer`
+      : []
+  })),
   ...[...runner.histories].filter(([, count]) => count > manyHistories).sort((a, b) => b[1] - a[1]).slice(0, 1)
     .map(([place, count]) =>
       `${place} has run in ${counted(count, "way")}. If it retries a request, leave that to \`retry\` of \`jobOptions\``
@@ -32,11 +39,21 @@ const growthOf = ({ cells, runner }: Exploration["worlds"]): ReadonlyArray<strin
 ]
 
 const unexploredOf = (given: Application, { faults, search, worlds }: Exploration): ReadonlyArray<string> => {
-  const { unexplored, uses } = worlds.runner.findings
+  const { sleeps, timeouts, unexplored, uses } = worlds.runner.findings
   const has = (kind: string) => given.claims.some((claim) => claim.kind === kind)
   const isBounded = search.hasCuts && unexplored.size === 0 && search.limit === undefined
+  const dated = new Set([...uses.calendar, ...given.clock === "stored" ? [] : worlds.runner.variables.dates.values()])
   return [
     ...unexplored,
+    ...[...timeouts].map(([place, millis]) =>
+      given.maxFaults === 0 && (sleeps.get(place) ?? 0) >= millis &&
+      `${place} sleeps beyond the timeout of a call to it. Raise that timeout, or raise maxFaults to follow it`
+    ),
+    given.clock !== undefined && given.dates.length === 0 && uses.clock.size > 0 && dated.size > 0 &&
+    `${
+        listed(dated)
+      } uses the calendar or a fixed date. Give \`clock\` a date for each case, such as a Sunday or the end ` +
+      "of a month: `clock: [new Date(\"2030-01-31T12:00Z\")]`",
     given.clock === undefined && uses.clock.size > 0 &&
     `${listed(uses.clock)} reads the clock. Add \`clock: "stored"\` if no decision depends on a time. Otherwise list ` +
       "the durations that the code compares, such as `clock: [\"5 minutes\"]`",
@@ -64,12 +81,15 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
     maxReminders < Infinity && `at most ${counted(maxReminders, "reminder")} may change an actor in a run`,
     typeof clock === "object" &&
     `the clock begins at ${
-        new Date(startTime).toISOString()
+        new Date(given.start).toISOString()
       }, and follows reminders and sleeps. It also makes at most ` +
       `${counted(maxClockJumps, "jump")} of ${
         listed([1, ...clock].map((one) => Duration.format(Duration.millis(one))))
-      } or ten years`,
+      } or ten years${clock.length > 1 ? ", or of their differences" : ""}${
+        given.dates.map((date) => `, or to ${new Date(date).toISOString()}`).join("")
+      }. No other time is tried`,
     typeof random === "object" && uses.random.size > 0 && `${listed(uses.random)} draws only ${random.join(", ")}`,
+    ...worlds.runner.findings.bounds,
     ...notes
   ].filter((text) => text !== false)
 }
@@ -85,7 +105,10 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
     "the nodes run one release with default options, nothing is full, no key expires, and no operator acts",
     uses.clock.size > 0 &&
     (given.clock === "stored"
-      ? `no decision depends on the time that ${listed(uses.clock)} reads`
+      ? `no decision depends on the time that ${
+        listed(uses.clock)
+      } reads. You declare that with \`clock: "stored"\`, ` +
+        "and the check has tested it only at a sample of times"
       : "the clocks agree"),
     uses.ids.size > 0 && `the random identifiers of ${listed(uses.ids)} are only compared for equality`,
     worlds.runner.application.outwardTypes.length > 0 &&
@@ -123,7 +146,7 @@ const section = (title: string, lines: ReadonlyArray<string>): ReadonlyArray<str
   lines.length === 0 ? [] : ["", title, ...lines.map((line) => `  ${line}`)]
 
 const textOf = (
-  { assumptions, bounds, claims, neverRan, states, story, unexplored, verdict }: Omit<Report, "text">
+  { assumptions, bounds, claims, neverRan, neverWritten, states, story, unexplored, verdict }: Omit<Report, "text">
 ) => {
   const shown = claims.filter((claim) => verdict !== "violated" || claim.verdict === verdict)
   const verdicts = shown.map(({ name, reason, verdict }) => `${verdict}: ${name}${reason ? `: ${reason}` : ""}`)
@@ -137,7 +160,8 @@ const textOf = (
     ...steps,
     ...section(`${counted(states, "state")} within these bounds:`, bounds),
     ...section("Assumptions:", assumptions),
-    ...section("Never ran:", neverRan.length === 0 ? [] : [listed(neverRan)])
+    ...section("Never ran:", neverRan.length === 0 ? [] : [listed(neverRan)]),
+    ...section("Read by a claim, but never written:", neverWritten)
   ].join("\n")
 }
 
@@ -177,6 +201,7 @@ export const reportOf = (given: Application, exploration: Exploration, mismatch?
     bounds: boundsOf(given, exploration),
     assumptions: assumptionsOf(given, exploration),
     neverRan: isComplete ? neverRanOf(given, worlds.runner.findings.ran) : [],
+    neverWritten: isComplete ? unwritten(worlds.cells, worlds.runner.findings.viewed) : [],
     states: search.states
   }
   return { ...report, text: textOf(report) }

@@ -67,8 +67,8 @@ export interface Options<R = never> {
   readonly sometimes?: Claims | undefined
   /** What does not count as a failure. With `variables`, the code may change logs and caches that decide nothing. */
   readonly allow?: ReadonlyArray<Problem | "variables"> | undefined
-  /** Required if the code reads the clock: `stored` if no decision depends on a time, or the durations that it compares. */
-  readonly clock?: "stored" | ReadonlyArray<Duration.DurationInput> | undefined
+  /** Required if the code reads the clock: `stored` if no decision depends on a time, or the durations and dates that matter to it. */
+  readonly clock?: "stored" | ReadonlyArray<Duration.DurationInput | Date> | undefined
   /** Required if the code draws fractions: `ids` if they only become identifiers, or the values to try. */
   readonly random?: "ids" | ReadonlyArray<number> | undefined
   /** Two to four interchangeable names of equal length, such as those of the clients. The check verifies that. */
@@ -106,6 +106,8 @@ export interface Report {
   readonly assumptions: ReadonlyArray<string>
   /** The handlers and jobs that ran in no run, such as `Order.Cancel`. Empty unless the search was complete. */
   readonly neverRan: ReadonlyArray<string>
+  /** The actors and tables that a claim reads, and that no run changes. */
+  readonly neverWritten: ReadonlyArray<string>
   readonly states: number
   /** All of this, for people. */
   readonly text: string

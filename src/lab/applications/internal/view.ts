@@ -18,7 +18,7 @@ export interface Visible {
 const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => a < b ? -1 : 1
 
 /** Each result is a new copy, which a claim may change. The Schemas of the types give the results their types. */
-export const viewOf = (application: Application, cells: ReadonlyArray<Visible>): View => {
+export const viewOf = (application: Application, cells: ReadonlyArray<Visible>, viewed?: Set<string>): View => {
   const all = <K extends Kind>(kind: K, name?: string) =>
     cells.filter((cell) => cell.kind === kind && (name === undefined || cell.name === name))
       .map(({ value }) => value as Cells[K])
@@ -28,7 +28,10 @@ export const viewOf = (application: Application, cells: ReadonlyArray<Visible>):
     if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
     return known.type
   }
-  const storedOf = ({ name }: Type<never>, id: string) => all("actor", keyOf({ type: name, id }))[0]?.stored
+  const storedOf = ({ name }: Type<never>, id: string) => {
+    viewed?.add(keyOf({ type: name, id }))
+    return all("actor", keyOf({ type: name, id }))[0]?.stored
+  }
   return {
     stateOf: (given, id) => {
       const [type, state] = [typeOf(given, id ?? null), storedOf(given, id)?.state]
@@ -56,11 +59,24 @@ export const viewOf = (application: Application, cells: ReadonlyArray<Visible>):
       return all("events", keyOf({ type: type.name, id })).flat()
         .map((event) => type.read("event", unpack(type, ["", event]), undefined) as never)
     },
-    entriesOf: ({ name }) =>
-      all("table").filter(({ table }) => table === name).map(({ json, key }) => [key, JSON.parse(json)] as const).sort(
-        byKey
-      )
+    entriesOf: ({ name }) => {
+      viewed?.add(`the table ${name}`)
+      return all("table").filter(({ table }) => table === name).map(({ json, key }) => [key, JSON.parse(json)] as const)
+        .sort(
+          byKey
+        )
+    }
   }
+}
+
+/** Returns those of the `viewed` actors and tables that have no cell. */
+export const unwritten = (cells: ReadonlyArray<Visible>, viewed: Iterable<string>): ReadonlyArray<string> => {
+  const written = new Set(
+    cells.map(({ kind, name, value }) =>
+      kind === "table" ? `the table ${(value as Cells["table"]).table}` : kind === "actor" && name
+    )
+  )
+  return [...viewed].filter((name) => !written.has(name))
 }
 
 /** Returns whether a claim is true, or why it has no such result. */

@@ -47,7 +47,11 @@ export class LiveTask extends Sandbox {
   private open: Run["waits"] = []
 
   /** Without an input, it runs the node between two tasks. */
-  constructor(application: Application, readonly input?: Input, private readonly entries: Array<Entry> = []) {
+  constructor(
+    private readonly application: Application,
+    readonly input?: Input,
+    private readonly entries: Array<Entry> = []
+  ) {
     super(input === undefined ? "the node" : placeOf(input), entries, new Findings())
     this.commits = input?._tag === "Step" ? [] : undefined
     this.sources = new Sources(this, application, application.clock === "stored" ? startTime : undefined)
@@ -55,7 +59,7 @@ export class LiveTask extends Sandbox {
 
   override ask(question: Question): number | string {
     // only `initial` asks between two tasks, and it runs again for the next step
-    if (this.input === undefined) return question._tag === "Time" ? startTime : 0
+    if (this.input === undefined) return question._tag === "Time" ? this.application.start : 0
     const answer = take(this.answers, (one) => canonical(one.question) === canonical(question))?.answer
     if (answer === undefined || typeof answer === "object") throw this.refuse(`needs a further ${question._tag}`)
     return answer

@@ -80,7 +80,7 @@ export class Stage {
   env!: Environment
   hosting!: Hosting
   /** The time of day. The monotonic clock has its own pace, because the node needs ticks that take no time in the model. */
-  today = startTime
+  today: number
   /** The journal. It has only the last attempt of each step that has committed. */
   readonly records: Array<JournalRecord> = []
   /** The partitions whose commits do not reach the store. */
@@ -101,6 +101,7 @@ export class Stage {
   private readonly timers = new Set<{ readonly at: number; readonly run: () => void }>()
 
   constructor(readonly application: Application) {
+    this.today = application.start
     this.task = new LiveTask(application)
   }
 

@@ -3,7 +3,7 @@
  * each combination of its choices.
  */
 import type { JournalRecord, NoteRecord } from "../../../../durable/internal/journal/Journal.js"
-import { type Application, startTime } from "../Application.js"
+import type { Application } from "../Application.js"
 import type { Runner } from "../tasks/Runner.js"
 import type { Address, Entry, Input, JobInput, Output, Question, Run, Wait } from "../tasks/Task.js"
 import type { Problem } from "../types.js"
@@ -57,6 +57,10 @@ export class Move {
   label = ""
   /** No run has to contain it. */
   isOptional = false
+  /** The delay of the reminder that it fires. */
+  waited = 0
+  /** The reminders that it replaces or cancels: the slot and the label of their firing, and their delay. */
+  readonly postponed: Array<readonly [firing: string, delay: number]> = []
   /** `cut` is a move that production can make, and that the check does not follow. */
   status: "made" | "impossible" | "cut" = "made"
   readonly application: Application
@@ -143,7 +147,7 @@ export class Move {
 
   /** The earliest time that it can be. It stands still unless a decision depends on it. */
   get now(): number {
-    return startTime + (this.isTimed ? this.get("count", "time") ?? 0 : 0)
+    return this.application.start + (this.isTimed ? this.get("count", "time") ?? 0 : 0)
   }
 
   get isTimed(): boolean {
@@ -151,7 +155,7 @@ export class Move {
   }
 
   reach(time: number): void {
-    if (this.isTimed && time > this.now) this.set("count", "time", time - startTime)
+    if (this.isTimed && time > this.now) this.set("count", "time", time - this.application.start)
   }
 
   note(kind: NoteRecord["kind"], who: NoteRecord["who"], text: string): void {

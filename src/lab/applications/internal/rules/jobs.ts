@@ -1,8 +1,9 @@
 /** The rules of jobs: their attempts, their retries, and the attempts that outlast their job. */
 import type { JobRecord } from "../../../../durable/internal/journal/Journal.js"
 import { unescaped } from "../../../../durable/internal/rows/rowKeys.js"
+import { manyAttempts } from "../tasks/job.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
-import { keyOf, type Task } from "./cells.js"
+import { canonical, keyOf, type Task } from "./cells.js"
 import type { Move } from "./Move.js"
 import { drop, endOf, identityOf, messageOf, proceed, queueOf, setQueue, stallOf, update, waitsOf } from "./tasks.js"
 
@@ -10,6 +11,8 @@ type Job = Task & { readonly input: JobInput }
 
 /** The attempts of a job with at most this many are counted one by one. */
 const fewAttempts = 3
+/** Without this bound, a job that is replaced again and again would have endless states. */
+const maxEqualStrays = 2
 
 const jobOf = (move: Move, name: string): Job => move.get("task", name) as Job // only jobs have such names
 
@@ -64,7 +67,15 @@ const reset = (move: Move, name: string, stray?: Task["stray"]): string | undefi
   if (stray === undefined || endOf(move, job) !== undefined || waits.some(([, { _tag }]) => _tag === "Call")) {
     return undefined
   }
-  return move.add("task", `stray ${keyOf(input.actor)} ${input.job[0]}`, { input, identity, tape, stray })
+  const [first, left] = [`stray ${keyOf(input.actor)} ${input.job[0]}`, { input, identity, tape, stray }]
+  for (let other = first, equal = 0; move.get("task", other) !== undefined; other += "'") {
+    if (stray !== "interrupted" || canonical(move.get("task", other)) !== canonical(left) || ++equal < maxEqualStrays) {
+      continue
+    }
+    move.runner.findings.bounds.add(`at most ${maxEqualStrays} equal requests of a cancelled job are under way at once`)
+    return undefined
+  }
+  return move.add("task", first, left)
 }
 
 const lose = (move: Move, name: string, stray?: Task["stray"]): void =>
@@ -166,7 +177,8 @@ const endsLater = (move: Move, name: string, end: Exclude<End, StepEnd>): boolea
   const job = jobOf(move, name)
   const has = (tag: "Begin" | "Resume") => move.events.some((event) => event._tag === tag && event.task === name)
   const hasResult = end._tag === "Succeeded" ? end.result !== undefined : isLastAttempt(job, end.maxAttempts)
-  return hasResult && (has("Resume") || (has("Begin") && job.hasEffect === true))
+  const hasReadClock = move.events.some((event) => event._tag === "Answer" && event.question._tag === "Time")
+  return hasResult && (has("Resume") || (has("Begin") && (job.hasEffect === true || hasReadClock)))
 }
 
 export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>, failOver: () => void): void => {
@@ -195,7 +207,8 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
   if (end.maxAttempts === Infinity) return
   if (fault === "stray") lose(move, name, "former owner")
   if (isLast && failures + 1 < end.maxAttempts) {
-    move.note("outside", actor, `tries ${job[0]} ${end.maxAttempts} times in all, and the further attempts fail alike`)
+    const count = end.maxAttempts < manyAttempts ? `${end.maxAttempts} times in all` : "until its Schedule ends"
+    move.note("outside", actor, `tries ${job[0]} ${count}, and the further attempts fail alike`)
   }
   if (isLast) giveUp(move, name, end.detail, false)
   else update(move, name, { failures: failures + 1 })

@@ -116,7 +116,8 @@ export const rules: Rules = {
   reminders: (move, _, { actor }) => {
     const all = remindersOf(move, actor)
     const name = move.choose(nextReminders(all))
-    move.label += name
+    move.label += JSON.stringify(name)
+    move.waited = all[name]!.delay ?? 0
     move.reach(all[name]!.due)
     requireIdle(move, actor)
     beginStep(move, actor, { _tag: "Reminder", name }, all[name]!.identity)
@@ -135,9 +136,11 @@ export const rules: Rules = {
 }
 
 /** Says why a task is a deadlock if it can never change the state again. */
-export const obstacleOf = (move: Move, task: Task): string | undefined => {
+export const obstacleOf = (runner: Move["runner"], task: Task): string | undefined => {
   const { input, stray, tape } = task
-  const isSubscriber = input._tag === "Client" && waitsOf(move, task).some(([, { _tag }]) => _tag === "Poll")
-  if (stray !== undefined || isSubscriber) return undefined
+  if (stray !== undefined) return undefined
+  if (input._tag === "Client" && waitsOf({ runner }, task).some(([, { _tag }]) => _tag === "Poll")) {
+    return `${placeOf(input)} waits forever for an event. If it only watches, end it with Effect.timeoutOption`
+  }
   return `${placeOf(input)} ${tape === undefined ? "fails again and again" : "waits forever"}`
 }

@@ -1,7 +1,15 @@
 /** The rules of steps: an actor takes a message, and commits the result or loses it in a failover. */
 import * as records from "../../../../durable/internal/rows/records.js"
 import { placeOf } from "../tasks/perform.js"
-import { type Address, type End, type Item, type StepEnd, type StepInput, textOfBytes } from "../tasks/Task.js"
+import {
+  type Address,
+  type End,
+  type Item,
+  type Packed,
+  type StepEnd,
+  type StepInput,
+  textOfBytes
+} from "../tasks/Task.js"
 import { canonical, keyOf, laneOf, type Pending, type Source, type Task } from "./cells.js"
 import { commitJobs, endAttempt, loseAttempts } from "./jobs.js"
 import type { Move } from "./Move.js"
@@ -143,6 +151,17 @@ const commitCall = (move: Move, { name, pending }: Source & { readonly _tag: "Ca
   if (isRepeated || end.crash !== undefined) move.add("call", name, { call, from, isNotice })
 }
 
+/** A reminder that leaves its actor as it was could pile up its work forever. */
+const hasBacklog = (move: Move, actor: Address, { jobs, sends }: StepEnd): boolean => {
+  const isTwice = (to: Address, matches: (message: Packed) => boolean) =>
+    queueOf(move, actor, to).filter(({ message }) => matches(message)).length > 1
+  return sends.some(({ message, to }) => isTwice(to, (other) => String(other) === String(message))) ||
+    jobs.some(({ job, name }) =>
+      isTwice(actor, () => true) ||
+      (name === undefined && ["", "'"].every((mark) => move.get("task", `job ${keyOf(actor)} ${job[0]}${mark}`)))
+    )
+}
+
 const commit = (move: Move, name: string, end: StepEnd): void => {
   const { beforeJump, identity, input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
   const { application: { keptEvents, maxReminders, outwardTypes } } = move
@@ -163,7 +182,19 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
       canonical(stored) === canonical(input.stored)
     if (!isIdle && move.count(`reminders ${name}`) > maxReminders) return move.end("cut")
   }
-  const all = afterStep(move, move.get("reminders", name)?.all ?? {}, end, fired, source._tag === "Wake", beforeJump)
+  const before = move.get("reminders", name)?.all ?? {}
+  for (const [one, { delay = Infinity, due }] of Object.entries(before)) {
+    const isKept = end.keptReminders.includes(one) ||
+      (delay === Infinity && move.application.clock !== "stored" && end.reminders[one]?.due === due)
+    if (one !== fired && !isKept) move.postponed.push([`reminders ${name} ${JSON.stringify(one)}`, delay])
+  }
+  const all = afterStep(move, before, end, fired, source._tag === "Wake", beforeJump)
+  const isBeat = fired !== undefined && maxReminders === Infinity && !hasWaited &&
+    canonical([stored, all]) === canonical([input.stored, before])
+  if (isBeat && hasBacklog(move, actor, end)) {
+    move.runner.findings.bounds.add(`${placeOf(input)} does not repeat while two of its sends, jobs or results wait`)
+    return move.end("impossible")
+  }
   move.set("reminders", name, Object.keys(all).length === 0 ? undefined : { actor, all })
   move.set("actor", name, Object.values(stored).every((part) => part === undefined) ? undefined : { actor, stored })
   if (events.length > 0 && keptEvents.includes(actor.type)) {

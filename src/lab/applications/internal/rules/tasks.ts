@@ -35,7 +35,7 @@ export const messageOf = ({ application }: Move, { type: name }: Address, messag
 export const textOfCall = (move: Move, { message, to }: Call): string =>
   `${show(messageOf(move, to, message))} to ${keyOf(to)}`
 
-export const waitsOf = ({ runner }: Move, { input, tape }: Task): Run["waits"] =>
+export const waitsOf = ({ runner }: Pick<Move, "runner">, { input, tape }: Task): Run["waits"] =>
   tape === undefined ? [] : runner.run(input, tape).waits
 
 /** Only an attempt can have reached its end and still be a task. */
@@ -73,10 +73,15 @@ export const identityOf = (move: Move, name: string): string => {
 }
 
 const timeFor = (move: Move, name: string, task: Task): number => {
-  const { application: { clock }, now } = move
+  const { application: { clock, dates }, now } = move
   if (typeof clock !== "object") throw new Restart({ clock: [] })
   const dues = task.input._tag === "Step" ? Object.values(task.input.reminders).map(({ due }) => due - now) : []
-  const jumps = [0, ...clock, ...dues.filter((millis) => millis > 0)].flatMap((millis) => [millis, millis + 1])
+  const ends = [...clock, ...dates.map((date) => date - now)]
+  // a window may end at a deadline
+  const early = ends.flatMap((end) => clock.map((millis) => end - millis))
+  const jumps = [0, ...ends, ...dues, ...early].filter((millis) => millis >= 0).flatMap((
+    millis
+  ) => [millis, millis + 1])
   let jump = move.choose([...new Set([...jumps, farMillis])])
   if (jump === 0) return now
   // the order of the jumps in a row does not matter, so they get shorter
@@ -86,7 +91,8 @@ const timeFor = (move: Move, name: string, task: Task): number => {
   }
   if (task.input._tag === "Step") update(move, name, { beforeJump: now })
   move.reach(now + jump)
-  move.note("time", "the clock", `advances by ${Duration.format(Duration.millis(jump))}`)
+  const date = dates.length > 0 ? `, to ${new Date(now + jump).toISOString()}` : ""
+  move.note("time", "the clock", `advances by ${Duration.format(Duration.millis(jump))}${date}`)
   return now + jump
 }
 

@@ -2,6 +2,7 @@
  * The states of an application, as the search of the `Checker` needs them. The fingerprint of a state is the sum of those of
  * its cells. With a symmetry it is the least such sum over all exchanges, so the search keeps the first state of each orbit.
  */
+import { cached } from "../../../../durable/internal/schemas/manifests.js"
 import type { Entry } from "../../../checker/internal/search/Frontier.js"
 import type { Sink, Space } from "../../../checker/internal/space/Space.js"
 import type { Symmetry } from "./Symmetry.js"
@@ -10,8 +11,12 @@ import { applied, type Change, isIdle, type World, type Worlds } from "./Worlds.
 export class ApplicationSpace implements Space {
   /** Whether a move has only exchanged names. The search takes that for no move. */
   hasTwins = false
-  /** The fair class of each kind of move. Those that no run must contain have the label 0. */
+  /** What each label of an edge stands for. The moves that no run must contain have no fair class. */
+  readonly meanings: Array<
+    Pick<Change, "postponed" | "waited"> & { readonly classes: ReadonlyArray<number>; readonly waived: Set<number> }
+  > = []
   private readonly labels = new Map<string, number>()
+  private readonly classes = new Map<string, number>()
   /** For each change: its label, and what it adds to the sums. */
   private readonly effects: Array<{ readonly label: number; readonly sums: Int32Array } | undefined> = []
   private last: { readonly world: World; readonly changes: ReadonlyArray<Change> } = { world: [], changes: [] }
@@ -36,16 +41,17 @@ export class ApplicationSpace implements Space {
     return this.last = { world, changes: this.worlds.changesOf(world) }
   }
 
-  private effectOf({ added, cell, isOptional, label, number, removed }: Change) {
-    const { effects, labels, symmetry, worlds } = this
+  private effectOf({ added, cell, isOptional, label, number, postponed, removed, waited }: Change) {
+    const { classes, effects, meanings, labels, symmetry, worlds } = this
     while (effects.length <= number) effects.push(undefined)
     if (effects[number] !== undefined) return effects[number]
     // an exchange mixes the classes up, so a search with symmetry only demands that a run goes on
     const name = symmetry.exchanges.length > 0 ? "" : `${worlds.cells[cell]?.slot} ${label}`
-    if (!isOptional && !labels.has(name)) labels.set(name, labels.size + 1)
+    const kind = { classes: isOptional ? [] : [cached(classes, name, () => classes.size)], postponed, waited }
+    const own = cached(labels, JSON.stringify(kind), () => meanings.push({ ...kind, waived: new Set() }) - 1)
     const lost = symmetry.sumsOf(removed).slice()
     const sums = symmetry.sumsOf(added).map((sum, at) => sum - lost[at]!)
-    return effects[number] = { label: isOptional ? 0 : labels.get(name)!, sums }
+    return effects[number] = { label: own, sums }
   }
 
   private follow(world: World, changes: ReadonlyArray<Change>, sink: Sink, from?: Entry): void {
@@ -87,7 +93,16 @@ export class ApplicationSpace implements Space {
   }
 
   classesOf(label: number): ReadonlyArray<number> {
-    return label === 0 ? [] : [label]
+    return this.meanings[label]!.classes
+  }
+
+  waivedBy(label: number): Iterable<number> {
+    return this.meanings[label]!.waived
+  }
+
+  /** A run that takes this label again and again need not contain the firing. */
+  waive(label: number, firing: string): void {
+    for (const [name, number] of this.classes) if (name.startsWith(firing)) this.meanings[label]!.waived.add(number)
   }
 
   isStrong(): boolean {

@@ -2,8 +2,9 @@
 import { StateTable } from "../../../checker/internal/tables/StateTable.js"
 import type { Claim } from "../Application.js"
 import type { Cells } from "../rules/cells.js"
-import { Move } from "../rules/Move.js"
 import { obstacleOf } from "../rules/rules.js"
+import { waitsOf } from "../rules/tasks.js"
+import { placeOf } from "../tasks/perform.js"
 import { isVisible, truthOf, viewOf } from "../view.js"
 import { asymmetry, type Symmetry } from "./Symmetry.js"
 import type { World, Worlds } from "./Worlds.js"
@@ -19,8 +20,14 @@ export class Judge {
   private readonly views = new StateTable(true)
   private last: { readonly world: World; readonly visible: World; readonly view: number } | undefined = undefined
   private readonly truths: ReadonlyMap<Claim, Map<number, boolean | string>>
+  private readonly hasPools: boolean
 
   constructor(private readonly worlds: Worlds, private readonly symmetry: Symmetry) {
+    const { actors, keptEvents } = worlds.runner.application
+    this.hasPools = keptEvents.length > 0 &&
+      actors.some(({ declared }) =>
+        Object.values(declared.jobOptions ?? {}).some((one) => one?.concurrency !== undefined)
+      )
     this.truths = new Map(worlds.runner.application.claims.map((claim) => [claim, new Map()]))
   }
 
@@ -41,7 +48,7 @@ export class Judge {
     const known = truths.get(view)
     if (known !== undefined) return known
     const results = [world, ...symmetry.exchanges.map((exchange) => exchange.world(world))].map((one) => {
-      const seen = viewOf(runner.application, one.map((cell) => cells[cell]!))
+      const seen = viewOf(runner.application, one.map((cell) => cells[cell]!), runner.findings.viewed)
       const truth = runner.pure(`the claim "${claim.name}"`, seen, (view) => truthOf(claim, view))
       truths.set(this.numberOf(one), truth)
       return truth === true
@@ -51,10 +58,31 @@ export class Judge {
     return truths.get(view)!
   }
 
+  /** The model gives each actor its own places for attempts. In production the actors of a node share them. */
+  private watchPlaces(world: World): void {
+    const { cells, runner } = this.worlds
+    const tasks = world.flatMap((cell) => cells[cell]!.kind === "task" ? [cells[cell]!.value as Cells["task"]] : [])
+      .filter(({ stray }) => stray === undefined)
+    for (const { input, tape } of tasks) {
+      if (input._tag !== "Job" || tape !== undefined) continue
+      const { concurrency = Infinity } =
+        runner.application.types.get(input.actor.type)!.type.declared.jobOptions?.[input.job[0]] ?? {}
+      const holders = tasks.filter((task) =>
+        placeOf(task.input) === placeOf(input) && waitsOf({ runner }, task).some(([, { _tag }]) => _tag === "Poll")
+      )
+      if (holders.length < concurrency) continue
+      runner.findings.unexplored.add(
+        `${placeOf(input)} may find all places of its node taken by attempts that wait for events. ` +
+          "Raise its concurrency, or let the other actor send a message instead"
+      )
+    }
+  }
+
   /** `isEnd` says that a run can stay in this state forever. */
   violationsOf(world: World, isEnd: boolean): ReadonlyArray<Violation> {
     const { cells, runner } = this.worlds
     const found: Array<Violation> = []
+    if (this.hasPools) this.watchPlaces(world)
     for (const claim of runner.application.claims) {
       const { kind, name } = claim
       if (kind === "sometimes" ? this.witnessed.has(claim) : kind !== "always" && !isEnd) continue
@@ -66,7 +94,7 @@ export class Judge {
       const { kind, name, value } = cells[cell]!
       if (kind === "problem") found.push({ name: `no ${name}`, reason: String(value) })
       if (kind !== "task" || !isEnd || runner.application.allow.includes("deadlocks")) continue
-      const reason = obstacleOf(new Move(runner, () => undefined, []), value as Cells["task"]) // it has that kind
+      const reason = obstacleOf(runner, value as Cells["task"]) // it has that kind
       if (reason !== undefined) found.push({ name: "no deadlocks", reason })
     }
     return found

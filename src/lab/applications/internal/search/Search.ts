@@ -6,10 +6,12 @@ import { maxParts } from "../../../checker/internal/space/Space.js"
 import { Marks } from "../../../checker/internal/tables/Columns.js"
 import { type Claim, Restart } from "../Application.js"
 import type { Move } from "../rules/Move.js"
+import { obstacleOf } from "../rules/rules.js"
 import { ApplicationSpace } from "./ApplicationSpace.js"
+import { eachComponent, endlessTask, waivePostponed } from "./cycles.js"
 import type { Judge, Violation } from "./Judge.js"
 import type { Symmetry } from "./Symmetry.js"
-import { applied, type Change, isIdle, type World, type Worlds } from "./Worlds.js"
+import { applied, ascending, type Change, isIdle, type World, type Worlds } from "./Worlds.js"
 
 export interface Counterexample {
   readonly violations: ReadonlyArray<Violation>
@@ -39,6 +41,8 @@ export class Search {
   private violating: number | undefined = undefined
   private readonly judge = { isDecided: false, state: this.visit.bind(this), step: undefined, ended: undefined }
   private readonly first: ReturnType<Worlds["begin"]>
+  /** The states that have a task, and are no end. */
+  private readonly busy = new Marks()
   private readonly goals: ReadonlyArray<Goal>
   private readonly space: ApplicationSpace
   private readonly search: StateSearch
@@ -54,7 +58,7 @@ export class Search {
       .map((claim) => ({ claim, reached: new Marks() }))
     this.first = worlds.begin(faults)
     this.space = new ApplicationSpace(worlds, symmetry, this.first.changes)
-    const hasGraph = this.goals.length > 0
+    const hasGraph = this.goals.length > 0 || !worlds.runner.application.allow.includes("deadlocks")
     this.search = new StateSearch(this.space, this.judge, { order: "breadth", isExact: false, hasGraph })
   }
 
@@ -63,7 +67,7 @@ export class Search {
   }
 
   private visit(vector: Int32Array, length: number, number: number): void {
-    const { judge } = this.parts
+    const { judge, worlds: { cells } } = this.parts
     const { changes, world } = this.space.stateOf(vector, length)
     // `cut`: the run must go on in a way that the check does not follow
     let status: "open" | "end" | "cut" = "end"
@@ -73,6 +77,7 @@ export class Search {
       if (length + change.added.length > maxParts) this.limit = "limit of memory"
     }
     if (judge.violationsOf(world, status === "end").length > 0) this.violating = number
+    this.busy.set(number, status !== "end" && world.some((cell) => cells[cell]!.kind === "task"))
     for (const { claim, reached } of this.goals) {
       reached.set(number, status !== "open" || (claim !== undefined && judge.truthOf(claim, world) === true))
     }
@@ -109,6 +114,7 @@ export class Search {
 
   private endlessRun(): Counterexample | undefined {
     const { parts: { symmetry }, search, space } = this
+    if (this.goals.length > 0 && symmetry.exchanges.length === 0) waivePostponed(search, space)
     for (const { claim, reached } of this.goals) {
       const property = { name: claim?.name ?? eachRunEnds, kind: "infinitelyOften", holds: () => true } as const
       const run = new Runs(search, space).against(property, { isStep: [false], marks: [reached] })
@@ -123,6 +129,32 @@ export class Search {
     return undefined
   }
 
+  /** Finds a task that cannot end, while its retries or other work go on. */
+  private deadlock(): Counterexample | undefined {
+    const { busy, parts: { worlds, worlds: { runner } }, search, space } = this
+    const { application: { allow }, findings: { unexplored } } = runner
+    const isEachRunEnded = !this.hasCuts && this.goals.some(({ claim }) => claim === undefined)
+    if (isEachRunEnded || allow.includes("deadlocks") || unexplored.size > 0) return undefined
+    const suspects: Array<number> = []
+    eachComponent(search, (label) => space.classesOf(label).length > 0, (states, _, isClosed) => {
+      if (isClosed && states.every((state) => busy.has(state))) suspects.push(states.reduce((a, b) => Math.max(a, b)))
+    })
+    for (const state of suspects.sort(ascending)) {
+      if ((this.limit = this.reachedLimit()) !== undefined) break
+      const path = pathTo(space, search, false, state)
+      const found = endlessTask(worlds, space.decode(path.at(-1)!.state.vector, path.at(-1)!.state.length))
+      if (found === undefined) continue
+      const reason = obstacleOf(runner, found.task)
+      if (!found.isCut) {
+        return { ...this.runOf(path), violations: [{ name: "no deadlocks", reason }], loop: undefined, isEnd: false }
+      }
+      unexplored.add(
+        `as far as maxReminders lets a run go, ${reason}. Raise it if a later reminder ends that, or allow "deadlocks"`
+      )
+    }
+    return undefined
+  }
+
   run(): Counterexample | undefined {
     const { first: { changes }, parts: { symmetry, worlds }, search } = this
     const { maxStates } = worlds.runner.application
@@ -133,6 +165,6 @@ export class Search {
     if (this.violating !== undefined) return this.pathTo(this.violating)
     if (worlds.runner.isLate) this.limit = "timeout"
     if (end === "states") this.limit = "maxStates"
-    return this.limit === undefined ? this.endlessRun() : undefined
+    return this.limit === undefined ? this.endlessRun() ?? this.deadlock() : undefined
   }
 }

@@ -4,12 +4,24 @@ import { fileURLToPath } from "node:url"
 
 export class Findings {
   readonly unexplored = new Set<string>()
+  /** The bounds of the model that a run has met. */
+  readonly bounds = new Set<string>()
   /** The handlers and jobs that have run, such as `Order.Pay`. */
   readonly ran = new Set<string>()
+  /** For each handler: the shortest timeout of a call to it, and its longest sleep. */
+  readonly timeouts = new Map<string, number>()
+  readonly sleeps = new Map<string, number>()
+  /** The actors and tables that claims have read. */
+  readonly viewed = new Set<string>()
   /** The name that each generated UUID stands for. */
   readonly uuids = new Map<string, string>()
   /** The places that use each source. */
-  readonly uses = { clock: new Set<string>(), random: new Set<string>(), ids: new Set<string>() }
+  readonly uses = {
+    clock: new Set<string>(),
+    calendar: new Set<string>(),
+    random: new Set<string>(),
+    ids: new Set<string>()
+  }
 }
 
 interface Caller {

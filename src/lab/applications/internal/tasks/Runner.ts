@@ -10,7 +10,10 @@ import { perform, placeOf, type Setup } from "./perform.js"
 import {
   decides,
   denseMillis,
+  namesOf,
+  probeFractions,
   probeMillis,
+  restampedEntry,
   restampedInput,
   restampedView,
   restampings,
@@ -30,6 +33,7 @@ const maxOvertakes = 1_000
 
 /** Only this many runs of one handler are repeated at all of `denseMillis`. */
 const maxDenseRuns = 8
+const maxEdges = 32
 
 const unexplored: Run = { outputs: [], records: [], question: undefined, waits: [], end: undefined, isUnexplored: true }
 
@@ -44,7 +48,7 @@ export class Runner {
   private readonly runs = new Map<string, Run>()
   private readonly denseRuns = new Map<string, number>()
   private readonly reused: ReusedHandlers
-  private readonly variables: Variables
+  readonly variables: Variables
   /** Whether only tasks have run since the variables were compared. */
   private isCompared = false
   private readonly setup: Setup
@@ -52,7 +56,7 @@ export class Runner {
   constructor(
     readonly application: Application,
     { services, variables }: Prepared,
-    private readonly deadline = Infinity
+    readonly deadline = Infinity
   ) {
     this.variables = variables
     this.reused = new ReusedHandlers(variables)
@@ -131,7 +135,9 @@ export class Runner {
     // the runs have not begun with the values of production, so a violation might not be real
     if (variables.hasChanged) return unexplored
     if (effectsOf(again) !== effectsOf(run)) return note(impure)
-    if (input._tag === "Job" && Array.from({ length: run.pauses }).some((_, at) => this.hasCleanup(input, tape, at))) {
+    // a host that loses an actor interrupts its handler
+    const isInterruptible = input._tag === "Job" || (input._tag === "Step" && application.maxFaults > 0)
+    if (isInterruptible && Array.from({ length: run.pauses }).some((_, at) => this.hasCleanup(input, tape, at))) {
       Object.assign(run, { hasCleanup: true })
       note(
         "goes on after an interruption, in a finalizer or an uninterruptible region. " +
@@ -144,8 +150,28 @@ export class Runner {
         note("depends on the order of its fibers. Run them one after the other, or decide with ActorCheck.choose")
       }
     }
-    const use = this.hasStamps ? this.atOtherTimes(input, tape, run) : undefined
+    const use = this.withOtherFractions(input, tape, run.draws) ??
+      (this.hasStamps ? this.atOtherTimes(input, tape, run) : undefined)
     return use === undefined ? run : note(use)
+  }
+
+  /** Returns why `random` is false for a task, if a probe shows that. An id differs for each fraction, and a branch does not. */
+  private withOtherFractions(input: Input, tape: ReadonlyArray<Entry>, draws: number): string | undefined {
+    const { random } = this.application
+    if (random === undefined) return undefined
+    for (let at = 0; at < draws; at++) {
+      const runs = probeFractions.map((fraction) =>
+        this.perform(input, tape, { findings: new Findings(), probe: { redraw: { at, fraction } } })
+      )
+      const { size } = new Set(runs.map((run) => random === "ids" ? effectsOf(run) : JSON.stringify(namesOf(run))))
+      if (random === "ids" && size > 1 && size < runs.length) {
+        return "branches on a random fraction. List one for each branch in `random`, and make ids with crypto.randomUUID"
+      }
+      if (random !== "ids" && size === runs.length) {
+        return "makes a key, an id or a name from a random fraction. Use crypto.randomUUID, or `random: \"ids\"`"
+      }
+    }
+    return undefined
   }
 
   private get hasStamps(): boolean {
@@ -155,16 +181,34 @@ export class Runner {
   /** Returns why a stored clock is too little for a task, if a probe shows that. */
   private atOtherTimes(input: Input, tape: ReadonlyArray<Entry>, run: ReturnType<typeof perform>): string | undefined {
     const { application, denseRuns } = this
-    const stamped = [...restampings((restamp) => restampedInput(application, input, restamp))]
-    let distances = run.time === undefined ? [] : probeMillis
+    const waits = tape.map((entry, at) =>
+      typeof entry === "object" ? new Map(this.run(input, tape.slice(0, at)).waits).get(entry.wait) : undefined
+    )
+    const stamps = new Set(this.variables.dates.keys())
+    const stamped = [...restampings((restamp) => ({
+      input: restampedInput(application, input, restamp),
+      tape: tape.map((entry, at) => restampedEntry(application, entry, waits[at], restamp))
+    }), stamps)]
+    // a window may end or begin at a deadline
+    const edges = [...stamps].flatMap((stamp) =>
+      stamp === startTime ? [] : [stamp - startTime - 1, stamp - startTime + 1]
+    )
+    let distances = run.readsAt.size === 0 ? [] : [...probeMillis, ...edges.slice(-maxEdges)]
     const count = denseRuns.get(placeOf(input)) ?? 0
-    if (run.time !== undefined && stamped.length > 0 && count < maxDenseRuns) {
+    if (run.readsAt.size > 0 && stamped.length > 0 && count < maxDenseRuns) {
       denseRuns.set(placeOf(input), count + 1)
       distances = distances.concat(denseMillis)
     }
-    for (const [other, millis] of [...stamped, ...distances.map((millis) => [input, millis] as const)]) {
-      const change = { findings: new Findings(), storedTime: other === input ? startTime + millis : startTime }
-      const use = useOfTime(application, input, run, this.perform(other, tape, change), millis)
+    const probes = [
+      ...stamped.map(([other, millis]) => ({ ...other, from: Infinity, millis })),
+      ...distances.map((millis) => ({ input, tape, from: 0, millis })),
+      ...[...run.readsAt].slice(1).flatMap((from) =>
+        probeMillis.slice(1).map((millis) => ({ input, tape, from, millis }))
+      )
+    ]
+    for (const shift of probes) {
+      const other = this.perform(shift.input, shift.tape, { findings: new Findings(), probe: { shift } })
+      const use = useOfTime(application, input, run, other, shift.millis)
       if (use !== undefined) return use
     }
     return undefined

@@ -41,6 +41,12 @@ export class Sandbox implements Driver {
   pauses = 0
   interruptAt = -1
   interrupt: () => void = () => {}
+  /** The `progress` at each read of the clock. A probe lets a stored clock show a later time from one of them on. */
+  readonly readsAt = new Set<number>()
+  shift = { from: Infinity, millis: 0 }
+  /** The number of drawn fractions, and the one that a probe replaces. */
+  draws = 0
+  redraw = { at: -1, fraction: 0 }
   /** Why the running code must ask no question. */
   ban: string | undefined = undefined
   private outputs: Array<Output> = []
@@ -59,7 +65,7 @@ export class Sandbox implements Driver {
   private readonly waits = new Map<number, { readonly wait: Wait; readonly resume: (value?: string) => void }>()
 
   /** `place` names the task in a report. */
-  constructor(readonly place: string, private readonly tape: ReadonlyArray<Entry>, readonly findings: Findings) {}
+  constructor(readonly place: string, readonly tape: ReadonlyArray<Entry>, readonly findings: Findings) {}
 
   get isHalted(): boolean {
     return this.question !== undefined || this.isUnexplored
@@ -140,12 +146,12 @@ export class Sandbox implements Driver {
     })
   }
 
-  /** Waits if a timer or another fiber of the user could be faster. Those may not have begun yet. */
+  /** Waits if a timeout or another fiber could be faster. Those may not have begun yet. */
   delay(): Effect.Effect<unknown> {
     return Effect.async<unknown>((resume) => {
       const run = () => {
         this.yielded.delete(run)
-        resume(this.isWaiting || this.yielded.size > 0 ? this.wait({ _tag: "Delay" }) : Effect.void)
+        resume(this.isWaiting || this.hasTimers || this.yielded.size > 0 ? this.wait({ _tag: "Delay" }) : Effect.void)
       }
       this.yielded.add(run)
       return Effect.sync(() => void this.yielded.delete(run))
@@ -201,7 +207,7 @@ export class Sandbox implements Driver {
   }
 
   private drive(): void {
-    for (let fired = 0; !this.isHalted;) {
+    for (let fired = 0, slept = 0; !this.isHalted;) {
       if (this.ready.length === 0 && this.yielded.size > 0) this.ready.push([...this.yielded][0]!)
       if (this.ready.length === 0) this.onIdle()
       if (this.ready.length > 0) {
@@ -225,6 +231,9 @@ export class Sandbox implements Driver {
       }
       const timers = this.nextTimers()
       if (this.waits.size === 0 && timers.length === 1) {
+        const { findings: { sleeps }, place } = this
+        if (timers[0]!.isOfUser) slept += Math.max(0, timers[0]!.at - this.elapsed)
+        sleeps.set(place, Math.max(slept, sleeps.get(place) ?? 0))
         if (++fired > maxTimers) this.refuse("sleeps again and again. Limit its repetitions")
         else this.fire(timers[0]!)
         continue

@@ -1,4 +1,5 @@
 /** Intercepts the time, the chance and the I/O of a task. Each use becomes a question, or is refused. */
+import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
@@ -11,6 +12,7 @@ import { Socket } from "node:net"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, startTime } from "../Application.js"
+import { isPassedOn } from "../Outside.js"
 import { borrowForEffect, isReadOfEffect, withChance } from "./effectReads.js"
 import { callers, type Findings, lineHere } from "./Findings.js"
 import type { Sandbox } from "./Sandbox.js"
@@ -22,6 +24,7 @@ const someFractions = [0, 0.5, 1 - 2 ** -53]
 /** Fewer random bytes are too few for an identifier. */
 const minIdBytes = 8
 const maxReads = 1_000
+const yearMillis = 366 * 86_400_000
 
 const stub = "Move that into a service, and give the check a stub of it"
 
@@ -43,13 +46,15 @@ export const renameUuids = (findings: Findings, text: string, rename: (id: strin
   })
 
 export class Sources implements Globals.World {
+  /** The first defect that has ended a fiber. */
+  defect: unknown = undefined
   private hashes = 0
   private reads = 0
   private readonly clock: Clock.Clock
 
   /** A `storedTime` is what the clock shows without a question. */
   constructor(
-    private readonly sandbox: Sandbox,
+    readonly sandbox: Sandbox,
     private readonly application: Application,
     private readonly storedTime: number | undefined
   ) {
@@ -79,7 +84,17 @@ export class Sources implements Globals.World {
     if (isReadOfEffect(isEffect)) return startTime + sandbox.elapsed
     this.note(sandbox.findings.uses.clock)
     if (++this.reads > maxReads) throw sandbox.refuse(`reads the clock again and again${lineHere()}. Sleep instead`)
-    return sandbox.lastTime = this.storedTime ?? Number(sandbox.ask({ _tag: "Time" }))
+    if (this.storedTime === undefined) return sandbox.lastTime = Number(sandbox.ask({ _tag: "Time" }))
+    const { progress, readsAt, shift } = sandbox
+    readsAt.add(progress)
+    return sandbox.lastTime = this.storedTime + (progress < shift.from ? 0 : shift.millis)
+  }
+
+  /** A date before the start does not come from the clock. The model itself follows a `Cron`. */
+  onCalendar(time: number): void {
+    const { uses } = this.sandbox.findings
+    if (uses.clock.size === 0 || time < startTime - yearMillis) return
+    if (!callers(16).some(({ file }) => /[/\\]Cron\.js$/.test(file))) this.note(uses.calendar)
   }
 
   private draw(values: ReadonlyArray<number>, suffix = ""): number {
@@ -106,9 +121,10 @@ export class Sources implements Globals.World {
 
   readonly fraction = (): number => {
     const { random = someFractions } = this.application
-    if (random === "ids") return this.bytes(minIdBytes).readUIntBE(0, 6) / 2 ** 48
-    this.note(this.sandbox.findings.uses.random)
-    return this.draw(random)
+    const { sandbox } = this
+    if (random !== "ids") this.note(sandbox.findings.uses.random)
+    const drawn = random === "ids" ? this.bytes(minIdBytes).readUIntBE(0, 6) / 2 ** 48 : this.draw(random)
+    return sandbox.draws++ === sandbox.redraw.at ? sandbox.redraw.fraction : drawn
   }
 
   readonly below = (count: number): number =>
@@ -142,8 +158,11 @@ export class Sources implements Globals.World {
     throw this.sandbox.refuse(`does I/O${lineHere()}. ${stub}`)
   }
 
+  readonly onCause: Globals.World["onCause"] = (_, cause, logged) => {
+    if (logged === undefined) this.defect ??= [...Cause.defects(cause)].find((one) => !isPassedOn(one))
+  }
+
   readonly onReaction = constVoid
-  readonly onCause = constVoid
   readonly onRaise = constVoid
   readonly onCaught = constVoid
   readonly onLate = constVoid
@@ -192,6 +211,17 @@ const refuseFiles = ({ key, target }: Original) =>
       return world instanceof Sources && callers(1).length > 0 ? world.refuse() : real.apply(this, args)
     })
 
+const calendar = Object.getOwnPropertyNames(Date.prototype)
+  .filter((key) => /^[gs]et(UTC)?(FullYear|Month|Date|Day|Hours|Minutes)$|^to(Locale\w*|Date)String$/.test(key))
+
+const watchCalendar = (target: object, key: string) =>
+  Globals.replace<Method>(target, key, (real) =>
+    function(...args) {
+      const world = Globals.current()
+      if (world instanceof Sources) world.onCalendar(Number(target === Date.prototype ? this : args[0]))
+      return real.apply(this, args)
+    })
+
 const uuid = (sources: Sources): string => sources.uuid()
 
 const fill = (sources: Sources, array: ArrayBufferView, offset = 0, size = array.byteLength - offset) => {
@@ -207,6 +237,8 @@ export const borrow = Globals.shared(() => {
     ...borrowForEffect(),
     syncBuiltinESMExports,
     ...[...originals.values()].filter(({ kind }) => kind === "I/O").map(refuseFiles),
+    ...calendar.map((key) => watchCalendar(Date.prototype, key)),
+    watchCalendar(Intl.DateTimeFormat.prototype, "formatToParts"),
     intercept(globalThis, "fetch", refuse),
     intercept(Socket.prototype, "connect", refuse),
     intercept(globalThis.crypto, "randomUUID", uuid),

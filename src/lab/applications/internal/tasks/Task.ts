@@ -148,6 +148,6 @@ export interface Run {
   readonly end: End | undefined
   /** Whether it has done something that the check cannot follow. */
   readonly isUnexplored: boolean
-  /** Whether a job would still do something if it were interrupted here. */
+  /** Whether it would still do something if it were interrupted here. */
   readonly hasCleanup?: boolean
 }

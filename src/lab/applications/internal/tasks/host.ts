@@ -83,6 +83,11 @@ export interface Parts extends Pick<Environment, "types"> {
   readonly rows: ReadonlyMap<string, Uint8Array>
 }
 
+const isOrderByChance = ({ findings: { uuids } }: Sandbox, one: string, other: string): boolean =>
+  [...uuids.keys()].some((uuid) =>
+    one.includes(uuid) && !other.includes(uuid) && other.startsWith(one.slice(0, one.indexOf(uuid)))
+  )
+
 export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, types }: Parts): Environment => {
   const part = partOf(sandbox)
   const store = part<ActorStoreService>({
@@ -94,6 +99,9 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
       Effect.succeed(ranges.map(({ after, before, isReversed, limit }) => {
         const all = [...rows].filter(([key]) => key > after && (before === undefined || key < before))
           .sort(([a], [b]) => a < b === (isReversed === true) ? 1 : -1)
+        if (all.length > limit && isOrderByChance(sandbox, all[limit - 1]![0], all[limit]![0])) {
+          sandbox.refuse("takes the first rows in the order of random ids. Begin their keys with a number or a time")
+        }
         return { rows: all.slice(0, limit), hasMore: all.length > limit }
       }))
   })
@@ -164,10 +172,14 @@ export const nodeOf = (
   onOutcome: (wait: Wait, outcome: records.Outcome) => void
 ): Node => {
   const part = partOf(sandbox)
-  const call = ({ body }: OutgoingCall): Effect.Effect<records.Outcome, Refused | OutcomeUnknown> =>
+  const call = ({ body, timeout }: OutgoingCall): Effect.Effect<records.Outcome, Refused | OutcomeUnknown> =>
     Effect.gen(function*() {
       const wait = waitOf(records.body.decode(body))
       if (wait === undefined) throw sandbox.refuse(unsupported)
+      if (wait._tag === "Call") {
+        const [{ timeouts }, place] = [sandbox.findings, `${wait.call.to.type}.${wait.call.message[0]}`]
+        timeouts.set(place, Math.min(timeout, timeouts.get(place) ?? Infinity))
+      }
       const text = yield* sandbox.wait(wait)
       if (text === undefined) return yield* new OutcomeUnknown({ reason: "Deadline" })
       const outcome = records.outcome.decode(bytesOf(text))

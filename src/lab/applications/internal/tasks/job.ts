@@ -10,8 +10,6 @@ import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
 import type { Epoch } from "../../../../durable/internal/runtime/Epoch.js"
 import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
 import { TimedOut } from "../../../../durable/internal/steps/timeouts.js"
-import { show } from "../../../story/text.js"
-import { chainOf } from "../../../testing/internal/story.js"
 import { isPassedOn } from "../Outside.js"
 import type { Sandbox } from "./Sandbox.js"
 import { sendOf } from "./step.js"
@@ -21,9 +19,14 @@ import { type JobInput, unpack } from "./Task.js"
 export const manyAttempts = 1_000
 export const centuryMillis = 100 * 365 * 86_400_000
 
-const maxAttemptsOf = (attempted: Attempted, cause: Cause.Cause<unknown>): Effect.Effect<number> =>
+/** This many steps of a Schedule are cheap enough for each failure. */
+const firstAttempts = 4
+
+/** Returns Infinity if the Schedule allows more than `most` attempts. */
+const countAttempts = (given: Attempted, cause: Cause.Cause<unknown>, most = manyAttempts): Effect.Effect<number> =>
   Effect.gen(function*() {
-    for (let count = 1, lastAt = 0; count <= manyAttempts && lastAt < 2 * centuryMillis; count++) {
+    const attempted = { ...given }
+    for (let count = 1, lastAt = 0; count <= most && lastAt < 2 * centuryMillis; count++) {
       if (count === manyAttempts) lastAt += centuryMillis
       const delay = yield* nextDelay(attempted, { count, firstAt: 0, lastAt }, cause)
       if (delay === undefined) return count
@@ -32,11 +35,37 @@ const maxAttemptsOf = (attempted: Attempted, cause: Cause.Cause<unknown>): Effec
     return Infinity
   })
 
+/**
+ * Errors with one text may differ in private fields and getters. So they share a count only if the Schedule does not look into
+ * them. `history` names the failure of one run.
+ */
+const maxAttemptsOf = (
+  attempted: Attempted,
+  cause: Cause.Cause<unknown>,
+  limits: JobParts["limits"],
+  history: string
+) =>
+  Effect.gen(function*() {
+    const first = limits.get(history) ?? (yield* countAttempts(attempted, cause, firstAttempts))
+    if (first < Infinity || limits.has(history)) return first
+    const error = Cause.squash(cause)
+    const kind = `${attempted.row.type} ${attempted.row.job.tag} ${typeof error} ${textOf(cause)}`
+    const count = limits.get(kind) ?? (yield* countAttempts(attempted, cause))
+    limits.set(history, count)
+    if (limits.has(kind)) return count
+    let isRead = false
+    // each operation on a proxy first looks for its trap
+    const traps = new Proxy({}, { get: () => void (isRead = true) })
+    const blind = Object(error) === error ? yield* countAttempts(attempted, Cause.fail(new Proxy({}, traps))) : count
+    limits.set(kind, !isRead && blind === count ? count : undefined)
+    return count
+  })
+
 export interface JobParts {
   readonly epoch: Epoch
   readonly type: ActorType
-  /** The results of `maxAttemptsOf`, by the class of the job and the error. */
-  readonly limits: Map<string, number>
+  /** The results of `maxAttemptsOf`, by the history or the kind of a failure. Undefined for a kind without one result. */
+  readonly limits: Map<string, number | undefined>
 }
 
 export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, type }: JobParts): void => {
@@ -49,14 +78,15 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
   let hasEnded = false
   const fail = (cause: Cause.Cause<unknown>): void => {
     const detail = textOf(cause)
-    const name = `${sandbox.place} ${detail} ${show(chainOf(Cause.squash(cause)), 100_000)}`
-    const known = givenUp === undefined ? limits.get(name) : 0
+    const history = JSON.stringify([input, sandbox.tape])
     hasEnded = true
     tasks.run(
-      Effect.map(known === undefined ? maxAttemptsOf(attempted, cause) : Effect.succeed(known), (maxAttempts) => {
-        if (known === undefined) limits.set(name, maxAttempts)
-        sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash: ![...Cause.defects(cause)].every(isPassedOn) }
-      })
+      Effect.map(
+        givenUp === undefined ? maxAttemptsOf(attempted, cause, limits, history) : Effect.succeed(0),
+        (maxAttempts) => {
+          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash: ![...Cause.defects(cause)].every(isPassedOn) }
+        }
+      )
     )
   }
   const expire = () =>

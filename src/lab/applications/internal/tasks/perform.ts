@@ -15,7 +15,6 @@ import { assertListed, type Environment } from "../../../../durable/internal/run
 import { Tasks } from "../../../../durable/internal/runtime/Tasks.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
 import * as Clocks from "../../../../edition/Clocks.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { start, watchFibers } from "../../../testing/internal/scheduling.js"
 import { type Application, startTime } from "../Application.js"
@@ -36,7 +35,7 @@ export interface Setup extends Pick<JobParts, "limits"> {
   readonly storedTime: number | undefined
   /** Replaces the handlers of the task's actor. */
   readonly handlers?: Code["handlers"] | undefined
-  readonly probe?: Partial<Pick<Sandbox, "interruptAt" | "onSlept" | "overtakes">>
+  readonly probe?: Partial<Pick<Sandbox, "interruptAt" | "onSlept" | "overtakes" | "redraw" | "shift">>
 }
 
 type Provide = <A, E>(effect: Effect.Effect<A, E, unknown>) => Effect.Effect<A, E>
@@ -52,17 +51,9 @@ export const placeOf = (input: Input): string => {
   return `${type}.${message[0]}`
 }
 
-/** A timeout or a race gives its code a new fiber, so one delay for each fiber is enough. */
-const delayed = new WeakSet<object>()
-
 export const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService => ({
-  choose: (texts) =>
-    Effect.suspend(() => {
-      const fiber = Fibers.current()!
-      const delay = delayed.has(fiber) ? Effect.void : sandbox.delay()
-      delayed.add(fiber)
-      return Effect.map(delay, () => Number(sandbox.ask({ _tag: "Choice", texts })))
-    }),
+  choose: (texts, isAtOnce = false) =>
+    Effect.map(isAtOnce ? Effect.void : sandbox.delay(), () => Number(sandbox.ask({ _tag: "Choice", texts }))),
   update: (table, key, f) =>
     Effect.flatMap(sandbox.wait({ _tag: "Table", table, key }), (before) => {
       const json = f(before)
@@ -142,7 +133,12 @@ const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, t
   const provide: Provide = (effect) => sources.provide(Effect.provide(effect, context as Context.Context<unknown>))
   if (input._tag === "Client") {
     const client = provide(Effect.scoped(application.clients[input.name]!))
-    return void tasks.run(client, (exit) => sandbox.end = endOfClient(exit, declared))
+    return void tasks.run(client, (exit) => {
+      sandbox.end = endOfClient(exit, declared)
+      if (exit._tag === "Success" && sources.defect !== undefined) {
+        sandbox.refuse(`succeeds although one of its fibers has crashed: ${textOf(sources.defect)}. Join that fiber`)
+      }
+    })
   }
   const { code: own, type } = types.get(input.actor.type)!
   const code = codeOf(sandbox, type.name, { ...own, handlers: handlers ?? own.handlers }, provide)
@@ -152,12 +148,12 @@ const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, t
   else beginStep(sandbox, input, { epoch, type, code, rows, lastRecord: () => last })
 }
 
-/** It requires the globals of `Sources.borrow`. `time` is what the task has last read of the clock. */
+/** It requires the globals of `Sources.borrow`. */
 export const perform = (
   setup: Setup,
   input: Input,
   tape: ReadonlyArray<Entry>
-): Run & { readonly time: number | undefined; readonly hasRace: boolean; readonly pauses: number } => {
+): Run & Pick<Sandbox, "draws" | "hasRace" | "pauses" | "readsAt"> => {
   const sandbox = Object.assign(new Sandbox(placeOf(input), tape, setup.findings), setup.probe)
   const sources = new Sources(sandbox, setup.application, setup.storedTime)
   const clock = Clocks.make(
@@ -174,7 +170,9 @@ export const perform = (
   Globals.enter(sources)
   try {
     start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent, Context.empty())
-    return { ...sandbox.run(), time: sandbox.lastTime, hasRace: sandbox.hasRace, pauses: sandbox.pauses }
+    const result = sandbox.run()
+    const { draws, hasRace, pauses, readsAt } = sandbox
+    return { ...result, draws, hasRace, pauses, readsAt }
   } finally {
     Globals.enter(undefined)
   }

@@ -1,9 +1,24 @@
 /** Compares the runs of one task at other times, and with another order of its fibers. */
 import * as Record from "effect/Record"
 import { inspect, isDeepStrictEqual, types as kinds } from "node:util"
+import { outcome, type Value } from "../../../../durable/internal/rows/records.js"
+import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
+import type { Kind } from "../../../../durable/internal/schemas/manifests.js"
 import { type Application, startTime } from "../Application.js"
 import type { View } from "../types.js"
-import { type Address, type Call, type Input, pack, type Packed, type Run, unpack } from "./Task.js"
+import {
+  type Address,
+  bytesOf,
+  type Call,
+  type Entry,
+  type Input,
+  pack,
+  type Packed,
+  type Run,
+  textOfBytes,
+  unpack,
+  type Wait
+} from "./Task.js"
 
 const dayMillis = 86_400_000
 const yearMillis = 365 * dayMillis
@@ -11,6 +26,8 @@ const yearMillis = 365 * dayMillis
 export const probeMillis = [-20 * yearMillis, 61_001, 4.6 * dayMillis, 20.5 * yearMillis]
 /** From a second to two years. They find a window, such as a grace period. */
 export const denseMillis = Array.from({ length: 100 }, (_, i) => Math.round(1_000 * 1.2 ** i))
+/** Each has many digits, and the two in the middle take the same branch. */
+export const probeFractions = [Math.PI / 1e5, Math.LOG10E, Math.PI / 7, 1 - Math.E / 1e5]
 const units = [1e-6, 1e-3, 1, 1_000, 60_000, 3_600_000, dayMillis]
 
 const messageOf = ({ types }: Application, to: Address, message: Packed): unknown => {
@@ -60,7 +77,7 @@ const isOnlyShifted = (
 }
 
 /** A stored clock makes all times equal, so it would hide that these differ between two attempts. */
-const namesOf = ({ end, outputs, records, waits }: Run): unknown => [
+export const namesOf = ({ end, outputs, records, waits }: Run): unknown => [
   [...outputs, ...waits.map(([, wait]) => wait)].map((one) =>
     "call" in one ? [one.call.to, one.call.key] : "key" in one && one.key
   ),
@@ -91,13 +108,21 @@ type Restamp = <A>(value: A) => A
 
 const isStamp = (millis: number): boolean => Math.abs(millis - startTime) < 2 * yearMillis
 
+/** Dates, milliseconds and seconds, also as parts of an id. */
+const stampsInText = /\d{4}-\d\d-\d\d(T[\d:.]{12}Z)?|1[89]\d{11}|(?<!\d)\d{10}(?!\d)/g
+
 /** `next` returns the distance for a timestamp. A field moves only when it is read. */
-const moved = (value: unknown, next: () => number): unknown => {
+const moved = (value: unknown, next: (stamp: number) => number): unknown => {
   if (typeof value === "number") {
-    return isStamp(value) ? value + next() : isStamp(value * 1_000) ? value + Math.floor(next() / 1_000) : value
+    const millis = value * 1_000
+    return isStamp(value) ? value + next(value) : isStamp(millis) ? value + Math.floor(next(millis) / 1_000) : value
   }
-  if (typeof value === "string" && /^[\d-]{10}T[\d:.]{12}Z$/.test(value) && isStamp(Date.parse(value))) {
-    return new Date(Date.parse(value) + next()).toISOString()
+  if (typeof value === "string") {
+    return value.replace(stampsInText, (text) => {
+      if (!text.includes("-")) return String(moved(Number(text), next)).padStart(text.length, "0")
+      const millis = Date.parse(text)
+      return isStamp(millis) ? new Date(millis + next(millis)).toISOString().slice(0, text.length) : text
+    })
   }
   if (typeof value !== "object" || value === null) return value
   if (kinds.isDate(value)) return new Date(Number(moved(value.getTime(), next)))
@@ -115,11 +140,15 @@ const moved = (value: unknown, next: () => number): unknown => {
  * Yields results of `use` with moved timestamps, and nothing if it reads none. Each round moves those whose number has a
  * certain bit, so any two of them move apart in some round.
  */
-export function* restampings<A>(use: (restamp: Restamp) => A) {
+export function* restampings<A>(use: (restamp: Restamp) => A, seen?: Set<number>) {
   for (let bit = 1;; bit *= 2) {
     for (const millis of probeMillis) {
       let count = 0
-      const result = use((value) => moved(value, () => (++count & bit) === 0 ? 0 : millis) as never) // it is a copy
+      const next = (stamp: number): number => {
+        seen?.add(stamp)
+        return (++count & bit) === 0 ? 0 : millis
+      }
+      const result = use((value) => moved(value, next) as never) // it is a copy
       if (count < bit) return
       yield [result, millis] as const
     }
@@ -134,16 +163,38 @@ export const restampedView = (view: View, restamp: Restamp): View => ({
   entriesOf: (table) => restamp(view.entriesOf(table))
 })
 
+const copier = (type: ActorType, restamp: Restamp) => (kind: Kind, value: Packed): Packed => {
+  try {
+    return pack(type.write(kind, value[0], restamp(type.read(kind, unpack(type, value), undefined))))
+  } catch { // its Schema allows no such value
+    return value
+  }
+}
+
+/** Moves the timestamps in what a table or an actor has answered. */
+export const restampedEntry = (
+  { types }: Application,
+  entry: Entry,
+  wait: Wait | undefined,
+  restamp: Restamp
+): Entry => {
+  if (typeof entry !== "object" || entry.value === undefined) return entry
+  if (wait?._tag === "Table") return { ...entry, value: JSON.stringify(restamp(JSON.parse(entry.value))) }
+  if (wait?._tag !== "Call" && wait?._tag !== "Poll") return entry
+  const { type } = types.get((wait._tag === "Call" ? wait.call : wait).to.type)!
+  const copy = (kind: Kind, value: Value) => unpack(type, copier(type, restamp)(kind, pack(value)))
+  const one = outcome.decode(bytesOf(entry.value))
+  const other = one._tag === "Success" || one._tag === "Failure"
+    ? { ...one, value: copy(one._tag === "Success" ? "success" : "failure", one.value) }
+    : one._tag === "Events"
+    ? { ...one, values: one.values.map((value) => copy("event", value)) }
+    : one
+  return { ...entry, value: textOfBytes(outcome.encode(other)) }
+}
+
 export const restampedInput = ({ types }: Application, input: Input, restamp: Restamp): Input => {
   if (input._tag === "Client") return input
-  const { type } = types.get(input.actor.type)!
-  const copy = (kind: "message" | "state" | "collection", value: Packed): Packed => {
-    try {
-      return pack(type.write(kind, value[0], restamp(type.read(kind, unpack(type, value), undefined))))
-    } catch { // its Schema allows no such value
-      return value
-    }
-  }
+  const copy = copier(types.get(input.actor.type)!.type, restamp)
   if (input._tag === "Job") return { ...input, job: copy("message", input.job) }
   const withCopy = <A extends { readonly message: Packed }>(one: A): A => ({
     ...one,

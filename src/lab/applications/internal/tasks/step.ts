@@ -184,6 +184,11 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
   const actor = new Activation({ epoch, type, id, key: rowKeys.actorKey(type.name, id) }, code, services)
   actor.load()
   if (item === undefined) actor.call()
+  sandbox.interrupt = () => {
+    sandbox.onIdle = constVoid
+    const finalizers = actor.stop()
+    if (finalizers !== undefined) epoch.env.tasks.run(finalizers)
+  }
   sandbox.onIdle = () => {
     if (actor.status !== "Idle" || actor.mailbox.length > 0) return
     if (item !== undefined && !actor.isCalled && actor.problem === undefined) {
@@ -210,7 +215,6 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
     }
     sandbox.onIdle = constVoid
     // the sandbox refuses a task that has left something behind, so a stop must not hide that
-    const finalizers = sandbox.isWaiting ? undefined : actor.stop()
-    if (finalizers !== undefined) epoch.env.tasks.run(finalizers)
+    if (!sandbox.isWaiting) sandbox.interrupt()
   }
 }

@@ -13,6 +13,7 @@ import { Mirror, type Scope } from "./Mirror.js"
 
 const maxValues = 100_000
 const maxFunctions = 5_000
+const maxHolders = 8
 
 /** What the search does not enter. */
 export const opaque = new WeakSet<object>([console])
@@ -32,6 +33,8 @@ const refPrototype: object = Object.getPrototypeOf(Effect.runSync(Ref.make(0)))
 /** These members of a Schema do not decide a value. */
 const isDescriptive = (key: string | symbol): boolean => typeof key === "symbol" || key === "annotations"
 
+const semaphore = "the Semaphore in"
+
 const libraryTexts = new Set<string>()
 
 interface Path {
@@ -40,6 +43,8 @@ interface Path {
   /** The words of the function that has that variable. They select the members of a module. */
   readonly words?: ReadonlySet<string> | undefined
   readonly isCache?: boolean
+  /** The values on the way from that variable, beginning with the nearest. */
+  readonly holders?: ReadonlyArray<object>
 }
 
 const isObject = (value: unknown): value is object => Object(value) === value
@@ -64,7 +69,26 @@ const brandsOf = (value: object | null): string =>
     : Reflect.ownKeys(value).map(String).filter((key) => key.includes("effect/")).join(" ") +
       brandsOf(Object.getPrototypeOf(value)).replace(/^./, " $&")
 
-/** Returns a function that lists the content of a value. Effect caches hashes under symbols, so those are left out. */
+/** Effect caches hashes under its symbols. */
+const symbolsOf = (value: object): ReadonlyArray<unknown> =>
+  Object.getOwnPropertySymbols(value).flatMap((key) =>
+    key.description?.includes("effect/") ? [] : [key, ownValue(value, key)]
+  )
+
+/** Returns the dates in a constant, or in the text of a function. */
+const datesIn = (value: unknown): ReadonlyArray<number> =>
+  (typeof value === "string"
+    ? Array.from(
+      value.matchAll(/(?<=^|["'`])20\d\d-\d\d-\d\d(?:T[\d:.+Z-]+)?|(?:UTC|Date)\((20\d\d), ?(\d+)(?:, ?(\d+))?/g),
+      ([text, year, month, day = 1]) =>
+        year === undefined ? Date.parse(text) : Date.UTC(Number(year), Number(month), Number(day))
+    )
+    : types.isDate(value) || (typeof value === "number" && value % 1_000 === 0)
+    ? [Number(value)]
+    : [])
+    .filter((millis) => millis > 1.7e12 && millis < 3e12) // from 2024 to 2064
+
+/** Returns a function that lists the content of a value. */
 const readerOf = (value: object): () => ReadonlyArray<unknown> => {
   if (Array.isArray(value)) return () => Array.from(value)
   if (types.isMap(value) || types.isSet(value)) return () => [...value.keys(), ...value.values()]
@@ -74,8 +98,8 @@ const readerOf = (value: object): () => ReadonlyArray<unknown> => {
   }
   if (types.isWeakMap(value) || types.isWeakSet(value)) return () => [inspect(value, { showHidden: true })]
   return Object.values(Object.getOwnPropertyDescriptors(value)).some(({ enumerable, get }) => enumerable && get)
-    ? () => Object.keys(value).flatMap((key) => [key, ownValue(value, key)])
-    : () => Object.values(value).concat(Object.keys(value))
+    ? () => Object.keys(value).flatMap((key) => [key, ownValue(value, key)]).concat(symbolsOf(value))
+    : () => Object.values(value).concat(Object.keys(value), symbolsOf(value))
 }
 
 const copyOf = ({ object }: Scope): Scope["object"] =>
@@ -115,6 +139,8 @@ const redirect = (holder: object, key: PropertyKey): void => {
 export class Variables {
   /** What makes the check unknown. */
   readonly problems = new Set<string>()
+  /** The fixed dates of the program, and where they are. */
+  readonly dates = new Map<number, string>()
   hasChanged = false
   private readonly giveBack = borrowMembers()
   private mirror: Mirror | undefined
@@ -172,11 +198,13 @@ export class Variables {
       this.watches.delete(watch)
       this.hasChanged = true
       this.problems.add(
-        `${place} changes ${watch.name}. ${
-          watch.name.includes("node_modules")
-            ? "Give the check a stub of that package, or make ids with crypto.randomUUID"
-            : "Keep state only in actors and in ActorCheck.table"
-        }. For a log or a cache, add \`allow: ["variables"]\``
+        watch.name.startsWith(semaphore) ?
+          `${place} uses ${watch.name}. Set \`concurrency\` in \`jobOptions\`, or move it into the real service` :
+          `${place} changes ${watch.name}. ${
+            watch.name.includes("node_modules")
+              ? "Give the check a stub of that package, or make ids with crypto.randomUUID"
+              : "Keep state only in actors and in ActorCheck.table"
+          }. For a log or a cache, add \`allow: ["variables"]\``
       )
     }
   }
@@ -206,6 +234,10 @@ export class Variables {
     return last
   }
 
+  private noteDates(value: unknown, { isCache, name }: Path): void {
+    if (isCache !== true && !name.includes("node_modules")) datesIn(value).forEach((date) => this.dates.set(date, name))
+  }
+
   private reach(value: unknown, path: Path): void {
     const original = originals.get(value)
     if (original !== undefined) {
@@ -215,6 +247,7 @@ export class Variables {
           `Write ${original.name} in each call, or give the check a stub of that code`
       )
     }
+    this.noteDates(value, path)
     if (!isObject(value) || opaque.has(value)) return
     const known = this.seen.get(value)
     if (known !== undefined && (known.isCache !== true || path.isCache === true)) return
@@ -239,7 +272,12 @@ export class Variables {
     const brands = types.isProxy(value) ? "" : brandsOf(value)
     if (machinery.test(brands)) return
     const isForeign = typeof value === "function" && !this.isOfUser(value)
-    const path = { name: given.name, isCache: given.isCache === true || schema.test(brands) }
+    const isSemaphore = !types.isProxy(value) && "withPermits" in value && "taken" in value
+    const path = {
+      name: isSemaphore ? `${semaphore} ${given.name}` : given.name,
+      isCache: given.isCache === true || schema.test(brands),
+      holders: [value, ...given.holders?.slice(0, maxHolders) ?? []]
+    }
     const reach = (parts: Iterable<unknown>) => {
       for (const part of parts) this.reach(part, path)
     }
@@ -290,12 +328,8 @@ export class Variables {
     }
     if (isIgnored(file)) return
     const [source, isOfUser] = [sourceOf(f), this.isOfUser(f)]
-    if (!isOfUser && hidesThis(source) && source.includes("this.ref") && !this.seen.has(refPrototype)) {
-      this.seen.set(refPrototype, path)
-      for (const ref of this.mirror!.instancesOf(refPrototype)) {
-        this.watch({ name: "a Ref" }, readerOf(Object(ownValue(ref, "ref"))))
-      }
-    }
+    if (isOfUser) this.noteDates(source, { name: shortPath(file) })
+    else if (hidesThis(source) && !isOwnFile(file)) this.visitHiddenObject(source, path)
     const words = new Set(source.match(/[\p{ID_Continue}$]+/gu))
     const variables = variablesOf(slots, isOfUser)
     for (const word of new Set(source.match(/(?<![\p{ID_Continue}$]|[\w)\]]\.)[\p{ID_Continue}$]+/gu))) {
@@ -304,9 +338,37 @@ export class Variables {
       this.reach(variables[word], own)
       if (isOfUser && mayAssign(source, word)) this.watch(own, () => [variablesOf(this.look(f, /Scopes/).slots)[word]])
     }
-    for (const [, key] of isOfUser ? source.matchAll(/\bglobal(?:This)?[\s)]*(?:\.|\[["'])([\w$]+)/g) : []) {
-      const own = { name: `\`globalThis.${key}\`` }
-      this.reach(this.watch(own, () => [ownValue(globalThis, key!)])[0], own)
+    if (isOfUser) this.visitGlobals(source, words, [...words].map((word) => variables[word]))
+  }
+
+  /** An Effect such as `Queue.take(queue)` may have its object only as the `this` of an arrow function. */
+  private visitHiddenObject(source: string, path: Path): void {
+    if (/\bthis\.ref\b/.test(source)) {
+      if (this.seen.has(refPrototype)) return
+      this.seen.set(refPrototype, path)
+      for (const ref of this.mirror!.instancesOf(refPrototype)) {
+        this.watch({ name: "a Ref" }, readerOf(Object(ownValue(ref, "ref"))))
+      }
+      return
+    }
+    const members = source.match(/(?<=\bthis\.)\w+/g) ?? []
+    if (this.mayChange || path.isCache || path.holders?.some((one) => members.every((key) => key in one))) return
+    this.problems.add(
+      `${path.name} has an Effect of a Queue, a Semaphore or a similar object, which the check cannot watch. ` +
+        "Keep state only in actors and in ActorCheck.table, or build that Effect in each call"
+    )
+  }
+
+  /** `named` has the values of the variables of a function. Each of them, and each word, may be the key of a global. */
+  private visitGlobals(source: string, words: ReadonlySet<string>, named: ReadonlyArray<unknown>): void {
+    if (words.has("env") && words.has("process")) this.reach(process.env, { name: "`process.env`" })
+    if (!words.has("globalThis") && !words.has("global") && !named.includes(globalThis)) return
+    const symbols = Array.from(source.matchAll(/Symbol\.for\((["'`])(.*?)\1/g), (match) => Symbol.for(match[2]!))
+    for (const key of [...words, ...symbols, ...named]) {
+      if (typeof key !== "string" && typeof key !== "symbol") continue
+      if (typeof key === "string" && Object.getOwnPropertyDescriptor(globalThis, key)?.enumerable === false) continue
+      const own = { name: `\`globalThis.${String(key)}\`` }
+      this.reach(this.watch(own, () => [ownValue(globalThis, key)])[0], own)
     }
   }
 }

@@ -71,7 +71,9 @@ export class Fairness {
   taken(edge: number): ReadonlyArray<number> {
     const { edgeOf, system } = this.view
     const own = edgeOf(edge)
-    return own < 0 ? none : this.classes.classesOf(system.label(own))
+    if (own < 0) return none
+    const classes = this.classes.classesOf(system.label(own))
+    return this.classes.waivedBy === undefined ? classes : [...classes, ...this.classes.waivedBy(system.label(own))]
   }
 
   /**
@@ -155,7 +157,7 @@ export class Fairness {
  * Memory for many searches over one graph. `order` is 0 for nodes that were not visited, and keeps its value for
  * finished nodes.
  */
-class Components {
+export class Components {
   private readonly order: Int32Array
   private readonly low: Int32Array
   private readonly cursor: Int32Array

@@ -38,6 +38,7 @@ export class Runs {
     const { classesOf, isStrong } = classes
     this.classes = classesOf === undefined || isStrong === undefined ? owesNothing : {
       classesOf: (label) => classesOf.call(classes, label),
+      waivedBy: classes.waivedBy?.bind(classes),
       isStrong: (fairClass) => isStrong.call(classes, fairClass)
     }
     this.view = ofStates(search.graph!, search.states.size)

@@ -105,6 +105,8 @@ export interface FairClasses {
   /** Returns the classes of a label. Empty if the model has no fairness for it. */
   readonly classesOf: (label: number) => ReadonlyArray<number>
   readonly isStrong: (fairClass: number) => boolean
+  /** Returns the classes that count as taken by a step with this label, although it does not make them possible. */
+  readonly waivedBy?: ((label: number) => Iterable<number>) | undefined
 }
 
 /** Reads the parts of a state that a property needs. */

@@ -99,7 +99,7 @@ const traced = Effect.fn("traced")(function*() {
 })
 
 cases("a read of the clock is named", {
-  "Date.now": [/Probe\.Go \(.*Hidden\.test\.ts:\d+\) reads the clock/, doing(() => Date.now())],
+  "Date.now": [/Probe\.Go \(.*Hidden\.slow\.test\.ts:\d+\) reads the clock/, doing(() => Date.now())],
   "new Date": [reads, doing(() => new Date())],
   "Effect.sync(Date.now)": [reads, doing(() => Effect.sync(Date.now))],
   "Clock": [reads, doing(() => Clock.currentTimeMillis)],
@@ -291,7 +291,7 @@ const numbers = function*() {
 }
 
 cases("state outside of the actors", {
-  "a counter": [/Probe.Go changes `n` \(.*Hidden.test.ts\)/, given(0, (n) => handler(() => bad(n++ > 20)))],
+  "a counter": [/Probe.Go changes `n` \(.*Hidden.slow.test.ts\)/, given(0, (n) => handler(() => bad(n++ > 20)))],
   "a variable of an activation": [/changes `n`/, waking((n = 0) => () => bad(n++ > 20))],
   "a flag that two runs restore": [/changes `isOn`/, given(false, (isOn) => doing(() => isOn = !isOn))],
   "a flag during a sleep": [

@@ -378,6 +378,7 @@ describe("events, collections and delete", () => {
   const copied = (after?: number) => ({
     clients: { ann: tell("a", go), bob: copy(after) },
     atEnd: is("b", "12"),
+    allow: ["deadlocks"] as const, // bob never ends
     maxFaults: 0
   })
 
