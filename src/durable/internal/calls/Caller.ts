@@ -1,5 +1,6 @@
 /** The calls of a node that wait for their answers, and their deadlines. */
 import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
 import { onInterruption } from "../../../actor/internal/actorFiber.js"
 import { type Asker, askerOf, awaitAnswer, withStatus } from "../../../actor/internal/fiber.js"
 import { isImporter, obstacleOf } from "../../../protocols/durable-actors/Imports.js"
@@ -39,7 +40,7 @@ interface Waiting {
   sequence: number
   readonly beganAt: number
   readonly deadline: number
-  readonly resume: (result: Result) => void
+  resume: (result: Result) => void
   /** Whether it has left, so that it may have been executed. */
   isSent: boolean
   /** The last attempt of a call for which steps wait, and those steps. */
@@ -56,6 +57,13 @@ interface Waiting {
 const unknownIn = (bytes: Uint8Array): string | undefined => {
   const outcome = bytes[0] === 2 ? records.outcome.decode(bytes) : undefined
   return outcome?._tag === "Refused" && outcome.reason === "Unknown" ? outcome.detail : undefined
+}
+
+/** A Map of V8 keeps deleted values until a major collection, and with `resume` they would keep the whole fiber. */
+const end = (waiting: Waiting, result: Result): void => {
+  const { resume } = waiting
+  waiting.resume = constVoid
+  resume(result)
 }
 
 export class Caller {
@@ -186,20 +194,26 @@ export class Caller {
     }
     this.remove(waiting)
     if (answer.status === "Forgotten") {
-      return waiting.resume(this.failure(waiting, new OutcomeUnknown({ reason: "SessionExpired" })))
+      return end(waiting, this.failure(waiting, new OutcomeUnknown({ reason: "SessionExpired" })))
     }
     if (answer.status === "Full") {
-      return waiting.resume(this.failure(waiting, new Refused({ reason: "Full", detail: fullDetail })))
+      return end(waiting, this.failure(waiting, new Refused({ reason: "Full", detail: fullDetail })))
     }
-    waiting.resume(Effect.suspend(() => {
-      const outcome = records.outcome.decode(answer.outcome!)
-      return outcome._tag === "Refused"
-        ? this.failure(
-          waiting,
-          new Refused({ reason: outcome.reason === "Unknown" ? "Unsupported" : outcome.reason, detail: outcome.detail })
-        )
-        : Effect.succeed(outcome)
-    }))
+    end(
+      waiting,
+      Effect.suspend(() => {
+        const outcome = records.outcome.decode(answer.outcome!)
+        return outcome._tag === "Refused"
+          ? this.failure(
+            waiting,
+            new Refused({
+              reason: outcome.reason === "Unknown" ? "Unsupported" : outcome.reason,
+              detail: outcome.detail
+            })
+          )
+          : Effect.succeed(outcome)
+      })
+    )
   }
 
   /** Whether a call has never left, and has a stamp that an owner may refuse, as the first calls after a start do. */
@@ -238,7 +252,7 @@ export class Caller {
       this.abandon(waiting)
       if (unknown !== undefined) {
         const detail = `${unknown.detail}. No host that can read it has taken over in time`
-        waiting.resume(this.failure(waiting, new Refused({ reason: "Unsupported", detail })))
+        end(waiting, this.failure(waiting, new Refused({ reason: "Unsupported", detail })))
         continue
       }
       const detail = owner === ""
@@ -246,12 +260,15 @@ export class Caller {
         : isImporter(owner)
         ? obstacleOf(owner)
         : `${owner.slice(owner.indexOf(":") + 1)} owns the actor, and cannot be reached`
-      waiting.resume(this.failure(
+      end(
         waiting,
-        waiting.isSent
-          ? new OutcomeUnknown({ reason: problem === undefined ? "Deadline" : "Stopped" })
-          : problem ?? new Refused({ reason: "Unreachable", detail })
-      ))
+        this.failure(
+          waiting,
+          waiting.isSent
+            ? new OutcomeUnknown({ reason: problem === undefined ? "Deadline" : "Stopped" })
+            : problem ?? new Refused({ reason: "Unreachable", detail })
+        )
+      )
     }
   }
 

@@ -69,7 +69,8 @@ export class History {
       this.young.set(key, entry)
     }
     entry.rate = rateOf(entry, step.time) + 1_000 / rateMillis
-    if (entry.steps.push(step) > stepsPerActor) entry.steps.shift()
+    // the oldest object is used again, because the garbage collector would copy each new one twice
+    entry.steps.push(entry.steps.length < stepsPerActor ? step : Object.assign(entry.steps.shift()!, step))
   }
 
   /** Forgets the old generation. The traffic of others does not displace the actors for which an operator will look. */

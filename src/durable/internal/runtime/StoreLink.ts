@@ -69,7 +69,8 @@ export class StoreLink {
   private runningRounds = 0
   private roundBeganAt = -Infinity
   private lastRound = { at: 0, served: 0, isStuck: false }
-  private readonly runningBatches = new Set<Batch<V>>()
+  /** The latest one of each partition. The protocol repeats no other. */
+  private readonly runningBatches: Array<Batch<V> | undefined> = []
   private readonly runningLoads = new Set<number>()
   /** The number of failed attempts of each batch. They may have written it. */
   private readonly failures = new WeakMap<Batch<V>, number>()
@@ -115,7 +116,7 @@ export class StoreLink {
   ask(request: StoreRequest<V>): void {
     switch (request._tag) {
       case "Commit":
-        return this.commit(request.batches.filter((batch) => !this.runningBatches.has(batch)))
+        return this.commit(request.batches.filter((batch) => this.runningBatches[batch.partition] !== batch))
       case "Load":
         return this.load(request.partition, request.epoch)
       case "Coordinate":
@@ -158,11 +159,13 @@ export class StoreLink {
     const beganAt = tasks.now()
     this.commits++
     this.runningCommits++
-    for (const batch of batches) this.runningBatches.add(batch)
+    for (const batch of batches) this.runningBatches[batch.partition] = batch
     tasks.run(store.commit(batches, this.env.lineage.identity), (exit) => {
       const millis = tasks.now() - beganAt
       this.runningCommits--
-      for (const batch of batches) this.runningBatches.delete(batch)
+      for (const batch of batches) {
+        if (this.runningBatches[batch.partition] === batch) this.runningBatches[batch.partition] = undefined
+      }
       client.onCommitEnd()
       if (exit._tag === "Failure") {
         for (const batch of batches) this.failures.set(batch, (this.failures.get(batch) ?? 0) + 1)

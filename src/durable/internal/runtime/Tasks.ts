@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type AnyFiber, forkerOf, interruptAll, type References } from "../../../actor/internal/fiber.js"
 import * as Clocks from "../../../edition/Clocks.js"
+import { poll } from "../../../edition/Fibers.js"
 import * as Durations from "../../../time/Durations.js"
 import { textOf } from "../errors.js"
 import { unescaped } from "../rows/rowKeys.js"
@@ -62,7 +63,7 @@ export class Tasks {
   run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     if (this.isStopped) return undefined
     const fiber = this.fork(Effect.exit(effect)) // Effect logs the failure of a fiber
-    this.fibers.add(fiber)
+    if (poll(fiber) === null) this.fibers.add(fiber)
     fiber.addObserver((exit) => {
       this.fibers.delete(fiber)
       if (!this.isStopped) this.guard(() => onExit?.(Exit.flatten(exit)))

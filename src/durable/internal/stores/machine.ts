@@ -134,7 +134,10 @@ const writeAll = (rows: Rows, partition: number, writes: ReadonlyArray<Write<Uin
   for (const { key, table, value } of writes) rows.set(sectionOf(table, partition), key, value)
 }
 
-export const sectionOf = (table: Table, partition: number): string => `${codes[table]}${partition}/`
+const sections = new Map(Object.keys(codes).map((table) => [table, new Array<string>()]))
+
+export const sectionOf = (table: Table, partition: number): string =>
+  sections.get(table)![partition] ??= `${codes[table]}${partition}/`
 
 const partitionOf = (rows: Sections, partition: number): Partition => {
   const bytes = rows.get("P/", String(partition))

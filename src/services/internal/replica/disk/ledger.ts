@@ -22,6 +22,9 @@ export const positionName = "position"
 const floorName = "floor"
 const doubtName = "doubt"
 
+/** A writer that has grown beyond this size is not used again. */
+const maxSpareBytes = 65_536
+
 /**
  * What may be wrong with a state, until a comparison of the members has confirmed it. Release 0.2.0 keeps no checksums,
  * so its rows may have been damaged before they got them. A copy of such rows may also share this damage with others.
@@ -30,6 +33,7 @@ const doubts = ["none", "unchecked rows", "unverified copy"] as const
 export type Doubt = typeof doubts[number]
 
 export class DiskLedger<out T> {
+  private writer = new Writer()
   /** The log index of the last entry that the state has. */
   position: number
   /** The results of the entries after this index exist. */
@@ -97,7 +101,8 @@ export class DiskLedger<out T> {
   }
 
   private set(name: string, value: number, stamp?: Stamp): void {
-    const writer = new Writer(32)
+    const { writer } = this
+    writer.reset()
     writer.varint(value)
     if (stamp !== undefined) writeStamp(stamp, writer)
     this.state.setNote(name, writer.finish())
@@ -109,11 +114,13 @@ export class DiskLedger<out T> {
     if (!this.isDoubtNoted) this.note(this.doubt)
     const results = this.state.write(() => {
       const results = run()
-      const writer = new Writer()
+      const { writer } = this
+      writer.reset()
       writer.varint(results.executed)
       writer.varint(results.revision)
       codec.encode(results, writer)
       this.state.setNote(String(index), writer.finish())
+      if (writer.length > maxSpareBytes) this.writer = new Writer()
       this.set(positionName, index, this.stamp?.())
       return results
     })
