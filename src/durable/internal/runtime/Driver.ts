@@ -21,6 +21,8 @@ const storeId = "\0store" as NodeId
 
 export const lostAfterRounds = 5
 
+const maxGatheredTurns = 4
+
 export interface Listener {
   readonly onEvent: (event: Protocol.Event<V>) => void
   /** A call of this node is about to leave, so it may be executed. Returns undefined if it must not. */
@@ -53,6 +55,8 @@ export class Driver {
   private depth = 1
   private isFlushDue = false
   private isFlushScheduled = false
+  private hasWorked = false
+  private gatheredTurns = 0
   private isTickDue = false
   private isBeatDue = false
 
@@ -128,6 +132,7 @@ export class Driver {
 
   request(request: Protocol.Request<V>): void {
     this.listener().onWork()
+    this.hasWorked = true
     this.state = this.host.onRequest(this.state, requestId(0, 0), request, this.out)
     this.drain()
   }
@@ -153,6 +158,7 @@ export class Driver {
     ) {
       return this.handle(from, { ...message, answered: undefined })
     }
+    this.hasWorked = true
     this.handle(from, message)
     if ("blocked" in message && message.blocked !== undefined && message.isRetry) this.listener().onRepeat(message)
   }
@@ -188,9 +194,16 @@ export class Driver {
     })
   }
 
-  /** Commits the steps that wait, unless too many commits run. */
+  /**
+   * Commits the steps that wait, unless too many commits run. A second commit waits for a turn of the event loop without work.
+   * So a busy node makes few large commits, and one that waits for a slow store loses no time.
+   */
   flush(): void {
     if (!this.isFlushDue || !this.link.canCommit) return
+    const { hasWorked } = this
+    this.hasWorked = false
+    if (this.link.isCommitting && hasWorked && ++this.gatheredTurns <= maxGatheredTurns) return this.scheduleFlush()
+    this.gatheredTurns = 0
     this.isFlushDue = false
     this.fire("flush")
   }

@@ -98,6 +98,10 @@ export class StoreLink {
     return (this.env.tasks.now() - this.lastRound.at) / 1_000
   }
 
+  get isCommitting(): boolean {
+    return this.runningCommits > 0
+  }
+
   get canCommit(): boolean {
     return this.runningCommits < maxCommits
   }
