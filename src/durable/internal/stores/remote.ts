@@ -21,6 +21,7 @@ import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
 import * as Durations from "../../../time/Durations.js"
 import { checkCommit, checkCoordinate } from "./arguments.js"
+import { Beats } from "./Beats.js"
 import type { Answer, Call, Message } from "./messages.js"
 import { channel, checkedAnswer, codec, rangeToWire, usageCodec, usageRow } from "./messages.js"
 import { identityBatch, openedCodec, snapshotRange, snapshotRow } from "./messages.js"
@@ -178,6 +179,7 @@ export const makeRemote = (
     const described = yield* describe(caller, now)
     const room = contentLimitOf(network).bytes - overheadBytes
     const limits = { partitions: described.partitions, maxCommitBytes: Math.min(described.maxCommitBytes, room) }
+    const beats = new Beats()
     return {
       node,
       network,
@@ -185,7 +187,7 @@ export const makeRemote = (
       coordinate: (writes, claims) =>
         checkCoordinate(limits, writes, claims) ?? Effect.map(
           caller.call(() => ({ _tag: "Coordinate", writes, claims })),
-          ({ members, partitions }) => ({ members, partitions })
+          beats.fromWire
         ),
       commit: (batches, identity = 0) =>
         checkCommit(limits, batches) ??

@@ -9,19 +9,20 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Sides from "../../../edition/Sides.js"
+import { type HasRest, readRest } from "../../../services/internal/replica/logRest.js"
 import { type HasTail, readTail } from "../../../services/internal/replica/logTail.js"
 import { isDiskFull } from "../../../services/internal/replica/status/obstacle.js"
 import { type Replica, type StartError, Unavailable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 
-export type Reopening<S, C, R> = Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status"> & HasTail<C>
+export type Reopening<S, C, R> = Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status"> & HasRest & HasTail<C>
 
 /** A start may read a large journal before its first write fails, so the pauses grow. */
 const firstMillis = 1_000
 const longestMillis = 8_000
 
 export const reopening = <S, C, R, Needs>(
-  start: Effect.Effect<Replica<S, C, R> & HasTail<C>, StartError, Needs>
+  start: Effect.Effect<Replica<S, C, R> & HasRest & HasTail<C>, StartError, Needs>
 ): Effect.Effect<Reopening<S, C, R>, StartError, Needs | Scope.Scope> =>
   Effect.gen(function*() {
     const lifetimes = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
@@ -79,6 +80,7 @@ export const reopening = <S, C, R, Needs>(
         }),
       changeMembership: (changes, options) => Effect.suspend(() => present.replica.changeMembership(changes, options)),
       status,
+      [readRest]: () => present.replica[readRest]?.(),
       ...present.replica[readTail] && { [readTail]: () => present.replica[readTail]!() }
     }
   })

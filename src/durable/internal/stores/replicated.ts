@@ -15,6 +15,7 @@ import { checkPartitions, checkRecorded, defaultPartitions } from "./arguments.j
 import type { Command, Result } from "./commands.js"
 import { machineName, partitionsOf, type ReadonlyRows } from "./machine.js"
 import { channel, codec, type Message } from "./messages.js"
+import { withRenewals } from "./Renewals.js"
 import { type Reopening, reopening } from "./reopening.js"
 import type { Replicas, ReplicatedStore } from "./replicas.js"
 import { serve } from "./server.js"
@@ -55,7 +56,8 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
     if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
     const partitions = recorded ?? wished ?? heard ?? defaultPartitions
     const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
-    const calls = unlessRemoved(serviceOf(replica, { node, network, partitions, maxCommitBytes }), removal)
+    const logged = serviceOf(replica, { node, network, partitions, maxCommitBytes })
+    const calls = unlessRemoved(yield* withRenewals(logged, replica), removal)
     const unchecked = tablesOf === undefined ? calls : withUsage(calls, {
       size: sizeOf(replica),
       tables: Effect.mapError(replica.read((rows) => tablesOf(rows, partitions), local), failure),

@@ -10,6 +10,7 @@ import { encodeSync } from "../../../network/Codec.js"
 import type { Endpoint, NetworkJoinError } from "../../../network/Network.js"
 import { type Batch, overheadBytes, type Verdict } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
+import { viewToWire } from "./Beats.js"
 import { LentSnapshots } from "./LentSnapshots.js"
 import { identityIn, identityKey, numberOf } from "./lineage.js"
 import {
@@ -74,7 +75,7 @@ const answerOf = (server: Server, call: Call): Effect.Effect<Answer, ActorStoreE
     case "Describe": // only a node that reaches its store knows the number of partitions
       return Effect.as(store.commit([]), { _tag: "Describe", partitions, maxCommitBytes })
     case "Coordinate":
-      return Effect.map(store.coordinate(call.writes, call.claims), (view) => ({ _tag: "Coordinate", ...view }))
+      return Effect.map(store.coordinate(call.writes, call.claims), (view) => ({ _tag: "Coordinate", ...viewToWire(view) }))
     case "Commit":
       return Effect.map(commit(server, call.batches), (verdicts) => ({ _tag: "Commit", verdicts }))
     case "Get":

@@ -28,6 +28,7 @@ import type { BriefOptions } from "./client/Reads.js"
 import { backoff } from "./client/timing.js"
 import type { Separation } from "./history/Separation.js"
 import type { LiveMajority } from "./liveMajority.js"
+import { type HasRest, readRest, type Rest } from "./logRest.js"
 import { type HasTail, type ReadTail, readTail } from "./logTail.js"
 import type { Changes } from "./status/changes.js"
 
@@ -87,6 +88,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly liveMajority: LiveMajority
   readonly separation: Separation<P> | undefined
   readonly status: () => Status
+  readonly rest: () => Rest | undefined
   readonly tail: ReadTail<C>
 }
 
@@ -96,8 +98,8 @@ const millisOf = (timeout: Duration.DurationInput | undefined) =>
 export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
   { isAdministrable }: Pick<Algorithm<P>, "isAdministrable">,
-  { changes, client, feed, liveMajority, node, separation, status, tail }: Parts<S, C, R, P>
-): Replica<S, C, R> & HasTail<C> => {
+  { changes, client, feed, liveMajority, node, rest, separation, status, tail }: Parts<S, C, R, P>
+): Replica<S, C, R> & HasRest & HasTail<C> => {
   const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
     isAdministrable
       ? administer(node.unsafeRequest, request, { attemptMillis, timeoutMillis: millisOf(timeout) ?? patience })
@@ -148,6 +150,7 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
       pending: client.size
     })),
     crash: node.crash,
+    [readRest]: rest,
     [readTail]: tail
   }
 }

@@ -41,6 +41,7 @@ import { explained, make as separate } from "./history/Separation.js"
 import { Host } from "./host.js"
 import { replicaOf } from "./interface.js"
 import { liveMajorityOf } from "./liveMajority.js"
+import { restOf } from "./logRest.js"
 import { tailReader } from "./logTail.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
@@ -159,7 +160,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
     const tail = tailReader(machine, algorithm, host.state)
-    const replica = replicaOf(settings, algorithm, { ...listeners, changes, client, node, status, tail })
+    const rest = () => statusSource.isStopped ? undefined : restOf<S, C, R, P>(algorithm, host.state())
+    const replica = replicaOf(settings, algorithm, { ...listeners, changes, client, node, rest, status, tail })
     keptByReplica.set(replica.status, keeping.all)
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
