@@ -68,6 +68,7 @@ export class Hosting implements ActorServices, Observer {
   private readonly awake = new Recency<Activation>()
   private awakeBytes = 0
   private retriedAt = 0
+  private agedAt = 0
   readonly subscribers = new Map<string, Subscribers>()
   readonly stops: Stops
   private readonly conversions: Conversions
@@ -265,7 +266,7 @@ export class Hosting implements ActorServices, Observer {
     if (partition === undefined) return
     partition.epoch.status = "draining"
     partition.deadline = this.env.tasks.now() + this.env.settings.handoverTimeout
-    this.storeAge(partition, 0)
+    this.storeAge(partition)
     this.quarantine.drain(partition.epoch)
     this.handOver(partition)
   }
@@ -354,6 +355,9 @@ export class Hosting implements ActorServices, Observer {
     this.shed(Infinity)
     const isRetry = tasks.now() - this.retriedAt >= singletonRetryMillis
     if (isRetry) this.retriedAt = tasks.now()
+    // the ages of all partitions share one commit
+    const isAgeDue = tasks.now() - this.agedAt >= Math.min(Math.max(1_000, keyLifetime / 16), maxAgeLagMillis)
+    if (isAgeDue) this.agedAt = tasks.now()
     for (const partition of this.partitions.values()) {
       const { epoch, locks, singletons } = partition
       this.startBuilds(partition)
@@ -361,16 +365,14 @@ export class Hosting implements ActorServices, Observer {
         { epoch, locks, jobs: this.jobs },
         ({ name }) => (id, item) => this.offerTask(epoch, name, id, item)
       )
-      if (epoch.status === "serving") {
-        this.storeAge(partition, Math.min(Math.max(1_000, keyLifetime / 16), maxAgeLagMillis))
-      }
+      if (isAgeDue && epoch.status === "serving") this.storeAge(partition)
       for (const [type, id] of isRetry ? singletons : []) this.wake(epoch, type, id)?.call()
     }
   }
 
-  /** Stores the age of a partition while keys or jobs wait for it. A crash then puts them off by `maxLag` at most. */
-  private storeAge({ epoch, keys }: Partition, maxLag: number): void {
-    if (epoch.isUpgraded && (keys.hasAny || this.jobs.hasDelays(epoch))) epoch.storeClock(maxLag)
+  /** Stores the age of a partition while keys or jobs wait for it. A crash then puts them off by a minute at most. */
+  private storeAge({ epoch, keys }: Partition): void {
+    if (epoch.isUpgraded && (keys.hasAny || this.jobs.hasDelays(epoch))) epoch.storeClock(0)
   }
 
   pullBackReminders(): void {
