@@ -39,7 +39,7 @@ export class Mailbox {
   private readonly items = new Ring<MailboxItem>()
   /** The expected duration of all waiting items. */
   private millis = 0
-  private readonly aside = new Ring<ReminderItem>()
+  private aside: Ring<ReminderItem> | undefined = undefined
   private reminders = 0
   private reminderBytes = 0
   private recordedAt = 0
@@ -101,7 +101,7 @@ export class Mailbox {
       const timeout = secondsOf(item.deadline - item.arrivedAt)
       this.refuse(item, `${this.owner.name} cannot answer within ${timeout}: ${this.length} messages wait for it`)
     } else if (item._tag === "Reminder") {
-      this.aside.push(item)
+      ;(this.aside ??= new Ring()).push(item)
       this.reminderBytes += item.bytes
       this.admitReminders()
       return true
@@ -117,6 +117,7 @@ export class Mailbox {
   }
 
   private admitReminders(): void {
+    if (this.aside === undefined) return
     while (this.aside.length > 0 && this.reminders < Math.max(minReminders, this.length - this.reminders)) {
       const item = this.aside.shift()!
       this.reminderBytes -= item.bytes
@@ -136,14 +137,14 @@ export class Mailbox {
 
   /** Returns the next items. */
   peek(count: number): ReadonlyArray<MailboxItem> {
-    return [...this.items.toArray(), ...this.aside.toArray()].slice(0, count)
+    return [...this.items.toArray(), ...this.aside?.toArray() ?? []].slice(0, count)
   }
 
   /** Removes the items that match, and returns them. */
   extract(matches: (item: MailboxItem) => boolean): ReadonlyArray<MailboxItem> {
     const [found, aside] = [new Array<MailboxItem>(), new Array<ReminderItem>()]
     this.items.retain((item) => !matches(item) || !found.push(item))
-    this.aside.retain((item) => !matches(item) || !aside.push(item))
+    this.aside?.retain((item) => !matches(item) || !aside.push(item))
     for (const item of found) this.count(item, -1)
     for (const { bytes } of aside) this.reminderBytes -= bytes
     this.admitReminders()

@@ -35,10 +35,13 @@ export class State {
     return { format: this.subject.type.format, tag: "", bytes: this.bytes }
   }
 
-  private readonly onExcess: Warn = (reason, location) => {
-    const { epoch, id, type: { name } } = this.subject
-    const text = `a step of ${nameOf(name, id)} has returned a field that is not stored: ${location()}: ${reason}`
-    epoch.env.tasks.warn(`excess ${name} ${reason}`, text)
+  /** A field would cost each awake actor 100 bytes. */
+  private get onExcess(): Warn {
+    return (reason, location) => {
+      const { epoch, id, type: { name } } = this.subject
+      const text = `a step of ${nameOf(name, id)} has returned a field that is not stored: ${location()}: ${reason}`
+      epoch.env.tasks.warn(`excess ${name} ${reason}`, text)
+    }
   }
 
   private set(bytes: Uint8Array, value: unknown): void {
