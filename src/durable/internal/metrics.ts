@@ -42,9 +42,11 @@ export const reporter = (node: string): (figures: Figures) => void => {
   const { update } = Metrics.recorder({ node })
   let before: Readonly<Record<string, number>> = {}
   return (figures: Readonly<Record<string, number>>) => {
-    for (const [name, metric] of Object.entries(gauges)) update(metric, figures[name]!)
+    for (const [name, metric] of Object.entries(gauges)) {
+      if (figures[name] !== before[name]) update(metric, figures[name]!)
+    }
     for (const [name, metric] of Object.entries(counters)) {
-      update(metric, figures[name]! - (before[name] ?? 0))
+      if (figures[name] !== before[name]) update(metric, figures[name]! - (before[name] ?? 0))
     }
     before = figures
   }

@@ -100,13 +100,15 @@ const inFolder = (
 ) =>
   Effect.gen(function*() {
     const { joins, nodes } = store._tag === "Raft" ? store : { joins: false, nodes: [id] }
+    const electionTimeout = Math.ceil(lostAfter / 5)
     const layer = DiskActorStore.layerWith({ partitions }).pipe(
       Layer.provide(Raft.layer({
         cluster,
         node: id,
         nodes: nodes.filter((node) => !joins || node !== id),
         joins: joins && "by itself",
-        electionTimeout: Math.ceil(lostAfter / 5)
+        electionTimeout,
+        heartbeatInterval: 0.33 * electionTimeout // they are most of the work of an idle node
       })),
       Layer.provide(
         disk === undefined ? Storage.layerFile({ directory: store.data }) : Layer.succeed(Storage.Storage, disk)

@@ -9,11 +9,11 @@
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Endpoint } from "../../../network/Network.js"
 import { areCut, shouldServe } from "../../../protocols/durable-actors/Cuts.js"
-import type { View, Write } from "../../../protocols/durable-actors/Rows.js"
+import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf, type State } from "../../../protocols/durable-actors/Types.js"
 import type { Dependencies } from "../runtime/StoreLink.js"
 import { bytesOf } from "../stores/arguments.js"
-import { corrections, type Host, hostsIn, notesOf } from "./notes.js"
+import { corrections, type Host, notesOf } from "./notes.js"
 
 type V = Uint8Array
 
@@ -73,11 +73,11 @@ export class Peers {
     return relay && nodeOf(relay.id)
   }
 
-  /** Takes the view that answers the round of `state`. Returns whether the role of this host has changed. */
-  observe(view: View<V>, { id, isBeat, node, phase }: State<V>): boolean {
+  /** Follows the members after the round of `state`. Returns whether the role of this host has changed. */
+  observe({ id, isBeat, phase }: State<V>): boolean {
     const { env: { membership, store, tasks }, isServing } = this
     if (store.isExclusive === true) return false
-    this.others = hostsIn(view, membership.notes).filter((host) => nodeOf(host.id) !== node)
+    this.others = membership.others
     this.watched = new Map(this.others.map((host) => [host.id, this.watch(host, isBeat)]))
     const directory = this.endpoint?.directory
     directory?.list(new Map(this.others.map((host) => [nodeOf(host.id), host.address])))

@@ -38,21 +38,31 @@ export const counter = (key: string, value: number): Write<V> => ({
   value: stored.encode({ _tag: "Counter", value })
 })
 
+const decoded = new WeakMap<V, ReturnType<typeof stored.decode>>()
+
+/** Several parts of a node read each view, and an idle store returns the same values again. */
+export const rowIn = (value: V) => {
+  let row = decoded.get(value)
+  if (row === undefined) decoded.set(value, row = stored.decode(value))
+  return row
+}
+
 /** Returns the shared numbers. */
 export const notesIn = ({ members }: View<V>): Notes =>
   new Map(members.flatMap(([key, value]) => {
-    const row = isNote(key) ? stored.decode(value) : undefined
+    const row = isNote(key) ? rowIn(value) : undefined
     return row?._tag === "Counter" ? [[key, row.value] as const] : []
   }))
 
 export const hostsIn = (view: View<V>, notes = notesIn(view)): ReadonlyArray<Host> => {
-  const rows = view.members.flatMap(([key, value]) => isNote(key) ? [] : [stored.decode(value)])
+  const rows = view.members.flatMap(([key, value]) => isNote(key) ? [] : [rowIn(value)])
   const hosts = new Map<string, Host>()
   for (const { beat, id, isLeaving } of rows.filter((row) => row._tag === "Member")) {
-    const rank = notes.get(prefix + tagOf(id))
+    const tag = tagOf(id)
+    const rank = notes.get(prefix + tag)
     const isWaiting = isLeaving && rank !== undefined
     const role = { isServing: !isLeaving, isWaiting, isLeaving: isLeaving && !isWaiting }
-    hosts.set(tagOf(id), { id, beat, ...role, rank: rank ?? 0, cuts: [], address: undefined })
+    hosts.set(tag, { id, beat, ...role, rank: rank ?? 0, cuts: [], address: undefined })
   }
   for (const [key, port] of notes) {
     const [, tag = "", kind, text = ""] = key.startsWith(prefix) ? key.split("/") : []

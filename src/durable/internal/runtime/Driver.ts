@@ -164,7 +164,7 @@ export class Driver {
   }
 
   private onView(reply: Protocol.StoreReply<V> & { readonly _tag: "View" }): void {
-    const hasNewRole = this.peers.observe(reply.view, this.state)
+    const hasNewRole = this.peers.observe(this.state)
     this.progress.onView(this.env.tasks.now(), this.state, this.peers.isServed)
     this.handle(storeId, reply)
     if (hasNewRole) this.request({ _tag: "Announce" })

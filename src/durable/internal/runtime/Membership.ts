@@ -8,7 +8,7 @@
  */
 import { isNote, type View, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf, type Owned, type State, type Stored } from "../../../protocols/durable-actors/Types.js"
-import { counter, type Host, hostsIn, notesIn } from "../hosts/notes.js"
+import { counter, type Host, hostsIn, notesIn, rowIn } from "../hosts/notes.js"
 import { stored } from "../rows/records.js"
 import type { Tasks } from "./Tasks.js"
 import type { Heartbeat, TimeOfDay } from "./TimeOfDay.js"
@@ -51,6 +51,7 @@ export class Membership {
   /** Whether this node is the only member. */
   isAlone = false
   notes: ReadonlyMap<string, number> = new Map()
+  others: ReadonlyArray<Host> = []
   private hasFormatRow = false
   /** The monotonic time from which this node may write the row `#format`. */
   private upgradeAt = Infinity
@@ -118,13 +119,14 @@ export class Membership {
     this.isUpgraded ||= this.hasFormatRow
     this.caughtUpAt = this.notes.get("#caughtUp") ?? this.caughtUpAt
     for (const [key, value] of view.members) {
-      const row = isNote(key) ? undefined : stored.decode(value)
+      const row = isNote(key) ? undefined : rowIn(value)
       if (row?._tag !== "Member" || nodeOf(row.id) === this.node) continue
       if (isLater(row.id)) heartbeats.push({ node: nodeOf(row.id), time: row.beat })
       else earlier.set(key, nodeOf(row.id))
     }
     const others = hostsIn(view, this.notes).filter(({ id }) => nodeOf(id) !== this.node)
-    this.observer.onHosts(others.filter(({ id }) => isLater(id) || !this.isUpgraded))
+    this.others = others.filter(({ id }) => isLater(id) || !this.isUpgraded)
+    this.observer.onHosts(this.others)
     this.time.observe(heartbeats, since)
     const delay = view.partitions.every(({ epoch }) => epoch === 0) ? 0 : upgradeAfterMillis
     this.upgradeAt = earlier.size > 0 ? Infinity : Math.min(this.upgradeAt, this.tasks.now() + delay)
