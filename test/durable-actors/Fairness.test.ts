@@ -26,6 +26,20 @@ describe("the scheduler", () => {
     expect(run([["A", 0.5], ...range(5).map(() => ["B", 10])]).percent).toEqual([50, 10, 10, 10, 10, 10])
   })
 
+  it("does not hold one pause of the process against an actor, while others come and go", () => {
+    const [due, turns] = [[], []]
+    let now = 0
+    const scheduler = new Scheduler({ now: () => now, soon: (f) => due.push(f), guard: (f) => f() }, () => {})
+    const visit = () => {
+      const visitor = { group: "A", isReady: true, turn: () => (now += 0.2, visitor.isReady = false, visit()) }
+      scheduler.add(visitor)
+    }
+    scheduler.add({ group: "A", isReady: true, turn: () => now += turns.push(now) === 1 ? 100 : 0.2 })
+    range(1_000).forEach(visit)
+    while (turns.length < 2) due.shift()()
+    expect(turns[1]).toBeLessThan(1_000)
+  })
+
   it("ends a slice with the first turn that passes 5 ms", () => {
     expect(run([["A", 2], ["B", 2]]).longestSlice).toBe(6)
   })

@@ -29,6 +29,7 @@ export interface Runnable {
 interface Share<A> {
   readonly member: A
   credit: number
+  hadLongTurn: boolean
 }
 
 interface Group {
@@ -46,8 +47,11 @@ const nextOf = <A>(shares: Ring<Share<A>>): Share<A> => {
   }
 }
 
+/** The first long turn costs one round, because it may have been a pause of the process. */
 const charge = (share: Share<unknown>, millis: number): void => {
-  share.credit = Math.max(share.credit - millis, -maxDebtMillis)
+  const isExcused = millis > 2 * quantumMillis && !share.hadLongTurn
+  share.hadLongTurn ||= isExcused
+  share.credit = isExcused ? 0 : Math.max(share.credit - millis, -maxDebtMillis)
 }
 
 export class Scheduler {
@@ -71,9 +75,9 @@ export class Scheduler {
     let group = this.groups.get(runnable.group)
     if (group === undefined) {
       this.groups.set(runnable.group, group = { name: runnable.group, members: new Ring() })
-      this.shares.push({ member: group, credit: quantumMillis })
+      this.shares.push({ member: group, credit: quantumMillis, hadLongTurn: false })
     }
-    group.members.push({ member: runnable, credit: quantumMillis })
+    group.members.push({ member: runnable, credit: quantumMillis, hadLongTurn: false })
     this.schedule()
   }
 
