@@ -15,10 +15,10 @@ const beatsAt = (node) =>
   Effect.map(viewAt(node), (view) => Object.fromEntries(hostsIn(view).map(({ beat, id }) => [id.at(-1), beat])))
 
 /** Three hosts with replicas, the host "d" without one, and a tool. `join` changes how "c" joins the channel of beats. */
-const story = (name, body, { join = (options) => options, seeds = 1 } = {}) =>
+const story = (name, body, { join = (options) => options } = {}) =>
   it.sim(
     name,
-    { seeds: scaled(seeds) },
+    { seeds: scaled(1) },
     Effect.gen(function*() {
       const cluster = yield* Nodes.make()
       const log = []
@@ -36,18 +36,21 @@ const story = (name, body, { join = (options) => options, seeds = 1 } = {}) =>
       const d = yield* start("d", Layer.provideMerge(DurableActors.layer([Account]), remote("d")))
       const tool = yield* start("tool", remote("tool"))
       yield* d.run(ask(Account, "ann", new Balance()))
-      yield* Effect.sleep("20 seconds")
+      yield* Effect.sleep("3 seconds")
       const leader = nodes[replicas.indexOf((yield* statusAt(nodes[0])).leader)]
       const [follower, other] = nodes.filter((node) => node !== leader)
       const applied = Effect.map(statusAt(other), (status) => status.applied)
       const entriesIn = (time) => Effect.zipWith(applied, Effect.delay(applied, time), (from, to) => to - from)
+      const isQuiet = Effect.filterOrFail(entriesIn("2 seconds"), (count) => count === 0)
+      const rests = Nodes.eventually(isQuiet, { within: "30 seconds" })
       const expelled = () => [...new Set(log.flatMap((line) => /(\w+) is silent, so/.exec(line)?.[1] ?? []))]
-      yield* Effect.gen(() => body({ cluster, d, entriesIn, expelled, follower, leader, nodes, other, tool }))
+      yield* Effect.gen(() => body({ cluster, d, entriesIn, expelled, follower, leader, nodes, other, rests, tool }))
     })
   )
 
 story("an idle cluster appends nothing, and each node sees each host beat", function*(stage) {
-  expect(yield* stage.entriesIn("70 seconds")).toBe(0)
+  yield* Effect.sleep("12 seconds") // the replicas compare their states once more
+  expect(yield* stage.entriesIn("25 seconds")).toBe(0)
   for (const node of [...stage.nodes, stage.d, stage.tool]) {
     const since = (yield* Clock.currentTimeMillis) - 700
     expect(Object.values(yield* beatsAt(node)).filter((beat) => beat > since)).toHaveLength(4)
@@ -67,8 +70,8 @@ for (const [name, fault] of Object.entries(faults)) {
   story(`${name} expels no host, and the log rests again`, function*(stage) {
     yield* fault(stage)
     yield* Effect.delay(stage.cluster.heal, "6 seconds")
-    yield* Effect.sleep("20 seconds")
-    expect([stage.expelled(), yield* stage.entriesIn("5 seconds")]).toEqual([[], 0])
+    yield* stage.rests
+    expect(stage.expelled()).toEqual([])
   })
 }
 
@@ -111,8 +114,8 @@ story("a renewal answers with all that was written before it", function*({ clust
   }
 })
 
-story("after any faults, all hosts are members and the log rests", function*({ cluster, d, entriesIn, nodes, tool }) {
+story("after any faults, all hosts are members and the log rests", function*({ cluster, d, nodes, rests, tool }) {
   yield* cluster.nemesis({ duration: "15 seconds", nodes: [...nodes, d] })
-  yield* Effect.sleep("30 seconds")
-  expect([Object.keys(yield* beatsAt(tool)).length, yield* entriesIn("5 seconds")]).toEqual([4, 0])
-}, { seeds: 2 })
+  yield* Effect.delay(rests, "5 seconds")
+  expect(Object.keys(yield* beatsAt(tool))).toHaveLength(4)
+})

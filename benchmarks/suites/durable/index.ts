@@ -2,6 +2,7 @@
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { arrivals, counters, transfers, type Workload } from "./clients.js"
+import { idle } from "./idle.js"
 import { hint, peerVersion, startRestate, startWorkerd } from "./peers.js"
 import { rowGroups } from "./rows/index.js"
 import { failover as killing, type Program, start } from "./synod.js"
@@ -164,6 +165,7 @@ export const durable: Suite = {
     processorTime,
     million,
     failover,
+    idle,
     ...rowGroups
   ]
 }

@@ -12,7 +12,7 @@ import { counting, pause, untilServing } from "./workload.js"
 export type Program = "server" | "byHand"
 
 /** Node `i` has `ports[i]` for clients, and `ports[nodes + i]` for the other nodes. */
-const cluster = async (program: Program, nodes: number) => {
+export const cluster = async (program: Program, nodes: number) => {
   const folder = temporaryFolder("durable")
   const ports = await freePorts(2 * nodes)
   const server = fileURLToPath(new URL(`${program}.js`, import.meta.url))
@@ -30,7 +30,7 @@ const cluster = async (program: Program, nodes: number) => {
     }
     if (nodes > 1) await pause(3_000) // a node that has started takes its partitions
   }
-  return { ports, processes, settle, spawn, stop }
+  return { folder, ports, processes, settle, spawn, stop }
 }
 
 /** The client talks to the first node. */

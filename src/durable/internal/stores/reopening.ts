@@ -15,7 +15,10 @@ import { isDiskFull } from "../../../services/internal/replica/status/obstacle.j
 import { type Replica, type StartError, Unavailable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 
-export type Reopening<S, C, R> = Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status"> & HasRest & HasTail<C>
+export type Reopening<S, C, R> =
+  & Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status">
+  & HasRest
+  & HasTail<C>
 
 /** A start may read a large journal before its first write fails, so the pauses grow. */
 const firstMillis = 1_000

@@ -75,7 +75,10 @@ const answerOf = (server: Server, call: Call): Effect.Effect<Answer, ActorStoreE
     case "Describe": // only a node that reaches its store knows the number of partitions
       return Effect.as(store.commit([]), { _tag: "Describe", partitions, maxCommitBytes })
     case "Coordinate":
-      return Effect.map(store.coordinate(call.writes, call.claims), (view) => ({ _tag: "Coordinate", ...viewToWire(view) }))
+      return Effect.map(
+        store.coordinate(call.writes, call.claims),
+        (view) => ({ _tag: "Coordinate", ...viewToWire(view) })
+      )
     case "Commit":
       return Effect.map(commit(server, call.batches), (verdicts) => ({ _tag: "Commit", verdicts }))
     case "Get":
