@@ -99,8 +99,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       yield* RemovalNotice
     )
     const status = (): Status => explained(statusSource.status(), host, separation)
-    const runtime = yield* Effect.runtime<never>()
-    const named = { node: settings.node, machine: machine.name }
+    const [runtime, named] = [yield* Effect.runtime<never>(), { node: settings.node, machine: machine.name }]
     const statusLog: StatusLog = new StatusLog(runtime, named, status, now, settings.attemptMillis)
     const separation: Separation<P> | undefined = yield* separate(settings, machine, algorithm, host, statusLog)
     const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, statusLog, now }
