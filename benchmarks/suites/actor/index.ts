@@ -34,7 +34,9 @@ const toolkit = {
   nact: () => import("./toolkits/nact.js").then((all) => all.nact()),
   synodEffectful: () => import("./toolkits/synod.js").then((all) => all.effectful()),
   queueEffectful: () => import("./toolkits/effect.js").then((all) => all.queueEffectful()),
-  mailboxEffectful: () => import("./toolkits/effect.js").then((all) => all.mailboxEffectful())
+  mailboxEffectful: () => import("./toolkits/effect.js").then((all) => all.mailboxEffectful()),
+  synodGenerators: () => import("./toolkits/synod.js").then((all) => all.generators()),
+  queueGenerators: () => import("./toolkits/effect.js").then((all) => all.queueGenerators())
 }
 
 const row = (
@@ -64,8 +66,14 @@ const plain = (workload: Workload, erlangName: string, part: number): ReadonlyAr
 
 const effectful = (workload: Workload, erlangName: string): ReadonlyArray<Implementation> => [
   row("effectful handlers", "ours", undefined, effect, started(workload, toolkit.synodEffectful, renewed)),
-  row("Effect Queue loop", "peer", "queue", effect, started(workload, toolkit.queueEffectful, renewed)),
-  row("Effect Mailbox loop", "peer", "mailbox", effect, started(workload, toolkit.mailboxEffectful, renewed)),
+  row("Effect Queue loop", "peer", "queue", effect, started(workload, toolkit.queueEffectful, renewed), 0.1),
+  row("Effect Mailbox loop", "peer", "mailbox", effect, started(workload, toolkit.mailboxEffectful, renewed), 0.1),
+  erlang(erlangName)
+]
+
+const generators = (workload: Workload, erlangName: string): ReadonlyArray<Implementation> => [
+  row("Effect.gen and a service", "ours", undefined, effect, started(workload, toolkit.synodGenerators, renewed)),
+  row("Effect Queue loop", "peer", "queue", effect, started(workload, toolkit.queueGenerators, renewed), 0.5),
   erlang(erlangName)
 ]
 
@@ -152,18 +160,26 @@ const messaging = shapes.map(({ erlang, name, operations, part = 1, settings, un
   implementations: plain(workload, erlang, part)
 }))
 
-const messagingEffectful = shapes.filter(({ name }) => name !== "counting, flood").map((
-  { erlang, name, operations, part = 1, settings, unit, workload }
+const withEffects = (style: string, rows: typeof effectful, divisor: number) =>
+(
+  { erlang, name, operations, part = 1, settings, unit, workload }: Shape
 ): Group => ({
-  name: `effectful ${name}`,
+  name: `${style} ${name}`,
   unit,
   basis: "cpu",
-  operations: operations * part / 10,
-  quickOperations: operations * part / 100,
+  operations: operations * part / divisor,
+  quickOperations: operations * part / divisor / 10,
   expected: workload.expected,
   settings: { ...settings, ...dispatcher },
-  implementations: effectful(workload, erlang)
-}))
+  implementations: rows(workload, erlang)
+})
+
+const messagingEffectful = [
+  ...shapes.filter(({ workload }) => workload !== flood).map(withEffects("effectful", effectful, 2)),
+  ...shapes.filter(({ workload }) => [pingPong, ring, big].includes(workload)).map(
+    withEffects("Effect.gen", generators, 20)
+  )
+]
 
 type Asks = typeof import("./ask.js")
 const ask = (pick: (all: Asks) => () => Promise<Started>) => (): Promise<Started> =>

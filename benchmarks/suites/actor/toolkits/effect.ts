@@ -13,6 +13,7 @@ import {
   receiver,
   type Toolkit
 } from "../Toolkit.js"
+import { generatorSteps, type Provide, withMeter } from "./generators.js"
 
 type Steps<Told> = Pick<Toolkit<unknown, Told>, "after" | "step">
 
@@ -39,9 +40,10 @@ const handle = <S>(
 }
 
 const queueSpawn =
-  (isEffectful: boolean) => async <S>(initial: S, handlers: Handlers<S>): Promise<Queue.Queue<Message>> => {
+  (isEffectful: boolean, provide: Provide = (start) => start) =>
+  async <S>(initial: S, handlers: Handlers<S>): Promise<Queue.Queue<Message>> => {
     const queue = Effect.runSync(Queue.unbounded<Message>())
-    Effect.runFork(Effect.forever(Effect.flatMap(Queue.take(queue), handle(initial, handlers, isEffectful))))
+    Effect.runFork(provide(Effect.forever(Effect.flatMap(Queue.take(queue), handle(initial, handlers, isEffectful)))))
     return queue
   }
 
@@ -65,6 +67,12 @@ export const queueEffectful = (): Toolkit<Queue.Queue<Message>, Effect.Effect<un
   tell: (queue, message) => Queue.offer(queue, message),
   tellAll: (queue, messages) => Queue.offerAll(queue, messages),
   inject: (queue, message) => void queue.unsafeOffer(message)
+})
+
+export const queueGenerators = (): Toolkit<Queue.Queue<Message>, Effect.Effect<unknown>> => ({
+  ...queueEffectful(),
+  ...generatorSteps,
+  spawn: queueSpawn(true, withMeter)
 })
 
 /** Takes all that is there at once: the faster idiom of a Mailbox. */

@@ -9,6 +9,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import { type Handlers, loopTellAll, type Message, plainSteps, type Tag, type Toolkit } from "../Toolkit.js"
+import { generatorSteps, type Provide, withMeter } from "./generators.js"
 
 const fields = { n: Schema.Int }
 class Ping extends Actor.Message("Ping", fields) {}
@@ -38,13 +39,15 @@ export const system = (scope: Scope.Scope = Effect.runSync(Scope.make())): Promi
     )
   )
 
-const spawnIn = (system: ActorSystem.ActorSystemService) => <S>(initial: S, handlers: Handlers<S>): Promise<Ref> => {
-  const own = Object.keys(handlers).map((tag) => classes[tag as Tag])
-  // the workloads' handlers are made of data, so Actor.make cannot see which messages they are for
-  const behavior = Actor.make("bench", { messages: own, initial: () => initial as object })
-    .on(handlers as never) as Actor.Behavior<Message, never, never>
-  return Effect.runPromise(system.spawn(behavior, { mailbox: Mailbox.unbounded }))
-}
+const spawnIn =
+  (system: ActorSystem.ActorSystemService, provide: Provide = (start) => start) =>
+  <S>(initial: S, handlers: Handlers<S>): Promise<Ref> => {
+    const own = Object.keys(handlers).map((tag) => classes[tag as Tag])
+    // the workloads' handlers are made of data, so Actor.make cannot see which messages they are for
+    const behavior = Actor.make("bench", { messages: own, initial: () => initial as object })
+      .on(handlers as never) as Actor.Behavior<Message, never, never>
+    return Effect.runPromise(provide(system.spawn(behavior, { mailbox: Mailbox.unbounded })))
+  }
 
 /** Handlers return the next state; they tell synchronously. */
 export const plain = async (): Promise<Toolkit<Ref>> => {
@@ -53,13 +56,18 @@ export const plain = async (): Promise<Toolkit<Ref>> => {
 }
 
 /** Handlers return an Effect of the next state; telling is an Effect. */
-export const effectful = async (): Promise<Toolkit<Ref, Effect.Effect<void>>> => ({
+export const effectful = async (provide?: Provide): Promise<Toolkit<Ref, Effect.Effect<void>>> => ({
   message,
-  spawn: spawnIn(await system()),
+  spawn: spawnIn(await system(), provide),
   tell: (ref, message) => ActorRef.tell(ref, message),
   tellAll: (ref, messages) => Effect.forEach(messages, (message) => ActorRef.tell(ref, message), { discard: true }),
   // the step of this toolkit is an Effect of the state: workloads only pass it on
   after: <S>(told: Effect.Effect<void>, state: S) => Effect.as(told, state) as S,
   step: <S>(state: S) => Effect.succeed(state) as S,
   inject: (ref, message) => void ActorRef.unsafeTell(ref, message)
+})
+
+export const generators = async (): Promise<Toolkit<Ref, Effect.Effect<void>>> => ({
+  ...await effectful(withMeter),
+  ...generatorSteps
 })
