@@ -58,8 +58,8 @@ const vitest = async (...filters) => (await edition("test", "--reporter=dot", ..
 
 /** The quick tests that need no more of Effect 3 than the adapters have. */
 const quick = {
-  "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router Stash Stop Supervision " +
-    "Supported Timers Placements.live",
+  "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router ShortPath Stash Stop " +
+    "Supervision Supported Timers Placements.live",
   "actor-node": "Node.live Plan",
   "applications": "Claims.slow EffectReads FalseProofs.slow Hidden.slow Production.slow Story",
   "client": "Arguments",

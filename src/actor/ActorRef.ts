@@ -17,6 +17,7 @@ import { askFromFiber } from "./internal/actorFiber.js"
 import type { Cell } from "./internal/Cell.js"
 import { exported, parse } from "./internal/remote/addressCodec.js"
 import { RefFromSelf } from "./internal/remote/refSchema.js"
+import { telling } from "./internal/shortPath.js"
 import { sinkOf } from "./internal/sink.js"
 import { read } from "./internal/streams.js"
 import {
@@ -94,11 +95,12 @@ export const unsafeTell: {
 export const tell: {
   <M extends Tagged>(message: M): (ref: ActorRef<M>) => Effect.Effect<void>
   <M extends Tagged>(ref: ActorRef<M>, message: M): Effect.Effect<void>
-} = dual(
-  2,
-  <M extends Tagged>(ref: ActorRef<M>, message: M): Effect.Effect<void> =>
-    Effect.suspend(() => cellOf(ref).offer(message) ?? Effect.void)
-)
+} = function(first: unknown, message?: Tagged): never {
+  // without `dual`, as in `unsafeTell`
+  return (arguments.length < 2 ? tellOf(first as Tagged) : telling(first as Cell, message!)) as never
+}
+
+const tellOf = (message: Tagged) => (ref: ActorRef<Tagged>) => telling(cellOf(ref), message)
 
 /**
  * The default timeout of an ask, in milliseconds: 5,000.

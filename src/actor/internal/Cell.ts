@@ -123,6 +123,7 @@ export interface System {
   readonly pace: Pace
   readonly noHandlers: Table
   readonly FiberClass: FiberClass
+  readonly isTraced: boolean
   /** Whether the system has begun to stop all its actors. */
   readonly closing: boolean
   /** Returns the list of asks with this timeout, and the current time. */

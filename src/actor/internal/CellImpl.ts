@@ -3,6 +3,7 @@
  *
  * While the actor is IDLE, READY or RUNNING, its fiber is parked or has not started. The Effect of a handler runs in this
  * fiber, synchronously until it first waits. If it never waits, the fiber parks again and the batch continues.
+ * `shortPath.ts` runs its first steps without waking the fiber.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -21,6 +22,7 @@ import type { Table } from "./Handlers.js"
 import * as Lifecycle from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
 import { Ring } from "./Ring.js"
+import { runShort } from "./shortPath.js"
 import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"
 import { type Definition, type Tagged, TypeId, type Verdict } from "./types.js"
 
@@ -187,11 +189,16 @@ export class CellImpl implements Cell, Runnable {
     return effect
   }
 
-  /** Runs an Effect in the actor's fiber. The fiber itself then handles the rest of the batch. */
-  private runHere(effect: Effect.Effect<unknown, unknown, unknown>): void {
+  /** Runs an Effect and the rest of the batch. Once an Effect has woken the fiber, the fiber handles that rest. */
+  private runHere(first: Effect.Effect<unknown, unknown, unknown>): void {
+    const { fiber } = this
     this.status = BUSY
     this.isHere = true
-    resumeHere(this, effect)
+    if (fiber === undefined || this.system.isTraced === true) resumeHere(this, first)
+    else {
+      let effect: typeof first | undefined = first
+      while (runShort(fiber, effect, this) && (effect = this.take()) !== undefined) this.status = BUSY
+    }
     this.isHere = false
     if (this.status === RUNNING) return
     this.dispatch.waits++ // or the instance has ended
@@ -281,7 +288,8 @@ export class CellImpl implements Cell, Runnable {
     const effect = result as Effect.Effect<unknown, unknown, unknown> // `isSpecial` found the type id of an Effect
     const content = entry instanceof Note ? entry.message : entry
     const declares = isAsked(content) || (content !== undefined && isRequest(content))
-    if (Exit.isExit(effect)) {
+    // the first test is faster, because all callers of `isExit` share its type feedback
+    if ((result as Partial<Tagged>)._tag !== undefined && Exit.isExit(effect)) {
       const exit = declares && Exit.isFailure(effect) ? declared(effect.cause) : effect // an Exit is also an Effect
       if (!Exit.isExit(exit) || Exit.isFailure(exit)) return exit
       this.settle(exit.value)

@@ -7,6 +7,8 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   runLoop: ["function"],
   yieldNow: ["function"],
   interruptible: ["boolean"],
+  _stack: ["array"],
+  _asyncContext: ["undefined", "object"],
   _running: ["boolean"],
   _deferredInterrupt: ["boolean"],
   _interruptedCause: ["undefined", "object"]

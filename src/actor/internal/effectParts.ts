@@ -17,6 +17,8 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   currentContext: ["object"],
   currentScheduler: ["object"],
   currentSupervisor: ["object"],
+  _queue: ["array"],
+  _running: ["boolean"],
   _fiberRefs: ["object"],
   _asyncInterruptor: ["null", "function"],
   _observers: ["array"],

@@ -54,6 +54,9 @@ export const addServices = <I, S>(fiber: AnyFiber, scope: Scope.Scope, key: Cont
 export const serviceOf = <I, S>(fiber: AnyFiber, key: Context.Key<I, S>): S | undefined =>
   Context.getOrUndefined(fiber.context, key)
 
+export const isObserved = (fiber: AnyFiber): boolean =>
+  fiber.cache.supervisor !== undefined || !hasDefaultScheduler(fiber)
+
 export class Inheritance {
   private from: References | undefined = undefined
   private shared: References | undefined = undefined
@@ -65,7 +68,7 @@ export class Inheritance {
     const { context } = fiber
     if (context !== this.from || this.shared === undefined) {
       this.from = context
-      this.isObserved = fiber.cache.supervisor !== undefined || !hasDefaultScheduler(fiber)
+      this.isObserved = isObserved(fiber)
       this.shared = this.withSpan ? context : Context.omit(Tracer.ParentSpan)(context)
     }
     return this.shared

@@ -1,6 +1,6 @@
 /**
- * What actors need of the internals of Effect's fibers: parking, forking, inheritance and Scopes. Only this file uses
- * these internals.
+ * What actors need of the internals of Effect's fibers: parking, forking, inheritance and Scopes. Only this file and
+ * `shortPath.ts` use these internals.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -149,6 +149,13 @@ export const addServices = <I, S>(
 export const serviceOf = <I, S>(fiber: AnyFiber, { key }: Context.Tag<I, S>): S | undefined =>
   fiber.currentContext.unsafeMap.get(key) as S | undefined // the key has this type
 
+/** Whether a fiber has a Supervisor, or a scheduler such as that of a simulation. */
+export const isObserved = (fiber: AnyFiber): boolean => {
+  const { currentScheduler, currentSupervisor } = internals(fiber)
+  return currentSupervisor !== Supervisor.none ||
+    (currentScheduler !== sharedQueue && currentScheduler !== Scheduler.defaultScheduler)
+}
+
 /**
  * The FiberRefs that actors inherit from their spawner. They are computed once for each state of the spawner's
  * FiberRefs, so that many actors share one copy.
@@ -166,9 +173,7 @@ export class Inheritance {
     const refs = internals(fiber)._fiberRefs
     if (refs !== this.from || this.shared === undefined) {
       this.from = refs
-      const { currentScheduler, currentSupervisor } = internals(fiber)
-      this.isObserved = currentSupervisor !== Supervisor.none ||
-        (currentScheduler !== Scheduler.defaultScheduler && currentScheduler !== sharedQueue)
+      this.isObserved = isObserved(fiber)
       const shared = inOneQueue(FiberRefs.forkAs(refs, fiber.id()), fiber.id())
       this.shared = this.withSpan ? shared : withoutSpan(shared, fiber.id())
     }

@@ -1,0 +1,229 @@
+/**
+ * Handlers on the short path, compared with their twins in a system with tracing, which run every step in the fiber.
+ * They wait for turns and not for time, because the TestClock of Effect 4 has a scheduler that turns the path off.
+ */
+import { describe, expect, it } from "@effect/vitest"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as FastCheck from "effect/FastCheck"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
+import * as Supervisor from "effect/Supervisor"
+import { AsyncLocalStorage } from "node:async_hooks"
+import * as Actor from "synod/actor/Actor"
+import * as ActorRef from "synod/actor/ActorRef"
+import * as ActorSystem from "synod/actor/ActorSystem"
+import * as Dispatcher from "synod/actor/Dispatcher"
+import type { Cell } from "synod/actor/internal/Cell"
+import * as Mailbox from "synod/actor/Mailbox"
+import type { Self } from "synod/actor/Self"
+import * as Supervision from "synod/actor/Supervision"
+import { vi } from "vitest"
+import * as Fibers from "../../src/edition/Fibers.js"
+import { scaled } from "../scale.js"
+import { turn } from "../virtualTime.js"
+import { Do, hold, listen, local, Say, scribe, settle, type Step } from "./instances.js"
+
+class Given extends Context.Tag("test/Given")<Given, number>() {}
+class Missing extends Context.Tag("test/Missing")<Missing, number>() {}
+class Preset extends Context.Reference<Preset>()("test/Preset", { defaultValue: () => 5 }) {}
+
+class Told extends Actor.Message("Told", { at: Schema.Int }) {}
+class Asked
+  extends Actor.Request("Asked", { payload: { at: Schema.Int }, success: Schema.Number, failure: Schema.String })
+{}
+
+interface World {
+  readonly self: Self<Told | Asked>
+  /** Records a value, and whether the actor's fiber is the current one. Returns the value. */
+  readonly see: (n: number) => number
+  readonly tell: (n: number) => Effect.Effect<void>
+  readonly journal: Array<string>
+}
+
+type Result = Effect.Effect<number, string, unknown>
+type Part = (n: number, world: World) => Result
+
+const boom = (): never => {
+  throw new Error("boom")
+}
+
+const usual = {
+  succeed: (n) => Effect.succeed(n + 1),
+  sync: (n, { see }) => Effect.sync(() => see(n + 2)),
+  tell: (n, { tell }) => Effect.as(tell(n), n + 3),
+  service: (n) => Effect.map(Given, (given) => n + given)
+} satisfies Record<string, Part>
+
+const rare = {
+  preset: (n) => Effect.map(Preset, (preset) => n + preset),
+  missing: () => Missing,
+  fail: () => Effect.fail("refused"),
+  throws: () => Effect.sync(boom),
+  throwsEarly: boom,
+  waits: (n) => Effect.as(turn, n),
+  holds: (n, { journal }) => Effect.as(hold(journal, "resource"), n),
+  long: (n) => Array.from({ length: 40 }).reduce<Result>((all) => Effect.map(all, (m) => m + 1), Effect.succeed(n)),
+  stops: (n, { self }) => Effect.as(Effect.sync(() => self.stop()), n),
+  interruptedLast: (n) =>
+    Effect.sync(() => {
+      Fibers.interrupt(Fibers.current()!)
+      return n
+    }),
+  interrupted: (n) => Effect.as(Effect.sync(() => Fibers.interrupt(Fibers.current()!)), n)
+} satisfies Record<string, Part>
+
+const leaves: Record<string, Part> = { ...usual, ...rare }
+
+const joins: Record<string, (a: Part, b: Part) => Part> = {
+  flatMap: (a, b) => (n, world) => Effect.flatMap(a(n, world), (m) => b(world.see(m), world)),
+  tap: (a, b) => (n, world) => Effect.suspend(() => Effect.tap(a(n, world), (m) => b(m, world))),
+  catchAll: (a, b) => (n, world) => Effect.catchAll(a(n, world), () => b(n, world)),
+  catchAllCause: (a, b) => (n, world) => Effect.catchAllCause(a(n, world), () => b(n, world)),
+  provide: (a, b) => (n, world) => Effect.flatMap(a(n, world), (m) => Effect.provideService(b(n, world), Given, m)),
+  gen: (a, b) => (n, world) =>
+    Effect.gen(function*() {
+      const m = world.see(yield* a(n, world))
+      yield* world.tell(m)
+      return world.see(yield* b(m, world))
+    })
+}
+
+type Plan = string | readonly [string, Plan, Plan]
+
+const partOf = (plan: Plan): Part =>
+  typeof plan === "string" ? leaves[plan]! : joins[plan[0]]!(partOf(plan[1]), partOf(plan[2]))
+
+const keyOf = (record: object) => FastCheck.constantFrom(...Object.keys(record))
+
+const plans = (depth: number): FastCheck.Arbitrary<Plan> =>
+  depth === 0
+    ? FastCheck.oneof(keyOf(usual), keyOf(usual), keyOf(rare))
+    : FastCheck.oneof(plans(0), FastCheck.tuple(keyOf(joins), plans(depth - 1), plans(depth - 1)))
+
+type Command = readonly [plan: Plan, isAsked: boolean, pauses: boolean]
+
+const textOf = (cause: Cause.Cause<unknown>) => String(Cause.squash(cause)).replaceAll(/#\d+/g, "").split("\n")[0]
+
+/** Everything that can be seen of an actor with these handlers, and of the actor that they tell. */
+const history = (commands: ReadonlyArray<Command>, options: ActorSystem.SpawnOptions, mailbox: Mailbox.Mailbox) =>
+  Effect.gen(function*() {
+    const journal: Array<string> = []
+    const events = yield* listen((system) => system.events)
+    const letters = yield* listen((system) => system.deadLetters)
+    const other = yield* ActorSystem.spawn(scribe(journal, "other"), { mailbox })
+    const behavior = Actor.make("one", {
+      messages: [Told, Asked],
+      initial: () => Effect.sync(() => 0),
+      afterBatch: (n) => {
+        journal.push(`batch ${n}`)
+        return n
+      }
+    }).on((self) => {
+      const see = (n: number) => {
+        journal.push(`${n} ${Fibers.current() === (self.ref as unknown as Cell).fiber}`)
+        return n
+      }
+      const tell = (n: number) => ActorRef.tell(other, new Say({ word: String(n) }))
+      // the handlers also fail and lack services where their types forbid it
+      const run = (n: number, at: number) =>
+        partOf(commands[at]![0])(n, { self, see, tell, journal }) as Effect.Effect<number>
+      return { Told: (n, { at }) => run(n, at), Asked: (n, { at }) => Effect.map(run(n, at), (m) => Actor.reply(m, m)) }
+    })
+    const ref = yield* Effect.provideService(ActorSystem.spawn(behavior, options), Given, 7)
+    for (const [at, [, isAsked, pauses]] of commands.entries()) {
+      if (isAsked) {
+        const answer = Effect.exit(ActorRef.ask(ref, new Asked({ at }), { timeout: "1 hour" }))
+        yield* Effect.forkScoped(
+          Effect.map(answer, (exit) => journal.push(`answer ${Exit.isSuccess(exit) ? exit.value : textOf(exit.cause)}`))
+        )
+      } else ActorRef.unsafeTell(ref, new Told({ at }))
+      if (pauses) yield* turn
+    }
+    yield* Effect.zipRight(settle, settle)
+    return {
+      journal: [...journal],
+      events: events.map(({ _tag, cause }) => [_tag, cause && textOf(cause)]),
+      letters: letters.map(({ message, reason }) => [reason, message])
+    }
+  }).pipe(Effect.scoped, Effect.provide(Logger.remove(Logger.defaultLogger)))
+
+const traced = Effect.provide(ActorSystem.layerLocal({ tracing: true }))
+
+/** The speed of the machine ends no turn. */
+const timeless = Effect.provideService(Dispatcher.Dispatcher, { ...Dispatcher.eventLoop, now: () => 0 })
+
+/** Returns whether a handler makes the fiber of its actor run. */
+const wakes = (step: Step) =>
+  Effect.gen(function*() {
+    const ref = yield* Effect.provideService(ActorSystem.spawn(scribe([], "one")), Given, 7)
+    const loop = vi.spyOn((ref as unknown as { fiber: { runLoop(): void } }).fiber, "runLoop")
+    ActorRef.unsafeTell(ref, new Do({ step }))
+    yield* settle
+    return loop.mock.calls.length > 0
+  })
+
+describe("the short path", () => {
+  it.live.prop("gives the same history as the fiber", [
+    FastCheck.array(FastCheck.tuple(plans(3), FastCheck.boolean(), FastCheck.boolean()), {
+      minLength: 1,
+      maxLength: 6
+    }),
+    FastCheck.constantFrom(Supervision.stop, Supervision.resume, Supervision.restart()),
+    FastCheck.constantFrom("dead-letter" as const, "process" as const),
+    FastCheck.constantFrom(Mailbox.unbounded, Mailbox.bounded(1))
+  ], ([commands, supervision, drain, mailbox]) =>
+    Effect.gen(function*() {
+      const run = history(commands, { supervision, drain, shutdown: "1 hour" }, mailbox)
+      expect(yield* local(run)).toEqual(yield* traced(run))
+    }).pipe(timeless), { fastCheck: { numRuns: scaled(150), seed: 1 } })
+
+  it.live("runs generators, services and tells, unless a Supervisor or tracing observes the actor", () =>
+    Effect.gen(function*() {
+      const run = wakes((n, self) =>
+        Effect.gen(function*() {
+          yield* ActorRef.tell(self.ref, new Say({ word: "one" }))
+          return yield* usual.service(n) as Effect.Effect<number>
+        })
+      )
+      expect(yield* local(run)).toBe(false)
+      expect(yield* traced(run)).toBe(true)
+      if ("forkChild" in Effect) return // Effect 4 has no `Supervisor.track`
+      expect(yield* Effect.supervised(local(run), yield* Supervisor.track)).toBe(true)
+    }))
+
+  it.live("leaves a long Effect to the fiber", () =>
+    Effect.gen(function*() {
+      const count = (n: number): Effect.Effect<number> =>
+        n > 100 ? Effect.succeed(n) : Effect.suspend(() => count(n + 1))
+      expect(yield* wakes(count)).toBe(true)
+    }).pipe(local))
+
+  it.live.each([{ result: null }, { result: undefined }, { result: 1 }])(
+    "crashes the actor if a continuation returns $result",
+    ({ result }) =>
+      Effect.gen(function*() {
+        const ref = yield* ActorSystem.spawn(scribe([], "one"))
+        ActorRef.unsafeTell(ref, new Do({ step: () => Effect.flatMap(Effect.void, () => result as never) }))
+        const { reason } = yield* ActorSystem.await(ref)
+        expect(reason._tag === "Failed" && textOf(reason.cause)).toContain("Not a valid effect")
+      }).pipe(local, Effect.provide(Logger.remove(Logger.defaultLogger)))
+  )
+
+  it.live("sees the same AsyncLocalStorage as the fiber", () =>
+    Effect.gen(function*() {
+      const storage = new AsyncLocalStorage<string>()
+      const seen: Array<unknown> = []
+      const run = Effect.gen(function*() {
+        const ref = yield* ActorSystem.spawn(scribe([], "one"))
+        const step = () => Effect.sync(() => seen.push(storage.getStore()))
+        storage.run("sender", () => ActorRef.unsafeTell(ref, new Do({ step })))
+        yield* settle
+      })
+      yield* Effect.zipRight(local(run), traced(run))
+      storage.disable()
+      expect(seen).toEqual([seen[1], seen[1]])
+    }))
+})
