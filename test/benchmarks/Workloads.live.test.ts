@@ -7,11 +7,12 @@ import {
   mailboxEffectful,
   mailboxPlain,
   queueEffectful,
+  queueGenerators,
   queuePlain
 } from "../../benchmarks/suites/actor/toolkits/effect.js"
 import { nact } from "../../benchmarks/suites/actor/toolkits/nact.js"
 import { raw } from "../../benchmarks/suites/actor/toolkits/raw.js"
-import { effectful, plain } from "../../benchmarks/suites/actor/toolkits/synod.js"
+import { effectful, generators, plain } from "../../benchmarks/suites/actor/toolkits/synod.js"
 import { xstate } from "../../benchmarks/suites/actor/toolkits/xstate.js"
 import * as Workloads from "../../benchmarks/suites/actor/workloads.js"
 import { frameWriter, onFrames } from "../../benchmarks/suites/replicated/frames.js"
@@ -27,9 +28,11 @@ const n = 3_200
 const toolkits: { readonly [name: string]: () => Promise<Toolkit<never, never>> } = {
   "ours, plain": plain as never,
   "ours, effectful": effectful as never,
+  "ours, Effect.gen": generators as never,
   "raw loop": async () => raw() as never,
   "Effect Queue": async () => queuePlain() as never,
   "Effect Queue, effectful": async () => queueEffectful() as never,
+  "Effect Queue, Effect.gen": async () => queueGenerators() as never,
   "Effect Mailbox": async () => mailboxPlain() as never,
   "Effect Mailbox, effectful": async () => mailboxEffectful() as never,
   xstate: async () => xstate() as never,
