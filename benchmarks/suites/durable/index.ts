@@ -4,6 +4,7 @@ import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { arrivals, counters, transfers, type Workload } from "./clients.js"
 import { idle } from "./idle.js"
 import { hint, peerVersion, startRestate, startWorkerd } from "./peers.js"
+import { postgresGroups } from "./postgres/index.js"
 import { rowGroups } from "./rows/index.js"
 import { failover as killing, type Program, start } from "./synod.js"
 import type { Shape } from "./workload.js"
@@ -166,6 +167,7 @@ export const durable: Suite = {
     million,
     failover,
     idle,
+    ...postgresGroups,
     ...rowGroups
   ]
 }
