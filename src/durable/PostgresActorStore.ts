@@ -50,7 +50,7 @@ import { checkPartitions, defaultSchema } from "./internal/stores/arguments.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { prepareJson } from "./internal/stores/postgres/json.js"
 import { callsOf, failure } from "./internal/stores/postgres/store.js"
-import { prepare } from "./internal/stores/postgres/tables.js"
+import { prepare, reindex } from "./internal/stores/postgres/tables.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
 import { ActorStore } from "./internal/stores/types.js"
 
@@ -185,6 +185,9 @@ export const layerConnectConfig = (
  * Creates the tables, or brings them to the version of this release, and does nothing else. For an administrator whose
  * applications must not create tables. `sql: true` adds the tables and views for types with the option `sql`.
  *
+ * `reindex: true` gives a store that 0.3.0 has created the indexes and routines of a new one, so that `pg_dump` no longer
+ * slows its commits down. The actors wait while PostgreSQL builds the indexes.
+ *
  * @example
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
@@ -199,13 +202,17 @@ export const layerConnectConfig = (
  * @category effects
  */
 export const migrate = (
-  options: Pick<Options, "partitions" | "schema"> & { readonly sql?: boolean | undefined } = {}
+  options: Pick<Options, "partitions" | "schema"> & {
+    readonly sql?: boolean | undefined
+    readonly reindex?: boolean | undefined
+  } = {}
 ): Effect.Effect<void, ActorStoreError, PgClient> => {
-  const { partitions, schema } = checked(options, "sql")
+  const { partitions, schema } = checked(options, "sql", "reindex")
   return Effect.gen(function*() {
     yield* Effect.mapError(checkClient(yield* PgClient), failure)
     const client = (yield* PgClient).withoutTransforms()
     yield* prepare(client, schema, partitions)
+    if (options.reindex === true) yield* reindex(client, schema)
     if (options.sql === true) yield* prepareJson(client, schema)
   })
 }

@@ -23,10 +23,13 @@ export const printable = (name: string): string =>
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`
   )
 
+/** An array of numbers, nulls or printable texts, as PostgreSQL reads it. The driver takes several times as long. */
+export const arrayText = (values: ReadonlyArray<unknown>): string => `{${JSON.stringify(values).slice(1, -1)}}`
+
 const literal = (value: unknown): string =>
   value instanceof Uint8Array
     ? `E'\\\\x${Buffer.from(value.buffer, value.byteOffset, value.length).toString("hex")}'`
-    : quoted(Array.isArray(value) ? `{${value.map((one) => JSON.stringify(one)).join(",")}}` : String(value))
+    : quoted(Array.isArray(value) ? arrayText(value) : String(value))
 
 /**
  * The parts of one request that runs the statements in one transaction with the level READ COMMITTED, whatever the default of the

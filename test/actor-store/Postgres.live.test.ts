@@ -136,8 +136,8 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
         const holder = yield* admin.reserve
         // a claim of the partition 0, and an earlier batch of the partition 1
         yield* holder.executeRaw(
-          `BEGIN; UPDATE ${username}.partitions SET epoch = 2 WHERE partition = 0;
-          UPDATE ${username}.partitions SET sequence = 1 WHERE partition = 1;
+          `BEGIN; UPDATE ${username}.partitions SET epoch = 2, era = era + 1 WHERE partition = 0;
+          UPDATE ${username}.partitions SET sequence = 1, era = era + 1 WHERE partition = 1;
           INSERT INTO ${username}.outbox VALUES (1, 'sent', '')`,
           []
         )
@@ -152,6 +152,35 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
           .toEqual([undefined, undefined])
       })
   )
+
+  it.scopedLive("a claim that has waited for a commit succeeds, and one that has waited for a claim does not", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      const store = yield* open(admin, "claims", { partitions: 2 })
+      const holder = yield* admin.reserve
+      yield* holder.executeRaw("BEGIN", [])
+      yield* holder.executeRaw("UPDATE claims.partitions SET era = 1, sequence = 1, epoch = partition", [])
+      const late = yield* Effect.forEach([0, 1], (number) => Effect.fork(store.coordinate([], [claim(number, 0)])))
+      yield* untilWaiting(admin, "Lock", 2)
+      yield* holder.executeRaw("COMMIT", [])
+      yield* Fiber.joinAll(late)
+      expect((yield* store.coordinate([], [])).partitions).toEqual([{ owner: "a", epoch: 1 }, { owner: "", epoch: 1 }])
+    }))
+
+  it.scopedLive("loses no write of a row that another program changes at the same time", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      const store = yield* open(admin, "touched")
+      yield* store.commit([batch(0, 0, 1, put("actors", "ann", "1"))])
+      const holder = yield* admin.reserve
+      yield* holder.executeRaw("BEGIN", [])
+      yield* holder.executeRaw("UPDATE touched.actors SET value = value", [])
+      const write = store.commit([batch(0, 0, 2, put("actors", "ann", "2"))])
+      const late = yield* Effect.fork(Effect.retry(write, { times: 1 }))
+      yield* untilWaiting(admin, "Lock", 1)
+      yield* holder.executeRaw("COMMIT", [])
+      expect([yield* Fiber.join(late), yield* read(store, "actors", 0, "ann")]).toEqual([["Committed"], "2"])
+    }))
 
   it.scopedLive("reads no whole table after it was empty at a vacuum", () =>
     Effect.gen(function*() {

@@ -1,5 +1,6 @@
 /**
- * The four calls of a store, as routines of PostgreSQL. They belong to version 1 of the tables. Routines, and not plain
+ * The four calls of a store, as routines of PostgreSQL. Their signatures and results belong to version 1 of the tables:
+ * nodes of 0.3.0 call them too, and a store keeps the bodies of the release that has created it. Routines, and not plain
  * statements, because:
  *
  * - A procedure commits before it answers. The server commits a plain statement when the next message of the client
@@ -14,6 +15,9 @@
  * @internal
  */
 import { quoted, readOnly, replicationBarrier } from "../../../../postgres/sql.js"
+import { type Access, accessTo, hotTables } from "./eras.js"
+
+type AccessOf = (table: string) => Access
 
 const planner = Object.entries({
   enable_seqscan: "off",
@@ -48,11 +52,12 @@ const reader = (signature: string, body: string): string =>
  * The values of the rows are slices of `data`, and a negative length deletes a row. Claims are sorted by partition, and
  * rows by table and key. The view is answered when the synchronous standbys have it.
  */
-const coordinate = (schema: string): string =>
+const coordinate = (schema: string, partitions: Access): string =>
   procedure(
     `${schema}.coordinate(wait_millis int, row_tables text[], row_keys text[], starts int[], lengths int[], data bytea,
       numbers int[], epochs bigint[], owners text[], next_epochs bigint[], INOUT answer text)`,
-    `BEGIN ${opening}
+    `DECLARE place tid;
+    BEGIN ${opening}
       FOR i IN 1 .. cardinality(row_keys) LOOP
         CASE row_tables[i] ${
       ["members", "schemas"].map((table) =>
@@ -66,12 +71,15 @@ const coordinate = (schema: string): string =>
         END CASE;
       END LOOP;
       FOR i IN 1 .. cardinality(numbers) LOOP
-        UPDATE ${schema}.partitions SET owner = owners[i], epoch = next_epochs[i], sequence = 0
-        WHERE partition = numbers[i] AND epoch = epochs[i];
+        CONTINUE WHEN epochs[i] <> (SELECT epoch FROM ${partitions.lookup("partition = numbers[i]")});
+        SELECT ctid INTO place FROM ${partitions.lookup("partition = numbers[i]")} FOR NO KEY UPDATE;
+        ${partitions.update("owner = owners[i], epoch = next_epochs[i], sequence = 0")}
+        WHERE ctid = place AND epoch = epochs[i];
       END LOOP;
       SELECT json_build_array(
         ARRAY(SELECT json_build_array(key, encode(value, 'hex')) FROM ${schema}.members WHERE partition = 0 ORDER BY key),
-        ARRAY(SELECT json_build_array(owner, epoch) FROM ${schema}.partitions ORDER BY partition)
+        ARRAY(SELECT (SELECT json_build_array(owner, epoch) FROM ${partitions.lookup("partition = number")})
+          FROM generate_series(0, (SELECT max(partition) FROM ${schema}.partitions)) AS number)
       ) INTO answer;
       PERFORM ${replicationBarrier("true")};
       COMMIT;
@@ -83,48 +91,33 @@ const coordinate = (schema: string): string =>
  * seen of the epoch. The answer has a character for each batch: Write, Skip, Fenced, or Lost if the database lacks what
  * the client has seen. An earlier attempt may be visible before the standbys have it, so a skip waits for them too.
  */
-const commit = (schema: string, tables: ReadonlyArray<string>): string => {
-  const rows = (table: string) =>
-    `unnest(row_tables, row_partitions, row_keys, starts, lengths) AS w(name, partition, key, start, length)
-      WHERE w.name = '${table}' AND w.partition = ANY(accepted)`
+const commit = (schema: string, tables: ReadonlyArray<string>, accessOf: AccessOf): string => {
+  const partitions = accessOf("partitions")
   return procedure(
     `${schema}.commit_batches(wait_millis int, numbers int[], epochs bigint[], sequences bigint[], owners text[],
       confirmed bigint[], set_tables text[], delete_tables text[], row_partitions int[], row_tables text[],
       row_keys text[], starts int[], lengths int[], data bytea, INOUT answer text)`,
-    `DECLARE accepted int[]; is_repeated boolean;
+    `DECLARE accepted int[]; is_repeated boolean; gone tid[]; places tid[]; changed int[]; added int[]; written int;
     BEGIN ${opening}
-      PERFORM FROM ${schema}.partitions WHERE partition = ANY(row_partitions) ORDER BY partition FOR NO KEY UPDATE;
-      SELECT string_agg(verdict, '' ORDER BY place), array_agg(partition) FILTER (WHERE verdict = 'W'),
-        bool_or(verdict = 'S' AND sequence > 0)
-      INTO answer, accepted, is_repeated
+      PERFORM (SELECT true FROM ${partitions.lookup("partition = number")} FOR NO KEY UPDATE)
       FROM (
-        SELECT b.*, coalesce((
-          SELECT CASE WHEN p.owner <> b.owner OR p.sequence < b.confirmed THEN 'L'
-            WHEN p.sequence < b.sequence THEN 'W' ELSE 'S' END
-          FROM ${schema}.partitions AS p WHERE p.partition = b.partition AND p.epoch = b.epoch
-        ), 'F') AS verdict
-        FROM unnest(numbers, epochs, sequences, owners, confirmed)
-          WITH ORDINALITY AS b(partition, epoch, sequence, owner, confirmed, place)
+        SELECT numbers[i] AS number FROM generate_subscripts(numbers, 1) AS i WHERE sequences[i] > 0 ORDER BY 1 OFFSET 0
+      ) AS sorted;
+      SELECT string_agg(verdict, '' ORDER BY i), bool_or(verdict = 'S' AND sequences[i] > 0),
+        array_agg(numbers[i]) FILTER (WHERE verdict = 'W'), array_agg(place) FILTER (WHERE verdict = 'W')
+      INTO answer, is_repeated, accepted, places
+      FROM (
+        SELECT i, place, CASE WHEN epoch IS DISTINCT FROM epochs[i] THEN 'F'
+          WHEN owner <> owners[i] OR sequence < confirmed[i] THEN 'L'
+          WHEN sequence < sequences[i] THEN 'W' ELSE 'S' END AS verdict
+        FROM generate_subscripts(numbers, 1) AS i LEFT JOIN LATERAL (
+          SELECT ctid AS place, owner, epoch, sequence FROM ${partitions.lookup("partition = numbers[i]")} OFFSET 0
+        ) AS p ON true
         OFFSET 0
       ) AS judged;
       IF accepted IS NOT NULL THEN
-        UPDATE ${schema}.partitions SET sequence = sequences[array_position(numbers, partition)]
-        WHERE partition = ANY(accepted);
-        ${
-      tables.map((table) =>
-        `IF '${table}' = ANY(delete_tables) THEN
-          DELETE FROM ${schema}.${table} WHERE ctid = ANY(ARRAY(
-            SELECT (SELECT ctid FROM ${schema}.${table} WHERE partition = w.partition AND key = w.key)
-            FROM ${rows(table)} AND w.length < 0
-          ));
-        END IF;
-        IF '${table}' = ANY(set_tables) THEN
-          INSERT INTO ${schema}.${table} SELECT w.partition, w.key, substring(data FROM w.start FOR w.length)
-          FROM ${rows(table)} AND w.length >= 0
-          ON CONFLICT (partition, key) DO UPDATE SET value = excluded.value;
-        END IF;`
-      ).join("\n")
-    }
+        ${partitions.update("sequence = sequences[array_position(numbers, partition)]")} WHERE ctid = ANY(places);
+        ${tables.map((table) => write(schema, table, accessOf(table))).join("\n")}
       END IF;
       IF is_repeated THEN PERFORM ${replicationBarrier("true")}; END IF;
       COMMIT;
@@ -132,16 +125,47 @@ const commit = (schema: string, tables: ReadonlyArray<string>): string => {
   )
 }
 
+/**
+ * The part of a commit for one table. Eras rule out `ON CONFLICT`, so it looks each row up. A row moves after its lookup
+ * only if another program changes it without the lock of its partition. The commit then fails, and is repeated.
+ */
+const write = (schema: string, table: string, { insert, lookup, update }: Access): string => {
+  const value = "substring(data FROM starts[i] FOR lengths[i])"
+  const atAll = (places: string, statement: string) =>
+    `IF ${places} IS NOT NULL THEN
+      ${statement};
+      GET DIAGNOSTICS written = ROW_COUNT;
+      IF written < cardinality(${places}) THEN RAISE 'another program has changed a row of ${table}'; END IF;
+    END IF;`
+  return `IF '${table}' = ANY(set_tables) OR '${table}' = ANY(delete_tables) THEN
+    SELECT array_agg(place) FILTER (WHERE place IS NOT NULL AND NOT is_set),
+      array_agg(place) FILTER (WHERE place IS NOT NULL AND is_set),
+      array_agg(i) FILTER (WHERE place IS NOT NULL AND is_set),
+      array_agg(i) FILTER (WHERE place IS NULL AND is_set)
+    INTO gone, places, changed, added
+    FROM (
+      SELECT i, lengths[i] >= 0 AS is_set,
+        (SELECT ctid FROM ${lookup("partition = row_partitions[i] AND key = row_keys[i]")}) AS place
+      FROM ${positionsOf(table)} WHERE row_partitions[i] = ANY(accepted) OFFSET 0
+    ) AS located;
+    ${atAll("gone", `DELETE FROM ${schema}.${table} WHERE ctid = ANY(gone)`)}
+    ${atAll("places", `${update(`value = ${value}`)} FROM unnest(places, changed) AS w(place, i) WHERE t.ctid = place`)}
+    IF added IS NOT NULL THEN ${insert(`row_partitions[i], row_keys[i], ${value}`)} FROM unnest(added) AS i; END IF;
+  END IF;`
+}
+
+/** PL/pgSQL expands the arrays among its arguments, so a subscript takes constant time. */
+const positionsOf = (table: string): string => `unnest(array_positions(row_tables, '${table}')) AS i`
+
 /** `place` is the position of a key in the arguments. */
-const get = (schema: string, tables: ReadonlyArray<string>): string =>
+const get = (schema: string, tables: ReadonlyArray<string>, accessOf: AccessOf): string =>
   reader(
     `${schema}.get_rows(row_tables text[], numbers int[], row_keys text[]) RETURNS TABLE (place int, data bytea)`,
     `BEGIN ${
       tables.map((table) =>
         `IF '${table}' = ANY(row_tables) THEN RETURN QUERY
-          SELECT w.number::int, (SELECT value FROM ${schema}.${table} WHERE partition = w.partition AND key = w.key)
-          FROM unnest(row_tables, numbers, row_keys) WITH ORDINALITY AS w(name, partition, key, number)
-          WHERE w.name = '${table}';
+          SELECT i, (SELECT value FROM ${accessOf(table).lookup("partition = numbers[i] AND key = row_keys[i]")})
+          FROM ${positionsOf(table)};
         END IF;`
       ).join("\n")
     }
@@ -181,9 +205,12 @@ const scan = (schema: string, tables: ReadonlyArray<string>): string =>
   )
 
 /** The statements that create the routines. `schema` is an identifier. */
-export const routinesOf = (schema: string, tables: ReadonlyArray<string>): ReadonlyArray<string> => [
-  coordinate(schema),
-  commit(schema, tables),
-  get(schema, tables),
-  scan(schema, tables)
-]
+export const routinesOf = (schema: string, tables: ReadonlyArray<string>, hasEras: boolean): ReadonlyArray<string> => {
+  const accessOf: AccessOf = (table) => accessTo(`${schema}.${table}`, hasEras && hotTables.includes(table))
+  return [
+    coordinate(schema, accessOf("partitions")),
+    commit(schema, tables, accessOf),
+    get(schema, tables, accessOf),
+    scan(schema, tables)
+  ]
+}

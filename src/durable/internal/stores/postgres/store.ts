@@ -16,7 +16,7 @@ import { detailOf, refusalOf } from "../../../../postgres/refusal.js"
 import type { Runner, Statement } from "../../../../postgres/runner.js"
 import { prepared } from "../../../../postgres/runner.js"
 import type { Rows, Sessions } from "../../../../postgres/sessions.js"
-import { codeOf, identifier, printable, replicationBarrier, server } from "../../../../postgres/sql.js"
+import { arrayText, codeOf, identifier, printable, replicationBarrier, server } from "../../../../postgres/sql.js"
 import { isImporter, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import type { Batch, Claim, Ownership, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { overheadBytes, ownedTables, sharedTables } from "../../../../protocols/durable-actors/Rows.js"
@@ -219,7 +219,7 @@ const argumentsOf = (
     tables(true),
     batches.flatMap((batch) => batch.writes.map(() => batch.partition)),
     ...columnsOf(writes)
-  ]
+  ].map((value) => Array.isArray(value) ? arrayText(value) : value)
 }
 
 type Run = (statement: Statement, ...values: ReadonlyArray<unknown>) => Effect.Effect<Rows, ActorStoreError>

@@ -10,6 +10,7 @@ import { identifier } from "../../../../postgres/sql.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { checkRecorded, defaultPartitions } from "../arguments.js"
 import { ActorStoreError } from "../types.js"
+import { addEras } from "./eras.js"
 import { routinesIn, settle } from "./home.js"
 import { layoutOf as jsonLayoutOf } from "./json.js"
 import { routinesOf } from "./routines.js"
@@ -42,7 +43,7 @@ const storage: { readonly [table in Table]: string } = {
 }
 
 /** `partitions` is the number of partitions that a new store gets. */
-const layoutOf = (name: string, partitions: number): Schema.Layout => {
+const layoutOf = (name: string, partitions: number, hasEras = true): Schema.Layout => {
   const schema = identifier(name)
   const tables = Object.keys(storage)
   return {
@@ -65,7 +66,8 @@ const layoutOf = (name: string, partitions: number): Schema.Layout => {
           PRIMARY KEY (partition, key)
         ) WITH (${parameters})`
       ),
-      ...routinesOf(schema, tables)
+      ...hasEras ? addEras(schema) : [],
+      ...routinesOf(schema, tables, hasEras)
     ]]
   }
 }
@@ -80,7 +82,7 @@ export const prepare = (
     const layout = layoutOf(schema, wanted ?? defaultPartitions)
     yield* Schema.prepare(sql, layout)
     yield* checkRoutines(sql, layout)
-    yield* settle(sql, layout, [jsonLayoutOf(schema)])
+    yield* settle(sql, layoutOf(schema, defaultPartitions, yield* findEras(sql, schema)), [jsonLayoutOf(schema)])
     const [row] = yield* sql.unsafe<{ readonly count: number; readonly last: number | null }>(
       `SELECT count(*)::int AS count, max(partition) AS last FROM ${identifier(schema)}.partitions`
     )
@@ -94,6 +96,26 @@ export const prepare = (
     Refusal: ({ detail }) => new ActorStoreError({ detail: `PostgreSQL: ${detail}` }),
     SqlError: failure
   }))
+
+/** Gives eras to the tables that 0.3.0 has created. Commits and reads wait while it builds the indexes. */
+export const reindex = (sql: SqlClient, name: string): Effect.Effect<void, ActorStoreError> => {
+  const layout = layoutOf(name, defaultPartitions)
+  const change = Effect.gen(function*() {
+    if (yield* findEras(sql, name)) return
+    yield* sql.unsafe("SET LOCAL lock_timeout = '2s'") // commits queue behind a request for a lock
+    for (const statement of addEras(identifier(name))) yield* sql.unsafe(statement)
+    for (const [, routine] of routinesIn(layout)) yield* sql.unsafe(routine.replace("CREATE", "CREATE OR REPLACE"))
+  })
+  return Effect.mapError(Schema.exclusively(sql, layout, change), failure)
+}
+
+const findEras = (sql: SqlClient, name: string) =>
+  Effect.map(
+    sql.unsafe("SELECT 1 FROM pg_attribute WHERE attrelid = $1::text::regclass AND attname = 'era'", [
+      `${identifier(name)}.partitions`
+    ]),
+    (rows) => rows.length > 0
+  )
 
 const checkRoutines = (sql: SqlClient, layout: Schema.Layout) =>
   Effect.gen(function*() {
