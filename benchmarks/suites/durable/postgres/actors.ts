@@ -4,7 +4,7 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import * as ManagedRuntime from "effect/ManagedRuntime"
-import pg from "pg"
+import { Client } from "pg"
 import { ActorNode, DurableActor } from "synod/durable"
 import { freePort } from "../../../harness/Ports.js"
 import type { Started } from "../../../harness/Suite.js"
@@ -30,7 +30,7 @@ const hostAt = async (port: number) => {
 export const start = async (traffic: Traffic, earlier = 0, hasSnapshot = false): Promise<Started> => {
   const server = await Postgres.start({ fsync: true })
   const host = await hostAt(server.port)
-  const dump = new pg.Client(urlOf(server.port))
+  const dump = new Client(urlOf(server.port))
   await dump.connect()
   if (hasSnapshot) await dump.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM synod_actors.actors")
   const run = transferring({

@@ -2,7 +2,7 @@
  * The transfer without actors. It locks both accounts in the order of their ids, checks the balance, moves the amount,
  * and stores the key with the order and its answer. A repeated key undoes all that, and gets the first answer.
  */
-import pg from "pg"
+import { Pool } from "pg"
 import type { Started } from "../../../harness/Suite.js"
 import * as Postgres from "../../commit/postgres.js"
 import { opening, type Order, type Traffic, transferring } from "../bank.js"
@@ -31,7 +31,7 @@ const tables = (accounts: number) => `
   END $$;
   ANALYZE accounts`
 
-type Way = (pool: pg.Pool, order: Order) => Promise<number | null>
+type Way = (pool: Pool, order: Order) => Promise<number | null>
 
 /** The rule is in the application. It takes four round trips. */
 const transaction: Way = async (pool, { amount, from, key, to }) => {
@@ -63,8 +63,8 @@ const uniqueViolation = "23505"
 export const start = async (way: "transaction" | "routine", traffic: Traffic): Promise<Started> => {
   const { host, port, stop, username } = await Postgres.start({ fsync: true })
   // further connections only contend for a hot row
-  const max = traffic.isHot === true ? 2 : 16
-  const pool = new pg.Pool({ host, port, user: username, database: "postgres", max, idleTimeoutMillis: 0 })
+  const max = traffic.isHot === true ? 8 : 32
+  const pool = new Pool({ host, port, user: username, database: "postgres", max, idleTimeoutMillis: 0 })
   await pool.on("error", () => {}).query(tables(traffic.accounts))
   const transfer = (order: Order) =>
     ({ routine, transaction })[way](pool, order).catch(async (error) => {
