@@ -8,6 +8,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as FastCheck from "effect/FastCheck"
+import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as Supervisor from "effect/Supervisor"
@@ -24,7 +25,7 @@ import { vi } from "vitest"
 import * as Fibers from "../../src/edition/Fibers.js"
 import { scaled } from "../scale.js"
 import { turn } from "../virtualTime.js"
-import { Do, hold, listen, local, Say, scribe, settle, type Step } from "./instances.js"
+import { Count, Do, hold, listen, local, Say, scribe, settle, type Step } from "./instances.js"
 
 class Given extends Context.Tag("test/Given")<Given, number>() {}
 class Missing extends Context.Tag("test/Missing")<Missing, number>() {}
@@ -226,4 +227,37 @@ describe("the short path", () => {
       storage.disable()
       expect(seen).toEqual([seen[1], seen[1]])
     }))
+})
+
+describe("an asker that nothing observes", () => {
+  it.live("interrupts an interruptible handler when it leaves", () =>
+    Effect.gen(function*() {
+      const journal: Array<string> = []
+      const work = Effect.scoped(Effect.zipRight(hold(journal, "work"), Effect.never))
+      const ref = yield* ActorSystem.spawn(
+        Actor.make("one", { messages: [Count], initial: () => 0 }).on({ Count: () => Actor.interruptible(work) })
+      )
+      const asker = yield* Effect.fork(ActorRef.ask(ref, new Count(), { timeout: "1 hour" }))
+      yield* settle
+      yield* Fiber.interrupt(asker)
+      yield* settle
+      expect(journal).toEqual(["+work", "-work"])
+    }).pipe(local))
+
+  it.live("is not resumed by an answer that its interruption has overtaken", () =>
+    Effect.gen(function*() {
+      const journal: Array<unknown> = []
+      const ref = yield* ActorSystem.spawn(
+        Actor.make("one", { messages: [Count], initial: () => 0 }).on({
+          Count: (n) => {
+            Fibers.interrupt(asker)
+            return Actor.reply(n, n)
+          }
+        })
+      )
+      const cleanup = Effect.map(turn, (value) => journal.push(value))
+      const asker = yield* Effect.fork(Effect.onInterrupt(ActorRef.ask(ref, new Count()), () => cleanup))
+      yield* settle
+      expect(journal).toEqual([undefined])
+    }).pipe(local))
 })
