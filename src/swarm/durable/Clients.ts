@@ -154,8 +154,8 @@ export class Clients {
 
   /** Removes the dead letters of the well-behaved actors. Most are sent again, by two calls at once. */
   readonly tidy: Effect.Effect<unknown> = this.anywhere(Effect.gen(this, function*() {
-    const letters = yield* Effect.orElseSucceed(Stream.runCollect(DurableActors.deadLetters), () => [])
-    const own = [...letters].filter(({ type }) => type !== "Rogue" && type !== "Guest")
+    const deadLetters = yield* Effect.orElseSucceed(Stream.runCollect(DurableActors.deadLetters), () => [])
+    const own = [...deadLetters].filter(({ type }) => type !== "Rogue" && type !== "Guest")
     yield* together(own.map((letter) => this.remove(letter)))
   }))
 

@@ -144,11 +144,11 @@ export class Siege {
   private readonly poison: Effect.Effect<void> = Effect.gen(this, function*() {
     const { rogues, scene: { clients, stage: { draws, eventually, setting: { tempo }, violation } } } = this
     const way = draws.pick(["send", "reminder", "job"])
-    const obstacle = Effect.map(this.letters, (letters = []) => {
+    const obstacle = Effect.map(this.deadLetters, (deadLetters = []) => {
       if (rogues.deaths > maxDeaths) violation("poison is quarantined", `a ${way} has ended ${rogues.deaths} processes`)
-      const innocent = letters.find(({ message }) => message && Reflect.get(message, "deed") !== "poison")
+      const innocent = deadLetters.find(({ message }) => message && Reflect.get(message, "deed") !== "poison")
       if (innocent !== undefined) violation("innocent messages live", `a message of the rogue: ${innocent.cause}`)
-      return letters.some(({ cause }) => cause.includes("quarantined"))
+      return deadLetters.some(({ cause }) => cause.includes("quarantined"))
         ? undefined
         : `${rogues.deaths} processes have ended`
     })
@@ -166,11 +166,11 @@ export class Siege {
   })
 
   /** Returns undefined if the listing or its caller has failed. */
-  private get letters(): Effect.Effect<ReadonlyArray<DurableActors.DeadLetter> | undefined> {
+  private get deadLetters(): Effect.Effect<ReadonlyArray<DurableActors.DeadLetter> | undefined> {
     const all = Stream.runCollect(Stream.filter(DurableActors.deadLetters, ({ type }) => type === Rogue.name))
     return Effect.map(
       this.scene.clients.anywhere(Effect.orElseSucceed(all, () => undefined)),
-      (letters) => Option.isSome(letters) ? letters.value && [...letters.value] : undefined
+      (deadLetters) => Option.isSome(deadLetters) ? deadLetters.value && [...deadLetters.value] : undefined
     )
   }
 
@@ -179,11 +179,11 @@ export class Siege {
     const one = ({ key }: DurableActors.DeadLetter) =>
       this.scene.clients.anywhere(Effect.isSuccess(DurableActors.resend(key)))
     return Effect.flatMap(
-      this.letters,
-      (letters) =>
+      this.deadLetters,
+      (deadLetters) =>
         Effect.map(
-          Effect.forEach(letters ?? [], one),
-          (results) => letters !== undefined && results.every(Option.getOrElse(() => false))
+          Effect.forEach(deadLetters ?? [], one),
+          (results) => deadLetters !== undefined && results.every(Option.getOrElse(() => false))
         )
     )
   }

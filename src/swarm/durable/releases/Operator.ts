@@ -91,14 +91,14 @@ export class Operator {
     // a long job may have been running at three kills. It must then take effect when it is sent again
     const resent = Effect.tap(
       all(DurableActors.deadLetters),
-      (letters) =>
+      (deadLetters) =>
         Effect.forEach(
-          letters.filter(({ cause }) => cause.includes("quarantined")),
+          deadLetters.filter(({ cause }) => cause.includes("quarantined")),
           ({ key }) => Effect.ignore(DurableActors.resend(key))
         )
     )
     return this.at(
-      Effect.zipWith(resent, all(DurableActors.reminders), (letters, reminders) => {
+      Effect.zipWith(resent, all(DurableActors.reminders), (deadLetters, reminders) => {
         const chain = chainOf(account.floor)
         const taken = executions.filter(({ isWrite, step }) => isWrite && chain.includes(step)).map((one) =>
           one.operation
@@ -113,7 +113,7 @@ export class Operator {
             name === `${one.id}`
           ))
         )
-        const dead = letters.filter(({ id, type }) => id === account.id && type === account.type)
+        const dead = deadLetters.filter(({ id, type }) => id === account.id && type === account.type)
         const lost = missing.find((one) => !this.mayDie(one)) ?? missing[dead.length]
         if (lost === undefined && dead.length > 0) count("an unknown message is a dead letter")
         return lost &&
