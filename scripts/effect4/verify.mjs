@@ -68,7 +68,7 @@ const quick = {
   "declare": "Declare",
   "deploys": "ActorChange Additions Fields Migrate Start",
   "durable-actors":
-    "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
+    "Interruptions AutomaticKeys Budgets Causes Change Clocks Costs Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
   "gateway": "Client.live ClientBundle ClientCalls ClientStreams Feeds Routes Routes.live Server Sockets.live",
   "lab/story": "Words Story.slow",

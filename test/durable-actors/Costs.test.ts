@@ -1,0 +1,42 @@
+/** What a step costs, in counts. */
+import { Effect } from "effect"
+import { DurableActors } from "synod"
+import { part, unescaped } from "synod/durable/internal/rows/rowKeys"
+import { expect, it } from "vitest"
+import { Account, ask, Balance, Deposit, tell, Transfer } from "./bank.js"
+import { range, story, together } from "./stage.js"
+
+const commits = []
+const wrap = (store) => ({
+  ...store,
+  commit: (batches) =>
+    Effect.zipRight(Effect.sync(() => commits.push(batches)), Effect.delay(store.commit(batches), 20))
+})
+
+story("a send that has arrived leaves no receipt and no lane", function*({ host }) {
+  const node = yield* host("a", [Account])
+  yield* node.run(tell(Account, "ann", new Deposit({ amount: 9 })))
+  commits.length = 0
+  for (const to of "bcdbcd") yield* Effect.delay(node.run(ask(Account, "ann", new Transfer({ to, amount: 1 }))), 100)
+  yield* Effect.sleep(1_000)
+  expect(yield* node.run(ask(Account, "b", new Balance()))).toBe(2)
+  const writes = commits.flat().flatMap((batch) => batch.writes)
+  expect(writes.filter(({ key, table }) => table === "answers" && key.startsWith("p"))).toEqual([])
+  const { env } = yield* node.run(DurableActors.DurableActors)
+  expect([...env.driver.state.lanes].filter(([, { source }]) => source >= 0)).toEqual([])
+}, { wrap })
+
+story("a step does not wait for the commit of another partition", function*({ host }) {
+  const node = yield* host("a", [Account])
+  const deposit = (id) => node.run(tell(Account, id, new Deposit({ amount: 1 })))
+  yield* Effect.zipRight(together(["ann", "bob"], deposit), Effect.sleep(2_150))
+  commits.length = 0
+  for (const id of ["ann", "bob"]) yield* Effect.zipRight(Effect.fork(deposit(id)), Effect.sleep(5))
+  expect(commits).toHaveLength(2)
+}, { wrap, partitions: 16 })
+
+it("a part of a key keeps only printable characters other than % and /", () => {
+  const all = range(300).map((code) => String.fromCharCode(code))
+  expect(all.filter((one) => part(one) === one)).toEqual(all.filter((one) => /[ -~]/.test(one) && !"%/".includes(one)))
+  expect(all.map((one) => unescaped(part(`a${one}`)).slice(1))).toEqual(all)
+})
