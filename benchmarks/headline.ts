@@ -1,43 +1,52 @@
 /**
- * The rows of the headline table. Each is what a user gets through the documented interface with default options, or
- * its text names the condition. The sizes keep a run below ten minutes on two cores.
+ * The rows of the overview and of the README's chart. They show results of the tables in `questions.ts`. Each is what a
+ * user gets through the documented interface with default options, or its text names the condition.
  */
-import type { Row } from "./harness/Headline.js"
+import type { Row } from "./harness/page/speed.js"
 
 const erlang = "Erlang/OTP"
 const restate = "Restate, one node"
-const grpc = "etcd over gRPC"
-const searches = (model: string, label: string) => ({ group: `${model}, a process for each search`, label })
+const workerd = "Durable Objects in workerd"
+const durable = (group: string) => ({ suite: "durable", cases: [{ group }], ours: "DurableActor over Raft" })
 
 export const headline: ReadonlyArray<Row> = [
   {
-    text: "durable actors on one node behind `node:http`, 1 or 64 in flight: requests a second",
-    brief: "durable actors, one node, 1 or 64 in flight: requests/s",
-    suite: "durable",
-    cases: [
-      { group: "one at a time", label: "1 in flight" },
-      { group: "1,000 ids, 64 in flight", label: "64 in flight", shares: { [restate]: 0.5 } }
-    ],
-    ours: "DurableActor over Raft",
-    others: [restate, "Durable Objects in workerd"]
+    text: "durable counters on one node behind `node:http`, 64 in flight: requests a second",
+    brief: "durable counters, 64 in flight",
+    ...durable("1,000 ids, 64 in flight"),
+    others: [restate, workerd]
+  },
+  {
+    text: "the same, one at a time",
+    brief: "durable counters, one at a time",
+    ...durable("one at a time"),
+    others: [restate, workerd]
   },
   {
     text: "the same on three nodes, 64 in flight",
-    brief: "durable actors, three nodes, 64 in flight: requests/s",
-    suite: "durable",
-    cases: [{ group: "three nodes, 1,000 ids, 64 in flight", shares: { [restate]: 0.5 } }],
+    brief: "durable counters on three nodes",
+    ...durable("three nodes, 1,000 ids, 64 in flight"),
     ours: "DurableActor over Raft, three nodes",
     others: [restate]
   },
   {
-    text: "actors with plain handlers, `unsafeTell` and unbounded mailboxes: " +
-      "messages or round trips a CPU second, six workloads",
+    text: "the same on one node, at half of Restate's capacity: ms at the 99th percentile",
+    brief: "their 99th percentile on one node",
+    ...durable("latency at half of Restate's capacity"),
+    others: [restate]
+  },
+  {
+    text: "keyed transfers between durable actors with `Effect.gen`, 64 in flight: transfers a second",
+    brief: "keyed transfers",
+    ...durable("a keyed transfer over HTTP"),
+    others: [restate]
+  },
+  {
+    text: "actors in memory with plain handlers, `unsafeTell` and unbounded mailboxes: operations a CPU second",
     suite: "actor",
     cases: [
-      { group: "ping-pong", shares: { [erlang]: 0.1 } },
+      { group: "ping-pong" },
       { group: "counting, flood", label: "flood" },
-      { group: "counting, bursts", label: "bursts" },
-      { group: "ring", shares: { [erlang]: 0.2 } },
       { group: "fork-join" },
       { group: "big", label: "all to all" }
     ],
@@ -45,63 +54,68 @@ export const headline: ReadonlyArray<Row> = [
     others: [erlang, "xstate"]
   },
   {
-    text: "the same with handlers that return an Effect and use `tell`, five workloads",
-    brief: "in-memory actors with Effects: operations/CPU s",
+    text: "the same with handlers that return `tell`",
+    brief: "actors in memory with `tell`",
     suite: "actor",
     cases: [
-      { group: "effectful ping-pong", label: "ping-pong", size: 2 },
-      { group: "effectful counting, bursts", label: "bursts", size: 5 },
-      { group: "effectful ring", label: "ring", size: 4 },
-      { group: "effectful fork-join", label: "fork-join", size: 10 },
-      { group: "effectful big", label: "all to all", size: 3 }
+      { group: "effectful ping-pong", label: "ping-pong" },
+      { group: "effectful counting, bursts", label: "bursts" },
+      { group: "effectful ring", label: "ring" },
+      { group: "effectful fork-join", label: "fork-join" },
+      { group: "effectful big", label: "all to all" }
     ],
     ours: "effectful handlers",
     others: [erlang]
   },
   {
+    text: "the same with `Effect.gen` and a service",
+    brief: "actors in memory with `Effect.gen`",
+    suite: "actor",
+    cases: [
+      { group: "Effect.gen ping-pong", label: "ping-pong" },
+      { group: "Effect.gen ring", label: "ring" },
+      { group: "Effect.gen big", label: "all to all" }
+    ],
+    ours: "Effect.gen and a service",
+    others: ["Effect Queue loop", erlang]
+  },
+  {
     text: "asks of an actor in another process, 1 or 256 in flight: asks a CPU second",
     suite: "actor",
     cases: [
-      { group: "remote asks, one at a time", label: "1 in flight", size: 0.3 },
-      { group: "remote asks, 256 in flight", label: "256 in flight", size: 0.2, shares: { [erlang]: 0.25 } }
+      { group: "remote asks, one at a time", label: "1 in flight" },
+      { group: "remote asks, 256 in flight", label: "256 in flight" }
     ],
     ours: "ActorRef.ask",
     others: [erlang]
   },
   {
-    text: "three `synod node`, `synod/client`, 256 in flight: puts a second",
+    text: "three `synod node` with `synod/client`, 256 in flight: small puts or linearizable gets a second",
     suite: "replicated",
-    cases: [{ group: "put by fibers", shares: { [grpc]: 0.25 } }],
+    cases: [{ group: "put by fibers", label: "puts" }, { group: "get by fibers", label: "gets" }],
     ours: "synod/client",
-    others: [grpc]
+    others: ["etcd over gRPC"]
   },
   {
-    text: "the same: linearizable gets a second",
+    text: "the same with an HTTP request for each put",
+    brief: "key-value store, small puts",
     suite: "replicated",
-    cases: [{ group: "get by fibers", shares: { [grpc]: 0.25 } }],
-    ours: "synod/client",
-    others: [grpc]
-  },
-  {
-    text: "three `synod node`, an HTTP request for each put, 256 in flight: puts a second",
-    brief: "key-value store, three nodes, 256 in flight: small puts/s",
-    suite: "replicated",
-    cases: [{ group: "put over HTTP", size: 0.125 }],
+    cases: [{ group: "put over HTTP" }],
     ours: "synod node",
     others: ["etcd, JSON gateway"]
   },
   {
     text: "`withLock` in a loop at a follower of three nodes, without contention: locks a second",
-    brief: "`withLock`, three nodes, one caller: locks/s",
+    brief: "`withLock`, one caller",
     suite: "lock",
-    cases: [{ group: "uncontended", size: 0.4, shares: { "etcd v3lock": 0.25 } }],
+    cases: [{ group: "uncontended" }],
     ours: "withLock in a follower",
     others: ["etcd v3lock", "npm redlock, three Redis"]
   },
   {
     text: "16 contenders for one lock, through a binary server of the benchmark: locks a second",
     suite: "lock",
-    cases: [{ group: "one name, 16 contenders", shares: { "npm redlock, three Redis": 0.5 } }],
+    cases: [{ group: "one name, 16 contenders" }],
     ours: "DistributedLock over Raft",
     others: ["etcd v3lock", "npm redlock, three Redis"]
   },
@@ -113,24 +127,12 @@ export const headline: ReadonlyArray<Row> = [
     others: ["by hand"]
   },
   {
-    text: "`synod check` with its start, four models: states a CPU second",
+    text: "`synod check` with its start, two-phase commit with 7 or 8 managers: states a CPU second",
     suite: "checker",
-    cases: [
-      searches("two-phase commit, 7 managers", "7 managers"),
-      searches("two-phase commit, 8 managers", "8 managers"),
-      searches("Paxos, 3 servers and 3 clients", "Paxos"),
-      searches("ABD register, 3 servers and 2 clients, ordered", "register")
-    ],
-    ours: "synod check",
-    others: ["Stateright"]
-  },
-  {
-    text: "the same for the two models of two-phase commit",
-    suite: "checker",
-    cases: [
-      searches("two-phase commit, 7 managers", "7 managers"),
-      searches("two-phase commit, 8 managers", "8 managers")
-    ],
+    cases: ["7 managers", "8 managers"].map((label) => ({
+      group: `two-phase commit, ${label}, a process for each search`,
+      label
+    })),
     ours: "synod check",
     others: ["SPIN"]
   },

@@ -4,21 +4,23 @@ import { dirname, join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { ownVersion, root } from "./harness/Checkout.js"
-import { choose, chooseHeadline, type Names, UnknownName } from "./harness/Choice.js"
-import type { Selected } from "./harness/Headline.js"
+import { choose, choosePublished, type Names, UnknownName } from "./harness/Choice.js"
 import { fdatasyncMillis, load, machine } from "./harness/Machine.js"
-import { measure, Mismatch, type Outcome, type Plan, roundsOf } from "./harness/Measure.js"
-import { fill, pages, shown } from "./harness/page/pages.js"
+import { measure, type Outcome, type Plan, roundsOf } from "./harness/Measure.js"
+import { originOf } from "./harness/page/origins.js"
+import { chartFile, chartOf, fill, headlineRuns, pages, shown } from "./harness/page/pages.js"
 import { speedTable } from "./harness/page/speed.js"
+import { named, type Selected } from "./harness/Published.js"
 import { lines, table } from "./harness/Report.js"
-import { fileOf, merge, partOf, type Run, stored, textOf } from "./harness/Results.js"
+import { covers, fileOf, merge, partOf, type Run, stored, textOf } from "./harness/Results.js"
 import { open, type Session, WorkerFailed } from "./harness/Session.js"
+import { quantile } from "./harness/Statistics.js"
 import type { Group, Implementation, Suite } from "./harness/Suite.js"
 import { headline } from "./headline.js"
 
 /** The options of the command. */
 export interface Options extends Names {
-  /** Defaults to 5, and to 3 for the headline table. */
+  /** Defaults to 5, and to 3 for `headline` and `pages`. */
   readonly rounds?: number | undefined
   readonly quick: boolean
   /** The number of operations in a round. Defaults to that of each case. */
@@ -26,6 +28,8 @@ export interface Options extends Names {
   readonly json: boolean
   /** Writes the pages from the stored results, and measures nothing. */
   readonly rewrite?: boolean
+  /** Skips the cases that have results of this commit and this machine. */
+  readonly resume?: boolean
   /** Writes a file of results, or a page. */
   readonly write: (file: string, text: string) => Promise<void>
 }
@@ -35,9 +39,10 @@ const note = (line: string): boolean => process.stderr.write(`${line}\n`)
 const worker = fileURLToPath(new URL("harness/worker.js", import.meta.url))
 
 const openWorker =
-  (suite: Suite, group: Group, interruption: AbortSignal) => (implementation: Implementation): Promise<Session> => {
+  (suite: Suite, group: Group, { quick }: Plan, interruption: AbortSignal) =>
+  (implementation: Implementation): Promise<Session> => {
     const own = [process.execPath, "--expose-gc", worker, suite.name, group.name, implementation.name]
-    const command = implementation.command?.() ?? own
+    const command = implementation.command?.() ?? (quick ? [...own, "quick"] : own)
     return open(`${group.name}, ${implementation.name}`, command, group.limitMinutes, interruption)
   }
 
@@ -63,17 +68,21 @@ const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
 
 const run = async (options: Options, interruption: AbortSignal): Promise<void> => {
   const { against, cases, operations, quick, rounds, suites } = options
+  if (options.resume === true && (partOf(options) !== "" || options.rewrite === true)) {
+    throw new UnknownName("--resume completes the stored results, so it takes no --quick, --operations or --rewrite")
+  }
   if (options.rewrite === true) {
     if (suites.length + against.length + cases.length > 0 || quick || (operations ?? rounds) !== undefined) {
       throw new UnknownName("--rewrite measures nothing, so it takes no suite and no options of a measurement")
     }
     return writePages(options)
   }
-  if (!suites.includes("headline")) return runSuites(options, interruption)
+  const published = suites.find((name) => name === "headline" || name === "pages")
+  if (published === undefined) return runSuites(options, interruption)
   if (suites.length > 1 || against.length > 0 || operations !== undefined) {
-    throw new UnknownName("headline has its own peers and sizes, so it takes no suite, --against or --operations")
+    throw new UnknownName(`${published} has its own peers and sizes, so it takes no suite, --against or --operations`)
   }
-  return runHeadline(options, interruption)
+  return runPublished(options, interruption)
 }
 
 const runSuites = async (options: Options, interruption: AbortSignal): Promise<void> => {
@@ -92,38 +101,30 @@ const runSuites = async (options: Options, interruption: AbortSignal): Promise<v
   }
 }
 
-/**
- * A case that fails does not end the run: its row says that it was not measured, and the command fails at the end. With
- * `--case`, the other cases keep their figures.
- */
-const runHeadline = async (options: Options, interruption: AbortSignal): Promise<void> => {
-  const chosen = chooseHeadline(options)
-  const { cases, quick, rounds = 3 } = options
-  const measureOne = measuring({ warmups: 1, rounds, quick }, options, interruption)
-  const isRepeated = (run: Run) =>
-    chosen.some(({ group, suite }) => suite.name === run.suite && group.name === run.group)
-  const runs = cases.length === 0 || quick ? [] : stored("headline").filter((run) => !isRepeated(run))
+/** Saves after each case. A case that fails keeps its earlier figures, and the command fails at the end. */
+const runPublished = async (options: Options, interruption: AbortSignal): Promise<void> => {
+  const chosen = choosePublished(options)
+  const { quick, rounds = 3, suites: [name] } = options
+  const measureOne = measuring({ warmups: quick ? 0 : 1, rounds, quick }, options, interruption)
+  const runs: Array<Run> = []
   const failures: Array<string> = []
-  for (const selected of chosen) {
+  for (const [i, selected] of chosen.entries()) {
     const run = await measureOne(selected).catch((error: unknown) => {
-      if (interruption.aborted || !(error instanceof WorkerFailed || error instanceof Mismatch)) throw error
-      note(`synod bench: ${error.message}`)
+      if (interruption.aborted) throw error
+      note(`synod bench: ${String(error)}`)
       return void failures.push(`"${selected.group.name}"`)
     })
     if (run === undefined) continue
     runs.push(run)
-    if (selected.isFullSize && !quick) await publish(selected.suite, run, options)
+    await (quick ? store(`${name}.quick`, runs, options) : publish(selected.suite, run, options))
+    note(`synod bench: case ${i + 1} of ${chosen.length} is done after ${Math.round(process.uptime())} s`)
   }
-  if (runs.length > 0) {
-    await store(`headline${partOf(options)}`, quick ? runs : shown("headline", runs), options)
-    if (!quick) await writePages(options)
-    if (!options.json) process.stdout.write(`${speedTable(headline, runs)}\n`)
-  }
+  if (!options.json) process.stdout.write(`${speedTable(headline, quick ? runs : headlineRuns(stored))}\n`)
   if (failures.length > 0) throw new WorkerFailed(`these cases failed; repeat them with --case: ${failures.join(", ")}`)
 }
 
-/** Returns a function that measures and prints one case. It has no result if our implementation cannot run. */
-const measuring = (plan: Plan, { json }: Options, interruption: AbortSignal) => {
+/** Returns a function that measures and prints one case. It has no result if it skips the case. */
+const measuring = (plan: Plan, { json, resume }: Options, interruption: AbortSignal) => {
   const flags = process.env["NODE_OPTIONS"] ?? ""
   const origin = {
     version: ownVersion(),
@@ -133,17 +134,37 @@ const measuring = (plan: Plan, { json }: Options, interruption: AbortSignal) => 
   }
   note(describe(origin.machine))
   const said = new Set<string>()
-  const isInstalled = ({ peer, requires }: Implementation): boolean => {
+  const isInstalled = ({ name, peer = name, requires }: Implementation): boolean => {
     if (requires === undefined || requires.installed()) return true
     const line = `synod bench: ${peer} is not measured: ${requires.hint}`
     if (!said.has(line)) note(line)
     said.add(line)
     return false
   }
-  return async ({ group, suite }: Selected): Promise<Run | undefined> => {
+  const measured = new Map<string, ReadonlyArray<Outcome>>()
+  /** Measures the rate that sets the pace of a group, unless this command has done so. */
+  const paced = async ({ group, suite }: Selected): Promise<Group | undefined> => {
+    const { pace } = group
+    if (pace === undefined) return group
+    const other = named(suite.groups, pace.group, suite.name)
+    const setter = named(other.implementations, pace.implementation, other.name)
+    if (!isInstalled(setter)) return undefined
+    const { values } =
+      measured.get(`${suite.name}, ${other.name}`)?.find(({ implementation }) => implementation.name === setter.name) ??
+        (await measure(other, [setter], plan, openWorker(suite, other, plan, interruption)))[0]!
+    const operations = Math.round(pace.factor * quantile(values, 0.5))
+    return { ...group, operations, quickOperations: operations }
+  }
+  return async (selected: Selected): Promise<Run | undefined> => {
     if (interruption.aborted) throw new WorkerFailed(String(interruption.reason))
-    const implementations = group.implementations.filter(isInstalled)
+    const { suite } = selected
+    const implementations = selected.group.implementations.filter(isInstalled)
     if (!implementations.some(({ role }) => role === "ours")) return undefined
+    const here = { ...origin, machine: { ...origin.machine, ...suite.machine?.() } }
+    const done = resume === true ? stored(suite.name).filter((run) => originOf(run) === originOf(here)) : []
+    if (covers(done, { ...selected.group, implementations })) return undefined
+    const group = await paced(selected)
+    if (group === undefined) return undefined
     const counts = roundsOf(group, plan)
     const before = await conditions(suite)
     note(`${suite.name}, ${group.name}: ${describe({ ...counts, ...before })}`)
@@ -152,14 +173,15 @@ const measuring = (plan: Plan, { json }: Options, interruption: AbortSignal) => 
       group,
       implementations,
       plan,
-      openWorker(suite, group, interruption),
+      openWorker(suite, group, plan, interruption),
       process.stderr.isTTY ? tick : undefined
     )
+    measured.set(`${suite.name}, ${group.name}`, outcomes)
     print(suite, group, outcomes, json)
     return {
       suite: suite.name,
       group: group.name,
-      ...origin,
+      ...here,
       basis: group.basis,
       settings: group.settings,
       ...(group.moreIsBetter !== undefined && { moreIsBetter: group.moreIsBetter }),
@@ -194,16 +216,17 @@ const store = (name: string, runs: ReadonlyArray<Run>, { write }: Options): Prom
   return write(fileOf(name), textOf(runs))
 }
 
-/** Adds a full-size run to the results of its suite, and to the pages. */
+/** Adds a full-size run to the results of its suite, and to the pages, if a table shows it. */
 const publish = async (suite: Suite, run: Run, options: Options): Promise<void> => {
-  await store(suite.name, shown(suite.name, merge(suite.groups, stored(suite.name), run)), options)
+  if (shown([run]).length === 0) return
+  await store(suite.name, shown(merge(suite.groups, stored(suite.name), run)), options)
   await writePages(options)
 }
 
 const writePages = async ({ write }: Options): Promise<void> => {
-  for (const page of pages.filter((page) => existsSync(join(root, page)))) {
+  for (const page of [...pages, chartFile].filter((page) => existsSync(join(root, page)))) {
     const before = readFileSync(join(root, page), "utf8")
-    const after = fill(before, stored)
+    const after = page === chartFile ? chartOf(stored) : fill(before, stored)
     if (after === before) continue
     await write(join(root, page), after)
     note(`synod bench: wrote ${page}`)

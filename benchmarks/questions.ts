@@ -1,62 +1,180 @@
-/** The tables of benchmarks/README.md and docs/reference/scaling.md, by the names in their marks. */
+/**
+ * The tables of benchmarks/README.md and docs/reference/scaling.md, by the names in their marks. `synod bench pages`
+ * measures exactly these cases. The sizes keep it below half an hour on two cores.
+ */
 import type { Question } from "./harness/page/tables.js"
 
-const latency = ["latency"]
-const costs = ["bytes", "syncs", "ms", "idle: messages a second"]
-const costsOfAsks = ["bytes", "syncs", "commits", "ms", "idle: messages a second", "idle: bytes a second"]
-const scaling: Question = { suite: "scaling", isSimulated: true }
+const erlang = "Erlang/OTP"
+const restate = "Restate, one node"
+const workerd = "Durable Objects in workerd"
+const grpc = "etcd over gRPC"
+const json = "etcd, JSON gateway"
+const redlock = "npm redlock, three Redis"
+const once = { isOnce: true } as const
 
 export const questions: { readonly [name: string]: Question } = {
+  "durable-http": {
+    suite: "durable",
+    cases: {
+      "1,000 ids, 64 in flight": { shares: { [restate]: 0.125 } },
+      "one at a time": { operations: 2_000, shares: { [restate]: 0.125, [workerd]: 1 } },
+      "three nodes, 1,000 ids, 64 in flight": { operations: 12_000, shares: { [restate]: 0.125 } },
+      "a keyed transfer over HTTP": {}
+    }
+  },
+  "durable-latency": {
+    suite: "durable",
+    cases: { "latency at half of Restate's capacity": {} },
+    figures: ["ms at the median", "arrivals a second"]
+  },
+  "durable-million": {
+    suite: "durable",
+    cases: { "a million actors on disk, without HTTP": { operations: 10_000 } },
+    figures: ["MB"]
+  },
+  "durable-failover": { suite: "durable", cases: { "failover after SIGKILL": once } },
+  "rows-http": { suite: "durable", cases: { "change one of 200,000 rows over HTTP": { operations: 2_500 } } },
+  "rows-change": {
+    suite: "durable",
+    cases: { "change one of 200,000 rows on disk": { operations: 4_000 } },
+    layout: "figures"
+  },
+  "rows-find": {
+    suite: "durable",
+    cases: { "find 50 of 50,000 actors on disk": {}, "find 50 of 50,000 actors in PostgreSQL": { operations: 20 } }
+  },
+  "gateway": {
+    suite: "gateway",
+    cases: { "keyed asks over HTTP": { operations: 4_000 }, "one event to 2,000 sockets": { operations: 20_000 } },
+    layout: "list"
+  },
+  "gateway-idle": {
+    suite: "gateway",
+    cases: { "10,000 idle watchers of 1,000 actors": {} },
+    only: ["a socket each"],
+    figures: ["MB before the watchers", "MB of live heap", "reads of the store"]
+  },
   "plain-handlers": {
     suite: "actor",
-    cases: /^(ping-pong|counting|ring|fork-join|big)/,
-    without: ["state kept", "raw loop, state kept"]
+    cases: {
+      "ping-pong": { operations: 4_000_000, shares: { [erlang]: 0.1 } },
+      "counting, flood": {},
+      "fork-join": {},
+      "big": { shares: { [erlang]: 0.25, xstate: 0.125 } }
+    },
+    only: ["new state", erlang, "xstate"]
   },
-  "effect-handlers": { suite: "actor", cases: /^effectful/ },
-  "remote-actors": { suite: "actor", cases: /^remote/ },
-  "actor-costs": { suite: "actor", cases: /^(creation|idle|a million|turns)/, layout: "list" },
-  "actor-calls": { suite: "actor", layout: "list" },
-  "durable-http": { suite: "durable", cases: /in flight$|^one at a time$/ },
-  "rows-http": { suite: "durable", cases: /rows over HTTP$/ },
-  "rows-change": { suite: "durable", cases: /^change one/, layout: "figures" },
-  "rows-heap": {
-    suite: "durable",
-    cases: /million rows$/,
-    figures: ["MB of live heap at the end", "MB of the process at the end"]
+  "effect-handlers": {
+    suite: "actor",
+    cases: {
+      "effectful ping-pong": { operations: 1_000_000, shares: { [erlang]: 0.5 } },
+      "effectful counting, bursts": { operations: 1_600_000 },
+      "effectful ring": { operations: 1_600_000, shares: { [erlang]: 0.5 } },
+      "effectful fork-join": { operations: 2_000_000 },
+      "effectful big": { operations: 1_228_800 }
+    },
+    only: ["effectful handlers", erlang]
   },
-  "rows-find": { suite: "durable", cases: /^find/ },
-  "durable-costs": { suite: "durable", layout: "list" },
-  "gateway-asks": { suite: "gateway", cases: /asks/, figures: ["CPU µs of the server"] },
-  "gateway-events": { suite: "gateway", cases: /sockets$/, figures: ["CPU µs of the server"] },
-  "gateway-idle": { suite: "gateway", figures: ["MB before the watchers", "MB of live heap", "reads of the store"] },
-  "store-client": { suite: "replicated", cases: /by fibers/ },
-  "store-http": { suite: "replicated", cases: /over HTTP/, figures: latency },
-  "store-protocol": { suite: "replicated", figures: latency },
+  "generators": {
+    suite: "actor",
+    cases: { "Effect.gen ping-pong": {}, "Effect.gen ring": {}, "Effect.gen big": {} }
+  },
+  "actor-costs": {
+    suite: "actor",
+    cases: {
+      "ask from a fiber": {},
+      "remote asks, 256 in flight": { operations: 80_000, shares: { [erlang]: 0.25 } },
+      "remote asks, one at a time": { operations: 9_000 },
+      "creation": {},
+      "idle memory": once
+    },
+    only: ["ActorRef.ask", "spawn, one message, stop", "the same with an Effect", "actor", erlang, "xstate"]
+  },
+  "editions": {
+    suite: "editions",
+    cases: {
+      "a keyed transfer over HTTP": { operations: 4_000 },
+      "ask from a fiber": {},
+      "remote asks, 256 in flight": { operations: 60_000 },
+      "effectful ring": { operations: 1_600_000 },
+      "Effect.gen ping-pong": {}
+    }
+  },
+  "store": {
+    suite: "replicated",
+    cases: {
+      "put over HTTP": { operations: 20_000, shares: { [json]: 0.3 } },
+      "put by fibers": { operations: 50_000, shares: { [grpc]: 0.15 } },
+      "get by fibers": { shares: { [grpc]: 0.1 } }
+    },
+    only: ["synod node", "synod/client", json, grpc],
+    layout: "list"
+  },
   "state": {
     suite: "state",
+    cases: { "500 k keys": {}, "2 k values of 100 KB": {} },
+    only: ["synod node", json],
     layout: "figures",
-    without: ["memory for each stored byte", "its peak for each stored byte", "leader changes"]
+    figures: [
+      "longest put, ms",
+      "longest get meanwhile, ms",
+      "memory of the largest member, MB",
+      "killed member serves again, s",
+      "member with a blank disk votes again, s"
+    ]
   },
-  "byzantine": { suite: "byzantine" },
-  "shared-log": { suite: "shared-log", layout: "list" },
-  "lock": { suite: "lock", layout: "list" },
-  "shared-lock": { suite: "shared-lock", layout: "list" },
-  "commit": { suite: "commit", layout: "list", figures: latency },
+  "byzantine": {
+    suite: "byzantine",
+    cases: { "put among liars, 256 in flight": { operations: 20_000 } },
+    only: ["PBFT, Ed25519", "Raft, where nobody lies"]
+  },
+  "shared-log": { suite: "shared-log", cases: { "put, 1 in flight": { operations: 1_000 } } },
+  "lock": {
+    suite: "lock",
+    cases: {
+      "uncontended": { operations: 1_000, shares: { "etcd v3lock": 0.25 } },
+      "one name, 16 contenders": { operations: 1_200, shares: { "etcd v3lock": 0.125, [redlock]: 0.25 } }
+    },
+    only: ["DistributedLock over Raft", "withLock in a follower", "etcd v3lock", redlock]
+  },
+  "commit": { suite: "commit", cases: { "two PostgreSQL servers, 16 in flight": { operations: 800 } } },
   "detector": {
     suite: "detector",
+    cases: { "WAN, 10 % loss": once, "GC pauses": once },
+    only: ["adaptive", "phi-accrual", "SWIM", "simple timeout, 1.5 s, threshold 3"],
     isSimulated: true,
     layout: "implementations",
     figures: ["detection, s", "messages per node and second"]
   },
-  "cluster": { suite: "cluster" },
-  "checker": { suite: "checker" },
-  "graph": { suite: "graph" },
-  "sort": { suite: "sort", layout: "list" },
-  "tcp": { suite: "tcp", without: ["hand-shaped codec"] },
-  "log": { suite: "log" },
-  "runtime": { suite: "runtime" },
-  "scaling-puts": { ...scaling, cases: /^puts/, figures: costs },
-  "scaling-nodes": { ...scaling, cases: /replicas|hosts/, figures: costsOfAsks },
-  "scaling-partitions": { ...scaling, cases: /partitions/, figures: costsOfAsks },
-  "scaling-actors": { ...scaling, figures: costsOfAsks }
+  "checker": {
+    suite: "checker",
+    cases: {
+      "two-phase commit, 7 managers, a process for each search": {},
+      "two-phase commit, 8 managers, a process for each search": {}
+    },
+    only: ["synod check", "SPIN"]
+  },
+  "graph": {
+    suite: "graph",
+    cases: { "search, scale 18": { operations: 76_126_000 } },
+    only: ["DistributedGraph, one node", "plain queue on typed arrays"]
+  },
+  "sort": {
+    suite: "sort",
+    cases: { "10 million doubles, one thread": {} },
+    only: ["Radix.sort", "Float64Array.sort"]
+  },
+  "scaling-nodes": {
+    suite: "scaling",
+    cases: { "asks by replicas": {}, "asks by hosts": {} },
+    only: [
+      "1 replica",
+      "3 replicas",
+      "5 replicas",
+      "3 replicas and 6 further hosts",
+      "3 replicas and 24 further hosts"
+    ],
+    isSimulated: true,
+    figures: ["bytes", "syncs", "commits", "ms", "idle: messages a second", "idle: bytes a second"]
+  }
 }

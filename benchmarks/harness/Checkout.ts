@@ -28,9 +28,13 @@ export const versionOf = (name: string): string => {
   return (JSON.parse(readFileSync(file, "utf8")) as { readonly version: string }).version
 }
 
-/** The version of this package, with the commit if the checkout is a git repository. */
-export const ownVersion = (): string => {
-  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { readonly version: string }
-  const { status, stdout } = spawnSync("git", ["rev-parse", "--short=8", "HEAD"], { cwd: root, encoding: "utf8" })
-  return status === 0 ? `${version} at commit ${stdout.trim()}` : version
+/**
+ * The version of this package, with the commit if the checkout is a git repository. Commits of only results and pages
+ * do not count, so that a measurement can go on after them.
+ */
+export const ownVersion = (checkout = root): string => {
+  const { version } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as { readonly version: string }
+  const log = ["log", "-1", "--abbrev=8", "--format=%h", "--", ".", ":!benchmarks/results", ":!docs", ":!*.md"]
+  const { status, stdout } = spawnSync("git", log, { cwd: checkout, encoding: "utf8" })
+  return status === 0 && stdout !== "" ? `${version} at commit ${stdout.trim()}` : version
 }

@@ -1,7 +1,8 @@
 /** Turns the names of the command line into the cases and implementations to measure. */
 import { headline } from "../headline.js"
+import { questions } from "../questions.js"
 import { suites } from "../suites/index.js"
-import { select, type Selected } from "./Headline.js"
+import { select, type Selected } from "./Published.js"
 import type { Group, Implementation } from "./Suite.js"
 
 export interface Names {
@@ -28,9 +29,14 @@ const knownCases = ({ cases }: Names, groups: ReadonlyArray<Group>): void => {
   }
 }
 
-/** The cases of the headline table. */
-export const chooseHeadline = (options: Names): ReadonlyArray<Selected> => {
-  const all = select(headline, suites)
+const isHeadline = ({ group, suite }: Selected): boolean =>
+  headline.some((row) => row.suite === suite.name && row.cases.some((one) => one.group === group.name))
+
+/** The cases of the overview, and for `pages` those of all other tables after them. */
+export const choosePublished = (options: Names): ReadonlyArray<Selected> => {
+  const published = Object.values(questions).flatMap((question) => select(question, suites))
+  const others = options.suites.includes("pages") ? published.filter((one) => !isHeadline(one)) : []
+  const all = [...published.filter(isHeadline), ...others]
   knownCases(options, all.map(({ group }) => group))
   const { cases } = options
   return all.filter(({ group }) => cases.length === 0 || cases.some((text) => group.name.includes(text)))
@@ -39,10 +45,14 @@ export const chooseHeadline = (options: Names): ReadonlyArray<Selected> => {
 export const choose = (options: Names): ReadonlyArray<Selected> => {
   for (const name of options.suites) {
     if (!suites.some((suite) => suite.name === name)) {
-      throw new UnknownName(`no suite ${name}; there are ${suites.map((suite) => suite.name).join(", ")} and headline`)
+      throw new UnknownName(
+        `no suite ${name}; there are ${suites.map((suite) => suite.name).join(", ")}, headline and pages`
+      )
     }
   }
-  const chosen = options.suites.length === 0 ? suites : suites.filter(({ name }) => options.suites.includes(name))
+  const chosen = suites.filter(({ isOnRequest, name }) =>
+    options.suites.length === 0 ? isOnRequest !== true : options.suites.includes(name)
+  )
   const groups = chosen.flatMap((suite) => suite.groups)
   const peers = new Set(groups.flatMap((group) => group.implementations.flatMap(({ peer }) => peer ?? [])))
   for (const name of options.against) {
@@ -59,7 +69,7 @@ export const choose = (options: Names): ReadonlyArray<Selected> => {
   return chosen.flatMap((suite) =>
     suite.groups.filter(wanted).map((group) => {
       const implementations = group.implementations.filter((one) => isChosen(one, options.against))
-      return { suite, group: { ...group, implementations }, isFullSize: true }
+      return { suite, group: { ...group, implementations } }
     })
   )
 }

@@ -8,7 +8,7 @@ import type { Group } from "./Suite.js"
 
 /** What the pages need of a line. */
 export interface Comparison extends Pick<Line, "implementation" | "ratio" | "ratioMax" | "ratioMin" | "unit"> {
-  readonly ours: Pick<Line["ours"], "figures" | "latency" | "median">
+  readonly ours: Pick<Line["ours"], "figures" | "median">
   readonly peer?: { readonly name: string; readonly version: string } & Partial<Comparison["ours"]>
 }
 
@@ -53,6 +53,14 @@ export const textOf = (runs: ReadonlyArray<Run>): string =>
 export interface Known {
   readonly name: string
   readonly implementations: ReadonlyArray<{ readonly name: string }>
+}
+
+/** Whether these runs have measured each implementation of a group. */
+export const covers = (runs: ReadonlyArray<Run>, group: Known): boolean => {
+  const lines = runs.filter((run) => run.group === group.name).flatMap(({ lines }) => lines)
+  return group.implementations.every(({ name }) =>
+    lines.some(({ implementation, peer }) => implementation === name || peer?.name === name)
+  )
 }
 
 const replaces = (later: Comparison, earlier: Comparison): boolean =>

@@ -2,6 +2,7 @@
  * The types of benchmarks. A suite consists of groups. A group has several implementations of one workload, which run
  * in turns.
  */
+import type { Machine } from "./Machine.js"
 
 /** The result of one round of an implementation. It is valid only if `checksum` is the expected one. */
 export interface Round {
@@ -92,5 +93,9 @@ export interface Suite {
   readonly name: string
   /** Whether fdatasync is measured before and after. */
   readonly usesDisk: boolean
+  /** Runs only when the command names it. */
+  readonly isOnRequest?: boolean
+  /** The versions of its workers, if they differ from those of the command. */
+  readonly machine?: () => Pick<Machine, "effect" | "node">
   readonly groups: ReadonlyArray<Group>
 }

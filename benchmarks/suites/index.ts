@@ -6,6 +6,7 @@ import { cluster } from "./cluster/index.js"
 import { commit } from "./commit/index.js"
 import { detector } from "./detector/index.js"
 import { durable } from "./durable/index.js"
+import { editions } from "./editions/index.js"
 import { gateway } from "./gateway/index.js"
 import { graph } from "./graph/index.js"
 import { lock } from "./lock/index.js"
@@ -39,5 +40,6 @@ export const suites: ReadonlyArray<Suite> = [
   graph,
   checker,
   runtime,
-  scaling
+  scaling,
+  editions
 ]

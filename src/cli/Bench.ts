@@ -14,7 +14,7 @@ const options = {
   suites: Options.argument("SUITE").pipe(
     Options.withDescription(
       "folders of benchmarks/suites, such as actor or replicated; defaults to all. " +
-        "headline measures the table of the README, and writes it"
+        "pages measures and writes all published tables, and headline only those of the overview"
     ),
     Options.repeated
   ),
@@ -27,7 +27,9 @@ const options = {
     Options.withDescription("measure only cases whose name contains this text; can be repeated")
   ),
   rounds: integer("rounds", positive).pipe(
-    Options.withDescription("number of counted rounds after the warm-ups; defaults to 5, and to 3 for headline"),
+    Options.withDescription(
+      "number of counted rounds after the warm-ups; defaults to 5, and to 3 for pages and headline"
+    ),
     Options.optional
   ),
   operations: integer("operations", positive).pipe(
@@ -38,6 +40,9 @@ const options = {
   ),
   quick: Options.boolean("quick").pipe(
     Options.withDescription("run few operations, only to see that everything works")
+  ),
+  resume: Options.boolean("resume").pipe(
+    Options.withDescription("skip the cases that have results of this commit and this machine")
   ),
   rewrite: Options.boolean("rewrite").pipe(
     Options.withDescription("write the tables of the pages from benchmarks/results, and measure nothing")

@@ -21,9 +21,10 @@ describe.sequential("synod bench", () => {
     [["log", "--case", "nothing"], "--case nothing"],
     [["headline", "log"], "headline has its own peers and sizes"],
     [["headline", "--operations", "10"], "headline has its own peers and sizes"],
+    [["pages", "--resume", "--quick"], "--resume completes the stored results"],
     [["log", "--rewrite"], "--rewrite measures nothing"],
-    // this also finds a name in headline.ts that the suites do not have
-    [["headline", "--case", "nothing"], "--case nothing: no group of these suites; there are one at a time"],
+    // this also finds a name in questions.ts that the suites do not have
+    [["headline", "--case", "nothing"], "--case nothing: no group of these suites; there are 1,000 ids"],
     [["--rounds", "0"], "--rounds must be an integer from 1 to 1000000000, got \"0\""],
     [["--operations", "0"], "--operations must be an integer from 1 to 1000000000, got \"0\""]
   ])("%j is bad usage", async (args, expected) => {

@@ -1,7 +1,8 @@
-/** What `synod bench headline` measures, and the table that it writes. */
+/** What `synod bench pages` measures, and the overview and the chart that it writes. */
 import { describe, expect, it } from "@effect/vitest"
-import { type Row, select } from "../../benchmarks/harness/Headline.js"
-import { briefTable, speedTable } from "../../benchmarks/harness/page/speed.js"
+import { chart } from "../../benchmarks/harness/page/chart.js"
+import { briefTable, type Row, speedTable } from "../../benchmarks/harness/page/speed.js"
+import { select } from "../../benchmarks/harness/Published.js"
 import type { Run } from "../../benchmarks/harness/Results.js"
 import type { Group, Implementation, Suite } from "../../benchmarks/harness/Suite.js"
 import { alone, line, run } from "./runs.js"
@@ -34,24 +35,21 @@ describe("the selection", () => {
   })
   const suites: ReadonlyArray<Suite> = [{ name: "any", usesDisk: false, groups: ["get", "put", "list"].map(group) }]
 
-  it("has each case once, with only the implementations of its rows, and their sizes", () => {
-    const first: Row = { ...row, cases: [{ group: "put", size: 0.2, shares: { a: 0.5 } }], others: ["a"] }
-    const selected = select([first, { ...row, others: ["b"] }], suites).map(({ group, isFullSize }) => [
+  it("has the cases of a table, with only its implementations, and their sizes", () => {
+    const cases = { put: { operations: 20, shares: { a: 0.25 } }, get: { isOnce: true } } as const
+    const selected = select({ suite: "any", cases, only: ["ours", "a"] }, suites).map(({ group }) => [
       group.name,
       group.operations,
-      isFullSize,
+      group.atMost?.rounds,
       group.implementations.map(({ name, share }) => `${name} ${share}`)
     ])
-    expect(selected).toEqual([
-      ["put", 20, false, ["ours 0.5", "a 0.25", "b 0.5"]],
-      ["get", 100, true, ["ours 0.5", "b 0.5"]]
-    ])
+    expect(selected).toEqual([["put", 20, undefined, ["ours 0.5", "a 0.25"]], ["get", 100, 1, ["ours 0.5", "a 0.5"]]])
   })
 
-  it("refuses an unknown name", () => {
-    expect(() => select([{ ...row, others: ["z"] }], suites)).toThrow(`the case "put" has no "z"`)
-    expect(() => select([{ ...row, cases: [{ group: "z" }] }], suites)).toThrow(`the suite any has no "z"`)
-  })
+  it.each([{ cases: { z: {} } }, { cases: { put: { shares: { z: 1 } } } }, { cases: { put: {} }, only: ["z"] }])(
+    "refuses the unknown name in %j",
+    (question) => expect(() => select({ suite: "any", ...question }, suites)).toThrow(`has no "z"`)
+  )
 })
 
 describe("the table", () => {
@@ -80,12 +78,20 @@ describe("the table", () => {
       put,
       run("get", [line(12, "a")], { version: "2.0" })
     ]).split("\n")
-    expect(lines.slice(2, -2)).toEqual(["| short | 1.00 k | a: **0.50** to 12; b: not measured |"])
+    expect(lines.slice(2, -2)).toEqual(["| short | 1.00 k puts per second | a: **0.50** to 12; b: not measured |"])
     expect(lines.at(-1)?.match(/Synod \d\.0/g)).toEqual(["Synod 1.0", "Synod 2.0"])
   })
 
-  it("names the machine and the number of runs", () => {
-    expect(speedTable([row], [put, run("get", [alone(1)])])).toMatch(/One run of .*: Synod 1.0, 2 cores of one/)
-    expect(speedTable([row], [put, run("get", [alone(1)], { started: "later" })])).toContain("2 runs of")
+  it("names the origin of only its own cases", () => {
+    const runs = [put, run("get", [alone(1)]), run("list", [alone(1)], { version: "3.0" })]
+    expect(speedTable([row], runs).match(/Synod \d\.0/g)).toEqual(["Synod 1.0"])
   })
+})
+
+it("the chart draws a loss to the left, as long as the same win to the right, and says what is missing", () => {
+  const svg = chart([{ ...row, brief: "a < b" }], [run("put", [line(0.25, "a")]), run("get", [line(4, "a")])])
+  const [loss, win] = [...svg.matchAll(/<rect x="(\d+)".* width="(\d+)".* class="(\w+)"/g)]
+    .map(([, x, width, kind]) => ({ x: Number(x), width: Number(width), kind }))
+  expect(loss).toEqual({ x: win!.x - win!.width, width: win!.width, kind: "loss" })
+  for (const text of ["a &lt; b", "0.25 to 4.0", "not measured"]) expect(svg).toContain(`>${text}<`)
 })

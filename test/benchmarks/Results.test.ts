@@ -1,9 +1,9 @@
 /** The stored results of the benchmarks, and the pages that are generated from them. */
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
-import { fill, pages, shown } from "../../benchmarks/harness/page/pages.js"
+import { chartFile, chartOf, fill, pages, shown } from "../../benchmarks/harness/page/pages.js"
 import { type Question, tableOf } from "../../benchmarks/harness/page/tables.js"
-import { merge, partOf, type Run, stored, textOf } from "../../benchmarks/harness/Results.js"
+import { covers, merge, partOf, type Run, stored, textOf } from "../../benchmarks/harness/Results.js"
 import { questions } from "../../benchmarks/questions.js"
 import { alone, line, run } from "./runs.js"
 
@@ -15,6 +15,10 @@ describe("the pages", () => {
     expect(fill(read(page), stored)).toBe(read(page))
   })
 
+  it("have the chart of the stored results", () => {
+    expect(chartOf(stored)).toBe(read(chartFile))
+  })
+
   it("have each question once", () => {
     const marks = pages.flatMap((page) => [...read(page).matchAll(/<!-- figures of (.*) -->/g)].map(([, name]) => name))
     expect(marks.toSorted()).toEqual(["headline", "overview", ...Object.keys(questions)].toSorted())
@@ -23,25 +27,26 @@ describe("the pages", () => {
   it("show all that is stored, which has one run a line", () => {
     const names = fs.readdirSync(new URL("benchmarks/results", root))
       .flatMap((file) => /^([a-z-]+)\.json$/.exec(file)?.[1] ?? [])
-    expect(names.length).toBeGreaterThan(5)
     for (const name of names) {
       const text = read(`benchmarks/results/${name}.json`)
-      expect(text === textOf(shown(name, stored(name))), name).toBe(true)
+      expect(text === textOf(shown(stored(name))), name).toBe(true)
       expect(text.trim().split("\n").slice(1, -1), name).toHaveLength(stored(name).length)
     }
   })
 
-  it("keep their text, and the README its table until there is a run", () => {
+  it("keep their text, and say that a table has no results", () => {
     const page = (name: string, table: string) => `a\n<!-- figures of ${name} -->${table}<!-- end of figures -->\nb`
-    expect(fill(page("headline", "old"), () => [])).toBe(page("headline", "old"))
-    expect(fill(page("log", "old"), () => [])).toBe(page("log", "\n\nNot measured.\n\n"))
+    expect(fill(page("headline", "old"), () => [])).toContain("| not measured |")
+    expect(fill(page("lock", "old"), () => [])).toBe(page("lock", "\n\nNot measured.\n\n"))
     expect(() => fill(page("nosuch", ""), () => [])).toThrow(`no table "nosuch"`)
   })
 })
 
 describe("a table", () => {
   const rows = (runs: ReadonlyArray<Run>, question: Partial<Question> = {}) =>
-    tableOf({ suite: "any", ...question }, runs).split("\n").filter((row) => row !== "" && !row.startsWith("| ---"))
+    tableOf({ suite: "any", cases: {}, ...question }, runs).split("\n").filter((row) =>
+      row !== "" && !row.startsWith("| ---")
+    )
 
   it("has a ratio above 1 where we are better, also if less is better, and bold losses", () => {
     const spread = { ratioMin: 0.25, ratioMax: 0.8 }
@@ -83,7 +88,7 @@ describe("a table", () => {
 
   it("leaves out the implementations that its question excludes", () => {
     const lines = [line(2), line(3, "floor"), line(4, "other", { implementation: "variant" })]
-    expect(rows([run("put", lines)], { without: ["floor", "variant"] }).slice(1, -1)).toEqual([
+    expect(rows([run("put", lines)], { only: ["ours", "other"] }).slice(1, -1)).toEqual([
       "| put | 1.00 k | 2.0 |"
     ])
   })
@@ -116,20 +121,15 @@ describe("the stored results", () => {
   })
 
   it("keep only the comparisons that a table shows, and no single rounds", () => {
-    const tcp = { suite: "tcp" }
-    const hidden = line(3, "a", { implementation: "hand-shaped codec" })
-    expect(
-      shown("tcp", [run("get", [line(2), hidden], { ...tcp, raw: [{ name: "ours" }] }), run("put", [hidden], tcp)])
-    )
-      .toEqual([run("get", [line(2)], tcp)])
-
-    const ours = { implementation: "synod/client" }
+    const [suite, ours] = [{ suite: "replicated" }, { implementation: "synod/client" }]
     const lines = [line(2, "etcd over gRPC", ours), line(3, "gone", ours), line(4, "etcd over gRPC")]
-    expect(summary(shown("headline", [
-      run("put by fibers", lines, { suite: "replicated" }),
-      run("gone", lines, { suite: "replicated" }),
-      run("get by fibers", [{ ...alone(5), ...ours }], { suite: "replicated" })
-    ]))).toEqual([["put by fibers", "etcd over gRPC", 2], ["get by fibers", undefined, 5]])
+    expect(shown([run("put by fibers", lines, { ...suite, raw: [{ name: "ours" }] }), run("gone", lines, suite)]))
+      .toEqual([run("put by fibers", lines.slice(0, 1), suite)])
+  })
+
+  it("cover a case only with all of its implementations", () => {
+    const runs = [run("get", [line(1, "a"), line(1, "b")]), run("put", [line(1, "a")])]
+    expect(groups.map((group) => covers(runs, group))).toEqual([true, false])
   })
 
   it("replace only the repeated comparisons, in the order of the suite", () => {

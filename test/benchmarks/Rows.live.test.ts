@@ -37,7 +37,7 @@ it("the client notices a lost change and a wrong row", async () => {
   expect(await isAccepted((prices, number) => ++prices[19 - number]!)).toBe(false)
 })
 
-it("the command of the page selects all of these cases and their peers", () => {
+it("one command selects all of these cases and their peers", () => {
   const chosen = choose({ suites: ["durable"], against: [], cases: ["rows", "find"] })
   expect(chosen.map(({ group }) => group)).toEqual(rowGroups)
 })

@@ -2,7 +2,9 @@
 import type { Run } from "../Results.js"
 import { distinct, span } from "./cells.js"
 
-export const originOf = ({ condition, machine: { cores, cpu, effect, node }, version }: Run): string =>
+export const originOf = (
+  { condition, machine: { cores, cpu, effect, node }, version }: Pick<Run, "condition" | "machine" | "version">
+): string =>
   [
     `Synod ${version}${condition === undefined ? "" : ` with ${condition}`}`,
     `${cores} cores of ${cpu}`,

@@ -1,48 +1,42 @@
 /** Writes the stored results into the pages, between the marks of each table. */
 import { headline } from "../../headline.js"
 import { questions } from "../../questions.js"
-import type { Comparison, Run } from "../Results.js"
+import type { Run } from "../Results.js"
+import { distinct } from "./cells.js"
+import { chart } from "./chart.js"
 import { briefTable, speedTable } from "./speed.js"
 import { shows, tableOf } from "./tables.js"
 
 /** The pages that have marks, relative to the checkout. */
 export const pages = ["README.md", "benchmarks/README.md", "docs/reference/scaling.md"]
 
-/** Returns the name of the first question that has a case. */
-export const questionOf = (suite: string, group: string): string | undefined =>
-  Object.entries(questions).find(([, one]) => one.suite === suite && (one.cases?.test(group) ?? true))?.[0]
-
-const isInHeadline = (run: Run, { implementation, peer }: Comparison): boolean =>
-  headline.some(({ cases, others, ours, suite }) =>
-    suite === run.suite && cases.some(({ group }) => group === run.group) && ours === implementation &&
-    (peer === undefined || others.includes(peer.name))
-  )
-
-const isInQuestion = ({ group, suite }: Run, line: Comparison): boolean => {
-  const name = questionOf(suite, group)
-  return name !== undefined && shows(questions[name]!, line)
-}
+export const chartFile = "docs/speed.svg"
 
 /** Returns what a committed file of results keeps: the comparisons that a table shows, without the single rounds. */
-export const shown = (file: string, runs: ReadonlyArray<Run>): ReadonlyArray<Run> => {
-  const isShown = file === "headline" ? isInHeadline : isInQuestion
-  return runs
-    .map(({ raw: _raw, ...run }) => ({ ...run, lines: run.lines.filter((line) => isShown(run, line)) }))
-    .filter(({ lines }) => lines.length > 0)
+export const shown = (runs: ReadonlyArray<Run>): ReadonlyArray<Run> =>
+  runs.flatMap(({ raw: _raw, ...run }) => {
+    const question = Object.values(questions).find(({ cases, suite }) => suite === run.suite && run.group in cases)
+    const lines = run.lines.filter((line) => question !== undefined && shows(question, line))
+    return lines.length === 0 ? [] : [{ ...run, lines }]
+  })
+
+type RunsOf = (suite: string) => ReadonlyArray<Run>
+
+export const headlineRuns = (runsOf: RunsOf): ReadonlyArray<Run> =>
+  distinct(headline.map(({ suite }) => suite)).flatMap((suite) => runsOf(suite))
+
+export const chartOf = (runsOf: RunsOf): string => chart(headline, headlineRuns(runsOf))
+
+const figuresOf = (name: string, runsOf: RunsOf): string => {
+  if (name === "headline") return briefTable(headline, headlineRuns(runsOf))
+  if (name === "overview") return speedTable(headline, headlineRuns(runsOf))
+  const question = questions[name]
+  if (question === undefined) throw new Error(`benchmarks/questions.ts has no table "${name}"`)
+  return tableOf(question, runsOf(question.suite).filter(({ group }) => group in question.cases))
 }
 
 const marked = /(<!-- figures of ([a-z-]+) -->)[^]*?(<!-- end of figures -->)/g
 
-/** Replaces each table of a page. The headline tables stay as they are while there is no run for them. */
-export const fill = (page: string, runsOf: (name: string) => ReadonlyArray<Run>): string =>
-  page.replaceAll(marked, (whole, begin: string, name: string, end: string) => {
-    const between = (text: string): string => `${begin}\n\n${text}\n\n${end}`
-    if (name === "headline" || name === "overview") {
-      const runs = runsOf("headline")
-      return runs.length === 0 ? whole : between((name === "headline" ? briefTable : speedTable)(headline, runs))
-    }
-    const question = questions[name]
-    if (question === undefined) throw new Error(`benchmarks/questions.ts has no table "${name}"`)
-    const { suite } = question
-    return between(tableOf(question, runsOf(suite).filter(({ group }) => questionOf(suite, group) === name)))
-  })
+/** Replaces each table of a page. */
+export const fill = (page: string, runsOf: RunsOf): string =>
+  page.replaceAll(marked, (_, begin, name, end) => `${begin}\n\n${figuresOf(name, runsOf)}\n\n${end}`)

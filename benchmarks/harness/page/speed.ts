@@ -1,16 +1,28 @@
-/** The headline table and its short form for the README, from the runs of `synod bench headline`. */
-import type { Row } from "../Headline.js"
+/** The overview and its short form for the README, from the runs of the other tables. */
 import { short } from "../Report.js"
 import type { Run } from "../Results.js"
 import { advantageOf, distinct, type Found, foundIn, isLoss, markdown, otherOf, ratioText, span } from "./cells.js"
 import { originOf, originsOf } from "./origins.js"
 
-const absent = "not measured"
+/** One of our implementations in one or more cases. */
+export interface Row {
+  /** Names the unit, and each condition that a user does not get by default. */
+  readonly text: string
+  /** The text in the README and its chart, which have only the rows with one. */
+  readonly brief?: string
+  readonly suite: string
+  /** `label` is the name in the list of losses, and defaults to that of the group. */
+  readonly cases: ReadonlyArray<{ readonly group: string; readonly label?: string }>
+  readonly ours: string
+  readonly others: ReadonlyArray<string>
+}
+
+export const absent = "not measured"
 
 /** Returns one comparison for each case of a row. A range over only some of the cases would mislead. */
-const eachCase = (row: Row, all: ReadonlyArray<Found>, other?: string): ReadonlyArray<Found> | undefined => {
+export const eachCase = (row: Row, all: ReadonlyArray<Found>, other?: string): ReadonlyArray<Found> | undefined => {
   const found = row.cases.flatMap(({ group }) =>
-    all.find(({ line, run }) =>
+    all.findLast(({ line, run }) =>
       run.suite === row.suite && run.group === group && line.implementation === row.ours &&
       (other === undefined || line.peer?.name === other)
     ) ?? []
@@ -38,7 +50,10 @@ export const briefTable = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): 
       const found = eachCase(row, all, other)
       return `${other}: ${found === undefined ? absent : span(found.map((one) => advantageOf(one)!), ratioText)}`
     })
-    return [row.brief!, rateOf(eachCase(row, all)), ratios.join("; ")]
+    const own = eachCase(row, all)
+    const units = distinct((own ?? []).map(({ line }) => line.unit))
+    const unit = units.length > 1 ? units[0]!.replace(/.* per /, "operations per ") : units.join("")
+    return [row.brief!, `${rateOf(own)} ${unit}`.trim(), ratios.join("; ")]
   })
   const origins = distinct(chosen.flatMap((row) => eachCase(row, all) ?? []).map(({ run }) => originOf(run)))
   return `${markdown(["case", "Synod", "ratio to other systems"], cells)}\n\n` +
@@ -48,7 +63,7 @@ export const briefTable = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): 
 
 export const speedTable = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): string => {
   const all = foundIn(runs)
-  const { legend, mark } = originsOf(runs)
+  const { legend, mark } = originsOf(distinct(rows.flatMap((row) => eachCase(row, all) ?? []).map(({ run }) => run)))
   const cells = rows.flatMap((row) => {
     const own = eachCase(row, all)
     const figure = rateOf(own) + distinct((own ?? []).map(({ run }) => mark(run))).join("")
@@ -60,12 +75,5 @@ export const speedTable = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): 
       ]
     })
   })
-  const times = distinct(runs.map(({ started }) => started)).length
-  return [
-    markdown(["case", "Synod", "other system", "ratio"], cells),
-    `${times === 1 ? "One run" : `${times} runs`} of \`npm run synod -- bench headline\` wrote this table: ${legend}`,
-    "The systems take turns on the same machine, and sync their disks before they answer. Synod has its default " +
-    "options, unless a row names a condition. Each figure is the median of the rounds, and a range covers the cases " +
-    "of its row. A ratio above 1 means that Synod is faster, and a loss is bold."
-  ].join("\n\n")
+  return `${markdown(["case", "Synod", "other system", "ratio"], cells)}\n\n${legend}`.trim()
 }

@@ -1,4 +1,5 @@
 /** The table of one question, from the stored runs. */
+import type { Size } from "../Published.js"
 import { short } from "../Report.js"
 import type { Comparison, Run } from "../Results.js"
 import {
@@ -17,11 +18,11 @@ import { type Origins, originsOf, simulated } from "./origins.js"
 
 export interface Question {
   readonly suite: string
-  /** Defaults to all cases of the suite that no earlier question has. */
-  readonly cases?: RegExp
-  /** Implementations and further figures that only the command prints. */
-  readonly without?: ReadonlyArray<string>
-  /** The further figures to show. `latency` has the percentiles. */
+  /** The groups by their names. No other table has them. */
+  readonly cases: { readonly [group: string]: Size }
+  /** The implementations to measure and show. Defaults to all. */
+  readonly only?: ReadonlyArray<string>
+  /** The further figures to show. */
   readonly figures?: ReadonlyArray<string>
   /**
    * By default there is a row for each case, and a column for each other system. `list` has all of these in one column.
@@ -38,10 +39,8 @@ type Layout = (all: ReadonlyArray<Found>, question: Question, mark: Origins["mar
 const by = (all: ReadonlyArray<Found>, keyOf: (found: Found) => string): ReadonlyArray<ReadonlyArray<Found>> =>
   distinct(all.map(keyOf)).map((key) => all.filter((found) => keyOf(found) === key))
 
-const figureOf = ({ figures, latency }: Partial<Comparison["ours"]>, name: string): string => {
-  if (name === "latency") return latency === undefined ? "" : `${twoDigits(latency.p50)} / ${twoDigits(latency.p99)}`
-  return figures?.[name] === undefined ? "" : short(figures[name])
-}
+const figureOf = ({ figures }: Partial<Comparison["ours"]>, name: string): string =>
+  figures?.[name] === undefined ? "" : short(figures[name])
 
 /** The median, and the range over the rounds. */
 const ratioOf = (found: Found, mark: Origins["mark"]): string => {
@@ -77,19 +76,19 @@ const caseRows: Layout = (all, { figures = [], layout }, mark) => {
     })
   )
   return markdown([
-    cases.length === 1 ? all[0]!.run.group : "case",
+    cases.length === 1 && rows.length > 1 ? all[0]!.run.group : "case",
     units.length === 1 ? units[0]! : "Synod",
-    ...figures.map((figure) => figure === "latency" ? "p50 / p99 ms" : figure),
+    ...figures,
     ...(layout === "list" ? ["ratios"] : others.map((other) => `ratio to ${other}`))
   ], rows)
 }
 
 /** A cell has our figure, and the ratio in parentheses. */
-const figureRows: Layout = (all, { without = [] }, mark) => {
+const figureRows: Layout = (all, { figures }, mark) => {
   const columns = by(all, (found) => `${found.run.group}\n${found.line.implementation}\n${otherOf(found)}`)
     .map((same) => same.at(-1)!)
   const others = distinct(columns.map(otherOf))
-  const names = distinct(columns.flatMap(({ line }) => Object.keys(line.ours.figures ?? {})))
+  const names = figures ?? distinct(columns.flatMap(({ line }) => Object.keys(line.ours.figures ?? {})))
   const cell = (ours: number | undefined, ratio: number | undefined): string =>
     ours === undefined ? "" : `${short(ours)}${ratio === undefined ? "" : ` (${ratioText(ratio)})`}`
   const further = (name: string) => ({ line: { ours, peer }, run }: Found): string => {
@@ -103,7 +102,7 @@ const figureRows: Layout = (all, { without = [] }, mark) => {
     ...columns.map((found) => found.run.group + mark(found.run) + (others.length === 1 ? "" : ratioTo(otherOf(found))))
   ], [
     [all[0]!.line.unit, ...columns.map((found) => cell(found.line.ours.median, advantageOf(found)))],
-    ...names.filter((name) => !without.includes(name)).map((name) => [name, ...columns.map(further(name))])
+    ...names.map((name) => [name, ...columns.map(further(name))])
   ])
 }
 
@@ -128,8 +127,8 @@ const implementationRows: Layout = (all, { figures = [] }, mark) => {
 
 const layouts = { list: caseRows, figures: figureRows, implementations: implementationRows }
 
-export const shows = ({ without = [] }: Question, { implementation, peer }: Comparison): boolean =>
-  !without.some((name) => name === implementation || name === peer?.name)
+export const shows = ({ only }: Question, { implementation, peer }: Comparison): boolean =>
+  only === undefined || (only.includes(implementation) && (peer === undefined || only.includes(peer.name)))
 
 /** Returns the table and its legend. The runs of each case must be in the order of their time. */
 export const tableOf = (question: Question, runs: ReadonlyArray<Run>): string => {

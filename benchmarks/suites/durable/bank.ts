@@ -72,7 +72,9 @@ export const transferring = (bank: Bank, { accounts, inFlight, isHot = false }: 
         const found = await bank.balance(String(id))
         if (isTimed) ended = performance.now()
         if (found === books[id]) return
-        if (performance.now() > deadline) throw new Error(`account ${id} has ${found}, it must have ${books[id]}`)
+        if (found > books[id]! || performance.now() > deadline) {
+          throw new Error(`account ${id} has ${found}, it must have ${books[id]}`)
+        }
         await pause(5)
       }
     })

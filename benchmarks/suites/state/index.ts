@@ -51,6 +51,9 @@ const group = (name: string, puts: number, size: Size, rounds: number): Group =>
 const puts = 100_000
 const small = (keysPerPut: number): Size => ({ keysPerPut, valueBytes: 100, fewPerPut: 0.1 })
 
+/** The sizes of the published table. */
+const brief = { isOnRequest: true, limitMinutes: 5 }
+
 export const state: Suite = {
   name: "state",
   usesDisk: true,
@@ -59,6 +62,8 @@ export const state: Suite = {
     group("100 k keys", puts, small(1), 2),
     group("1 M keys", puts, small(10), 1),
     group("10 k values of 100 KB", 1_000, { keysPerPut: 10, valueBytes: 100_000 }, 1),
+    { ...group("500 k keys", 20_000, { keysPerPut: 25, valueBytes: 100 }, 1), ...brief },
+    { ...group("2 k values of 100 KB", 500, { keysPerPut: 4, valueBytes: 100_000 }, 1), ...brief },
     {
       ...group("10 M keys", puts, small(100), 1),
       isOnRequest: true,

@@ -1,0 +1,55 @@
+/** Cases of other suites on both editions, which take turns on the same Node.js. */
+import { execFileSync, spawnSync } from "node:child_process"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import process from "node:process"
+import { root, versionOf } from "../../harness/Checkout.js"
+import type { Group, Implementation, Suite } from "../../harness/Suite.js"
+import { actor } from "../actor/index.js"
+import { durable } from "../durable/index.js"
+
+const node = process.env["BENCH_PEERS_NODE"] ?? process.execPath
+
+const nodeVersion = (): string => spawnSync(node, ["--version"], { encoding: "utf8" }).stdout?.trim() ?? ""
+
+const requires = {
+  installed: () => Number.parseInt(nodeVersion().slice(1)) >= 22,
+  hint: "it needs Node.js 22, which BENCH_PEERS_NODE can name"
+}
+
+const effect4 = (): string =>
+  JSON.parse(readFileSync(join(root, "effect4", "package.json"), "utf8")).devDependencies.effect
+
+let built: string | undefined
+
+/** Returns the folder of the benchmarks on Effect 4. Each command builds anew, so both editions have the same source. */
+const build = (): string =>
+  built ??= execFileSync(node, [join(root, "scripts", "effect4", "bench.mjs"), "--build"], { encoding: "utf8" }).trim()
+
+const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group> =>
+  suite.groups.filter(({ name }) => names.includes(name)).map((group) => {
+    const own = group.implementations[0]!
+    const from = (folder: () => string): Implementation => ({
+      ...own,
+      requires,
+      command: () => [node, "--expose-gc", join(folder(), "harness", "worker.js"), suite.name, group.name, own.name]
+    })
+    return {
+      ...group,
+      implementations: [
+        { ...from(build), name: "Effect 4" },
+        { ...from(() => join(root, "build", "bench")), name: "Effect 3", role: "floor", version: "" }
+      ]
+    }
+  })
+
+export const editions: Suite = {
+  name: "editions",
+  usesDisk: true,
+  isOnRequest: true,
+  machine: () => ({ node: nodeVersion(), effect: `${effect4()} and ${versionOf("effect")}` }),
+  groups: [
+    ...onBoth(durable, ["a keyed transfer over HTTP"]),
+    ...onBoth(actor, ["ask from a fiber", "remote asks, 256 in flight", "effectful ring", "Effect.gen ping-pong"])
+  ]
+}

@@ -1,0 +1,40 @@
+/** The clients of durable actors notice what a server does late, or twice. */
+import { expect, it } from "vitest"
+import { type Bank, opening, transferring } from "../../benchmarks/suites/durable/bank.js"
+import { arriving, pause } from "../../benchmarks/suites/durable/workload.js"
+
+const bankWith = (deliver: (deposit: () => void, isFirst: boolean) => void): Bank => {
+  const balances = new Map<string, number>()
+  const add = (id: string, amount: number) => balances.set(id, (balances.get(id) ?? opening) + amount)
+  let count = 0
+  return {
+    balance: async (id) => balances.get(id) ?? opening,
+    transfer: async ({ amount, from, to }) => {
+      add(from, -amount)
+      deliver(() => add(to, amount), count++ === 0)
+    }
+  }
+}
+
+const traffic = { accounts: 100, inFlight: 2 }
+
+it("a round of transfers lasts until its first deposit has arrived too", async () => {
+  const bank = bankWith((deposit, isFirst) => isFirst ? setTimeout(deposit, 100) : deposit())
+  expect((await transferring(bank, traffic)(50)).wallSeconds).toBeGreaterThan(0.09)
+})
+
+it("a round of transfers fails if a deposit arrives twice", async () => {
+  const bank = bankWith((deposit, isFirst) => [deposit(), isFirst && deposit()])
+  await expect(transferring(bank, traffic)(50)).rejects.toThrow("it must have")
+})
+
+it("one stall counts for each arrival behind it", async () => {
+  let count = 0
+  const add = async () => {
+    if (count === 0) await pause(200)
+    return ++count
+  }
+  const { checksum, figures } = await arriving(add, { ids: 1, inFlight: 1 }, 0.1)(200)
+  expect(checksum).toBe("200")
+  expect(figures?.["ms at the median"]).toBeGreaterThan(100)
+})
