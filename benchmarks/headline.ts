@@ -42,6 +42,14 @@ export const headline: ReadonlyArray<Row> = [
     others: [restate]
   },
   {
+    text: "the same on PostgreSQL without HTTP, with spread accounts or one hot account",
+    brief: "keyed transfers on PostgreSQL",
+    suite: "durable",
+    cases: ["spread accounts", "one hot account"].map((label) => ({ group: `PostgreSQL, ${label}`, label })),
+    ours: "DurableActor",
+    others: ["by hand: a SQL transaction", "by hand: a function in PL/pgSQL"]
+  },
+  {
     text: "actors in memory with plain handlers, `unsafeTell` and unbounded mailboxes: operations a CPU second",
     suite: "actor",
     cases: [

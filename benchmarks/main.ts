@@ -120,7 +120,9 @@ const runPublished = async (options: Options, interruption: AbortSignal): Promis
     note(`synod bench: case ${i + 1} of ${chosen.length} is done after ${Math.round(process.uptime())} s`)
   }
   if (!options.json) process.stdout.write(`${speedTable(headline, quick ? runs : headlineRuns(stored))}\n`)
-  if (failures.length > 0) throw new WorkerFailed(`these cases failed; repeat them with --case: ${failures.join(", ")}`)
+  if (failures.length > 0) {
+    throw new WorkerFailed(`these cases failed; repeat them with --resume or --case: ${failures.join(", ")}`)
+  }
 }
 
 /** Returns a function that measures and prints one case. It has no result if it skips the case. */

@@ -10,6 +10,11 @@ const workerd = "Durable Objects in workerd"
 const grpc = "etcd over gRPC"
 const json = "etcd, JSON gateway"
 const redlock = "npm redlock, three Redis"
+const bySql = {
+  operations: 6_000,
+  shares: { "by hand: a SQL transaction": 0.2, "by hand: a function in PL/pgSQL": 0.3 }
+}
+const generators = { operations: 200_000, shares: { "Effect Queue loop": 0.25, [erlang]: 2 } }
 const once = { isOnce: true } as const
 
 export const questions: { readonly [name: string]: Question } = {
@@ -26,6 +31,19 @@ export const questions: { readonly [name: string]: Question } = {
     suite: "durable",
     cases: { "latency at half of Restate's capacity": {} },
     figures: ["ms at the median", "arrivals a second"]
+  },
+  "postgres": {
+    suite: "durable",
+    cases: { "PostgreSQL, spread accounts": bySql, "PostgreSQL, one hot account": bySql }
+  },
+  "postgres-costs": {
+    suite: "durable",
+    cases: { "PostgreSQL, during a dump": { operations: 4_000 }, "PostgreSQL, a keyed ask of a sleeping actor": {} }
+  },
+  "durable-idle": {
+    suite: "durable",
+    cases: { "an idle node of three": {} },
+    figures: ["file writes a second", "kB a second"]
   },
   "durable-million": {
     suite: "durable",
@@ -77,7 +95,11 @@ export const questions: { readonly [name: string]: Question } = {
   },
   "generators": {
     suite: "actor",
-    cases: { "Effect.gen ping-pong": {}, "Effect.gen ring": {}, "Effect.gen big": {} }
+    cases: {
+      "Effect.gen ping-pong": generators,
+      "Effect.gen ring": generators,
+      "Effect.gen big": { ...generators, operations: 204_800 }
+    }
   },
   "actor-costs": {
     suite: "actor",

@@ -32,11 +32,14 @@ const knownCases = ({ cases }: Names, groups: ReadonlyArray<Group>): void => {
 const isHeadline = ({ group, suite }: Selected): boolean =>
   headline.some((row) => row.suite === suite.name && row.cases.some((one) => one.group === group.name))
 
-/** The cases of the overview, and for `pages` those of all other tables after them. */
+/** The cases of the overview, and for `pages` those of all other tables after them, the longest last. */
 export const choosePublished = (options: Names): ReadonlyArray<Selected> => {
   const published = Object.values(questions).flatMap((question) => select(question, suites))
   const others = options.suites.includes("pages") ? published.filter((one) => !isHeadline(one)) : []
-  const all = [...published.filter(isHeadline), ...others]
+  const all = [
+    ...published.filter(isHeadline),
+    ...others.toSorted((a, b) => (a.group.limitMinutes ?? 0) - (b.group.limitMinutes ?? 0))
+  ]
   knownCases(options, all.map(({ group }) => group))
   const { cases } = options
   return all.filter(({ group }) => cases.length === 0 || cases.some((text) => group.name.includes(text)))

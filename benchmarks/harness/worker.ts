@@ -3,14 +3,15 @@
  */
 import process from "node:process"
 import { createInterface } from "node:readline"
-import { suites } from "../suites/index.js"
-import type { Started } from "./Suite.js"
+import type { Started, Suite } from "./Suite.js"
 
 const [suiteName, groupName, name, size] = process.argv.slice(2)
 const say = (line: string): boolean => process.stdout.write(`${line}\n`)
 
 const main = async (): Promise<void> => {
-  const suite = suites.find((suite) => suite.name === suiteName)
+  // the other suites would add to the start and to the memory
+  const exported: Record<string, Suite> = await import(`../suites/${suiteName}/index.js`)
+  const suite = Object.values(exported).find((suite) => suite.name === suiteName)
   const group = suite?.groups.find((group) => group.name === groupName)
   const implementation = group?.implementations.find((implementation) => implementation.name === name)
   if (implementation === undefined) throw new Error(`no such implementation: ${suiteName} ${groupName} ${name}`)
