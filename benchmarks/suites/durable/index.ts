@@ -118,7 +118,7 @@ const processorTime: Group = {
 const onDisk = (name: string, role: "ours" | "floor", ids: number): Implementation => ({
   name,
   role,
-  version: versionOf("lmdb"),
+  version: versionOf("effect"),
   start: async (isQuick) => (await embedded()).onDisk(isQuick ? ids / 100 : ids)
 })
 

@@ -19,7 +19,7 @@ const byHand = (name: string, way: "transaction" | "routine", share: number, tra
   role: "peer",
   peer: "sql",
   share,
-  version: versionOf("pg"),
+  version: `pg ${versionOf("pg")}`,
   requires,
   start: async () => (await import("./byHand.js")).start(way, traffic)
 })
