@@ -23,8 +23,9 @@ import {
 const keyOf = (session: string, partition: number): string =>
   isDurable(session) ? `${partition}<${session}` : String(partition)
 
+/** The session of an earlier start of this node has no lane, although answers to it may still arrive. */
 export const laneOf = <V>(state: State<V>, session: string, partition: number): Lane<V> | undefined =>
-  state.lanes.get(keyOf(session, partition))
+  session === state.session || isDurable(session) ? state.lanes.get(keyOf(session, partition)) : undefined
 
 /** Returns the number that the next call of this node to a partition gets. */
 export const nextSequence = <V>(state: State<V>, partition: number): number =>
