@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { onInterruption } from "../../../actor/internal/actorFiber.js"
-import { type Asker, askerOf, awaitAnswer, withStatus } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, type Asker, askerOf, awaitAnswer, withStatus } from "../../../actor/internal/fiber.js"
 import { isImporter, obstacleOf } from "../../../protocols/durable-actors/Imports.js"
 import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
@@ -86,7 +86,7 @@ export class Caller {
 
   /** A refusal of the owner is a failure, and every other outcome a success. */
   call(outgoing: OutgoingCall): Result {
-    return withStatus((fiber, status) => {
+    return withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
       const asker = askerOf(fiber, status)
       return awaitAnswer(fiber, asker, (resume) => this.begin(outgoing, asker, resume)) as Result // `begin` resumes it with one
     })
