@@ -9,6 +9,7 @@ import { atMost, counted, plain } from "./values.js"
 type Scenes = ReadonlyArray<Scene>
 
 const maxLanes = 8
+const hint = "These are only the latest steps. To see those of one actor, put its id into the message of the assertion."
 
 /** Keeps about `most` scenes. */
 export const abridged = (
@@ -22,7 +23,10 @@ export const abridged = (
   const scenes = all.filter((scene) => kept.has(scene)).map((scene) =>
     counts.get(scene) === 1 ? scene : { ...scene, text: `${scene.text} (${counts.get(scene)} times)` }
   )
-  return { scenes, omissions: omissionsOf(all.filter((scene) => !kept.has(scene)), actorsIn(scenes)) }
+  const omissions = omissionsOf(all.filter((scene) => !kept.has(scene)), actorsIn(scenes))
+  const isBlind = actorsIn(scenes).size < actorsIn(all).size && repeatedCalls(all).length === 0 &&
+    !all.some((scene) => isOfActor(scene) && (scene.isUnusual || isMeant(failure, scene)))
+  return { scenes, omissions: isBlind ? [...omissions, hint] : omissions }
 }
 
 const actorOf = (record: JournalRecord) =>
@@ -63,6 +67,12 @@ const isNamedIn = (failure: string, { id, type }: { readonly id: string; readonl
   const before = /^([\d.-]+|[a-z]{1,2})$/i.test(id) ? `(["']|${kind}[ /])` : "(?<![\\w-])"
   return new RegExp(`${before}${name}(?![\\w-])`, "i").test(failure)
 }
+
+/** Whether a failure names the actor of a scene, the key of its job, or a text in its changes that looks like an id. */
+const isMeant = (failure: string, { details, record }: Scene): boolean =>
+  isNamedIn(failure, actorOf(record)!) ||
+  (record._tag === "Job" ? [record.key] : details.join().match(/(?<=→ ")(?=[^"]*\d)[^"\s]{6,}(?=")/g) ?? [])
+    .some((id) => isNamedIn(failure, { type: "key", id }))
 
 /** Whether code of the application has failed, or has run more than once. */
 const isGrave = ({ isUnusual, record }: Scene): boolean =>
@@ -111,10 +121,7 @@ const chosen = (all: Scenes, failure: string, most: number): ReadonlySet<Scene> 
     }
   }
   const odd = new Set([...steps.filter(({ isUnusual }) => isUnusual), ...repeatedCalls(all)])
-  const named = [...lives.values()].filter((life) =>
-    isNamedIn(failure, actorOf(life[0]!.record)!) ||
-    life.some(({ record }) => record._tag === "Job" && isNamedIn(failure, { type: "job", id: record.key }))
-  )
+  const named = [...lives.values()].filter((life) => life.some((scene) => isMeant(failure, scene)))
   const ranks = [
     named,
     ...[isGrave, (scene: Scene) => odd.has(scene)].map((test) => [...lives.values()].filter((life) => life.some(test)))

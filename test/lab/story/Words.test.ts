@@ -90,6 +90,15 @@ describe("a story", () => {
     ])
   })
 
+  it("follows a key or a stored id in the failure, and otherwise says how to select an actor", () => {
+    const [stores, ...jobs] = scenesOf(Array.from({ length: 99 }, (_, i) => ({ ...job(`u${i}`), key: `key.${i}` })))
+    const record = { _tag: "Note", time: 0, kind: "outside", who: { type: "Order", id: "u0" }, text: "" } as const
+    const all = [{ ...stores!, record, details: [`hold: "" → "hold_17"`] }, ...jobs]
+    expect(abridged(all, "key.7 is held", 30).scenes.map(({ who }) => who)).toEqual([`Order "u7"`])
+    expect(abridged(all, "hold_17 is held", 30).scenes.map(({ who }) => who)).toEqual([`Order "u0"`])
+    expect(abridged(all, "one is held", 30).omissions[1]).toContain("only the latest steps")
+  })
+
   it("keeps the fault that has ended an attempt among many others", () => {
     const faults = (text: string, length: number) =>
       Array.from({ length }, () => ({ _tag: "Note", time: 0, kind: "fault", who: "a", text } as const))

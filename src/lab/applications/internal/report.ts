@@ -8,6 +8,7 @@ import { readingsOf } from "./readings.js"
 import { type Cells, keyOf } from "./rules/cells.js"
 import { eachRunEnds } from "./search/Search.js"
 import { recordsOf } from "./story.js"
+import { codeOfDate } from "./tasks/Cases.js"
 import { manyAttempts } from "./tasks/job.js"
 import { problems, type Report, type Verdict } from "./types.js"
 import { unwritten, viewOf } from "./view.js"
@@ -32,19 +33,29 @@ const growthOf = ({ cells, runner }: Exploration["worlds"]): ReadonlyArray<strin
       ? `the sends from ${keyOf(lane.from)} to ${keyOf(lane.to)} pile up. Let the next one wait for an answer`
       : []
   })),
+  ...[...runner.lengthy].map((place) =>
+    `${place} makes many calls or choices. If it polls, end its loop after a few rounds`
+  ),
   ...[...runner.histories].filter(([, count]) => count > manyHistories).sort((a, b) => b[1] - a[1]).slice(0, 1)
     .map(([place, count]) =>
       `${place} has run in ${counted(count, "way")}. If it retries a request, leave that to \`retry\` of \`jobOptions\``
     )
 ]
 
-const unexploredOf = (given: Application, { faults, search, worlds }: Exploration): ReadonlyArray<string> => {
+const unexploredOf = (
+  given: Application,
+  { counterexample, faults, search, worlds }: Exploration
+): ReadonlyArray<string> => {
   const { sleeps, timeouts, unexplored, uses } = worlds.runner.findings
   const has = (kind: string) => given.claims.some((claim) => claim.kind === kind)
   const isBounded = search.hasCuts && unexplored.size === 0 && search.limit === undefined
   const dated = new Set([...uses.calendar, ...given.clock === "stored" ? [] : worlds.runner.variables.dates.values()])
-  return [
+  const { cases, variables: { dates } } = worlds.runner
+  const earliest = Math.min(...dates.keys())
+  const all = [
     ...unexplored,
+    given.dates.length > 0 && uses.clock.size > 0 && earliest < given.start &&
+    `${dates.get(earliest)} has a date that \`clock\` does not reach. Add \`${codeOfDate(earliest)}\` to its list`,
     ...[...timeouts].map(([place, millis]) =>
       given.maxFaults === 0 && (sleeps.get(place) ?? 0) >= millis &&
       `${place} sleeps beyond the timeout of a call to it. Raise that timeout, or raise maxFaults to follow it`
@@ -71,6 +82,7 @@ const unexploredOf = (given: Application, { faults, search, worlds }: Exploratio
     worlds.runner.findings.ran.size === 0 && unexplored.size === 0 && !search.hasCuts &&
     "no handler has run. Let a client call an actor"
   ].filter((text) => text !== false)
+  return all.length === 0 && counterexample === undefined ? cases.missed : all
 }
 
 const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyArray<string> => {
@@ -87,7 +99,7 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
         listed([1, ...clock].map((one) => Duration.format(Duration.millis(one))))
       } or ten years${clock.length > 1 ? ", or of their differences" : ""}${
         given.dates.map((date) => `, or to ${new Date(date).toISOString()}`).join("")
-      }. No other time is tried`,
+      }. It also visits the last millisecond of each duration, and no other time`,
     typeof random === "object" && uses.random.size > 0 && `${listed(uses.random)} draws only ${random.join(", ")}`,
     ...worlds.runner.findings.bounds,
     ...notes
@@ -119,6 +131,23 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
   ].filter((text) => text !== false)
 }
 
+/** Returns where `holds` rests on the user's word or on chosen values, and why it may be empty. */
+const caveatsOf = ({ allow, clients, clock, random }: Application, { worlds }: Exploration): ReadonlyArray<string> => {
+  const { finished, uses, viewed } = worlds.runner.findings
+  const idle = unwritten(worlds.cells, viewed)
+  return [
+    uses.clock.size > 0 && (clock === "stored"
+      ? "only if no decision depends on a time: you declare that with `clock: \"stored\"`, and the check cannot prove it"
+      : "only at the times that `clock` selects, which the bounds list"),
+    typeof random === "object" && uses.random.size > 0 && `only for the fractions ${random.join(", ")} of \`random\``,
+    random === "ids" && uses.ids.size > 0 &&
+    "only if random numbers only become ids: you declare that with `random: \"ids\"`, and the check cannot prove it",
+    allow.includes("variables") && "only if no decision depends on a variable: you declare that with `allow`",
+    idle.length > 0 && `a claim reads what is never written: ${listed(idle)}`,
+    ...Object.keys(clients).map((name) => !finished.has(name) && `the client ${name} succeeds in no run`)
+  ].filter((text) => text !== false)
+}
+
 const neverRanOf = ({ types }: Application, ran: ReadonlySet<string>): ReadonlyArray<string> =>
   [...types].flatMap(([name, { type: { declared } }]) =>
     [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []].map((Class) => `${name}.${tagOf(Class)}`)
@@ -146,7 +175,8 @@ const section = (title: string, lines: ReadonlyArray<string>): ReadonlyArray<str
   lines.length === 0 ? [] : ["", title, ...lines.map((line) => `  ${line}`)]
 
 const textOf = (
-  { assumptions, bounds, claims, neverRan, neverWritten, states, story, unexplored, verdict }: Omit<Report, "text">
+  { assumptions, bounds, claims, neverRan, states, story, unexplored, verdict }: Omit<Report, "text">,
+  caveats: ReadonlyArray<string>
 ) => {
   const shown = claims.filter((claim) => verdict !== "violated" || claim.verdict === verdict)
   const verdicts = shown.map(({ name, reason, verdict }) => `${verdict}: ${name}${reason ? `: ${reason}` : ""}`)
@@ -156,12 +186,12 @@ const textOf = (
   }
   return [
     ...verdicts,
+    ...section("Limits of these verdicts:", caveats).slice(1),
     ...section("Not explored:", unexplored),
     ...steps,
     ...section(`${counted(states, "state")} within these bounds:`, bounds),
     ...section("Assumptions:", assumptions),
-    ...section("Never ran:", neverRan.length === 0 ? [] : [listed(neverRan)]),
-    ...section("Read by a claim, but never written:", neverWritten)
+    ...section("Never ran:", neverRan.length === 0 ? [] : [listed(neverRan)])
   ].join("\n")
 }
 
@@ -204,5 +234,5 @@ export const reportOf = (given: Application, exploration: Exploration, mismatch?
     neverWritten: isComplete ? unwritten(worlds.cells, worlds.runner.findings.viewed) : [],
     states: search.states
   }
-  return { ...report, text: textOf(report) }
+  return { ...report, text: textOf(report, isComplete ? caveatsOf(given, exploration) : []) }
 }

@@ -82,7 +82,9 @@ const timeFor = (move: Move, name: string, task: Task): number => {
   const jumps = [0, ...ends, ...dues, ...early].filter((millis) => millis >= 0).flatMap((
     millis
   ) => [millis, millis + 1])
-  let jump = move.choose([...new Set([...jumps, farMillis])])
+  const lastMoments = clock.map((millis) => Math.max(0, millis - 1))
+  if (move.get("count", "jumps") !== undefined) move.runner.mayJump(task.input, now)
+  let jump = move.choose([...new Set([...jumps, ...lastMoments, farMillis])])
   if (jump === 0) return now
   // the order of the jumps in a row does not matter, so they get shorter
   for (let last = jump; last > 0; jump += last) {

@@ -8,6 +8,8 @@ export class Findings {
   readonly bounds = new Set<string>()
   /** The handlers and jobs that have run, such as `Order.Pay`. */
   readonly ran = new Set<string>()
+  /** The clients that have succeeded in some run. */
+  readonly finished = new Set<string>()
   /** For each handler: the shortest timeout of a call to it, and its longest sleep. */
   readonly timeouts = new Map<string, number>()
   readonly sleeps = new Map<string, number>()

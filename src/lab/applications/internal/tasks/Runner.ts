@@ -5,11 +5,14 @@ import { type Application, startTime } from "../Application.js"
 import type { View } from "../types.js"
 import type { Prepared } from "../variables/prepare.js"
 import type { Variables } from "../variables/Variables.js"
+import { Cases, codeOfDate } from "./Cases.js"
 import { Findings } from "./Findings.js"
 import { perform, placeOf, type Setup } from "./perform.js"
 import {
+  calendarMillis,
   decides,
   denseMillis,
+  earlyTime,
   namesOf,
   probeFractions,
   probeMillis,
@@ -43,10 +46,14 @@ export class Runner {
   readonly findings = new Findings()
   /** The number of tapes of each handler, job and client. */
   readonly histories = new Map<string, number>()
+  /** The tasks that have had a long tape. */
+  readonly lengthy = new Set<string>()
+  readonly cases: Cases
   /** Whether the deadline has kept a task from running. */
   isLate = false
   private readonly runs = new Map<string, Run>()
   private readonly denseRuns = new Map<string, number>()
+  private readonly jumps = new Set<string>()
   private readonly reused: ReusedHandlers
   readonly variables: Variables
   /** Whether only tasks have run since the variables were compared. */
@@ -59,6 +66,7 @@ export class Runner {
     readonly deadline = Infinity
   ) {
     this.variables = variables
+    this.cases = new Cases(application)
     this.reused = new ReusedHandlers(variables)
     const storedTime = application.clock === "stored" ? startTime : undefined
     this.setup = { application, services, findings: this.findings, limits: new Map(), storedTime }
@@ -69,9 +77,15 @@ export class Runner {
     let run = this.runs.get(key)
     if (run !== undefined) return run
     this.histories.set(placeOf(input), (this.histories.get(placeOf(input)) ?? 0) + 1)
+    if (tape.length > maxTape / 8) this.lengthy.add(placeOf(input))
     this.isLate ||= performance.now() > this.deadline
     this.runs.set(key, run = this.isLate ? unexplored : this.verified(input, tape))
     return run
+  }
+
+  /** Notes that a task reads the clock at this time, and that the clock may still jump. */
+  mayJump(input: Input, now: number): void {
+    this.jumps.add(JSON.stringify([input, now]))
   }
 
   get hasEndlessJobs(): boolean {
@@ -150,6 +164,8 @@ export class Runner {
         note("depends on the order of its fibers. Run them one after the other, or decide with ActorCheck.choose")
       }
     }
+    if (typeof application.clock === "object" || run.draws > 0) this.cases.see(input, run)
+    if (this.jumps.size > 0 && run.question?._tag !== "Time") this.afterOtherJumps(input, tape)
     const use = this.withOtherFractions(input, tape, run.draws) ??
       (this.hasStamps ? this.atOtherTimes(input, tape, run) : undefined)
     return use === undefined ? run : note(use)
@@ -170,6 +186,7 @@ export class Runner {
       if (random !== "ids" && size === runs.length) {
         return "makes a key, an id or a name from a random fraction. Use crypto.randomUUID, or `random: \"ids\"`"
       }
+      if (random !== "ids") this.cases.expect(input, "random", runs.map((run, i) => [String(probeFractions[i]), run]))
     }
     return undefined
   }
@@ -180,23 +197,14 @@ export class Runner {
 
   /** Returns why a stored clock is too little for a task, if a probe shows that. */
   private atOtherTimes(input: Input, tape: ReadonlyArray<Entry>, run: ReturnType<typeof perform>): string | undefined {
-    const { application, denseRuns } = this
-    const waits = tape.map((entry, at) =>
-      typeof entry === "object" ? new Map(this.run(input, tape.slice(0, at)).waits).get(entry.wait) : undefined
-    )
-    const stamps = new Set(this.variables.dates.keys())
-    const stamped = [...restampings((restamp) => ({
-      input: restampedInput(application, input, restamp),
-      tape: tape.map((entry, at) => restampedEntry(application, entry, waits[at], restamp))
-    }), stamps)]
+    const { application } = this
+    const { stamped, stamps } = this.stampsOf(input, tape)
     // a window may end or begin at a deadline
     const edges = [...stamps].flatMap((stamp) =>
       stamp === startTime ? [] : [stamp - startTime - 1, stamp - startTime + 1]
     )
     let distances = run.readsAt.size === 0 ? [] : [...probeMillis, ...edges.slice(-maxEdges)]
-    const count = denseRuns.get(placeOf(input)) ?? 0
-    if (run.readsAt.size > 0 && stamped.length > 0 && count < maxDenseRuns) {
-      denseRuns.set(placeOf(input), count + 1)
+    if (run.readsAt.size > 0 && stamped.length > 0 && this.takeDenseRun(placeOf(input))) {
       distances = distances.concat(denseMillis)
     }
     const probes = [
@@ -212,5 +220,44 @@ export class Runner {
       if (use !== undefined) return use
     }
     return undefined
+  }
+
+  /** Repeats a run with jumps that `clock` does not list. */
+  private afterOtherJumps(input: Input, tape: ReadonlyArray<Entry>): void {
+    const reads = [...tape.keys()].filter((at) => this.run(input, tape.slice(0, at)).question?._tag === "Time")
+    if (reads.length === 0 || !reads.every((at) => this.jumps.has(JSON.stringify([input, tape[at]])))) return
+    if (!this.takeDenseRun(placeOf(input))) return
+    const { stamped, stamps } = this.stampsOf(input, tape)
+    const edges = [...stamps].flatMap((stamp) => [stamp - 1, stamp + 1]).slice(0, maxEdges)
+    for (const from of new Set([reads[0]!, reads.at(-1)!])) {
+      const now = Number(tape[from])
+      const isFirst = from === reads[0] && stamped.length === 0 && now === startTime && now === this.application.start
+      const times = [...calendarMillis.map((millis) => now + millis), ...edges.filter((edge) => edge > now)]
+      const probes = times.concat(isFirst ? earlyTime : []).map((time) => {
+        const other = tape.map((entry, at) => at >= from && reads.includes(at) ? Number(entry) + time - now : entry)
+        return [codeOfDate(time), this.perform(input, other, { findings: new Findings() })] as const
+      })
+      this.cases.expect(input, "clock", probes)
+    }
+  }
+
+  private takeDenseRun(place: string): boolean {
+    const count = this.denseRuns.get(place) ?? 0
+    this.denseRuns.set(place, count + 1)
+    return count < maxDenseRuns
+  }
+
+  /** Returns the times that a task knows, and copies of the task in which those of its input and tape have moved. */
+  private stampsOf(input: Input, tape: ReadonlyArray<Entry>) {
+    const { application } = this
+    const waits = tape.map((entry, at) =>
+      typeof entry === "object" ? new Map(this.run(input, tape.slice(0, at)).waits).get(entry.wait) : undefined
+    )
+    const stamps = new Set(this.variables.dates.keys())
+    const stamped = [...restampings((restamp) => ({
+      input: restampedInput(application, input, restamp),
+      tape: tape.map((entry, at) => restampedEntry(application, entry, waits[at], restamp))
+    }), stamps)]
+    return { stamped, stamps }
   }
 }

@@ -135,6 +135,7 @@ const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, t
     const client = provide(Effect.scoped(application.clients[input.name]!))
     return void tasks.run(client, (exit) => {
       sandbox.end = endOfClient(exit, declared)
+      if (exit._tag === "Success" && !sandbox.isHalted) sandbox.findings.finished.add(input.name)
       if (exit._tag === "Success" && sources.defect !== undefined) {
         sandbox.refuse(`succeeds although one of its fibers has crashed: ${textOf(sources.defect)}. Join that fiber`)
       }

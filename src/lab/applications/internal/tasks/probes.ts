@@ -26,6 +26,14 @@ const yearMillis = 365 * dayMillis
 export const probeMillis = [-20 * yearMillis, 61_001, 4.6 * dayMillis, 20.5 * yearMillis]
 /** From a second to two years. They find a window, such as a grace period. */
 export const denseMillis = Array.from({ length: 100 }, (_, i) => Math.round(1_000 * 1.2 ** i))
+/** These add each hour of the day, each day of a week and of a month, and further years. */
+export const calendarMillis = [
+  ...Array.from({ length: 31 }, (_, i) => i * dayMillis + i % 24 * 3_600_000),
+  ...denseMillis,
+  ...Array.from({ length: 8 }, (_, i) => (i + 3) * yearMillis)
+]
+/** A deadline that is still ahead in production may be before the start of the clock, but it is after this. */
+export const earlyTime = Date.UTC(2025, 0, 1)
 /** Each has many digits, and the two in the middle take the same branch. */
 export const probeFractions = [Math.PI / 1e5, Math.LOG10E, Math.PI / 7, 1 - Math.E / 1e5]
 const units = [1e-6, 1e-3, 1, 1_000, 60_000, 3_600_000, dayMillis]
@@ -36,7 +44,7 @@ const messageOf = ({ types }: Application, to: Address, message: Packed): unknow
 }
 
 /** Returns what a run does, without its dates. The parts with odd indices are numbers. */
-const shapeOf = (application: Application, input: Input, run: Run): ReadonlyArray<string> => {
+export const shapeOf = (application: Application, input: Input, run: Run): ReadonlyArray<string> => {
   const { end, outputs, question, records, waits } = run
   const decoded = (one: { readonly _tag: string; readonly call?: Call }) =>
     one.call ? { ...one.call, message: messageOf(application, one.call.to, one.call.message) } : one

@@ -230,7 +230,7 @@ export class Variables {
 
   private watch({ isCache, name }: Path, read: () => ReadonlyArray<unknown>): ReadonlyArray<unknown> {
     const last = read()
-    if (!this.mayChange && isCache !== true) this.watches.add({ name, read, last })
+    if ((!this.mayChange || name.startsWith(semaphore)) && isCache !== true) this.watches.add({ name, read, last })
     return last
   }
 
