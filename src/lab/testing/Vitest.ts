@@ -112,7 +112,7 @@ const check: Check = <R>(name: string, options: ActorCheck.Options<R> & Pick<Sim
     // this waits for the worker's open calls to vitest, which would time out during a search of more than a minute
     await annotate("a check of actors")
     const { report, toHtml } = await checkAsPromise(given)
-    if (report.verdict === "holds") return
+    if (report.verdict === "holds") return void await annotate(report.text)
     const written = page && toHtml ? writePage(page, toHtml(name)) : ""
     throw new Error(`${report.text}\n\n${written}replay: ${testLine(task.file.name, name)}`)
   })
