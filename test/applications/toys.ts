@@ -38,7 +38,7 @@ const declare = ({ job = {}, ...settings }: Settings) =>
   })
 export const Toy = declare({})
 
-type Program<A = unknown> = Effect.Effect<A, unknown, DurableActors>
+type Program<A = unknown> = Effect.Effect<A, unknown, DurableActors.DurableActors>
 type Self = Parameters<Extract<Parameters<typeof Toy.on>[0], (self: never) => unknown>>[0]
 /** A result that is no text leaves the state as it is. */
 type Handler = (self: Self, state: string) => unknown
