@@ -27,15 +27,20 @@ import type { Behavior } from "./internal/types.js"
 export { InvalidSettings, type Settings } from "./internal/actor-node/settings.js"
 
 /**
- * The settings of a node, and the limits of its actors. Three limits have other defaults than in `DurableActors.layer`:
- * `stepTimeout` is 30 seconds, `jobTimeout` 10 minutes, and `deadLetterUnknownAfter` one day.
+ * The settings of a node, and the limits of its actors. Four limits have other defaults than in `DurableActors.layer`:
+ * `stepTimeout` is 30 seconds, `jobTimeout` 10 minutes, `deadLetterUnknownAfter` one day, and `maxAwakeActors` 15,000.
  *
  * @since 0.4.0
  * @category models
  */
 export interface Options extends Settings, DurableActors.Options {}
 
-const deadlines = { stepTimeout: "30 seconds", jobTimeout: "10 minutes", deadLetterUnknownAfter: "1 day" } as const
+const defaults = {
+  stepTimeout: "30 seconds",
+  jobTimeout: "10 minutes",
+  deadLetterUnknownAfter: "1 day",
+  maxAwakeActors: 15_000
+} as const
 
 type Needs<B> = B extends Behavior<never, unknown, unknown, infer R> ? R : never
 
@@ -73,8 +78,8 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
 > => {
   // a misspelt option stays among the limits also without a value, and is refused there
   const given = Object.entries(options)
-    .filter(([name, value]) => !(name in prerequisites) && !(name in deadlines && value === undefined))
-  const limits = { ...deadlines, ...Object.fromEntries(given) }
+    .filter(([name, value]) => !(name in prerequisites) && !(name in defaults && value === undefined))
+  const limits = { ...defaults, ...Object.fromEntries(given) }
   const actors = DurableActors.layer(behaviors, limits)
   const { lostAfter } = settingsOf(limits)
   return Layer.unwrapEffect(

@@ -28,7 +28,7 @@ export interface Options {
   readonly warnAfter?: Duration.DurationInput | undefined
   /** A stored message becomes a dead letter when no host has known it for this time. By default it waits. */
   readonly deadLetterUnknownAfter?: Duration.DurationInput | undefined
-  /** Maximum number of idle actors that stay awake at this node. Defaults to 15,000. */
+  /** Maximum number of idle actors that stay awake at this node. Defaults to 50,000. */
   readonly maxAwakeActors?: number | undefined
   /** Maximum size of their encoded states and of the cached rows. The rows take at most half. Defaults to 32 MiB. */
   readonly maxAwakeBytes?: number | undefined
@@ -72,7 +72,7 @@ const durations = {
 }
 
 const counts = {
-  maxAwakeActors: 15_000,
+  maxAwakeActors: 50_000,
   maxAwakeBytes: 32 * 2 ** 20,
   mailboxCapacity: 10_000,
   outboxCapacity: 10_000,
