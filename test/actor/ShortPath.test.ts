@@ -21,6 +21,7 @@ import type { Cell } from "synod/actor/internal/Cell"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { Deterministic } from "synod/testing"
 import { vi } from "vitest"
 import * as Fibers from "../../src/edition/Fibers.js"
 import { scaled } from "../scale.js"
@@ -157,12 +158,13 @@ const traced = Effect.provide(ActorSystem.layerLocal({ tracing: true }))
 const timeless = Effect.provideService(Dispatcher.Dispatcher, { ...Dispatcher.eventLoop, now: () => 0 })
 
 /** Returns whether a handler makes the fiber of its actor run. */
-const wakes = (step: Step) =>
+const wakes = (step: Step, wait = settle) =>
   Effect.gen(function*() {
     const ref = yield* Effect.provideService(ActorSystem.spawn(scribe([], "one")), Given, 7)
+    yield* wait
     const loop = vi.spyOn((ref as unknown as { fiber: { runLoop(): void } }).fiber, "runLoop")
     ActorRef.unsafeTell(ref, new Do({ step }))
-    yield* settle
+    yield* wait
     return loop.mock.calls.length > 0
   })
 
@@ -193,6 +195,14 @@ describe("the short path", () => {
       expect(yield* traced(run)).toBe(true)
       if ("forkChild" in Effect) return // Effect 4 has no `Supervisor.track`
       expect(yield* Effect.supervised(local(run), yield* Supervisor.track)).toBe(true)
+    }))
+
+  it.live("runs in some schedules of a simulation, and the fiber in others", () =>
+    Effect.gen(function*() {
+      const run = local(wakes((n) => Effect.sync(() => n), Effect.sleep(10)))
+      const seen = new Set()
+      for (let seed = 1; seed <= 20; seed++) seen.add(yield* (yield* Deterministic.run(run, { seed })).exit)
+      expect(seen).toEqual(new Set([true, false]))
     }))
 
   it.live("leaves a long Effect to the fiber", () =>

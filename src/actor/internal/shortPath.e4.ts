@@ -30,10 +30,18 @@ const settled = Symbol()
 /** A frame that passes a value on. An operation calls the next frame itself, and must not reach the actor's loop. */
 const boundary = Effect.flatMap(Effect.void, Effect.succeed)
 
+/** A simulation is the Supervisor of its fibers, unless the program has another. */
+const hasWholeTurn = (fiber: AnyFiber): boolean =>
+  (fiber.cache.supervisor as { hasWholeTurn?: (fiber: AnyFiber) => boolean } | undefined)?.hasWholeTurn?.(fiber) ===
+    true
+
 export const runShort = (fiber: AnyFiber, effect: Program, cell: Cell): boolean => {
   const parked = fiber as ParkedFiber // `effectVersion.ts` checks these parts
   let rest: unknown = effect
-  if (parked._asyncContext !== undefined && fiber.cache.tracerContext === undefined && !isObserved(fiber)) {
+  if (
+    parked._asyncContext !== undefined && fiber.cache.tracerContext === undefined &&
+    (!isObserved(fiber) || hasWholeTurn(fiber))
+  ) {
     const outer = globals["~effect/Fiber/currentFiber"]
     globals["~effect/Fiber/currentFiber"] = fiber
     parked._running = true // so that Effect only notes an interruption

@@ -9,6 +9,7 @@
 import * as Context from "effect/Context"
 import * as DefaultServices from "effect/DefaultServices"
 import * as Effect from "effect/Effect"
+import * as Supervisor from "effect/Supervisor"
 import * as Tracer from "effect/Tracer"
 import { type YieldWrap, yieldWrapGet } from "effect/Utils"
 import type { Cell } from "./Cell.js"
@@ -52,6 +53,11 @@ const settled = Symbol()
 /** A fiber that starts with null does nothing. One that meets null reports it. */
 const invalid = Effect.suspend(() => null as never)
 
+/** A simulation takes this path in the turns that it does not cut short. */
+const hasWholeTurn = (fiber: AnyFiber): boolean =>
+  fiber.currentSupervisor === Supervisor.none &&
+  (fiber.currentScheduler as { hasWholeTurn?: (fiber: AnyFiber) => boolean }).hasWholeTurn?.(fiber) === true
+
 /**
  * Runs an effect for a parked fiber. Returns true if `cell` has got the result and the fiber is still parked.
  * Otherwise the fiber has continued, as with `runNow`.
@@ -60,7 +66,7 @@ export const runShort = (fiber: AnyFiber, effect: Program, cell: Cell): boolean 
   const parked = fiber as ParkedFiber // `effectVersion.ts` checks these parts
   let rest: unknown = effect
   const isParked = parked._running === false && parked._asyncInterruptor !== null
-  if (isParked && fiber.currentTracer === defaultTracer && !isObserved(fiber)) {
+  if (isParked && fiber.currentTracer === defaultTracer && (!isObserved(fiber) || hasWholeTurn(fiber))) {
     const outer = globals["effect/FiberCurrent"]
     globals["effect/FiberCurrent"] = fiber
     parked._running = true

@@ -31,7 +31,7 @@ import * as Globals from "./Globals.js"
 import { Jobs } from "./Jobs.js"
 import { Narration } from "./Narration.js"
 import { isPendingEffect } from "./nodes/validation.js"
-import type { Order, Search, Stage, Task } from "./Order.js"
+import { type Order, type Search, type Stage, stock, type Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
 import { Roster } from "./Roster.js"
@@ -242,6 +242,11 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     if (fiber.currentOpCount === this.quota + 1 && this.isStartingRace) return false
     this.tell(fiber, "cut", () => `is put aside after ${fiber.currentOpCount - 1} operations`)
     return noPriority
+  }
+
+  /** Called by `actor/internal/shortPath`. A systematic search can end a turn at any operation. */
+  hasWholeTurn(fiber: Fiber.RuntimeFiber<unknown, unknown>): boolean {
+    return this.quota >= stock && this.search === undefined && Globals.current() === this && this.admit(fiber)
   }
 
   /**

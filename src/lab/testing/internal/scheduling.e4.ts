@@ -29,6 +29,7 @@ type Wait = (this: { readonly register: Register }, fiber: { readonly _yielded: 
 export interface Driver {
   readonly shouldYield: (fiber: AnyFiber) => number | false
   readonly scheduleTask: (run: () => void, priority: number, fiber?: AnyFiber) => void
+  readonly hasWholeTurn: (fiber: AnyFiber) => boolean
   readonly scheduleWakeUp: (run: () => void) => void
   readonly runFiber: <A>(fiber: AnyFiber, run: () => A) => A
 }
@@ -52,6 +53,10 @@ class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Sup
 
   shouldYield(fiber: AnyFiber): boolean {
     return this.driver.shouldYield(fiber) !== false
+  }
+
+  hasWholeTurn(fiber: AnyFiber): boolean {
+    return this.driver.hasWholeTurn(fiber)
   }
 
   makeDispatcher(): Scheduler.SchedulerDispatcher {
