@@ -62,3 +62,13 @@ story("a job that succeeds while its cancellation is committed frees its place",
   }
   expect(yield* node.run(Effect.delay(notes(Worker, "x"), 1_000))).toEqual(["done"])
 })
+
+story("a node takes no answer to a call of its earlier start", function*({ caller, host }) {
+  const Slow = puppet("Slow", { slow: (_, text) => Effect.delay(Effect.succeed(text), "2 seconds") })
+  yield* host("a", [Slow])
+  const b = yield* caller("b", [Slow])
+  yield* Effect.fork(Effect.exit(b.run(call(Slow, "x", "slow first"))))
+  yield* Effect.delay(b.kill, 200)
+  const again = yield* caller(b, [Slow])
+  expect(yield* again.run(call(Slow, "x", "slow second"))).toBe("second")
+})
