@@ -45,6 +45,7 @@ type Message = typeof Message.Type
 
 /** Shorter than the time between two heartbeats, so that the wait costs no round. */
 const patienceMillis = 150
+const retryMillis = 100
 
 export const withRenewals = (
   store: ActorStoreService,
@@ -64,7 +65,7 @@ export const withRenewals = (
 
 interface Poll {
   readonly missing: Set<NodeId>
-  readonly end: (isAgreed: boolean) => void
+  readonly end: (outcome: "agreed" | "refused" | "silent") => void
 }
 
 class Renewals {
@@ -72,6 +73,8 @@ class Renewals {
   private readonly beats = new Beats()
   private readonly polls = new Map<number, Poll>()
   private isInDoubt = false
+  /** The last round has avoided the log. */
+  private wasIdle = false
   /** The logged rows at an index. */
   private known: { readonly index: number; readonly view: View<V> } | undefined = undefined
 
@@ -97,12 +100,14 @@ class Renewals {
       return this.endpoint?.send(from, { _tag: "Answer", id: message.id, agrees })
     }
     const poll = this.polls.get(message.id)
-    if (poll?.missing.delete(from) === true && (!message.agrees || poll.missing.size === 0)) poll.end(message.agrees)
+    if (poll?.missing.delete(from) !== true) return
+    if (!message.agrees) poll.end("refused")
+    else if (poll.missing.size === 0) poll.end("agreed")
   }
 
   stop(): void {
     this.endpoint = undefined
-    for (const { end } of this.polls.values()) end(false)
+    for (const { end } of this.polls.values()) end("silent")
   }
 
   private keep(index: number, renewal: Renewal): boolean {
@@ -111,8 +116,10 @@ class Renewals {
 
   private write(write: Write<V>): Round {
     const { known, replica, store } = this
+    if (memberIn(write.value) === undefined) return store.coordinate([write], [])
     const rest = replica[readRest]?.()
-    if (rest === undefined || !this.reachesAll(rest)) return store.coordinate([write], [])
+    if (rest === undefined) return this.retry(write) ?? store.coordinate([write], [])
+    if (!this.reachesAll(rest)) return store.coordinate([write], [])
     if (this.isInDoubt) return this.logInDoubt(write, rest)
     if (known?.index === rest.index) return this.renew(write, rest, known.view)
     const read = Effect.mapError(replica.read((rows) => viewOf(rows, store.partitions), local), failure)
@@ -139,15 +146,29 @@ class Renewals {
       this.poll(
         rest,
         { _tag: "Renew", id: this.id++, index, renewal },
-        (isAgreed) => resume(isAgreed ? Effect.succeed(view) : this.logInDoubt(write, rest))
+        (outcome) => {
+          const again = outcome === "refused" ? this.retry(write) : undefined
+          this.wasIdle = outcome === "agreed"
+          resume(this.wasIdle ? Effect.succeed(view) : again ?? this.logInDoubt(write, rest))
+        }
       )
     )
+  }
+
+  /**
+   * Lets a single entry pass. Replicas compare their states some seconds after a write, through an entry. A heartbeat that
+   * followed it into the log would cause the next comparison.
+   */
+  private retry(write: Write<V>): Round | undefined {
+    if (!this.wasIdle) return undefined
+    this.wasIdle = false
+    return Effect.flatMap(Durations.sleep(retryMillis), () => this.write(write))
   }
 
   private logInDoubt(write: Write<V>, rest: Rest): Round {
     this.isInDoubt = true
     return Effect.map(this.store.coordinate([write], []), (view) => {
-      this.poll(rest, { _tag: "Ping", id: this.id++ }, (isAgreed) => this.isInDoubt = !isAgreed)
+      this.poll(rest, { _tag: "Ping", id: this.id++ }, (outcome) => this.isInDoubt = outcome !== "agreed")
       return view
     })
   }
@@ -155,14 +176,14 @@ class Renewals {
   private poll({ members }: Rest, message: Message, onEnd: Poll["end"]): void {
     const { endpoint, polls, store } = this
     const others = members.filter((one) => one !== store.node)
-    if (endpoint === undefined || others.length === 0) return onEnd(endpoint !== undefined)
-    const end = (isAgreed: boolean): void => void (polls.delete(message.id) && onEnd(isAgreed))
-    const cancel = this.fork(Effect.map(Durations.sleep(patienceMillis), () => end(false)))
+    if (endpoint === undefined || others.length === 0) return onEnd(endpoint === undefined ? "silent" : "agreed")
+    const end: Poll["end"] = (outcome) => void (polls.delete(message.id) && onEnd(outcome))
+    const cancel = this.fork(Effect.map(Durations.sleep(patienceMillis), () => end("silent")))
     polls.set(message.id, {
       missing: new Set(others),
-      end: (isAgreed) => {
+      end: (outcome) => {
         cancel()
-        end(isAgreed)
+        end(outcome)
       }
     })
     for (const other of others) endpoint.send(other, message)
