@@ -49,7 +49,7 @@ const story = (name, body, { join = (options) => options } = {}) =>
   )
 
 story("an idle cluster appends nothing, and each node sees each host beat", function*(stage) {
-  yield* Effect.sleep("12 seconds") // the replicas compare their states once more
+  yield* Effect.sleep("22 seconds") // the replicas compare their states, and again if a heartbeat follows that entry
   expect(yield* stage.entriesIn("25 seconds")).toBe(0)
   for (const node of [...stage.nodes, stage.d, stage.tool]) {
     const since = (yield* Clock.currentTimeMillis) - 700
