@@ -57,7 +57,7 @@ const group = (name: string, shape: Shape, operations: number, nodes = 1): Group
 })
 
 const spread = { ids: 1_000, inFlight: 64 }
-const capacity = group("1,000 ids, 64 in flight", spread, 12_000)
+const capacity = group("1,000 ids, 64 in flight", spread, 16_000)
 
 const traffic = { accounts: 1_000, inFlight: 64 }
 
@@ -65,7 +65,7 @@ const transfer: Group = {
   name: "a keyed transfer over HTTP",
   unit: "transfers per second",
   basis: "wall",
-  operations: 6_000,
+  operations: 8_000,
   quickOperations: 400,
   expected: String,
   settings: { accounts: traffic.accounts, "in flight": traffic.inFlight },
@@ -159,8 +159,8 @@ export const durable: Suite = {
   groups: [
     capacity,
     group("one id, 64 in flight", { ids: 1, inFlight: 64 }, 4_000),
-    group("one at a time", { ids: 1, inFlight: 1 }, 1_000),
-    group("three nodes, 1,000 ids, 64 in flight", spread, 8_000, 3),
+    group("one at a time", { ids: 1, inFlight: 1 }, 4_000),
+    group("three nodes, 1,000 ids, 64 in flight", spread, 16_000, 3),
     transfer,
     latency,
     processorTime,
