@@ -39,8 +39,6 @@ export interface Turns {
   readonly first?: (ready: number) => number
 }
 
-const resolved = Promise.resolve()
-
 /**
  * The default: microtasks and `setImmediate`, a batch of 512 messages, and a slice of 4,096 messages or 5 ms. The 5 ms
  * leave time for garbage collection in a turn of 20 ms. A slice of plain messages takes about 0.2 ms. A slice of 1,024
@@ -51,7 +49,7 @@ const resolved = Promise.resolve()
  * @category constructors
  */
 export const eventLoop: Turns = {
-  soon: (turn) => void resolved.then(turn), // `queueMicrotask` creates an AsyncResource: a fifth of an ask
+  soon: queueMicrotask,
   later: setImmediate,
   now: () => performance.now(),
   batch: 512,

@@ -22,8 +22,6 @@ export interface InternalFiber extends AnyFiber {
     isAutomatic: boolean,
     dispatcher: Scheduler.SchedulerDispatcher
   ) => Effect.Effect<never>
-  /** Parks the fiber, which calls `onResume` before it continues. The result is for the fiber's loop. */
-  readonly yieldWith: (onResume: () => void) => Effect.Effect<never>
   readonly interruptible: boolean
   readonly _interruptedCause: unknown
   _running: boolean

@@ -207,10 +207,11 @@ describe.sequential("law 57: the runtime never reads the real clock or real rand
     Effect.gen(function*() {
       const { calls, ours, seen } = yield* run()
       expect(seen).toMatchObject(expected)
-      // the macrotasks that refill the slices for messages and for starts and terminations,
+      // the microtask of a turn, the macrotasks that refill the slices for messages and for starts and terminations,
       // and the clock that limits a slice
       expect(ours).toEqual([
         "now from src/actor/Dispatcher.ts",
+        "queueMicrotask from src/actor/internal/DispatchLoop.ts",
         "setImmediate from src/actor/internal/DispatchLoop.ts",
         "setImmediate from src/actor/internal/Pace.ts"
       ])

@@ -6,7 +6,6 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   evaluate: ["function"],
   runLoop: ["function"],
   yieldNow: ["function"],
-  yieldWith: ["function"],
   interruptible: ["boolean"],
   _stack: ["array"],
   _asyncContext: ["undefined", "object"],

@@ -138,26 +138,7 @@ export const awaitAnswer = (
   fiber: AnyFiber,
   asker: Asker | undefined,
   ask: (resume: Resume) => void
-): Effect.Effect<unknown, unknown> => {
-  if (isObserved(fiber)) return awaitObserved(fiber, asker, ask)
-  // `withStatus` has called this, so the fiber can park without `Effect.callback`, which took a fifth of an ask
-  let answer: Effect.Effect<unknown, unknown> | undefined
-  let isParked = false
-  ask((result) => {
-    if (answer !== undefined) return
-    answer = result
-    if (isParked) schedule(fiber, () => isParked && runNow(fiber, result))
-  })
-  if (answer !== undefined) return answer
-  isParked = true
-  return internals(fiber).yieldWith(() => {
-    isParked = false
-    if (asker?.isInterrupted() === true) asker._asyncInterruptor?.(Effect.interrupt)
-  })
-}
-
-/** A Supervisor and a simulation learn of a wait from `Effect.callback`. */
-const awaitObserved: typeof awaitAnswer = (fiber, asker, ask) =>
+): Effect.Effect<unknown, unknown> =>
   Effect.callback((resume) => {
     let isParked = false
     ask((answer) => isParked ? schedule(fiber, () => resume(answer)) : resume(answer))
