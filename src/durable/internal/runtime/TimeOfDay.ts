@@ -22,6 +22,8 @@ interface Peer {
   readonly time: number
   /** Undefined while the age of all heartbeats so far is unknown. */
   readonly offset: number | undefined
+  /** Whether its heartbeat has changed before. One change may only be the last heartbeat of a dead host, from another replica. */
+  readonly hasChanged: boolean
 }
 
 export class TimeOfDay {
@@ -59,11 +61,15 @@ export class TimeOfDay {
     const own = this.tasks.wallClock() - now
     this.peers = new Map(heartbeats.map(({ node, time }) => {
       const known = this.peers.get(node)
-      const isFresh = known !== undefined && known.time !== time && now - since <= this.lostAfter
-      return [node, { time, offset: isFresh || this.agree(time - now, own) ? time - now : known?.offset }]
+      const isChanged = known !== undefined && known.time !== time
+      const isFresh = isChanged && known.hasChanged && now - since <= this.lostAfter
+      const offset = isFresh || this.agree(time - now, own) ? time - now : known?.offset
+      return [node, { time, offset, hasChanged: isChanged || known?.hasChanged === true }]
     }))
-    this.isSettled ||= now - (this.firstViewAt ??= now) >= 0.6 * this.lostAfter ||
-      [...this.peers.values()].every(({ offset }) => offset !== undefined)
+    const waited = (now - (this.firstViewAt ??= now)) / this.lostAfter
+    this.isSettled ||= [...this.peers.values()].every(({ hasChanged, offset }) =>
+      offset !== undefined || waited >= (hasChanged ? 1 : 0.6)
+    )
     this.decide()
   }
 
