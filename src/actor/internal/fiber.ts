@@ -223,12 +223,12 @@ export const fork = <A, E>(
     runtimeFlags: Runtime.defaultRuntimeFlags
   }))(effect, options)
 
-/** Like `fork`, for many fibers. They share one copy of the FiberRefs. */
+/** Like `fork`, for many fibers. They need no Runtime, and share one queue. */
 export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) => Fiber.RuntimeFiber<A, E> => {
   const id = FiberId.unsafeMake()
-  const shared = inOneQueue(FiberRefs.forkAs(refs, id), id)
+  const shared = inOneQueue(refs, id)
   return <A, E>(effect: Effect.Effect<A, E>) => {
-    const fiber = makeFiber(anyFiberClass, shared, constVoid, effect)
+    const fiber = makeFiber(anyFiberClass, FiberRefs.forkAs(shared, id), constVoid, effect)
     runNow(fiber, effect)
     return fiber as Fiber.RuntimeFiber<A, E> // it runs this effect
   }
