@@ -1,7 +1,7 @@
 /** What durable actors cost in PostgreSQL, in round trips and in buffers. */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import { Effect, Layer, Schedule, Schema } from "effect"
+import { Cause, Effect, Layer, Schedule, Schema } from "effect"
 import { execFileSync } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -134,6 +134,19 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
       yield* migrate({ schema: "level", partitions: 2 })
       expect(Math.min(...yield* overwrite("level", 100, "n_tup_hot_upd"))).toBeGreaterThan(0.85)
       expect(yield* growthIn("level")).toBeLessThan(1.2)
+    }))
+
+  it.scopedLive("a restore cannot add a row that the store has in another era", () =>
+    Effect.gen(function*() {
+      const query = yield* connect
+      yield* Effect.zipRight(migrate({ schema: "twice", partitions: 2 }), overwrite("twice", 1, "0"))
+      yield* query("ALTER SCHEMA twice RENAME TO moved")
+      const insert = (table: string, row: string) => query(`INSERT INTO moved.${table} VALUES (${row}, -1)`)
+      for (const table of [...tables, "partitions"]) {
+        const exit = yield* Effect.exit(insert(table, table === "partitions" ? "0, '', 0, 0" : "0, 'hot', ''"))
+        expect(exit._tag === "Failure" && String(Cause.squash(exit.cause))).toContain("duplicate key")
+      }
+      yield* insert("actors", "0, 'other', ''")
     }))
 
   it.scopedLive("a store of 0.3.0 works under another name, and is level after migrate has reindexed it", () =>

@@ -14,12 +14,30 @@
 
 export const hotTables = ["partitions", "actors", "answers", "counters"] // in the order in which a commit locks them
 
+/** A commit inserts rows in the era of its transaction. Any other row, such as one from a dump, must have a new key. */
+const uniqueKeys = (schema: string): ReadonlyArray<string> => [
+  `CREATE OR REPLACE FUNCTION ${schema}.refuse_duplicate() RETURNS trigger LANGUAGE plpgsql AS $$
+    DECLARE is_taken boolean;
+    BEGIN
+      EXECUTE format('SELECT true FROM %s WHERE partition = ($1).partition %s', TG_RELID::regclass, TG_ARGV[0])
+      INTO is_taken USING NEW;
+      IF is_taken THEN
+        RAISE unique_violation USING MESSAGE = format('duplicate key in %s; restore into empty tables', TG_RELID::regclass);
+      END IF;
+      RETURN NEW;
+    END $$`,
+  ...hotTables.map((table) =>
+    `CREATE TRIGGER unique_key BEFORE INSERT ON ${schema}.${table} FOR EACH ROW WHEN (NEW.era <> txid_current())
+      EXECUTE FUNCTION ${schema}.refuse_duplicate('${table === "partitions" ? "" : "AND key = ($1).key"}')`
+  )
+]
+
 /** `page` is the page of the version before. */
 export const addEras = (schema: string): ReadonlyArray<string> =>
   hotTables.map((table) =>
     `ALTER TABLE ${schema}.${table} ADD era bigint NOT NULL DEFAULT 0, ADD page bigint, DROP CONSTRAINT ${table}_pkey,
       ADD PRIMARY KEY (partition, ${table === "partitions" ? "" : "key, "}era)`
-  )
+  ).concat(uniqueKeys(schema))
 
 /** Parts of the statements for one table. */
 export interface Access {
