@@ -9,7 +9,9 @@ const bankWith = (deliver: (deposit: () => void, isFirst: boolean) => void): Ban
   let count = 0
   return {
     balance: async (id) => balances.get(id) ?? opening,
-    transfer: async ({ amount, from, to }) => {
+    transfer: async ({ amount, from, key, to }) => {
+      if (keys.has(key)) return
+      keys.add(key)
       add(from, -amount)
       deliver(() => add(to, amount), count++ === 0)
     }
@@ -21,6 +23,12 @@ const traffic = { accounts: 100, inFlight: 2 }
 it("a round of transfers lasts until its first deposit has arrived too", async () => {
   const bank = bankWith((deposit, isFirst) => isFirst ? setTimeout(deposit, 100) : deposit())
   expect((await transferring(bank, traffic)(50)).wallSeconds).toBeGreaterThan(0.09)
+})
+
+it("a round of transfers repeats a key", async () => {
+  const [bank, keys] = [bankWith((deposit) => deposit()), new Array<string>()]
+  await transferring({ ...bank, transfer: (order) => (keys.push(order.key), bank.transfer(order)) }, traffic)(50)
+  expect([keys.length, new Set(keys).size]).toEqual([51, 50])
 })
 
 it("a round of transfers fails if a deposit arrives twice", async () => {

@@ -61,7 +61,9 @@ export const transferring = (bank: Bank, { accounts, inFlight, isHot = false }: 
       books[from]! -= amount
       books[to]! += amount
       changed.push(from, to)
-      return bank.transfer({ key: nextKey(), from: String(from), to: String(to), amount })
+      const order = { key: nextKey(), from: String(from), to: String(to), amount }
+      // the books show a server that ignores the key
+      return i === 0 ? bank.transfer(order).then(() => bank.transfer(order)) : bank.transfer(order)
     })
     let ended = performance.now()
     const deadline = ended + patienceMillis

@@ -44,11 +44,7 @@ const workload =
 export const counters = (shape: Shape): Workload => workload(shape.inFlight, async ({ add }) => counting(add, shape))
 
 export const transfers = (traffic: Traffic): Workload =>
-  workload(traffic.inFlight, async ({ bank }) => {
-    const probe = () => bank.transfer({ key: "probe", from: "payer", to: "payee", amount: 1 })
-    if (await probe() !== await probe()) throw new Error("the server has executed a key twice")
-    return transferring(bank, traffic)
-  })
+  workload(traffic.inFlight, async ({ bank }) => transferring(bank, traffic))
 
 /** A low rate would leave the server's code cold. So the server first raises all counters for three seconds. */
 export const arrivals = (shape: Shape, seconds: number): Workload =>

@@ -35,7 +35,7 @@ const start = async (isQuick?: boolean): Promise<Started> => {
     const [cpu, bytes] = [mean(treeCpuSeconds), mean(diskBytes)]
     await pause(1_000 * seconds)
     for (const watcher of watchers) watcher.close()
-    return {
+    const round = {
       operations: seconds,
       checksum: String(seconds),
       value: 100 * (mean(treeCpuSeconds) - cpu) / seconds,
@@ -44,6 +44,8 @@ const start = async (isQuick?: boolean): Promise<Started> => {
         "kB a second": (mean(diskBytes) - bytes) / 1_000 / seconds
       }
     }
+    await settle() // each node must still serve
+    return round
   }
   return { run, stop }
 }
@@ -52,9 +54,9 @@ export const idle: Group = {
   name: "an idle node of three",
   unit: "% of a core",
   basis: "value",
-  operations: 5,
+  operations: 20,
   quickOperations: 1,
-  atMost: { warmups: 0, rounds: 3 },
+  atMost: { warmups: 0, rounds: 1 },
   isOnRequest: true,
   expected: String,
   settings: { nodes },
