@@ -1,7 +1,7 @@
 /** Programs with a bug that a simpler model would hide. */
 /* oxlint-disable no-restricted-properties, house/no-wall-clock -- the check intercepts Date */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Queue, Schedule, Schema, Stream } from "effect"
+import { Cron, Effect, Queue, Schedule, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
 import { check, type Code, ends, get, gives, go, is, next, pair, put, tell, Toy, work } from "./toys.js"
@@ -200,6 +200,53 @@ describe("work without an end", () => {
       Next: (self) => (self.send(Toy, "a", go), self.remind("tick", { after: minute }, next)),
       Put: () => "flushed"
     }, { ...twoActors, eventually: is("a", "flushed") }))
+  describe("with longer reminders", () => {
+    const putOff = `may put off the reminder Toy "a" "flush" forever`
+    const flushed = { ...calm, eventually: is("a", "flushed") }
+    const Put = () => "flushed"
+    /** Each ticker puts off the flush of its target once a minute. */
+    const ticking = (after: number, targets: Record<string, string>, more?: Code["Go"]) =>
+      check({
+        Go: (self, state) => (self.remind("flush", { after }, put("")), more?.(self, state)),
+        Next: (self) => (self.send(Toy, targets[self.id]!, go), self.remind("tick", { after: minute }, next)),
+        Put
+      }, { ...flushed, clients: { ann: Effect.forEach(Object.keys(targets), (id) => tell(id, next)) } })
+    const staggered = ticking(45_000, { b: "a", c: "a" })
+    it("is undecided if they can take turns", () => gives(staggered, "unknown", putOff, "Set it only if"))
+    it("holds if they must leave a gap", async () => {
+      await gives(ticking(59_000, { b: "a" }), "holds")
+      await gives(ticking(45_000, { b: "a", c: "d" }), "holds")
+      await gives(ticking(29_000, { b: "a", c: "a" }), "holds")
+    })
+    it("holds if no claim needs the short one", () => gives({ ...staggered, eventually: is("b", "") }, "holds"))
+    unknown("is undecided if one actor has them all", putOff, {
+      Go: (self) => ["one", "two"].forEach((name, i) => self.remind(name, { after: i * 30_000, every: minute }, next)),
+      Next: (self) => self.remind("flush", { after: 45_000 }, put("")),
+      Put
+    }, flushed)
+    unknown("is undecided if each round cancels the short one", putOff, {
+      Go: (self) => (self.remind("flush", { after: 1_000 }, put("")), self.run(work())),
+      Work: () => Effect.succeed(next),
+      Next: (self) => (self.cancel("flush"), self.remind("tick", { after: minute }, go)),
+      Put
+    }, flushed)
+    it("knows how often a cron fires", async () => {
+      const at = (cron: string) =>
+        check({
+          Go: (self) => self.remind("tick", { cron: Cron.unsafeParse(cron) }, next),
+          Next: (self) => self.remind("flush", { after: 10 * minute }, put("")),
+          Put
+        }, flushed)
+      await gives(at("*/5 * * * *"), "unknown", putOff)
+      await gives(at("0 8 * * *"), "holds")
+    })
+    it("holds with a deadline that stays", () =>
+      gives(
+        ticking(45_000, { b: "a", c: "a" }, (self, state) =>
+          state || (self.remind("last", { after: day }, put("")), "set")),
+        "holds"
+      ))
+  })
   for (const name of [undefined, "ping"]) {
     it(`repeats ${name === undefined ? "a" : "a named"} job within a stated bound`, () =>
       gives(

@@ -7,7 +7,7 @@ import type { Application } from "../Application.js"
 import type { Runner } from "../tasks/Runner.js"
 import type { Address, Entry, Input, JobInput, Output, Question, Run, Wait } from "../tasks/Task.js"
 import type { Problem } from "../types.js"
-import type { Cells, Kind, Pending, Slot, Source, Task } from "./cells.js"
+import { canonical, type Cells, type Kind, type Pending, type Slot, type Source, type Task } from "./cells.js"
 
 /** What the real runtime must do to repeat a move. Tasks and calls have the names of their cells. */
 export type Event =
@@ -57,10 +57,12 @@ export class Move {
   label = ""
   /** No run has to contain it. */
   isOptional = false
-  /** The delay of the reminder that it fires. */
-  waited = 0
+  /** The reminder that it fires. The delay of a cron is only a mean. */
+  fired: { readonly firing: string; readonly delay: number; readonly isCron: boolean } | undefined = undefined
   /** The reminders that it replaces or cancels: the slot and the label of their firing, and their delay. */
-  readonly postponed: Array<readonly [firing: string, delay: number]> = []
+  readonly postponed: Array<readonly [firing: string, delay: number, isCancelled: boolean]> = []
+  /** Whether one of those could have fired instead. */
+  overtakes = false
   /** `cut` is a move that production can make, and that the check does not follow. */
   status: "made" | "impossible" | "cut" = "made"
   readonly application: Application
@@ -81,6 +83,10 @@ export class Move {
       const move = new Move(runner, read, choices)
       try {
         rule(move)
+        // the search skips a move that changes nothing, but a run can repeat this one in place of the reminder
+        if (move.overtakes && [...move.writes].every(([slot, value]) => canonical(value) === canonical(read(slot)))) {
+          move.set("count", "odd round", move.get("count", "odd round") === undefined ? 1 : undefined)
+        }
       } catch (thrown) {
         if (thrown !== stop) throw thrown
       }

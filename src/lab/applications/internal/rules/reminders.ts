@@ -18,6 +18,16 @@ const moment = 2 ** -10
 export const nextReminders = (all: All): ReadonlyArray<string> =>
   Object.keys(all).filter((name) => Object.values(all[name]!.gaps).every((gap) => gap >= 0))
 
+/** Returns the slot and the label of the moves that fire a reminder. */
+export const firingOf = (actor: string, name: string): string => `reminders ${actor} ${JSON.stringify(name)}`
+
+/** Returns the least time that each firing takes in the long run. An empty field of a cron matches each value. */
+export const waitOf = ({ delay = 0, repeat }: Scheduled) => {
+  if (repeat?._tag !== "Cron") return { delay, isCron: false }
+  const timesADay = (repeat.hours.length || 24) * (repeat.minutes.length || 60) * (repeat.seconds.length || 60)
+  return { delay: Math.floor(86_400_000 / timesADay), isCron: true }
+}
+
 const mapped = <A, B>(record: Readonly<Record<string, A>>, f: (value: A, name: string) => B | undefined) =>
   Object.fromEntries(
     Object.entries(record).flatMap(([name, value]) => {

@@ -7,7 +7,7 @@ import { deliverCall } from "./calls.js"
 import { type Cells, keyOf, type Kind, rowOf, type Task } from "./cells.js"
 import { beginAttempt, keepAttempt, moveJob, requireNoCleanup, showsFailover, timeOut } from "./jobs.js"
 import type { Move } from "./Move.js"
-import { nextReminders } from "./reminders.js"
+import { firingOf, nextReminders, waitOf } from "./reminders.js"
 import { beginStep, encoded, failOver, putToSleep, remindersOf, requireIdle, settle } from "./steps.js"
 import { arrive, drop, endOf, ownerOf, proceed, stallOf, waitsOf } from "./tasks.js"
 
@@ -117,7 +117,7 @@ export const rules: Rules = {
     const all = remindersOf(move, actor)
     const name = move.choose(nextReminders(all))
     move.label += JSON.stringify(name)
-    move.waited = all[name]!.delay ?? 0
+    move.fired = { firing: firingOf(keyOf(actor), name), ...waitOf(all[name]!) }
     move.reach(all[name]!.due)
     requireIdle(move, actor)
     beginStep(move, actor, { _tag: "Reminder", name }, all[name]!.identity)

@@ -13,7 +13,7 @@ import {
 import { canonical, keyOf, laneOf, type Pending, type Source, type Task } from "./cells.js"
 import { commitJobs, endAttempt, loseAttempts } from "./jobs.js"
 import type { Move } from "./Move.js"
-import { afterStep } from "./reminders.js"
+import { afterStep, firingOf, nextReminders } from "./reminders.js"
 import { drop, noteEffect, proceed, queueOf, setQueue, stallOf, textOfCall, waitsOf } from "./tasks.js"
 
 type Step = Task & { readonly input: StepInput; readonly source: Source }
@@ -186,7 +186,9 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
   for (const [one, { delay = Infinity, due }] of Object.entries(before)) {
     const isKept = end.keptReminders.includes(one) ||
       (delay === Infinity && move.application.clock !== "stored" && end.reminders[one]?.due === due)
-    if (one !== fired && !isKept) move.postponed.push([`reminders ${name} ${JSON.stringify(one)}`, delay])
+    if (one === fired || isKept) continue
+    move.postponed.push([firingOf(name, one), delay, !Object.hasOwn(end.reminders, one)])
+    move.overtakes ||= nextReminders(before).includes(one)
   }
   const all = afterStep(move, before, end, fired, source._tag === "Wake", beforeJump)
   const isBeat = fired !== undefined && maxReminders === Infinity && !hasWaited &&

@@ -8,7 +8,7 @@ import { type Claim, Restart } from "../Application.js"
 import type { Move } from "../rules/Move.js"
 import { obstacleOf } from "../rules/rules.js"
 import { ApplicationSpace } from "./ApplicationSpace.js"
-import { eachComponent, endlessTask, waivePostponed } from "./cycles.js"
+import { eachComponent, endlessTask, waiveDoubtful, waivePostponed } from "./cycles.js"
 import type { Judge, Violation } from "./Judge.js"
 import type { Symmetry } from "./Symmetry.js"
 import { applied, ascending, type Change, isIdle, type World, type Worlds } from "./Worlds.js"
@@ -49,7 +49,7 @@ export class Search {
 
   constructor(
     private readonly parts: { readonly worlds: Worlds; readonly symmetry: Symmetry; readonly judge: Judge },
-    faults: number,
+    private readonly faults: number,
     private readonly reachedLimit: () => Limit | undefined
   ) {
     const { symmetry, worlds, worlds: { runner: { application: { claims } } } } = parts
@@ -112,19 +112,45 @@ export class Search {
     return { violations: judge.violationsOf(world, isEnd), moves: [...moves, ...repeated], loop, world, isEnd }
   }
 
+  private runWithout(reached: Marks) {
+    const property = { name: "goal", kind: "infinitelyOften", holds: () => true } as const
+    return new Runs(this.search, this.space).against(property, { isStep: [false], marks: [reached] })
+  }
+
+  /** Notes a goal that needs a reminder which may never fire. The model lacks the times that would decide it. */
+  private doubtReminders(): void {
+    const { parts: { symmetry, worlds: { runner: { application, findings } } }, search, space } = this
+    // the last search has all runs, and one that has kept its symmetry has no loop that misses a goal
+    if (this.faults < application.maxFaults || symmetry.exchanges.length > 0) return
+    for (const { claim, reached } of this.goals) {
+      for (const { waived } of space.meanings) waived.clear()
+      const doubtful = waiveDoubtful(search, space, (state) => !reached.has(state))
+      if (doubtful.size === 0 || this.runWithout(reached) === undefined) continue
+      const names = [...doubtful].map((firing) => firing.slice("reminders ".length)).join(" or ")
+      findings.unexplored.add(
+        `a loop may put off the reminder ${names} forever, and "${claim?.name ?? eachRunEnds}" depends on it. ` +
+          "Set it only if it is not pending, or add a deadline that the loop neither replaces nor cancels"
+      )
+    }
+  }
+
   private endlessRun(): Counterexample | undefined {
     const { parts: { symmetry }, search, space } = this
     if (this.goals.length > 0 && symmetry.exchanges.length === 0) waivePostponed(search, space)
     for (const { claim, reached } of this.goals) {
-      const property = { name: claim?.name ?? eachRunEnds, kind: "infinitelyOften", holds: () => true } as const
-      const run = new Runs(search, space).against(property, { isStep: [false], marks: [reached] })
+      const run = this.runWithout(reached)
       if (symmetry.exchanges.length > 0 && (run !== undefined || space.hasTwins)) {
         throw new Restart({ symmetry: [] }, "symmetry was not used, because some runs have no end")
       }
       if (run === undefined) continue
       const reason = claim === undefined ? "atEnd needs that. For work without an end, use eventually" : undefined
       const visits = along(space, search, false, run.start, run.edges)
-      return { ...this.runOf(visits), violations: [{ name: property.name, reason }], loop: run.loop + 1, isEnd: false }
+      return {
+        ...this.runOf(visits),
+        violations: [{ name: claim?.name ?? eachRunEnds, reason }],
+        loop: run.loop + 1,
+        isEnd: false
+      }
     }
     return undefined
   }
@@ -165,6 +191,8 @@ export class Search {
     if (this.violating !== undefined) return this.pathTo(this.violating)
     if (worlds.runner.isLate) this.limit = "timeout"
     if (end === "states") this.limit = "maxStates"
-    return this.limit === undefined ? this.endlessRun() ?? this.deadlock() : undefined
+    const found = this.limit === undefined ? this.endlessRun() ?? this.deadlock() : undefined
+    if (found === undefined && this.limit === undefined) this.doubtReminders()
+    return found
   }
 }

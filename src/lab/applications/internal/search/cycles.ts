@@ -10,11 +10,12 @@ import { applied, type World, type Worlds } from "./Worlds.js"
 export const eachComponent = (
   { graph, states: { size } }: Search,
   follows: (label: number) => boolean,
-  visit: (states: Int32Array, labelsInside: ReadonlyArray<number>, isClosed: boolean) => void
+  visit: (states: Int32Array, labelsInside: ReadonlyArray<number>, isClosed: boolean) => void,
+  includes: (state: number) => boolean = () => true
 ): void => {
   const view = ofStates(graph!, size)
   // the other edges lead to a node outside of the region
-  const target = (edge: number) => follows(graph!.label(edge)) ? view.target(edge) : size
+  const target = (edge: number) => follows(graph!.label(edge)) && includes(view.target(edge)) ? view.target(edge) : size
   const [region, roots] = [new Int32Array(size + 1).fill(1, 0, size), new Int32Array(size).fill(-1)]
   new Components({ ...view, target }).each(roots.map((_, state) => state), region, 1, (states) => {
     const labels: Array<number> = []
@@ -39,13 +40,76 @@ export const waivePostponed = (search: Search, space: ApplicationSpace): void =>
     const repeated = new Set<number>()
     eachComponent(
       search,
-      (label) => meanings[label]!.waited <= delay,
+      (label) => meanings[label]!.fired?.isCron !== true && (meanings[label]!.fired?.delay ?? 0) <= delay,
       (_, labels) => labels.forEach((one) => repeated.add(one))
     )
     for (const label of repeated) {
       for (const [firing, millis] of meanings[label]!.postponed) if (millis === delay) space.waive(label, firing)
     }
   }
+}
+
+const maxPasses = 100
+
+/** Whether no cycle among the states has a positive weight (Bellman-Ford). It is also false if that stays undecided. */
+const neverGains = ({ graph }: Search, states: Int32Array, weights: ReadonlyMap<number, number>): boolean => {
+  const best = new Map(Array.from(states, (state) => [state, 0]))
+  for (let pass = 0; pass < maxPasses; pass++) {
+    let isSettled = true
+    for (const [state, gain] of best) {
+      for (let edge = graph!.start(state); edge < graph!.end(state); edge++) {
+        const sum = gain + (weights.get(graph!.label(edge)) ?? -Infinity)
+        if (sum <= (best.get(graph!.target(edge)) ?? Infinity)) continue
+        best.set(graph!.target(edge), sum)
+        isSettled = false
+      }
+    }
+    if (isSettled) return true
+  }
+  return false
+}
+
+/**
+ * Waives each reminder that a loop among the states may put off forever with some timing, and returns their firings. Each
+ * replacement gains at most the delay of the reminder, and a cancellation gains any time. So the reminder must fire if each
+ * loop gains less than it waits for one longer reminder, or for all of them on average.
+ */
+export const waiveDoubtful = (search: Search, space: ApplicationSpace, includes: (state: number) => boolean) => {
+  const { meanings } = space
+  const [repeated, doubtful] = [new Set<string>(), new Set<string>()]
+  if (meanings.every(({ postponed }) => postponed.length === 0)) return doubtful
+  eachComponent(search, () => true, (_, labels) => {
+    for (const label of labels) for (const [firing] of meanings[label]!.postponed) repeated.add(firing)
+  }, includes)
+  for (const firing of repeated) {
+    const gains = meanings.map(({ postponed }) =>
+      // the further millisecond lets a tie count as a gain
+      postponed.reduce(
+        (sum, [one, delay, isCancelled]) => one !== firing ? sum : isCancelled ? Infinity : sum + delay + 1,
+        0
+      )
+    )
+    eachComponent(search, (label) => meanings[label]!.fired?.firing !== firing, (states, inside) => {
+      const labels = [...new Set(inside)]
+      const gaining = labels.filter((label) => gains[label]! > 0)
+      if (gaining.length === 0) return
+      const isOutwaitedBy = (others: ReadonlyArray<string>) => {
+        const weights = labels.map((label) => {
+          const { fired } = meanings[label]!
+          const waited = fired !== undefined && others.includes(fired.firing) ? fired.delay : 0
+          return [label, others.length * gains[label]! - waited] as const
+        })
+        return weights.every(([, weight]) => weight < Infinity) && neverGains(search, states, new Map(weights))
+      }
+      const least = Math.min(...gaining.map((label) => gains[label]!))
+      const fired = labels.flatMap((label) => meanings[label]!.fired ?? [])
+      const longer = [...new Set(fired.filter(({ delay }) => delay >= least).map((one) => one.firing))]
+      if ((longer.length > 1 && isOutwaitedBy(longer)) || longer.some((one) => isOutwaitedBy([one]))) return
+      for (const label of gaining) space.waive(label, firing)
+      doubtful.add(firing)
+    }, includes)
+  }
+  return doubtful
 }
 
 /** Returns a task of a state that no moves end, except for optional ones. With `isCut`, the check does not follow them all. */
