@@ -156,16 +156,19 @@ describe("chance", () => {
   const keyed: Code = { Go: () => table.add(Math.random().toString(36), 1) }
   unknown("makes a key", "from a random fraction", keyed, { random: [0.5] })
   it("makes a declared id", () => gives(check(keyed, { random: "ids" }), "holds"))
-  it("orders rows", () => {
+  it.for(["stored", "new"])("orders %s rows", (kind) => {
     class Add extends Actor.Message("Add") {}
     const collections = { rows: DurableActor.map(Schema.String, Schema.Int) }
     const List = DurableActor.make("List", { messages: [Add], collections, state: Schema.Int, initial: () => 0 })
       .on(({ collections: { rows } }) => ({
-        Add: (n) => Effect.map(rows.range({ limit: 1 }), () => (rows.set(crypto.randomUUID(), n), n + 1))
+        Add: (n) => {
+          if (n === 0) { for (const one of [1, 2]) rows.set(crypto.randomUUID(), one) }
+          return Effect.as(rows.range({ limit: n === (kind === "new" ? 0 : 1) ? 1 : 2 }), n + 1)
+        }
       }))
     const add = Effect.flatMap(DurableActor.ref(List, "a"), DurableActor.tell(new Add()))
     return gives(
-      { ...calm, actors: [List], clients: { ann: Effect.all([add, add, add]) } },
+      { ...calm, actors: [List], clients: { ann: Effect.all([add, add]) } },
       "unknown",
       "order of random ids"
     )
@@ -212,7 +215,7 @@ describe("work without an end", () => {
         Put
       }, { ...flushed, clients: { ann: Effect.forEach(Object.keys(targets), (id) => tell(id, next)) } })
     const staggered = ticking(45_000, { b: "a", c: "a" })
-    it("is undecided if they can take turns", () => gives(staggered, "unknown", putOff, "Set it only if"))
+    it("is undecided if they can take turns", () => gives(staggered, "unknown", putOff, "only if it is not pending"))
     it("holds if they must leave a gap", async () => {
       await gives(ticking(59_000, { b: "a" }), "holds")
       await gives(ticking(45_000, { b: "a", c: "d" }), "holds")
@@ -260,6 +263,17 @@ describe("work without an end", () => {
         "does not repeat while"
       ))
   }
+  it("replaces a job before its sleep ends", async () => {
+    const sleeping = (millis: number) =>
+      check({
+        Go: (self) => self.remind("tick", { every: minute }, next),
+        Next: (self) => self.run(work(), { name: "sync" }),
+        Work: () => Effect.delay(Effect.succeed(put("")), millis),
+        Put: () => "synced"
+      }, { ...calm, eventually: is("a", "synced") })
+    await gives(sleeping(2 * minute), "unknown", "may put off the job Toy.Work forever")
+    await gives(sleeping(1_000), "holds")
+  })
   pair("is a deadlock in a job of several requests", "fails again and again", (hasBug) =>
     check({
       Go,

@@ -62,6 +62,10 @@ export class ActorRows {
     this.stalls = new Stalls(env, actor.type.stepTimeout ?? env.settings.stepTimeout)
   }
 
+  get onRangeLimit() {
+    return this.actor.epoch.env.onRangeLimit
+  }
+
   /** Returns undefined if only the store knows. */
   peek(key: string): Stored | undefined {
     const write = this.pending.get(key)

@@ -178,6 +178,7 @@ export class CollectionDraft {
             )
           }
           found.push(decode(key.slice(prefix.length), row))
+          if (found.length === interval.limit) this.rows.onRangeLimit?.(key, behind(rest, key), edits)
         }
         if (slice.end === undefined) break
         rest = behind(rest, slice.end)

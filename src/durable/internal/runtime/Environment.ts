@@ -3,6 +3,7 @@ import type { Carriers } from "../deploys/Carriers.js"
 import type { Releases } from "../deploys/Releases.js"
 import type { UnknownMessages } from "../deploys/UnknownMessages.js"
 import type { JournalService } from "../journal/Journal.js"
+import type { Interval } from "../rows/sortKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Formats } from "../schemas/Formats.js"
 import type { Settings } from "../settings.js"
@@ -50,6 +51,12 @@ export interface Environment {
   readonly types: ReadonlyMap<string, { readonly type: ActorType; readonly code: Code | undefined }>
   readonly counters: Counters
   readonly journal: JournalService | undefined
+  /** Tells a check the key at which a range has reached its limit, what it has left out, and the writes of its step. */
+  readonly onRangeLimit?: (
+    last: string,
+    rest: Interval,
+    edits: ReadonlyMap<string, { readonly value: unknown }>
+  ) => void
   /** Returns a name that no node has used. */
   readonly unique: () => string
 }

@@ -63,6 +63,8 @@ export class Move {
   readonly postponed: Array<readonly [firing: string, delay: number, isCancelled: boolean]> = []
   /** Whether one of those could have fired instead. */
   overtakes = false
+  /** The jobs that it replaces or cancels: the slot of their moves, and their place. */
+  readonly interrupted: Array<readonly [firing: string, place: string, isCancelled: boolean]> = []
   /** `cut` is a move that production can make, and that the check does not follow. */
   status: "made" | "impossible" | "cut" = "made"
   readonly application: Application

@@ -2,6 +2,7 @@
 import type { JobRecord } from "../../../../durable/internal/journal/Journal.js"
 import { unescaped } from "../../../../durable/internal/rows/rowKeys.js"
 import { manyAttempts } from "../tasks/job.js"
+import { placeOf } from "../tasks/perform.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
 import { canonical, keyOf, type Task } from "./cells.js"
 import type { Move } from "./Move.js"
@@ -87,6 +88,8 @@ export const commitJobs = (move: Move, actor: Address, { cancelledJobs, jobs }: 
   for (const name of cancelledJobs.map((one) => `${prefix} :${one}`)) {
     if (move.get("task", name) === undefined) continue
     move.records.push(recordOf(move, name, "interrupted"))
+    const isReplaced = jobs.some((one) => `${prefix} :${one.name}` === name)
+    move.interrupted.push([`task ${name} `, placeOf(jobOf(move, name).input), !isReplaced])
     lose(move, name, "interrupted")
     move.set("task", name, undefined)
     const at = move.records.findLastIndex(({ _tag }) => _tag === "Step")

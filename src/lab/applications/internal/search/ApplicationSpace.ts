@@ -13,7 +13,10 @@ export class ApplicationSpace implements Space {
   hasTwins = false
   /** What each label of an edge stands for. The moves that no run must contain have no fair class. */
   readonly meanings: Array<
-    Pick<Change, "postponed" | "fired"> & { readonly classes: ReadonlyArray<number>; readonly waived: Set<number> }
+    Pick<Change, "postponed" | "fired" | "interrupted"> & {
+      readonly classes: ReadonlyArray<number>
+      readonly waived: Set<number>
+    }
   > = []
   private readonly labels = new Map<string, number>()
   private readonly classes = new Map<string, number>()
@@ -41,13 +44,18 @@ export class ApplicationSpace implements Space {
     return this.last = { world, changes: this.worlds.changesOf(world) }
   }
 
-  private effectOf({ added, cell, fired, isOptional, label, number, postponed, removed }: Change) {
+  private effectOf({ added, cell, fired, interrupted, isOptional, label, number, postponed, removed }: Change) {
     const { classes, effects, meanings, labels, symmetry, worlds } = this
     while (effects.length <= number) effects.push(undefined)
     if (effects[number] !== undefined) return effects[number]
     // an exchange mixes the classes up, so a search with symmetry only demands that a run goes on
     const name = symmetry.exchanges.length > 0 ? "" : `${worlds.cells[cell]?.slot} ${label}`
-    const kind = { classes: isOptional ? [] : [cached(classes, name, () => classes.size)], postponed, fired }
+    const kind = {
+      classes: isOptional ? [] : [cached(classes, name, () => classes.size)],
+      postponed,
+      fired,
+      interrupted
+    }
     const own = cached(labels, JSON.stringify(kind), () => meanings.push({ ...kind, waived: new Set() }) - 1)
     const lost = symmetry.sumsOf(removed).slice()
     const sums = symmetry.sumsOf(added).map((sum, at) => sum - lost[at]!)

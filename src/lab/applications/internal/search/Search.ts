@@ -124,12 +124,12 @@ export class Search {
     if (this.faults < application.maxFaults || symmetry.exchanges.length > 0) return
     for (const { claim, reached } of this.goals) {
       for (const { waived } of space.meanings) waived.clear()
-      const doubtful = waiveDoubtful(search, space, (state) => !reached.has(state))
+      const doubtful = waiveDoubtful(search, space, findings.sleeps, (state) => !reached.has(state))
       if (doubtful.size === 0 || this.runWithout(reached) === undefined) continue
-      const names = [...doubtful].map((firing) => firing.slice("reminders ".length)).join(" or ")
+      const names = [...doubtful].join(" or ")
       findings.unexplored.add(
-        `a loop may put off the reminder ${names} forever, and "${claim?.name ?? eachRunEnds}" depends on it. ` +
-          "Set it only if it is not pending, or add a deadline that the loop neither replaces nor cancels"
+        `a loop may put off ${names} forever, and "${claim?.name ?? eachRunEnds}" depends on it. ` +
+          "Start it only if it is not pending, or add a deadline that the loop neither replaces nor cancels"
       )
     }
   }

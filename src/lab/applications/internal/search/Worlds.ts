@@ -19,7 +19,7 @@ export interface Cell {
 }
 
 /** A move, as the search needs it. */
-export interface Change extends Readonly<Pick<Move, "postponed" | "fired">> {
+export interface Change extends Readonly<Pick<Move, "postponed" | "fired" | "interrupted">> {
   readonly number: number
   /** The cell whose rule makes it, and its place among the moves of that rule. */
   readonly cell: number
@@ -93,7 +93,7 @@ export class Worlds {
       read.set(slot, all.get(slot) ?? -1)
       return this.cells[all.get(slot) ?? -1]?.value
     }, rule)
-    const changes = moves.map(({ fired, isOptional, label, postponed, status, writes }, index): Change => {
+    const changes = moves.map(({ fired, interrupted, isOptional, label, postponed, status, writes }, index): Change => {
       const pairs = [...status === "cut" ? [] : writes]
         .map(([slot, value]) => [all.get(slot), value === undefined ? undefined : this.intern(slot, value)])
         .filter(([before, after]) => before !== after)
@@ -105,6 +105,7 @@ export class Worlds {
         label,
         postponed,
         fired,
+        interrupted,
         isOptional,
         isCut: status === "cut",
         removed: side(0),

@@ -70,21 +70,32 @@ const neverGains = ({ graph }: Search, states: Int32Array, weights: ReadonlyMap<
 }
 
 /**
- * Waives each reminder that a loop among the states may put off forever with some timing, and returns their firings. Each
+ * Waives each reminder that a loop among the states may put off forever with some timing, and returns their names. Each
  * replacement gains at most the delay of the reminder, and a cancellation gains any time. So the reminder must fire if each
  * loop gains less than it waits for one longer reminder, or for all of them on average.
+ * A job that sleeps counts as a reminder with that delay.
  */
-export const waiveDoubtful = (search: Search, space: ApplicationSpace, includes: (state: number) => boolean) => {
+export const waiveDoubtful = (
+  search: Search,
+  space: ApplicationSpace,
+  sleeps: ReadonlyMap<string, number>,
+  includes: (state: number) => boolean
+) => {
   const { meanings } = space
-  const [repeated, doubtful] = [new Set<string>(), new Set<string>()]
-  if (meanings.every(({ postponed }) => postponed.length === 0)) return doubtful
+  const putOff = meanings.map(({ interrupted, postponed }) => [
+    ...postponed.map((one) => [...one, one[0].replace("reminders", "the reminder")] as const),
+    ...interrupted.map(([firing, place, isCancelled]) => [firing, sleeps.get(place) ?? 0, isCancelled, place] as const)
+      .filter(([, delay]) => delay > 0)
+  ])
+  const [repeated, doubtful] = [new Map<string, string>(), new Set<string>()]
+  if (putOff.every((all) => all.length === 0)) return doubtful
   eachComponent(search, () => true, (_, labels) => {
-    for (const label of labels) for (const [firing] of meanings[label]!.postponed) repeated.add(firing)
+    for (const label of labels) for (const [firing, , , name] of putOff[label]!) repeated.set(firing, name)
   }, includes)
-  for (const firing of repeated) {
-    const gains = meanings.map(({ postponed }) =>
+  for (const [firing, name] of repeated) {
+    const gains = putOff.map((all) =>
       // the further millisecond lets a tie count as a gain
-      postponed.reduce(
+      all.reduce(
         (sum, [one, delay, isCancelled]) => one !== firing ? sum : isCancelled ? Infinity : sum + delay + 1,
         0
       )
@@ -106,7 +117,7 @@ export const waiveDoubtful = (search: Search, space: ApplicationSpace, includes:
       const longer = [...new Set(fired.filter(({ delay }) => delay >= least).map((one) => one.firing))]
       if ((longer.length > 1 && isOutwaitedBy(longer)) || longer.some((one) => isOutwaitedBy([one]))) return
       for (const label of gaining) space.waive(label, firing)
-      doubtful.add(firing)
+      doubtful.add(name)
     }, includes)
   }
   return doubtful

@@ -13,6 +13,7 @@ import type { ActorServices } from "../../../../durable/internal/hosting/Activat
 import type { JournalService } from "../../../../durable/internal/journal/Journal.js"
 import type { Node } from "../../../../durable/internal/node.js"
 import * as records from "../../../../durable/internal/rows/records.js"
+import { contains } from "../../../../durable/internal/rows/sortKeys.js"
 import type { Environment } from "../../../../durable/internal/runtime/Environment.js"
 import { type Delivery, done, Epoch, type Step } from "../../../../durable/internal/runtime/Epoch.js"
 import { Reads } from "../../../../durable/internal/runtime/Reads.js"
@@ -99,9 +100,6 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
       Effect.succeed(ranges.map(({ after, before, isReversed, limit }) => {
         const all = [...rows].filter(([key]) => key > after && (before === undefined || key < before))
           .sort(([a], [b]) => a < b === (isReversed === true) ? 1 : -1)
-        if (all.length > limit && isOrderByChance(sandbox, all[limit - 1]![0], all[limit]![0])) {
-          sandbox.refuse("takes the first rows in the order of random ids. Begin their keys with a number or a time")
-        }
         return { rows: all.slice(0, limit), hasMore: all.length > limit }
       }))
   })
@@ -114,6 +112,14 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
     types,
     journal,
     formats,
+    onRangeLimit: (last, rest, edits) => {
+      const left = [...rows.keys(), ...edits.keys()].filter((key) =>
+        contains(rest, key) && edits.get(key)?.value !== null
+      )
+      if (left.some((key) => isOrderByChance(sandbox, last, key))) {
+        sandbox.refuse("takes the first rows in the order of random ids. Begin their keys with a number or a time")
+      }
+    },
     carriers: new Carriers({ formats, store, tasks }),
     scheduler: new Scheduler(tasks, constVoid),
     waits: new Waits(tasks, Infinity),
