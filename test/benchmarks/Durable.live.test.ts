@@ -6,6 +6,7 @@ import { arriving, pause } from "../../benchmarks/suites/durable/workload.js"
 const bankWith = (deliver: (deposit: () => void, isFirst: boolean) => void): Bank => {
   const balances = new Map<string, number>()
   const add = (id: string, amount: number) => balances.set(id, (balances.get(id) ?? opening) + amount)
+  const keys = new Set<string>()
   let count = 0
   return {
     balance: async (id) => balances.get(id) ?? opening,
