@@ -30,6 +30,8 @@ export class Host {
   node!: Node<never>
   /** The replicas of the present process. */
   replicas: Array<Replicated> = []
+  /** The machines whose replicas the present process has closed, as the actor store does while its disk is full. */
+  closed = new Set<string>()
   /** An idle node runs no layer. It is being restored, or has left for good. */
   isIdle = false
   isJoining = false
@@ -145,6 +147,7 @@ export class Deployment {
   private layerOf(host: Host): Layer.Layer<never, unknown, Network | Storage> {
     const { start } = host
     host.replicas = []
+    host.closed = new Set()
     host.pageUses = new Map()
     if (host.isIdle) return Layer.empty
     const guest = this.parts.plans.find(({ guests }) => guests?.names.includes(start.node))?.guests?.layer(start)
@@ -154,9 +157,9 @@ export class Deployment {
     )
   }
 
-  private memberOf({ replicas, start }: Host): Layer.Layer<never, unknown, Network | Storage> {
+  private memberOf({ closed, replicas, start }: Host): Layer.Layer<never, unknown, Network | Storage> {
     const { ground, plans } = this.parts
-    const consensus = Layer.provide(registering(replicas), ground.layer(start))
+    const consensus = Layer.provide(registering(replicas, closed), ground.layer(start))
     return Layer.provide(Layer.mergeAll(Layer.empty, ...plans.map((plan) => plan.layer(start, consensus))), consensus)
   }
 
@@ -201,7 +204,7 @@ export class Deployment {
 }
 
 /** A consensus that adds each replica to a list, for as long as it runs. */
-const registering = (replicas: Array<Replicated>): Layer.Layer<Consensus, never, Consensus> =>
+const registering = (replicas: Array<Replicated>, closed: Set<string>): Layer.Layer<Consensus, never, Consensus> =>
   Layer.effect(
     Consensus,
     Effect.map(Consensus, (consensus) => ({
@@ -210,8 +213,15 @@ const registering = (replicas: Array<Replicated>): Layer.Layer<Consensus, never,
         Effect.tap(consensus.replicate(machine), (replica) => {
           const one = { machine, replica } as Replicated // the frame only passes on their values
           return Effect.acquireRelease(
-            Effect.sync(() => replicas.push(one)),
-            () => Effect.sync(() => replicas.splice(replicas.indexOf(one), 1))
+            Effect.sync(() => {
+              replicas.push(one)
+              closed.delete(machine.name)
+            }),
+            () =>
+              Effect.sync(() => {
+                replicas.splice(replicas.indexOf(one), 1)
+                closed.add(machine.name)
+              })
           )
         })
     }))

@@ -15,13 +15,18 @@ export const firstOf = <A>(all: ReadonlyArray<A>, check: (one: A) => Obstacle): 
     (found, one) => found === undefined ? check(one) : Effect.succeed(found)
   )
 
-/** Checks each replica of a node. */
+/** Checks each replica of a node. A closed one cannot be checked, so it is an obstacle. */
 export const ofReplicas = (deployment: Deployment, node: string, check: (one: Replicated) => Obstacle): Obstacle =>
   Effect.map(
     deployment.withReplicas(
       node,
-      (replicas) =>
-        firstOf(replicas, (one) => Effect.map(check(one), (found) => found && `${node}, ${one.machine.name}: ${found}`))
+      (replicas) => {
+        const [closed] = deployment.hostOf(node).closed
+        if (closed !== undefined) return Effect.succeed(`${node}, ${closed}: is closed`)
+        const named = (one: Replicated) =>
+          Effect.map(check(one), (found) => found && `${node}, ${one.machine.name}: ${found}`)
+        return firstOf([...replicas], named)
+      }
     ),
     Option.getOrElse(() => `${node} is down`)
   )
