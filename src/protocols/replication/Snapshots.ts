@@ -170,15 +170,21 @@ export const keep = <S, C, R, Snapshot extends Kept, N extends Node<S, C, R, Sna
   out.now.emit({ _tag: "SnapshotTaken", index: snapshot.index, bytes: snapshot.data.length })
 }
 
+/** A copy raises `maxHeldBytes` by at most this factor, because the log is in memory. */
+const maxHeldFactor = 8
+
 /**
  * The index at which the log starts after a snapshot. It keeps some entries before the snapshot for slower peers.
  *
  * A leader also keeps the entries for a peer that restores an earlier snapshot, and for one that has installed it and
  * is still catching up. Otherwise the peer would need another snapshot. A peer that lags behind for another reason
  * receives a snapshot, and so does one for which the log would exceed its limit.
+ *
+ * The limit grows with the bytes that a peer has copied of a state. These entries cost less than another copy, which
+ * would take as long as this one and end the same way. A peer that is down copies nothing.
  */
 const floorFor = <C>(
-  config: Limits<C>,
+  config: Limits<C> & { readonly machine: Pick<StateMachine<never, never, never>, "copiedBytes"> },
   { durable: { log, snapshot }, role: { progress = [] } }: Pick<Node<never, C, never, Kept>, "durable" | "role">,
   index: number
 ): number => {
@@ -189,7 +195,10 @@ const floorFor = <C>(
     .map(([, { match, mode, next }]) => mode === "snapshot" || mode === "image" ? next - 1 : match)
     .filter((index) => index >= log.floor && index < floor)
   if (needed.length === 0) return floor
-  const held = { snapshotTail: Number.MAX_SAFE_INTEGER, snapshotTailBytes: config.maxHeldBytes }
+  const { machine, maxHeldBytes, maxSnapshotBytes } = config
+  // a checkpoint has room for a log of half the largest snapshot
+  const forCopy = Math.min(machine.copiedBytes?.() ?? 0, maxHeldFactor * maxHeldBytes, maxSnapshotBytes / 2)
+  const held = { snapshotTail: Number.MAX_SAFE_INTEGER, snapshotTailBytes: Math.max(maxHeldBytes, forCopy) }
   const lowest = tailFloor(log, index, held, size)
   return Math.min(floor, ...needed.filter((index) => index >= lowest))
 }

@@ -69,6 +69,12 @@ export interface StateMachine<S, C, R> {
    * @internal
    */
   isLost?(state: S): boolean
+  /**
+   * For a state that an image only names: the most bytes that a peer has read of a present copy of it.
+   *
+   * @internal
+   */
+  copiedBytes?(): number
 }
 
 /**

@@ -286,6 +286,7 @@ export const batched = <S, C, R>(
       size?.begin(paged?.size ?? bytes.length)
       return paged?.image ?? codec.decode(new Reader(bytes))
     },
-    costOf
+    costOf,
+    copiedBytes: () => machine.disk?.copiedBytes() ?? 0
   }
 }

@@ -67,6 +67,8 @@ export interface Disk<S> {
   /** Takes a message of another member. Returns false if it is not about states on disk. */
   readonly received: (from: NodeId, message: unknown) => boolean
   readonly progress: () => CatchUp | undefined
+  /** The most bytes that another member has read of a present copy of this state. */
+  readonly copiedBytes: () => number
   /** The size of the state. Only the disk limits it. */
   readonly sizes: () => Pick<Sizes, "state">
   /** `messageBytes` is the maximum size of the content of a message. */

@@ -56,6 +56,7 @@ function* answersOf(state: Original, maxBytes: number): Generator<Answer, void> 
 /** A copy that a member is reading. */
 class Copy {
   isIdle = false
+  sentBytes = 0
   private piece = -1
   private latest = noCopy
 
@@ -68,6 +69,7 @@ class Copy {
       this.piece = piece
       try {
         this.latest = this.answers.next().value ?? noCopy
+        this.sentBytes += this.latest.bytes?.length ?? 0
       } catch {
         this.latest = noCopy // the state reports its damage or failure to its own node
       }
@@ -134,6 +136,11 @@ export class DiskExchange {
     }),
     leaseMillis
   ))
+
+  /** A complete copy counts until it expires, because its receiver then reads the log. */
+  copiedBytes(): number {
+    return Math.max(0, ...Array.from(this.copies.values(), ({ sentBytes }) => sentBytes))
+  }
 
   /** Ends all copies. */
   forget(): void {

@@ -409,6 +409,10 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return this.exchange.progress
   }
 
+  copiedBytes(): number {
+    return this.exchange.copiedBytes()
+  }
+
   sizes(): Pick<Sizes, "state"> {
     const bytes = this.opened.get(this.current)?.ledger.state.bytes() ?? 0
     return { state: { bytes, limit: Number.MAX_SAFE_INTEGER } }

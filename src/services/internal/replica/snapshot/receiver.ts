@@ -40,10 +40,15 @@ import type { Making } from "./writer.js"
 /** The time after which the same reason is logged again. */
 const repeatMillis = 60_000
 
+/** The number of states in a row, without an entry of the log between them, after which the node warns. */
+const futileStates = 3
+
 class TransferFailure {
   private failure: CatchUp | undefined
   private loggedAt = -Infinity
   private applied = 0
+  private arrived = 0
+  private statesInRow = 0
 
   constructor(private readonly warn: (text: string) => void, private readonly now: () => number) {}
 
@@ -58,10 +63,17 @@ class TransferFailure {
   /** A state was installed. */
   end(): void {
     this.failure = undefined
+    if (++this.statesInRow !== futileStates) return
+    this.warn(
+      `does not catch up: it has received ${futileStates} states in a row, because the log grows by more during a ` +
+        "transfer than the leader keeps. Reduce the writes until this node serves"
+    )
   }
 
-  /** Called with the index that the node has applied. */
-  see(applied: number): void {
+  /** Called with the index that the node has applied, and that of the snapshot that it restores. */
+  see(applied: number, arrived = this.arrived): void {
+    if (applied > this.arrived) this.statesInRow = 0
+    this.arrived = arrived
     if (applied > this.applied) this.failure = undefined
     this.applied = applied
   }
@@ -154,7 +166,7 @@ export const make = <S, C, R>(
       heard: (event) => restorer.heard(event),
       see: (index, applied) => {
         restorer.see(index)
-        failure.see(applied)
+        failure.see(applied, index)
       },
       forget: () => {
         restorer.forget()
