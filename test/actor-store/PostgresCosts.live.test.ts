@@ -141,12 +141,14 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
       const query = yield* connect
       yield* Effect.zipRight(migrate({ schema: "twice", partitions: 2 }), overwrite("twice", 1, "0"))
       yield* query("ALTER SCHEMA twice RENAME TO moved")
+      yield* query("SET session_replication_role = replica") // without triggers, as in many restores
       const insert = (table: string, row: string) => query(`INSERT INTO moved.${table} VALUES (${row}, -1)`)
       for (const table of [...tables, "partitions"]) {
         const exit = yield* Effect.exit(insert(table, table === "partitions" ? "0, '', 0, 0" : "0, 'hot', ''"))
-        expect(exit._tag === "Failure" && String(Cause.squash(exit.cause))).toContain("duplicate key")
+        expect(exit._tag === "Failure" && String(Cause.squash(exit.cause))).toContain("unique_key")
       }
       yield* insert("actors", "0, 'other', ''")
+      expect(yield* query("UPDATE moved.actors SET value = 'edited' RETURNING 1")).toEqual([1, 1])
     }))
 
   it.scopedLive("a store of 0.3.0 works under another name, and is level after migrate has reindexed it", () =>

@@ -14,21 +14,26 @@
 
 export const hotTables = ["partitions", "actors", "answers", "counters"] // in the order in which a commit locks them
 
-/** A commit inserts rows in the era of its transaction. Any other row, such as one from a dump, must have a new key. */
+/** The routines turn this setting on for their transaction. */
+export const inRoutine = "synod.in_routine"
+
+/**
+ * Refuses a row from elsewhere, such as a dump, whose key exists in another era. A restore can turn triggers off, but no
+ * constraint. `NOT VALID` makes a full restore add it after the rows.
+ */
 const uniqueKeys = (schema: string): ReadonlyArray<string> => [
-  `CREATE OR REPLACE FUNCTION ${schema}.refuse_duplicate() RETURNS trigger LANGUAGE plpgsql AS $$
-    DECLARE is_taken boolean;
+  `CREATE OR REPLACE FUNCTION ${schema}.is_only_era(oid, int, text, bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+    DECLARE other bigint;
     BEGIN
-      EXECUTE format('SELECT true FROM %s WHERE partition = ($1).partition %s', TG_RELID::regclass, TG_ARGV[0])
-      INTO is_taken USING NEW;
-      IF is_taken THEN
-        RAISE unique_violation USING MESSAGE = format('duplicate key in %s; restore into empty tables', TG_RELID::regclass);
-      END IF;
-      RETURN NEW;
+      EXECUTE format('SELECT era FROM %s WHERE partition = $1 AND era <> $3 %s', $1::regclass,
+        CASE WHEN $3 IS NOT NULL THEN 'AND key = $2' END) INTO other USING $2, $3, $4;
+      RETURN other IS NULL;
     END $$`,
+  `GRANT EXECUTE ON FUNCTION ${schema}.is_only_era TO PUBLIC`, // it has the rights of its caller
   ...hotTables.map((table) =>
-    `CREATE TRIGGER unique_key BEFORE INSERT ON ${schema}.${table} FOR EACH ROW WHEN (NEW.era <> txid_current())
-      EXECUTE FUNCTION ${schema}.refuse_duplicate('${table === "partitions" ? "" : "AND key = ($1).key"}')`
+    `ALTER TABLE ${schema}.${table} ADD CONSTRAINT unique_key CHECK (
+      CASE WHEN current_setting('${inRoutine}', true) = 'on' THEN true
+      ELSE ${schema}.is_only_era(tableoid, partition, ${table === "partitions" ? "NULL" : "key"}, era) END) NOT VALID`
   )
 ]
 
@@ -57,7 +62,11 @@ export const accessTo = (name: string, hasEras: boolean): Access => {
     lookup: (condition) => `${name} WHERE ${condition} ${ifEras("ORDER BY era DESC LIMIT 1")}`,
     update: (assignments) =>
       `UPDATE ${name} AS t SET ${assignments}
-      ${ifEras(`, page = ${page}, era = CASE WHEN t.page <> ${page} THEN txid_current() ELSE t.era END`)}`,
+      ${
+        ifEras(
+          `, page = ${page}, era = CASE WHEN t.page <> ${page} THEN greatest(txid_current(), t.era + 1) ELSE t.era END`
+        )
+      }`,
     insert: (columns) => `INSERT INTO ${name} SELECT ${columns} ${ifEras(", txid_current()")}`
   }
 }

@@ -15,7 +15,7 @@
  * @internal
  */
 import { quoted, readOnly, replicationBarrier } from "../../../../postgres/sql.js"
-import { type Access, accessTo, hotTables } from "./eras.js"
+import { type Access, accessTo, hotTables, inRoutine } from "./eras.js"
 
 type AccessOf = (table: string) => Access
 
@@ -37,7 +37,7 @@ const opening = `
     COMMIT;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   END IF;
-  PERFORM ${indexPlansOnly},
+  PERFORM ${indexPlansOnly}, set_config('${inRoutine}', 'on', true),
     set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true),
     set_config('lock_timeout', wait_millis::text, true);`
 
