@@ -1,5 +1,6 @@
 import { Clock, Effect, Layer } from "effect"
 import { ActorStore, DurableActors, Network } from "synod"
+import { ActorNode } from "synod/durable"
 import { counter, hostsIn, notesIn } from "synod/durable/internal/hosts/notes"
 import { stored } from "synod/durable/internal/rows/records"
 import { it, Nodes } from "synod/testing"
@@ -119,3 +120,16 @@ story("after any faults, all hosts are members and the log rests", function*({ c
   yield* Effect.delay(rests, "5 seconds")
   expect(Object.keys(yield* beatsAt(tool))).toHaveLength(4)
 })
+
+it.sim(
+  "an idle node notices a full disk within five minutes",
+  { seeds: 1 },
+  Effect.gen(function*() {
+    const cluster = yield* Nodes.make({ allowsDefect: () => true })
+    const node = yield* cluster.start("a", ActorNode.layer([Account], { partitions: 2 }))
+    const isReady = Effect.map(node.run(DurableActors.health), (health) => health.isReady)
+    expect(yield* Effect.delay(isReady, "25 seconds")).toBe(true)
+    yield* node.setDiskFaults({ failure: { code: "ENOSPC" } })
+    expect(yield* Effect.delay(isReady, "305 seconds")).toBe(false)
+  })
+)

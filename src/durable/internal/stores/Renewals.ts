@@ -8,7 +8,7 @@
  * ```
  * Guarantee: if all agree, the view at that index is the latest one (`logRest.ts`). Otherwise the round takes the log.
  * So do the next ones, until one has succeeded and all members have answered a `Ping` in time. A silent member therefore
- * delays one round, and a host that cannot write does not seem to beat.
+ * delays one round. Only a write shows that a disk has failed, so the log rests for a limited number of rounds.
  * Model: messages are lost, repeated and reordered. A replica of 0.3.0 lacks the channel, and is not asked.
  */
 import * as Effect from "effect/Effect"
@@ -47,6 +47,9 @@ type Message = typeof Message.Type
 const patienceMillis = 150
 const retryMillis = 100
 
+/** Five minutes with the default `lostAfter`. */
+const maxRestingRounds = 600
+
 export const withRenewals = (
   store: ActorStoreService,
   replica: Backend & HasRest
@@ -76,7 +79,7 @@ class Renewals {
   /** The last round has avoided the log. */
   private wasIdle = false
   /** The logged rows at an index. */
-  private known: { readonly index: number; readonly view: View<V> } | undefined = undefined
+  private known: { readonly index: number; readonly view: View<V>; rounds: number } | undefined = undefined
 
   /** `id` begins at a random number, so that no answer to an earlier lifetime of this node fits. */
   constructor(
@@ -121,11 +124,13 @@ class Renewals {
     if (rest === undefined) return this.retry(write) ?? store.coordinate([write], [])
     if (!this.reachesAll(rest)) return store.coordinate([write], [])
     if (this.isInDoubt) return this.logInDoubt(write, rest)
-    if (known?.index === rest.index) return this.renew(write, rest, known.view)
+    if (known?.index === rest.index) {
+      return ++known.rounds < maxRestingRounds ? this.renew(write, rest, known.view) : store.coordinate([write], [])
+    }
     const read = Effect.mapError(replica.read((rows) => viewOf(rows, store.partitions), local), failure)
     return Effect.flatMap(read, (view) => {
       if (replica[readRest]?.()?.index !== rest.index) return store.coordinate([write], [])
-      this.known = { index: rest.index, view }
+      this.known = { index: rest.index, view, rounds: 0 }
       return this.renew(write, rest, view)
     })
   }
