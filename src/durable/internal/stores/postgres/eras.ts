@@ -19,30 +19,23 @@ export const inRoutine = "synod.in_routine"
 
 /**
  * Refuses a row from elsewhere, such as a dump, whose key exists in another era. A restore can turn triggers off, but no
- * constraint. `NOT VALID` makes a full restore add it after the rows.
+ * constraint. `NOT VALID` makes a full restore add it after the rows. `query_to_xml` runs the query, because a function of our
+ * own would need another right of each role.
  */
-const uniqueKeys = (schema: string): ReadonlyArray<string> => [
-  `CREATE OR REPLACE FUNCTION ${schema}.is_only_era(oid, int, text, bigint) RETURNS boolean LANGUAGE plpgsql AS $$
-    DECLARE other bigint;
-    BEGIN
-      EXECUTE format('SELECT era FROM %s WHERE partition = $1 AND era <> $3 %s', $1::regclass,
-        CASE WHEN $3 IS NOT NULL THEN 'AND key = $2' END) INTO other USING $2, $3, $4;
-      RETURN other IS NULL;
-    END $$`,
-  `GRANT EXECUTE ON FUNCTION ${schema}.is_only_era TO PUBLIC`, // it has the rights of its caller
-  ...hotTables.map((table) =>
-    `ALTER TABLE ${schema}.${table} ADD CONSTRAINT unique_key CHECK (
-      CASE WHEN current_setting('${inRoutine}', true) = 'on' THEN true
-      ELSE ${schema}.is_only_era(tableoid, partition, ${table === "partitions" ? "NULL" : "key"}, era) END) NOT VALID`
-  )
-]
+const uniqueKey = (table: string): string => {
+  const [condition, column] = table === "partitions" ? ["", ""] : [" AND key = %L", ", key"]
+  const others = `format('SELECT era FROM %s WHERE partition = %s AND era <> %s${condition}',
+    tableoid::regclass, partition, era${column})`
+  return `CONSTRAINT unique_key CHECK (CASE WHEN current_setting('${inRoutine}', true) = 'on' THEN true
+    ELSE query_to_xml(${others}, false, true, '')::text = '' END) NOT VALID`
+}
 
 /** `page` is the page of the version before. */
 export const addEras = (schema: string): ReadonlyArray<string> =>
   hotTables.map((table) =>
     `ALTER TABLE ${schema}.${table} ADD era bigint NOT NULL DEFAULT 0, ADD page bigint, DROP CONSTRAINT ${table}_pkey,
-      ADD PRIMARY KEY (partition, ${table === "partitions" ? "" : "key, "}era)`
-  ).concat(uniqueKeys(schema))
+      ADD PRIMARY KEY (partition, ${table === "partitions" ? "" : "key, "}era), ADD ${uniqueKey(table)}`
+  )
 
 /** Parts of the statements for one table. */
 export interface Access {
