@@ -1,4 +1,5 @@
 /** A check tells the user's reads of time and chance from those that Effect makes for itself, in both editions. */
+// oxlint-disable no-restricted-properties, house/no-wall-clock -- the check must notice these reads
 import { assert, describe } from "@effect/vitest"
 import { Clock, DateTime, Effect, Hash, Random, Schedule, Schema } from "effect"
 import { Actor, DurableActor } from "synod/durable"

@@ -133,7 +133,7 @@ const call = (action, context) => {
   const message = new (how === "ask" ? Ask : Tell)(lineOf(action, context))
   const options = hasKey ? { key: `${next.name} ${context.by}` } : {}
   return DurableActor.ref(context.types[to], to).pipe(
-    Effect.flatMap((ref) => DurableActor[how](ref, message, options)),
+    Effect.flatMap((ref) => Reflect.get(DurableActor, how)(ref, message, options)),
     (once) => timeout === undefined ? once : Effect.timeoutFail(once, { duration: timeout, onTimeout: () => "late" }),
     Effect.retry({ times: retries }),
     Effect.match({ onSuccess: (answer) => String(answer ?? "told"), onFailure: (error) => error._tag ?? error })

@@ -149,10 +149,12 @@ export const addServices = <I, S>(
 export const serviceOf = <I, S>(fiber: AnyFiber, { key }: Context.Tag<I, S>): S | undefined =>
   fiber.currentContext.unsafeMap.get(key) as S | undefined // the key has this type
 
+export const isSupervised = (fiber: AnyFiber): boolean => internals(fiber).currentSupervisor !== Supervisor.none
+
 /** Whether a fiber has a Supervisor, or a scheduler such as that of a simulation. */
 export const isObserved = (fiber: AnyFiber): boolean => {
-  const { currentScheduler, currentSupervisor } = internals(fiber)
-  return currentSupervisor !== Supervisor.none ||
+  const { currentScheduler } = internals(fiber)
+  return isSupervised(fiber) ||
     (currentScheduler !== sharedQueue && currentScheduler !== Scheduler.defaultScheduler)
 }
 

@@ -9,11 +9,10 @@
 import * as Context from "effect/Context"
 import * as DefaultServices from "effect/DefaultServices"
 import * as Effect from "effect/Effect"
-import * as Supervisor from "effect/Supervisor"
 import * as Tracer from "effect/Tracer"
 import { type YieldWrap, yieldWrapGet } from "effect/Utils"
 import type { Cell } from "./Cell.js"
-import { type AnyFiber, isObserved, runNow, serviceOf } from "./fiber.js"
+import { type AnyFiber, isObserved, isSupervised, runNow, serviceOf } from "./fiber.js"
 import type { Tagged } from "./types.js"
 
 type Program = Effect.Effect<unknown, unknown, unknown>
@@ -55,7 +54,7 @@ const invalid = Effect.suspend(() => null as never)
 
 /** A simulation takes this path in the turns that it does not cut short. */
 const hasWholeTurn = (fiber: AnyFiber): boolean =>
-  fiber.currentSupervisor === Supervisor.none &&
+  !isSupervised(fiber) &&
   (fiber.currentScheduler as { hasWholeTurn?: (fiber: AnyFiber) => boolean }).hasWholeTurn?.(fiber) === true
 
 /**
