@@ -29,7 +29,7 @@ type Wait = (this: { readonly register: Register }, fiber: { readonly _yielded: 
 export interface Driver {
   readonly shouldYield: (fiber: AnyFiber) => number | false
   readonly scheduleTask: (run: () => void, priority: number, fiber?: AnyFiber) => void
-  readonly hasWholeTurn: (fiber: AnyFiber) => boolean
+  readonly hasWholeTurn?: (fiber: AnyFiber) => boolean
   readonly scheduleWakeUp: (run: () => void) => void
   readonly runFiber: <A>(fiber: AnyFiber, run: () => A) => A
 }
@@ -56,7 +56,7 @@ class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Sup
   }
 
   hasWholeTurn(fiber: AnyFiber): boolean {
-    return this.driver.hasWholeTurn(fiber)
+    return this.driver.hasWholeTurn?.(fiber) === true
   }
 
   makeDispatcher(): Scheduler.SchedulerDispatcher {
