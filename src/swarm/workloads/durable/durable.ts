@@ -101,11 +101,26 @@ const drawActors = (run: Run, appends: Appends, rooms: Rooms, guests: ReadonlyAr
     if (!allows("long faults") || !draws.chance(0.1)) return
     run.strike(node, draws.pick(["pause", "isolation"]), options.lostAfter + draws.size(2, 12) * tempo)
   }
+  /** An owner pauses just before a commit, and sends it when it has lost its partitions. Only the fence can stop that. */
+  const pauses = draws.fork("pauses before commits")
+  const pausing = Layer.effect(
+    ActorStore.ActorStore,
+    Effect.map(ActorStore.ActorStore, (store): typeof store => ({
+      ...store,
+      commit: (batches, identity) =>
+        Effect.suspend(() => {
+          const hasStep = batches.some(({ writes }) => writes.some(({ table }) => table === "events"))
+          if (!hasStep || !allows("long faults") || !pauses.chance(0.1)) return store.commit(batches, identity)
+          run.strike(store.node, "pause", 2 * options.lostAfter + pauses.size(2, 12) * tempo)
+          return Effect.delay(store.commit(batches, identity), 2)
+        })
+    }))
+  )
   return ({ node, release }: Start) => {
     const types = [journalOf(run, release, jobKeys, onStep(node)), rooms.type]
     return onlyCall === (guests.includes(node) ? "guests" : "members")
       ? DurableActors.layerCaller(types, options)
-      : DurableActors.layer(types, options)
+      : Layer.provide(DurableActors.layer(types, options), Layer.fresh(pausing))
   }
 }
 
