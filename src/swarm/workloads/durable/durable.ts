@@ -10,6 +10,7 @@ import * as Stream from "effect/Stream"
 import * as ActorStore from "../../../durable/ActorStore.js"
 import * as DurableActor from "../../../durable/DurableActor.js"
 import * as DurableActors from "../../../durable/DurableActors.js"
+import type { ActorStoreService } from "../../../durable/internal/stores/types.js"
 import { names } from "../../configuration.js"
 import type { Draws } from "../../Draws.js"
 import type { At, Run, Start, Workload } from "../../Workload.js"
@@ -105,7 +106,7 @@ const drawActors = (run: Run, appends: Appends, rooms: Rooms, guests: ReadonlyAr
   const pauses = draws.fork("pauses before commits")
   const pausing = Layer.effect(
     ActorStore.ActorStore,
-    Effect.map(ActorStore.ActorStore, (store): typeof store => ({
+    Effect.map(ActorStore.ActorStore, (store): ActorStoreService => ({
       ...store,
       commit: (batches, identity) =>
         Effect.suspend(() => {
