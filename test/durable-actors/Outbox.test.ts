@@ -1,7 +1,8 @@
 import { Effect, Either, Layer } from "effect"
 import { ActorStore, DurableActors } from "synod"
+import { partitionOf } from "synod/durable/internal/rows/rowKeys"
 import { it, Nodes } from "synod/testing"
-import { describe, expect } from "vitest"
+import { describe, expect, vi } from "vitest"
 import { Account, ask, Balance, database, remote } from "./bank.js"
 import { call, message, metric, notes, puppet, range, story, work } from "./stage.js"
 import { all, Do, Read, worker } from "./worker.js"
@@ -113,3 +114,24 @@ story(
     expect((yield* Effect.delay(ages, 15_000))[0]).toBe(0)
   }
 )
+
+// the partitions of a commit get their verdicts in order, so one of the two directions has the answer first
+for (const [from, to] of [["ann", "bob"], ["bob", "ann"]]) {
+  story(`a send of ${from} ends once if its answer comes in the commit that opens its next epoch`, function*({ host }) {
+    const latch = yield* Effect.makeLatch()
+    const Post = puppet("Post", {
+      send: (self) => self.send(Post, to, message("wait")),
+      wait: () => Effect.as(latch.await, "arrived")
+    })
+    const node = yield* host("a", [Post])
+    const { env: { driver }, figures } = yield* node.run(DurableActors.DurableActors)
+    yield* node.run(call(Post, from, "send"))
+    yield* Effect.sleep(10)
+    const canCommit = vi.spyOn(driver.link, "canCommit", "get").mockReturnValue(false)
+    yield* node.run(Effect.sync(() => driver.abort(partitionOf(`Post/${from}`, 16))))
+    yield* Effect.zipRight(latch.open, Effect.sleep(150))
+    canCommit.mockRestore()
+    yield* Effect.sleep(2_000)
+    expect([yield* node.run(notes(Post, to)), figures().outboxBytes]).toEqual([["arrived"], 0])
+  }, { partitions: 16 })
+}

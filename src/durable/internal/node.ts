@@ -165,7 +165,7 @@ class Parts implements Node, Listener {
       case "Committed":
         return hosting.partitions.get(event.partition)?.epoch.confirm(event.ticket)
       case "Acquired":
-        hosting.open(event.partition, event.epoch)
+        hosting.open(event.partition, event.epoch, event.sends)
         this.noteReadiness()
         return driver.hurry()
       case "Drain":

@@ -179,7 +179,7 @@ export const settle = <V>(config: Config<V>, state: State<V>, result: Result, ou
   let owned = withSteps(before, before.queue, undefined)
   if (owned.phase === "checking") {
     owned = { ...owned, phase: "active" }
-    out.emit({ _tag: "Acquired", partition, epoch })
+    out.emit({ _tag: "Acquired", partition, epoch, sends: steps.flatMap((step) => step.sends) })
   }
   let next = state
   let ticket = 0

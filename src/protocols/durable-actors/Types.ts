@@ -184,8 +184,15 @@ export type Event<V> =
   | { readonly _tag: "Delivered"; readonly partition: number; readonly call: Pending<V> }
   /** The steps up to this ticket are durable. */
   | { readonly _tag: "Committed"; readonly partition: number; readonly ticket: number }
-  /** `Acquired`: the partition serves. `Drain`: it is to be handed over. `Closed`: it takes no further step. */
-  | { readonly _tag: "Acquired" | "Drain" | "Closed"; readonly partition: number; readonly epoch: number }
+  /** The partition serves. Each of the `sends` that it has taken over gets a `Delivered`. */
+  | {
+    readonly _tag: "Acquired"
+    readonly partition: number
+    readonly epoch: number
+    readonly sends: ReadonlyArray<Outgoing<V>>
+  }
+  /** `Drain`: the partition is to be handed over. `Closed`: it takes no further step. */
+  | { readonly _tag: "Drain" | "Closed"; readonly partition: number; readonly epoch: number }
   | { readonly _tag: "Expelled"; readonly node: string }
   | { readonly _tag: "Left" }
 

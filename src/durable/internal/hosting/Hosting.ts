@@ -1,6 +1,6 @@
 /** The actors of the partitions that a node owns. It wakes them for calls and reminders, and lets them sleep. */
 import * as Effect from "effect/Effect"
-import { isDurable, type Pending } from "../../../protocols/durable-actors/Types.js"
+import { isDurable, type Outgoing, type Pending } from "../../../protocols/durable-actors/Types.js"
 import type { Caller } from "../calls/Caller.js"
 import { noteDelivery } from "../calls/Origin.js"
 import { Collector } from "../collections/Collector.js"
@@ -124,14 +124,14 @@ export class Hosting implements ActorServices, Observer {
     ;(table === "expiry" ? keys : reminders).add(key)
   }
 
-  open(number: number, count: number): void {
+  open(number: number, count: number, sends: ReadonlyArray<Outgoing<Uint8Array>>): void {
     const { env } = this
     invariant(!this.partitions.has(number), "a partition has one epoch at a time")
     const { jobs, ...inheritance } = env.driver.link.inherit(number)
     const epoch = new Epoch(env, this, number, count, inheritance)
     const locks = new RowLocks(epoch)
     this.quarantine.open(epoch)
-    this.outbox.open(epoch)
+    this.outbox.open(epoch, sends)
     const reminders = new Reminders(epoch, this.reminders, (item) => {
       const actor = this.wake(epoch, item.row.type, item.row.id)
       if (actor === undefined) item.onEnd(false)

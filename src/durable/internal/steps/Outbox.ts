@@ -5,7 +5,7 @@
  *
  * Source: A. Choudhury and E. Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.
  */
-import type { Lane } from "../../../protocols/durable-actors/Types.js"
+import type { Lane, Outgoing } from "../../../protocols/durable-actors/Types.js"
 import { invariant } from "../errors.js"
 import * as records from "../rows/records.js"
 import { addressOf, part, unescaped } from "../rows/rowKeys.js"
@@ -69,17 +69,15 @@ export class Outbox {
     return [...this.marks.values()].reduce((most, [first]) => Math.max(most, now - first![1]), 0) / 1_000
   }
 
-  /** Counts the sends that an epoch has taken over. */
-  open(epoch: Epoch): void {
+  /** Counts the sends that an epoch has taken over. Their lanes may already lack one that an answer has ended. */
+  open(epoch: Epoch, sends: ReadonlyArray<Outgoing<Uint8Array>>): void {
     const accounts = new Map<string, number>()
     this.epochs.set(epoch, accounts)
     epoch.onClose.add(() => {
       this.bytes -= accounts.get(total) ?? 0
       this.epochs.delete(epoch)
     })
-    for (const [, { calls, source }] of this.env.driver.state.lanes) {
-      if (source === epoch.partition) { for (const [, call] of calls) this.count(epoch, chargeOfSend(call), 1) }
-    }
+    for (const { call } of sends) this.count(epoch, chargeOfSend(call), 1)
   }
 
   count(epoch: Epoch, { accounts, bytes }: Charge, sign: 1 | -1): void {
