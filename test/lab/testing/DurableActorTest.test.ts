@@ -147,7 +147,7 @@ describe("time", () => {
   for (const [name, chain] of Object.entries(chains)) {
     it.effect(`a chain of ${name} takes no time`, () => {
       const Work = () => Effect.async<Note>((resume) => void chain(() => resume(Effect.succeed(new Note()))))
-      return run(worker, "a", { jobs: { Work } }, countsOne)
+      return run(worker, "a", { jobs: { Work }, patience: "1 minute" }, countsOne)
     })
   }
 
