@@ -136,7 +136,8 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
         const holder = yield* admin.reserve
         // a claim of the partition 0, and an earlier batch of the partition 1
         yield* holder.executeRaw(
-          `BEGIN; UPDATE ${username}.partitions SET epoch = 2, era = era + 1 WHERE partition = 0;
+          `BEGIN; SET LOCAL synod.in_routine = on;
+          UPDATE ${username}.partitions SET epoch = 2, era = era + 1 WHERE partition = 0;
           UPDATE ${username}.partitions SET sequence = 1, era = era + 1 WHERE partition = 1;
           INSERT INTO ${username}.outbox VALUES (1, 'sent', '')`,
           []
@@ -158,7 +159,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       const admin = yield* connect
       const store = yield* open(admin, "claims", { partitions: 2 })
       const holder = yield* admin.reserve
-      yield* holder.executeRaw("BEGIN", [])
+      yield* holder.executeRaw("BEGIN; SET LOCAL synod.in_routine = on", [])
       yield* holder.executeRaw("UPDATE claims.partitions SET era = 1, sequence = 1, epoch = partition", [])
       const late = yield* Effect.forEach([0, 1], (number) => Effect.fork(store.coordinate([], [claim(number, 0)])))
       yield* untilWaiting(admin, "Lock", 2)
