@@ -40,3 +40,16 @@ it("a part of a key keeps only printable characters other than % and /", () => {
   expect(all.filter((one) => part(one) === one)).toEqual(all.filter((one) => /[ -~]/.test(one) && !"%/".includes(one)))
   expect(all.map((one) => unescaped(part(`a${one}`)).slice(1))).toEqual(all)
 })
+
+story("a second commit gathers the steps of busy turns, and does not wait for all", function*({ host }) {
+  const node = yield* host("a", [Account])
+  const { env: { tasks }, hosting } = yield* node.run(DurableActors.DurableActors)
+  const step = (partition) => hosting.partitions.get(partition).epoch.step({})
+  const inTurns = (partition) => partition < 16 && (tasks.soon(() => inTurns(partition + 1)), step(partition))
+  yield* Effect.sleep(2_150)
+  commits.length = 0
+  yield* Effect.zipRight(node.run(Effect.sync(() => step(0))), Effect.sleep(5))
+  yield* Effect.zipRight(node.run(Effect.sync(() => inTurns(1))), Effect.sleep(10))
+  expect(commits[1].length).toBeGreaterThan(3)
+  expect(commits[1].length).toBeLessThan(15)
+}, { wrap, partitions: 16 })
