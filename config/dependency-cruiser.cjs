@@ -13,8 +13,9 @@ const wired = ["codec", "postgres", "network"]
 const shell = [...grounded, "declare", "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
 const operated = [...served, "contract", "input", "http"]
+const clustered = [...operated, "cluster"]
 const tested = [
-  ...operated,
+  ...clustered,
   "durable",
   "gateway",
   ...searched,
@@ -40,16 +41,17 @@ const rooms = {
   storage: grounded,
   node: shell,
   services: served,
-  durable: operated,
-  gateway: [...operated, "durable"],
+  cluster: operated,
+  durable: clustered,
+  gateway: [...clustered, "durable"],
   // the laboratory: models, their search and simulation, and the checkers of histories
   "lab/consistency": ground,
   "lab/model": modelled,
   "lab/simulation": modelled,
   "lab/checker": modelled,
-  "lab/story": [...operated, "durable", ...searched, "lab/explorer"],
-  "lab/testing": [...operated, "durable", ...searched, "lab/explorer", "lab/story"],
-  "lab/applications": [...operated, "durable", ...searched, "lab/explorer", "lab/story", "lab/testing"],
+  "lab/story": [...clustered, "durable", ...searched, "lab/explorer"],
+  "lab/testing": [...clustered, "durable", ...searched, "lab/explorer", "lab/story"],
+  "lab/applications": [...clustered, "durable", ...searched, "lab/explorer", "lab/story", "lab/testing"],
   "lab/explorer": [...served, ...searched],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
@@ -68,13 +70,14 @@ const rooms = {
 const features = {
   services: {
     replica: [],
+    "cluster-node": [],
     "key-value": ["replica"],
     lock: ["replica"],
     commit: ["replica"],
     "shared-log": ["replica"],
     cluster: ["replica"],
     "mutual-exclusion": [],
-    detector: [],
+    detector: ["cluster-node"],
     bulk: [],
     sort: ["bulk"],
     graph: ["bulk"]
@@ -119,6 +122,7 @@ const shared = {
   "actor/internal/": [
     "lab/(testing|applications)/",
     "services/internal/(cluster|detector|lock)/",
+    "cluster/internal/node",
     "durable/",
     "gateway/"
   ],
@@ -128,12 +132,14 @@ const shared = {
   "node/internal/identity/": [
     "services/internal/(replica|commit)/",
     "services/ReplicatedStateMachine",
+    "cluster/internal/machines",
     "durable/internal/stores/rivals",
     "server/identity",
     "swarm/",
     "lab/testing/internal/nodes/"
   ],
-  "node/internal/(?!identity/)": ["services/internal/(replica|key-value)/", "services/internal/commit/formerLayer"],
+  "node/internal/HaltListener": ["cluster/"],
+  "node/internal/(?!identity/|HaltListener)": ["services/internal/(replica|key-value)/", "services/internal/commit/formerLayer"],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
     "durable/internal/stores/",
@@ -141,6 +147,7 @@ const shared = {
     "lab/testing/internal/Globals"
   ],
   "services/internal/(replica|key-value)/": [
+    "cluster/",
     "durable/(internal/stores/|DiskActorStore)",
     "http/prometheus",
     "server/",
@@ -148,8 +155,11 @@ const shared = {
     "cli/internal/admin/",
     "lab/testing/internal/(states/|Globals)"
   ],
-  "durable/internal/actor-node/simulated": ["lab/testing/"],
-  "durable/internal/(actor-node/(?!simulated)|stores/archive/)": ["swarm/", "cli/internal/actors/"],
+  "services/internal/cluster-node/": ["cluster/", "durable/"],
+  "services/internal/shared-log/postgres/errors": ["cluster/internal/postgres"],
+  "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/"],
+  "cluster/internal/(?!simulated)": ["durable/", "swarm/", "cli/internal/actors/"],
+  "durable/internal/(actor-node/|stores/archive/)": ["swarm/", "cli/internal/actors/"],
   "durable/internal/journal/": ["lab/"],
   "lab/explorer/internal/page/": ["lab/story/"],
   "durable/internal/(?!actor-node/|stores/archive/|journal/)": [

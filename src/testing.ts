@@ -17,5 +17,7 @@ export * as Nodes from "./lab/testing/Nodes.js"
 export * as SimulationError from "./lab/testing/SimulationError.js"
 /** @since 0.3.0 */
 export * as Systematic from "./lab/testing/Systematic.js"
+/** @since 0.5.0 */
+export * as TestCluster from "./lab/testing/TestCluster.js"
 /** @since 0.1.0 */
 export { it } from "./lab/testing/Vitest.js"

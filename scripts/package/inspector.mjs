@@ -8,7 +8,7 @@ import { licences } from "./licences.mjs"
 const root = fileURLToPath(new URL("../..", import.meta.url))
 
 /** The name of the module that the bundle replaces. */
-export const bundleName = "durable/internal/admin/bundle"
+export const bundleName = "cluster/internal/admin/bundle"
 
 export const isBundle = (file) => file.split(sep).join("/").endsWith(`/src/${bundleName}.ts`)
 

@@ -58,7 +58,11 @@ export const make = (
   Effect.Effect<HttpServerResponse, never, HttpServerRequest | Scope>,
   ActorAdminError,
   DurableActors | Scope
-> => Effect.mapError(Effect.flatMap(loaded, ({ mount }) => mount(tokensOf(options))), refusal)
+> =>
+  Effect.mapError(
+    Effect.flatMap(loaded, ({ mount, operated }) => Effect.flatMap(operated, (node) => mount(node, tokensOf(options)))),
+    refusal
+  )
 
 /**
  * Serves the API until the Scope closes. Returns its address, and the token if it has drawn one.
@@ -77,7 +81,13 @@ export const serve = (
   const address = parseAddress(http)
   return address === undefined
     ? Effect.fail(refusal({ message: `http takes host:port, got ${JSON.stringify(http)}` }))
-    : Effect.mapError(Effect.flatMap(loaded, ({ serve }) => serve({ address, tls, ...tokensOf(options) })), refusal)
+    : Effect.mapError(
+      Effect.flatMap(
+        loaded,
+        ({ operated, serve }) => Effect.flatMap(operated, (node) => serve(node, { address, tls, ...tokensOf(options) }))
+      ),
+      refusal
+    )
 }
 
 /**
@@ -89,7 +99,7 @@ export const serve = (
 export const layer = (options: ServerOptions): Layer.Layer<never, ActorAdminError, DurableActors> =>
   Layer.scopedDiscard(serve(options))
 
-const loaded = Effect.promise(() => import("./internal/admin/serve.js"))
+const loaded = Effect.promise(() => import("./internal/admin/operated.js"))
 
 const refusal = ({ message }: { readonly message: string }) => new ActorAdminError({ message })
 

@@ -1,30 +1,28 @@
 /**
  * A whole node of durable actors in one layer. Its settings make the same program a single node, a member of a Raft
- * cluster, or a host on PostgreSQL.
+ * cluster, or a host on PostgreSQL. Provide a `ClusterNode` to it, and the actors share that node with other services.
  *
  * @since 0.4.0
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import * as Random from "effect/Random"
-import { hostname } from "node:os"
-import { resolve } from "node:path"
-import process from "node:process"
+import { choosePlan, NodeParts, refusal, serveOperators } from "../cluster/internal/foundation.js"
+import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
+import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { provideMerge } from "../edition/Layers.js"
 import type { NetworkListenError } from "../network/Network.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
 import * as DurableActors from "./DurableActors.js"
-import { type Plan, planOf, sentenceOf } from "./internal/actor-node/plan.js"
-import { InvalidSettings, prerequisites, type Settings, variables } from "./internal/actor-node/settings.js"
-import { SimulatedNode } from "./internal/actor-node/simulated.js"
-import { storeOf } from "./internal/actor-node/store.js"
+import { declaration, reportingOf } from "./internal/actor-node/service.js"
+import { ownNode, type Parts, storeOn } from "./internal/actor-node/store.js"
 import { settingsOf } from "./internal/settings.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
 import type { Behavior } from "./internal/types.js"
 
 /** @since 0.4.0 */
-export { InvalidSettings, type Settings } from "./internal/actor-node/settings.js"
+export { InvalidSettings, type Settings } from "../cluster/internal/settings.js"
 
 /**
  * The settings of a node, and the limits of its actors. Four limits have other defaults than in `DurableActors.layer`:
@@ -48,6 +46,9 @@ type Needs<B> = B extends Behavior<never, unknown, unknown, infer R> ? R : never
  * Hosts actors of these types, with their store. Without settings it is a single node, with its data in the folder
  * `data`. `peers` makes it a member of a Raft cluster, and `postgresUrl` a host on PostgreSQL. Partial or contradictory
  * settings fail with `InvalidSettings`. Throws a `RangeError` for an unknown option or an invalid limit.
+ *
+ * If a `ClusterNode` is provided, the actors run on it. That node then has the settings, and this layer takes only
+ * `partitions` and the limits of the actors.
  *
  * A simulated node uses its own name, network and disk. It reads no `Config`, and serves no HTTP.
  *
@@ -80,38 +81,35 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   const given = Object.entries(options)
     .filter(([name, value]) => !(name in prerequisites) && !(name in defaults && value === undefined))
   const limits = { ...defaults, ...Object.fromEntries(given) }
-  const actors = DurableActors.layer(behaviors, limits)
-  const { lostAfter } = settingsOf(limits)
-  return Layer.unwrapEffect(
-    Effect.map(chosen(options), (plan) =>
-      provideMerge(
-        provideMerge(Layer.scopedDiscard(serving(plan)), actors),
-        Layer.scoped(ActorStore, storeOf(plan, lostAfter))
-      ))
-  )
+  // invalid types and limits throw here, and not when the layer is built
+  DurableActors.layer(behaviors, limits)
+  const actorsOn = (node: Parts) =>
+    provideMerge(
+      DurableActors.layer(behaviors, { ...limits, lostAfter: options.lostAfter ?? node.lostAfter }),
+      Layer.scoped(ActorStore, storeOn(node, options.partitions))
+    )
+  return Layer.scopedContext(Effect.gen(function*() {
+    const provided = Option.getOrUndefined(yield* Effect.serviceOption(NodeParts))
+    if (provided !== undefined) yield* refuseSettings(options)
+    const node = provided ?? (yield* ownNode(yield* choosePlan(options), settingsOf(limits).lostAfter))
+    const services = yield* node.services.attach(
+      declaration,
+      Layer.build(actorsOn(node)),
+      (built) => Effect.succeed(reportingOf(Context.get(built, DurableActors.DurableActors)))
+    )
+    const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))
+    test?.onKill?.(Context.get(services, DurableActors.DurableActors).end("the node was killed"))
+    if (provided === undefined) yield* serveOperators(node)
+    return services
+  }))
 }
 
-/** Only a node with an address loads the server. */
-const serving = ({ http }: Plan) =>
-  Effect.gen(function*() {
-    if (http === undefined) return
-    const { serve } = yield* Effect.promise(() => import("./internal/admin/serve.js"))
-    yield* Effect.mapError(serve(http), ({ message }) => new InvalidSettings({ problems: [message] }))
-  })
-
-const chosen = (options: Settings): Effect.Effect<Plan, InvalidSettings> =>
-  Effect.gen(function*() {
-    const simulated = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))?.name
-    const plan = simulated === undefined
-      ? planOf(options, yield* variables, { freshName: yield* freshName })
-      : planOf(options, {}, { simulated })
-    if (plan instanceof InvalidSettings) return yield* plan
-    yield* Effect.logInfo(`synod: ${sentenceOf(plan, simulated === undefined ? resolve : () => "the simulation")}`)
-    return plan
-  })
-
-/** The id of the process keeps two names apart also if the program fixes the seed of Random. */
-const freshName = Effect.map(
-  Random.nextIntBetween(0, 36 ** 5),
-  (drawn) => `${hostname().slice(0, 63)}-${(drawn + process.pid).toString(36)}`
-)
+/** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */
+const refuseSettings = (options: Settings): Effect.Effect<void, InvalidSettings> => {
+  const given = names.filter((name) => name !== "partitions" && options[name] !== undefined)
+  return given.length === 0
+    ? Effect.void
+    : refusal(
+      `ActorNode.layer runs on the provided ClusterNode: move ${given.join(", ")} to the options of ClusterNode.layer`
+    )
+}

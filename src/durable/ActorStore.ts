@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Replicas from "../cluster/internal/members.js"
 import * as NodeId from "../core/NodeId.js"
 import { onEach } from "../edition/Instances.js"
 import * as Network from "../network/Network.js"
@@ -14,14 +15,13 @@ import { makeMemory } from "./internal/stores/memory.js"
 import { memoryMachine, tablesOf } from "./internal/stores/memoryMachine.js"
 import { partitionsOf } from "./internal/stores/options.js"
 import { makeRemote } from "./internal/stores/remote.js"
-import * as Replicas from "./internal/stores/replicas.js"
 import { makeReplicated } from "./internal/stores/replicated.js"
-import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
+import { ActorStore, ActorStoreError } from "./internal/stores/types.js"
 
 /** @since 0.3.0 */
 export { ActorStore, ActorStoreError } from "./internal/stores/types.js"
 /** @since 0.4.0 */
-export { type Member, MemberChangeFailed } from "./internal/stores/replicas.js"
+export { type Member, MemberChangeFailed } from "../cluster/internal/members.js"
 
 /**
  * @since 0.3.0
@@ -152,7 +152,7 @@ export const layerRemote = (
  */
 export const members: Effect.Effect<ReadonlyArray<Replicas.Member>, ActorStoreError, ActorStore> = Effect.flatMap(
   ActorStore,
-  Replicas.list
+  (store) => Effect.mapError(Replicas.list(store), ({ detail }) => new ActorStoreError({ detail }))
 )
 
 /**

@@ -33,6 +33,7 @@ import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
 import type { OpenError } from "../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed, StorageForeign } from "../storage/StorageError.js"
+import { HaltListener } from "./internal/HaltListener.js"
 import type { DiskCheck } from "./internal/identity/DiskCheck.js"
 import { Crash, Deliver, Durable, open, Question, Shared, Tick } from "./internal/Incarnation.js"
 import type { NodeOptions } from "./internal/NodeOptions.js"
@@ -156,7 +157,11 @@ export const make = <P extends Vocabulary>(
       }),
       (ref) => system.stop(ref)
     )
-    yield* Effect.forkScoped(Effect.tap(system.await(ref), () => Effect.sync(() => shared.terminate())))
+    const onHalt = yield* HaltListener
+    yield* Effect.forkScoped(Effect.map(system.await(ref), ({ reason }) => {
+      shared.terminate()
+      onHalt(reason)
+    }))
     yield* Effect.addFinalizer(() => Effect.sync(() => shared.terminate()))
     const unsafeRequest: ProtocolNode<P>["unsafeRequest"] = (request, onReply) => {
       if (shared.isTerminated) return "stopped"

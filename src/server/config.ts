@@ -6,8 +6,6 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
-import type { KeyObject } from "node:crypto"
-import { createPrivateKey, createPublicKey } from "node:crypto"
 import { defaultMaxValueBytes } from "../contract/api.js"
 import type { NodeId } from "../core/NodeId.js"
 import { isNodeId } from "../core/NodeId.js"
@@ -15,6 +13,7 @@ import { repeatsField } from "../http/json.js"
 import { formatAddress, isLoopback, parseAddress } from "../input/address.js"
 import { BadInput } from "../input/BadInput.js"
 import { isBlank, loopbackSecret, parsePeers, type PemFiles, pemFilesOf } from "../input/peers.js"
+import { problemOfKeys } from "../input/signingKeys.js"
 import type { Address } from "../network/Network.js"
 
 /** The algorithms that a node can run. */
@@ -300,36 +299,13 @@ const keysOf = (
   if (privateKey === undefined) {
     return refuse(`${origin}: privateKey is missing: pbft signs (openssl genpkey -algorithm ed25519)`)
   }
-  const given = [["privateKey", privateKey], ...nodes.map((node) => [`publicKeys.${node}`, publicKeys[node]])] as const
-  for (const [field, key] of given) {
-    if (key === undefined) return refuse(`${origin}: ${field} is missing`)
-    if (!isKey(field === "privateKey" ? createPrivateKey : createPublicKey, key)) {
-      return refuse(`${origin}: ${field} is not an Ed25519 key in PEM format`)
-    }
+  const names = {
+    privateKey: "privateKey",
+    publicKeys: "publicKeys",
+    publicKey: (node: string) => `publicKeys.${node}`
   }
-  const owners = new Map<string, string>()
-  for (const node of nodes) {
-    const pem = publicKeys[node]! // each was checked
-    if (isKey(createPrivateKey, pem)) {
-      return refuse(`${origin}: publicKeys.${node} is a private key; give its public key (openssl pkey -pubout)`)
-    }
-    const owner = owners.get(publicKeyOf(pem))
-    if (owner !== undefined) return refuse(`${origin}: publicKeys gives ${owner} and ${node} the same key`)
-    owners.set(publicKeyOf(pem), node)
-  }
-  return owners.get(publicKeyOf(privateKey)) === id
-    ? Effect.succeed({ privateKey, publicKeys })
-    : refuse(`${origin}: privateKey does not belong to publicKeys.${id}`)
-}
-
-const publicKeyOf = (pem: string): string => String(createPublicKey(pem).export({ type: "spki", format: "pem" }))
-
-const isKey = (read: (pem: string) => KeyObject, pem: string): boolean => {
-  try {
-    return read(pem).asymmetricKeyType === "ed25519"
-  } catch {
-    return false
-  }
+  const problem = problemOfKeys({ privateKey, publicKeys }, id, nodes, names)
+  return problem === undefined ? Effect.succeed({ privateKey, publicKeys }) : refuse(`${origin}: ${problem}`)
 }
 
 const refuse = (message: string): Effect.Effect<never, BadInput> => Effect.fail(new BadInput({ message }))

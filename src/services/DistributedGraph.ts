@@ -34,6 +34,7 @@ import * as Layer from "effect/Layer"
 import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
+import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
 import { make } from "./internal/graph/node.js"
 import type { DistributedGraphService, Options } from "./internal/graph/types.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
@@ -53,7 +54,7 @@ export class DistributedGraph
 
 /**
  * Provides this node's part of the graph. Throws a `RangeError` immediately if `nodes` does not contain `node`, or
- * contains a node twice.
+ * contains a node twice. On a `ClusterNode`, leave out both.
  *
  * @example
  * ```ts
@@ -67,8 +68,14 @@ export class DistributedGraph
  * @since 0.1.0
  * @category layers
  */
-export const layer = (options: Options): Layer.Layer<DistributedGraph, StartError, Network | Storage> =>
-  Layer.scoped(DistributedGraph, make(options))
+export const layer: NodeLayer<Options, DistributedGraph, StartError, Network | Storage> = onNode(
+  ({ name = "graph" }) => ({
+    name: `graph ${JSON.stringify(name)}`,
+    members: "fixed",
+    needsDisk: true
+  }),
+  (options: Options) => Layer.scoped(DistributedGraph, make(options))
+)
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

@@ -53,6 +53,7 @@ import { ascending, type Plain } from "../protocols/sort/Splitters.js"
 import type { Algorithm, Words } from "../protocols/sort/Words.js"
 import * as Storage from "../storage/Storage.js"
 import type { DatasetError, Datasets } from "./Datasets.js"
+import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
 import { codecs, Details } from "./internal/sort/codec.js"
 import * as Tasks from "./internal/sort/tasks.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
@@ -180,17 +181,20 @@ export interface Options {
 export class DistributedSort extends Context.Tag("synod/DistributedSort")<DistributedSort, DistributedSortService>() {
   /**
    * Starts the node, and provides its sort. Throws a `RangeError` immediately if `nodes` does not contain `node`, or
-   * contains a node twice.
+   * contains a node twice. On a `ClusterNode`, leave out both.
    */
-  static readonly layer = (options: Options): Layer.Layer<DistributedSort, StartError, Network> => {
-    const nodes = options.nodes.map(NodeId.make)
-    const node = NodeId.make(options.node)
-    if (!nodes.includes(node)) throw new RangeError(`sort: node ${JSON.stringify(node)} is not among nodes`)
-    if (new Set(nodes).size < nodes.length) throw new RangeError("sort: a node is listed twice")
-    return Layer.scoped(DistributedSort, make(node, nodes, options)).pipe(
-      Layer.provide([ActorSystem.layerLocal({ node }), Storage.layerMemory])
-    )
-  }
+  static readonly layer: NodeLayer<Options, DistributedSort, StartError, Network> = onNode(
+    () => ({ name: "sort", members: "agreed", needsDisk: false }),
+    (options: Options) => {
+      const nodes = options.nodes.map(NodeId.make)
+      const node = NodeId.make(options.node)
+      if (!nodes.includes(node)) throw new RangeError(`sort: node ${JSON.stringify(node)} is not among nodes`)
+      if (new Set(nodes).size < nodes.length) throw new RangeError("sort: a node is listed twice")
+      return Layer.scoped(DistributedSort, make(node, nodes, options)).pipe(
+        Layer.provide([ActorSystem.layerLocal({ node }), Storage.layerMemory])
+      )
+    }
+  )
 }
 
 /**

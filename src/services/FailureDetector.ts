@@ -37,8 +37,9 @@ import type { Network } from "../network/Network.js"
 import * as Heartbeat from "../protocols/failure-detector/Heartbeat.js"
 import * as Patience from "../protocols/failure-detector/Patience.js"
 import * as Swim from "../protocols/failure-detector/Swim.js"
+import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
 import { heartbeatCodecs, swimCodecs } from "./internal/detector/codec.js"
-import { decide, detect } from "./internal/detector/node.js"
+import { decide, detect, followMembers } from "./internal/detector/node.js"
 import type { FailureDetectorService, Options, TimeoutOptions } from "./internal/detector/types.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 
@@ -62,6 +63,19 @@ export class EventuallyPerfect
   extends Context.Tag("synod/FailureDetector/EventuallyPerfect")<EventuallyPerfect, FailureDetectorService>()
 {}
 
+type AdaptiveOptions = TimeoutOptions & { readonly most?: Duration.DurationInput | undefined }
+type PhiOptions = Options & { readonly phi?: number | undefined; readonly pause?: Duration.DurationInput | undefined }
+
+/** On a `ClusterNode`, a detector watches the members of the cluster as they come and go. */
+const onCluster = <O extends Options, A>(
+  explicit: (options: O) => Layer.Layer<A | FailureDetector, StartError, Network>
+): NodeLayer<O, A | FailureDetector, StartError, Network> =>
+  onNode(
+    () => ({ name: "failure detector", members: "changing", needsDisk: false }),
+    explicit,
+    (services, node) => followMembers(Context.get(services, FailureDetector), node)
+  )
+
 /**
  * A detector with a fixed timeout. It is complete, and makes no mistakes if the messages arrive within the timeout.
  *
@@ -75,10 +89,12 @@ export class EventuallyPerfect
  * @since 0.1.0
  * @category layers
  */
-export const layerTimeout = (options: TimeoutOptions): Layer.Layer<FailureDetector, StartError, Network> => {
-  const { place, ...heartbeat } = decide(options)
-  return Layer.scoped(FailureDetector, detect("timeout", place, Heartbeat.timeout(heartbeat), heartbeatCodecs))
-}
+export const layerTimeout: NodeLayer<TimeoutOptions, FailureDetector, StartError, Network> = onCluster(
+  (options: TimeoutOptions) => {
+    const { place, ...heartbeat } = decide(options)
+    return Layer.scoped(FailureDetector, detect("timeout", place, Heartbeat.timeout(heartbeat), heartbeatCodecs))
+  }
+)
 
 /**
  * `layerTimeout` with options from Effect's `Config`. An invalid option is a `ConfigError`.
@@ -112,15 +128,14 @@ export const layerTimeoutConfig = (
  * @since 0.1.0
  * @category layers
  */
-export const layerAdaptive = (
-  options: TimeoutOptions & { readonly most?: Duration.DurationInput | undefined }
-): Layer.Layer<FailureDetector | EventuallyPerfect, StartError, Network> => {
-  const { place, ...heartbeat } = decide(options)
-  const most = options.most === undefined ? 60 * heartbeat.interval : Duration.toMillis(options.most)
-  const detector = Heartbeat.adaptive({ ...heartbeat, most })
-  const own = Layer.scoped(FailureDetector, detect("adaptive", place, detector, heartbeatCodecs))
-  return provideMerge(Layer.effect(EventuallyPerfect, FailureDetector), own)
-}
+export const layerAdaptive: NodeLayer<AdaptiveOptions, FailureDetector | EventuallyPerfect, StartError, Network> =
+  onCluster((options: AdaptiveOptions) => {
+    const { place, ...heartbeat } = decide(options)
+    const most = options.most === undefined ? 60 * heartbeat.interval : Duration.toMillis(options.most)
+    const detector = Heartbeat.adaptive({ ...heartbeat, most })
+    const own = Layer.scoped(FailureDetector, detect("adaptive", place, detector, heartbeatCodecs))
+    return provideMerge(Layer.effect(EventuallyPerfect, FailureDetector), own)
+  })
 
 /**
  * `layerAdaptive` with options from Effect's `Config`. An invalid option is a `ConfigError`.
@@ -155,18 +170,18 @@ export const layerAdaptiveConfig = (
  * @since 0.1.0
  * @category layers
  */
-export const layerPhiAccrual = (
-  options: Options & { readonly phi?: number | undefined; readonly pause?: Duration.DurationInput | undefined }
-): Layer.Layer<FailureDetector, StartError, Network> => {
-  const { place, timeout: _, ...heartbeat } = decide(options)
-  const detector = Heartbeat.phiAccrual({
-    ...heartbeat,
-    ...Patience.usual(heartbeat.interval),
-    ...(options.phi === undefined ? {} : { phi: options.phi }),
-    ...(options.pause === undefined ? {} : { pause: Math.ceil(Duration.toMillis(options.pause)) })
-  })
-  return Layer.scoped(FailureDetector, detect("phi-accrual", place, detector, heartbeatCodecs))
-}
+export const layerPhiAccrual: NodeLayer<PhiOptions, FailureDetector, StartError, Network> = onCluster(
+  (options: PhiOptions) => {
+    const { place, timeout: _, ...heartbeat } = decide(options)
+    const detector = Heartbeat.phiAccrual({
+      ...heartbeat,
+      ...Patience.usual(heartbeat.interval),
+      ...(options.phi === undefined ? {} : { phi: options.phi }),
+      ...(options.pause === undefined ? {} : { pause: Math.ceil(Duration.toMillis(options.pause)) })
+    })
+    return Layer.scoped(FailureDetector, detect("phi-accrual", place, detector, heartbeatCodecs))
+  }
+)
 
 /**
  * `layerPhiAccrual` with options from Effect's `Config`. An invalid option is a `ConfigError`.
@@ -201,10 +216,10 @@ export const layerPhiAccrualConfig = (
  * @since 0.1.0
  * @category layers
  */
-export const layerSwim = (options: Options): Layer.Layer<FailureDetector, StartError, Network> => {
+export const layerSwim: NodeLayer<Options, FailureDetector, StartError, Network> = onCluster((options: Options) => {
   const { interval, place } = decide(options)
   return Layer.scoped(FailureDetector, detect("swim", place, Swim.swim({ interval }), swimCodecs))
-}
+})
 
 /**
  * `layerSwim` with options from Effect's `Config`. An invalid option is a `ConfigError`.

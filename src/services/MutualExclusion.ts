@@ -45,6 +45,7 @@ import * as SuzukiKasami from "../protocols/mutual-exclusion/SuzukiKasami.js"
 import { recoverable, resume } from "../protocols/reliable-link/Recoverable.js"
 import { reliable } from "../protocols/reliable-link/ReliableLink.js"
 import type { Storage } from "../storage/Storage.js"
+import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
 import type { Hosted, Schemas } from "./internal/mutual-exclusion/codec.js"
 import * as Codecs from "./internal/mutual-exclusion/codec.js"
 import type { Waiter } from "./internal/mutual-exclusion/Turnstile.js"
@@ -91,7 +92,8 @@ export interface MutualExclusionService {
 }
 
 /**
- * The options of a node. All nodes must have the same ones, except for `node`.
+ * The options of a node. All nodes must have the same ones, except for `node`. On a `ClusterNode`, leave out `node`,
+ * `nodes` and `cluster`.
  *
  * @since 0.1.0
  * @category models
@@ -110,6 +112,10 @@ export interface Options {
 
 type Configured = Layer.Layer<MutualExclusion, ConfigError | StartError, Network | Storage>
 type Built = Layer.Layer<MutualExclusion, StartError, Network | Storage>
+type Offered = NodeLayer<Options, MutualExclusion, StartError, Network | Storage>
+
+const needsOf = ({ name = "lock" }: Pick<Options, "name">) =>
+  ({ name: `mutual exclusion ${JSON.stringify(name)}`, members: "fixed", needsDisk: true }) as const
 
 /**
  * The lock at this node. The layers throw a `RangeError` immediately if an option is invalid.
@@ -134,24 +140,34 @@ type Built = Layer.Layer<MutualExclusion, StartError, Network | Storage>
  */
 export class MutualExclusion extends Context.Tag("synod/MutualExclusion")<MutualExclusion, MutualExclusionService>() {
   /** Lamport's algorithm: 3 (N - 1) messages for each grant. Grants follow the order of the requests at all nodes. */
-  static readonly layerLamport = (options: Options): Built => layer(options, Lamport.protocol, Codecs.lamport)
+  static readonly layerLamport: Offered = onNode(
+    needsOf,
+    (options: Options) => layer(options, Lamport.protocol, Codecs.lamport)
+  )
 
   /**
    * The algorithm of Ricart and Agrawala: 2 (N - 1) messages for each grant. Grants follow the order of the requests at
    * all nodes.
    */
-  static readonly layerRicartAgrawala = (options: Options): Built =>
-    layer(options, RicartAgrawala.protocol, Codecs.ricartAgrawala)
+  static readonly layerRicartAgrawala: Offered = onNode(
+    needsOf,
+    (options: Options) => layer(options, RicartAgrawala.protocol, Codecs.ricartAgrawala)
+  )
 
   /**
    * Maekawa's algorithm: about 3 to 5 times the square root of N messages for each grant. A node that is down blocks
    * only the nodes whose sets contain it.
    */
-  static readonly layerMaekawa = (options: Options): Built => layer(options, Maekawa.protocol, Codecs.maekawa)
+  static readonly layerMaekawa: Offered = onNode(
+    needsOf,
+    (options: Options) => layer(options, Maekawa.protocol, Codecs.maekawa)
+  )
 
   /** The algorithm of Suzuki and Kasami: N messages for each grant, and none for the node that held the lock last. */
-  static readonly layerSuzukiKasami = (options: Options): Built =>
-    layer(options, SuzukiKasami.protocol, Codecs.suzukiKasami)
+  static readonly layerSuzukiKasami: Offered = onNode(
+    needsOf,
+    (options: Options) => layer(options, SuzukiKasami.protocol, Codecs.suzukiKasami)
+  )
 }
 
 /**

@@ -40,6 +40,8 @@ import { firstAlone, make as txId } from "../protocols/two-phase-commit/TxId.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
+import { isPlaced, type Unplaced } from "./internal/cluster-node/onNode.js"
+import { ClusterNode, type InvalidSettings } from "./internal/cluster-node/types.js"
 import { direct } from "./internal/commit/direct.js"
 import type { OwnStore } from "./internal/commit/ownStore.js"
 import { ownStoreKey } from "./internal/commit/participantKeys.js"
@@ -90,7 +92,8 @@ export interface Options {
 export const payload: Codec<ReadonlyArray<Operation>> = operationsCodec
 
 /**
- * Opens a store, which closes with the Scope. Throws a `RangeError` for an invalid node id.
+ * Opens a store, which closes with the Scope. Throws a `RangeError` for an invalid node id. On a `ClusterNode`, leave
+ * out `node` and `cluster`.
  *
  * @example
  * ```ts
@@ -112,9 +115,24 @@ export const payload: Codec<ReadonlyArray<Operation>> = operationsCodec
  * @since 0.1.0
  * @category constructors
  */
-export const make = (
-  options: Options
-): Effect.Effect<TransactionalStore, StartError, Network | Storage | Scope.Scope> => {
+export const make: {
+  (
+    options: Unplaced<Options>
+  ): Effect.Effect<TransactionalStore, InvalidSettings | StartError, ClusterNode | Network | Storage | Scope.Scope>
+  (options: Options): Effect.Effect<TransactionalStore, StartError, Network | Storage | Scope.Scope>
+} = (options: Options | Unplaced<Options>) => {
+  const needs = {
+    name: `transactional store ${JSON.stringify(options.name)}`,
+    members: "changing",
+    needsDisk: true
+  } as const
+  const opened = isPlaced(needs.name, options)
+    ? open(options as Options)
+    : Effect.flatMap(ClusterNode, (node) => node.host(needs, (placement) => open({ ...options, ...placement })))
+  return opened as ReturnType<typeof open> // the overloads tell the two cases apart
+}
+
+const open = (options: Options): Effect.Effect<TransactionalStore, StartError, Network | Storage | Scope.Scope> => {
   const { cluster = "synod", name } = options
   const self = NodeId.make(options.node)
   return Effect.gen(function*() {
@@ -197,11 +215,20 @@ const patience = Duration.seconds(5)
  * @since 0.1.0
  * @category constructors
  */
-export const makeReplicated = (
-  options: Pick<Options, "name" | "node">
+export const makeReplicated: {
+  (options: Unplaced<Options>): Effect.Effect<TransactionalStore, StartError, ClusterNode | Consensus | Scope.Scope>
+  (options: Pick<Options, "name" | "node">): Effect.Effect<TransactionalStore, StartError, Consensus | Scope.Scope>
+} = ({ name, node }: { readonly name: string; readonly node?: string | undefined }) => {
+  const opened = node === undefined
+    ? Effect.flatMap(ClusterNode, (own) => openReplicated(name, own.name))
+    : openReplicated(name, NodeId.make(node))
+  return opened as ReturnType<typeof openReplicated> // the overloads tell the two cases apart
+}
+
+const openReplicated = (
+  name: string,
+  self: NodeId.NodeId
 ): Effect.Effect<TransactionalStore, StartError, Consensus | Scope.Scope> => {
-  const { name } = options
-  const self = NodeId.make(options.node)
   return Effect.map(replicate(name), (log) => {
     const propose = asking(log, self)
     const ask: Ask = (make, read) =>

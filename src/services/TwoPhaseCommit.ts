@@ -43,6 +43,7 @@ import type { Network, NetworkJoinError } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Participant, SharedParticipant, TwoPhaseCommitService } from "./AtomicCommit.js"
 import { TwoPhaseCommit } from "./AtomicCommit.js"
+import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
 import { make as decisionLog } from "./internal/commit/decisionLog.js"
 import type { CommitNode, Settings } from "./internal/commit/node.js"
 import { start } from "./internal/commit/node.js"
@@ -57,6 +58,7 @@ export * from "./AtomicCommit.js"
 
 /**
  * The options of a node. All options except `node`, `participants` and `seed` should be the same at all nodes.
+ * On a `ClusterNode`, leave out `node`, `nodes` and `cluster`.
  *
  * @since 0.1.0
  * @category models
@@ -90,6 +92,10 @@ export interface Options {
   readonly seed?: number | undefined
 }
 
+type PaxosCommitOptions = Options & { readonly f?: number | undefined }
+
+const needs = { name: "two-phase commit", members: "listed", needsDisk: true } as const
+
 /**
  * Two-phase commit: the coordinator keeps its decisions on its own disk. Throws a `RangeError` for invalid options: an
  * invalid node id, a node that is not in `nodes`, or two participants with one name.
@@ -105,12 +111,15 @@ export interface Options {
  * @since 0.1.0
  * @category layers
  */
-export const layer = (options: Options): Layer.Layer<TwoPhaseCommit, StartError, Network | Storage> => {
-  const settings = decide(options)
-  return Layer.scoped(TwoPhaseCommit, Effect.flatMap(start(settings), serve)).pipe(
-    Layer.provide(ActorSystem.layerLocal({ node: settings.node }))
-  )
-}
+export const layer: NodeLayer<Options, TwoPhaseCommit, StartError, Network | Storage> = onNode(
+  () => needs,
+  (options: Options) => {
+    const settings = decide(options)
+    return Layer.scoped(TwoPhaseCommit, Effect.flatMap(start(settings), serve)).pipe(
+      Layer.provide(ActorSystem.layerLocal({ node: settings.node }))
+    )
+  }
+)
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -153,15 +162,16 @@ export const layerConfig = (
  * @since 0.1.0
  * @category layers
  */
-export const layerReplicated = (
-  options: Options
-): Layer.Layer<TwoPhaseCommit, StartError, Consensus | Network | Storage> => {
-  const settings = decide(options)
-  return Layer.scoped(
-    TwoPhaseCommit,
-    Effect.flatMap(decisionLog, (decider) => Effect.flatMap(start(settings, decider), serve))
-  ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
-}
+export const layerReplicated: NodeLayer<Options, TwoPhaseCommit, StartError, Consensus | Network | Storage> = onNode(
+  () => needs,
+  (options: Options) => {
+    const settings = decide(options)
+    return Layer.scoped(
+      TwoPhaseCommit,
+      Effect.flatMap(decisionLog, (decider) => Effect.flatMap(start(settings, decider), serve))
+    ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
+  }
+)
 
 /**
  * `layerReplicated` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -201,20 +211,21 @@ export const layerReplicatedConfig = (
  * @since 0.1.0
  * @category layers
  */
-export const layerPaxosCommit = (
-  options: Options & { readonly f?: number | undefined }
-): Layer.Layer<TwoPhaseCommit, StartError, Network | Storage> => {
-  const settings = decide(options)
-  const { f = 1 } = options
-  if (!(Number.isInteger(f) && f >= 0 && settings.nodes.length >= 2 * f + 1)) {
-    throw new RangeError(
-      `Paxos Commit: invalid f = ${f}: it must be an integer of at least 0, and 2f + 1 must not exceed the ${settings.nodes.length} nodes`
+export const layerPaxosCommit: NodeLayer<PaxosCommitOptions, TwoPhaseCommit, StartError, Network | Storage> = onNode(
+  () => ({ name: "Paxos Commit", members: "fixed", needsDisk: true }),
+  (options: PaxosCommitOptions) => {
+    const settings = decide(options)
+    const { f = 1 } = options
+    if (!(Number.isInteger(f) && f >= 0 && settings.nodes.length >= 2 * f + 1)) {
+      throw new RangeError(
+        `Paxos Commit: invalid f = ${f}: it must be an integer of at least 0, and 2f + 1 must not exceed the ${settings.nodes.length} nodes`
+      )
+    }
+    return Layer.scoped(TwoPhaseCommit, Effect.flatMap(startPaxosCommit(settings, f), serve)).pipe(
+      Layer.provide(ActorSystem.layerLocal({ node: settings.node }))
     )
   }
-  return Layer.scoped(TwoPhaseCommit, Effect.flatMap(startPaxosCommit(settings, f), serve)).pipe(
-    Layer.provide(ActorSystem.layerLocal({ node: settings.node }))
-  )
-}
+)
 
 /**
  * `layerPaxosCommit` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

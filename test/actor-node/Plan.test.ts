@@ -1,9 +1,9 @@
 /** What a node makes of its settings. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
+import { type Plan, planOf, sentenceOf } from "synod/cluster/internal/plan"
+import { names, variableOf, type Variables, variables } from "synod/cluster/internal/settings"
 import { ActorNode } from "synod/durable"
-import { type Plan, planOf, sentenceOf } from "synod/durable/internal/actor-node/plan"
-import { names, variableOf, type Variables, variables } from "synod/durable/internal/actor-node/settings"
 import { afterEach, vi } from "vitest"
 
 const plan = (given: Variables, options: ActorNode.Settings = {}) => planOf(options, given, { freshName: "pod-1" })

@@ -66,7 +66,7 @@ export const routes = {
   openApi: about("/openapi.json", "This document", {}, Schema.Unknown),
   session: read("/api/session", "The name and the rights of the token", {}, Struct({ name: Text, canChange: Flag })),
   health: read("/api/health", "Why a probe of this node fails", {}, Health),
-  overview: read("/api/overview", "Hosts, partitions and types", {}, Overview),
+  overview: read("/api/overview", "Services, hosts, partitions and types", {}, Overview),
   list: read("/api/list", "The stored actors of a type", { type: Text, prefix: optional(Text), ...page }, ActorPage),
   find: read("/api/find", "Actors by an index", { type: Text, index: Text, ...bounds, ...page }, ActorPage),
   describe: read("/api/describe", "An actor, and all that it waits for", actor, Description),

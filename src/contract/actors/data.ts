@@ -31,6 +31,19 @@ export const HostReport = Struct({
 })
 export type HostReport = typeof HostReport.Type
 
+/** One service of the node that has answered. */
+const ServiceReport = Struct({
+  name: Text,
+  /** Where it keeps its data. A backup holds only the `actor store`. */
+  data: Literal("none", "own disk", "replicated", "shared log", "actor store"),
+  isReady: Flag,
+  isLive: Flag,
+  problems: List(Text),
+  /** Null unless it is a replicated state machine. */
+  replica: NullOr(Struct({ role: Text, leader: NullOr(Text), term: Num, applied: Num, members: List(Text) }))
+})
+export type ServiceReport = typeof ServiceReport.Type
+
 export const Overview = Struct({
   /** The node that has answered. */
   node: Text,
@@ -56,7 +69,9 @@ export const Overview = Struct({
     fields: List(Struct({ message: Text, name: Text, expected: Text, isOptional: Flag })),
     collections: List(Text),
     indexes: List(Text)
-  }))
+  })),
+  /** A node of 0.4.0 does not send it. Without durable actors, `partitions`, `hosts` and `types` are empty. */
+  services: Schema.optional(List(ServiceReport))
 })
 export type Overview = typeof Overview.Type
 

@@ -118,8 +118,11 @@ export interface Directory {
   readonly address: Address
   /** Replaces the list. A network that meets strangers connects to these nodes. They still need the secret. */
   readonly list: (peers: ReadonlyMap<NodeId, Address | undefined>) => void
-  /** Call it at intervals. It forgets the peers that stay unlisted and disconnected, and have used no other channel. */
-  readonly sweep: () => void
+  /**
+   * Call it at intervals. It forgets the peers that stay unlisted and disconnected. It keeps those that have used another
+   * channel, unless `isComplete` says that the list serves all channels.
+   */
+  readonly sweep: (isComplete?: boolean) => void
 }
 
 /**
@@ -169,7 +172,7 @@ export interface Endpoint<in M> {
    */
   readonly isReachedBy?: (node: NodeId) => boolean
   /**
-   * Absent if nodes need no address. At most one channel of a node uses it.
+   * Absent if nodes need no address.
    *
    * @internal
    */

@@ -56,7 +56,7 @@ export class Remote implements PeerHost, RemoteNodes {
   private readonly peers = new Map<NodeId, Peer>()
   /** The peers with long names, by their abbreviations in the names of their threads. */
   private readonly abbreviated = new Map<string, NodeId>()
-  private readonly configured: ReadonlySet<NodeId>
+  private configured: ReadonlySet<NodeId>
   /** The longest absence comes first. */
   private readonly absences = new Map<Peer, Absence>()
   /** The signs of life of each peer at the last heartbeat, on a network that knows which nodes run. */
@@ -98,6 +98,23 @@ export class Remote implements PeerHost, RemoteNodes {
       if (!peer.isLinked) peer.awaitLink()
     }
     this.beat()
+  }
+
+  /** Replaces the configured nodes. One that is no longer among them is forgotten when it has no session. */
+  configure(nodes: ReadonlyArray<NodeId>): void {
+    const before = this.configured
+    this.configured = new Set(nodes.filter((node) => node !== this.endpoint.node))
+    for (const node of before) {
+      const peer = this.peers.get(node)
+      if (peer !== undefined && !this.configured.has(node) && !peer.isAttended) this.forget(peer)
+    }
+    for (const node of this.configured) {
+      const peer = before.has(node) ? undefined : this.neighbour(node)
+      if (peer === undefined) continue
+      this.absences.delete(peer)
+      if (peer.isLinked) peer.repeat()
+      else peer.awaitLink()
+    }
   }
 
   /** Returns undefined after the connection has closed. The thread of another node is behind that node. */
@@ -273,8 +290,17 @@ export const join = (
 > =>
   Effect.map(prepare(node), (start) => (service, options) =>
     Effect.map(Random.nextIntBetween(0, 2 ** 52), (first) => {
-      // a ref is a cell or a RemoteRef (see ActorRef.ts), and each has a reference to its system
-      const { system } = service.refAt({ node, path: "/", incarnation: 0 }) as unknown as { system: SystemImpl }
+      const system = systemOf(service)
       system.incarnations = first
       system.remote = start(system, options)
     }))
+
+/** Replaces the option `nodes` of a running system that has joined a network. */
+export const configure = (service: ActorSystemService, nodes: ReadonlyArray<NodeId>): void => {
+  const { remote } = systemOf(service)
+  if (remote instanceof Remote) remote.configure(nodes)
+}
+
+/** A ref is a cell or a RemoteRef (see ActorRef.ts), and each has a reference to its system. */
+const systemOf = ({ node, refAt }: ActorSystemService): SystemImpl =>
+  (refAt({ node, path: "/", incarnation: 0 }) as unknown as { system: SystemImpl }).system

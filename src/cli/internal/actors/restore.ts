@@ -4,8 +4,8 @@ import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import { statSync } from "node:fs"
 import process from "node:process"
-import { databaseOf, planOf } from "../../../durable/internal/actor-node/plan.js"
-import { InvalidSettings, type Name, variableOf } from "../../../durable/internal/actor-node/settings.js"
+import { databaseOf, planOf } from "../../../cluster/internal/plan.js"
+import { InvalidSettings, type Name, variableOf } from "../../../cluster/internal/settings.js"
 import * as Files from "../../../durable/internal/stores/archive/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
@@ -51,10 +51,11 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
       return yield* new BadInput({ message })
     }
     // the other actions start faster without the stores
-    const { storeOf } = yield* Effect.promise(() => import("../../../durable/internal/actor-node/store.js"))
+    const { ownNode, storeOn } = yield* Effect.promise(() => import("../../../durable/internal/actor-node/store.js"))
     const { importInto } = yield* Effect.promise(() => import("../../../durable/internal/stores/archive/import.js"))
     const pieces = withProgress(Files.read(file), (bytes) => `${Math.floor(100 * bytes / summary.bytes)} % restored`)
-    yield* storeOf({ ...plan, partitions: summary.partitions, tcp: undefined }).pipe(
+    yield* ownNode({ ...plan, tcp: undefined, isRestoring: true }).pipe(
+      Effect.flatMap((node) => storeOn(node, summary.partitions)),
       Effect.flatMap((store) => importInto(store, pieces, paused)),
       Effect.scoped,
       Logger.withMinimumLogLevel(LogLevel.None),
@@ -81,7 +82,9 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
 const planFor = (given: Options.Values<typeof target>) =>
   Effect.gen(function*() {
     const names: ReadonlyArray<Name> = [
-      ...given.postgresUrl === undefined ? ["data", "id", "cluster"] as const : [],
+      ...given.postgresUrl === undefined
+        ? ["data", "id", "cluster", "algorithm", "pbftKeyFile", "pbftPublicKeys"] as const
+        : [],
       ...given.data === undefined ? ["postgresUrl", "postgresSchema"] as const : []
     ]
     const variables = Object.fromEntries(names.map(variableOf).map((name) => [name, process.env[name]]))

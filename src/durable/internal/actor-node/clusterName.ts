@@ -1,21 +1,20 @@
 /** A schema records the name of its cluster, as a folder does. Notes hold only numbers, so the name is in the key. */
 import * as Effect from "effect/Effect"
-import { hash } from "../../../protocols/durable-actors/Placement.js"
+import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "../../../cluster/internal/clusterName.js"
+import { InvalidSettings } from "../../../cluster/internal/settings.js"
 import type { View } from "../../../protocols/durable-actors/Rows.js"
 import { note } from "../stores/lineage.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
-import { InvalidSettings } from "./settings.js"
 
-const prefix = "#cluster/"
-
-const keysIn = ({ members }: View<unknown>) => members.map(([key]) => key).filter((key) => key.startsWith(prefix))
+const keysIn = ({ members }: View<unknown>) =>
+  members.map(([key]) => key).filter((key) => key.startsWith(clusterKeyPrefix))
 
 export const recordCluster = (
   store: ActorStoreService,
   cluster: string
 ): Effect.Effect<void, ActorStoreError | InvalidSettings> =>
   Effect.gen(function*() {
-    const own = `${prefix}${encodeURIComponent(cluster.slice(0, 80).toWellFormed())}/${hash(cluster)}`
+    const own = clusterKeyOf(cluster)
     const view = yield* store.coordinate([], [])
     if (keysIn(view).includes(own)) return
     const keys = keysIn(keysIn(view).length > 0 ? view : yield* store.coordinate([note(own, 1)], []))
@@ -26,7 +25,6 @@ export const recordCluster = (
     }
     // two first nodes have started at once
     if (keys.includes(own)) yield* store.coordinate([{ table: "members", key: own, value: undefined }], [])
-    const problem = `the schema belongs to the nodes with SYNOD_CLUSTER=${decodeURIComponent(other.split("/")[1]!)}: ` +
-      "use that name, or another SYNOD_POSTGRES_URL or SYNOD_POSTGRES_SCHEMA"
+    const problem = ofOtherCluster(decodeURIComponent(other.split("/")[1]!))
     return yield* new InvalidSettings({ problems: [problem] })
   })

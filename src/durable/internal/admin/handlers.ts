@@ -1,22 +1,18 @@
-/** What each route does. */
-import * as Response from "@effect/platform/HttpServerResponse"
+/** What the routes for durable actors do. `cluster/internal/admin` has those of the whole node. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
+import type { Client } from "../../../cluster/internal/admin/app.js"
+import type { Admin } from "../../../cluster/internal/Services.js"
 import { type Failure, type Input, routes } from "../../../contract/actors/api.js"
-import { permits } from "../../../http/tokens.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as ActorArchive from "../../ActorArchive.js"
 import { type OperationRefused, type QueryRefused, type Refused, type StepFailed, textOf } from "../errors.js"
-import { healthOf } from "../hosts/health.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
-import * as Replicas from "../stores/replicas.js"
 import { ActorStore, type ActorStoreError } from "../stores/types.js"
-import type { Client, Handlers } from "./app.js"
 import { download } from "./download.js"
-import { openApi } from "./httpApi.js"
 import { makeScrape } from "./scrape.js"
 
 type Problem =
@@ -26,7 +22,6 @@ type Problem =
   | OutcomeUnknown
   | QueryRefused
   | Refused
-  | Replicas.MemberChangeFailed
   | StepFailed
 
 /** The other refusals pass by themselves. */
@@ -45,21 +40,12 @@ const byReason: Partial<Record<Extract<Problem, { reason: string }>["reason"], F
   Unsupported: "Conflict"
 }
 
-const ofMembers = {
-  Invalid: "BadRequest",
-  Refused: "Conflict",
-  Unavailable: "Unavailable",
-  Incomplete: "OutcomeUnknown"
-} as const
-
 /** `unsure` is the error of a call that has no answer. A read has certainly changed nothing. */
 const failureOf = (unsure: "Unavailable" | "OutcomeUnknown") => (problem: Problem): Failure => ({
   _tag: problem._tag === "StepFailed"
     ? problem._tag
     : problem._tag === "OutcomeUnknown" || problem._tag === "ActorStoreError"
     ? unsure
-    : problem._tag === "MemberChangeFailed"
-    ? ofMembers[problem.reason]
     : byReason[problem.reason] ?? "Unavailable",
   message: problem.message
 })
@@ -71,35 +57,16 @@ const write = Effect.mapError(failureOf("OutcomeUnknown"))
 const change = (effect: Effect.Effect<boolean | void, Problem>) =>
   Effect.map(write(effect), (result) => ({ changed: result !== false }))
 
-export const handlersOf = (node: Node): Effect.Effect<Handlers, never, Scope> =>
-  Effect.map(makeScrape(node), (scrape): Handlers => {
+export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
+  Effect.map(makeScrape(node), (metrics): Admin => {
     const as = ({ token }: Client) => operatorOf(node, token.name)
-    const atMembers = (client: Client, verb: string, input: object, call: Effect.Effect<boolean, Problem>) =>
-      change(atStore(node, client, `${verb} the member ${JSON.stringify(input).slice(0, 600)}`, call))
-    // the problems name hosts and databases, and a probe has no token
-    const probe = (holds: boolean, what: string) =>
-      holds
-        ? Effect.succeed({ status: "ok" } as const)
-        : Effect.fail<Failure>({ _tag: "Unavailable", message: `the node is not ${what}; api/health says why` })
-    return {
-      live: () => probe(healthOf(node).isLive, "live"),
-      ready: () => probe(healthOf(node).isReady, "ready"),
-      metrics: () => Effect.map(scrape, (text) => Response.text(text, { contentType: routes.metrics.success })),
-      openApi: () => Effect.sync(openApi),
-      session: (_, { token: { grants, name } }) => Effect.succeed({ name, canChange: permits(grants, "write", "") }),
-      health: () => Effect.succeed(healthOf(node)),
+    const handlers: Admin["handlers"] = {
       overview: (_, client) => read(as(client).overview()),
       list: (input, client) => read(as(client).list(input)),
       find: (input, client) => read(as(client).find(input)),
       describe: (input, client) => read(as(client).describe(input)),
       rows: (input, client) => read(as(client).rows(input)),
       deadLetters: (input, client) => read(as(client).deadLetters(input)),
-      members: () => Effect.map(read(Replicas.list(node.env.store)), (members) => ({ members })),
-      addMember: (input, client) => atMembers(client, "add", input, Replicas.add(node.env.store, input.node)),
-      removeMember: (input, client) =>
-        atMembers(client, "remove", input, Replicas.remove(node.env.store, input.node, input.force === true)),
-      replaceMember: (input, client) =>
-        atMembers(client, "replace", input, Replicas.replace(node.env.store, input.node, input.by)),
       ask: (input, client) => write(as(client).ask(input)),
       setState: (input, client) => change(as(client).setState(input)),
       purge: (input, client) => change(as(client).purge(input)),
@@ -112,6 +79,7 @@ export const handlersOf = (node: Node): Effect.Effect<Handlers, never, Scope> =>
       backup: (options, client) => backup(node, options, client),
       unseal: (_, client) => change(atStore(node, client, "unseal the store", ActorArchive.unseal))
     }
+    return { handlers, metrics }
   })
 
 /** Runs a call on the store, and logs it as the operator logs the changes of actors. */

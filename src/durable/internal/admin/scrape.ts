@@ -1,12 +1,12 @@
-/** The metrics of a node as Prometheus reads them. They matter most in an outage, so a silent store does not hold them up. */
+/** The metrics of durable actors. They matter most in an outage, so a silent store does not hold them up. */
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
+import type { Admin } from "../../../cluster/internal/Services.js"
 import type { Histogram } from "../../../contract/actors/data.js"
-import * as Prometheus from "../../../http/prometheus.js"
+import type * as Prometheus from "../../../http/prometheus.js"
 import * as Durations from "../../../time/Durations.js"
 import { healthOf } from "../hosts/health.js"
 import type { Node } from "../node.js"
-import { replicasOf } from "../stores/replicas.js"
 import type { Usage } from "../stores/types.js"
 import { sizesOf } from "./sizes.js"
 
@@ -14,7 +14,7 @@ import { sizesOf } from "./sizes.js"
 const measureMillis = 10_000
 const waitMillis = 1_000
 
-export const makeScrape = (node: Node): Effect.Effect<Effect.Effect<string>, never, Scope> =>
+export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, Scope> =>
   Effect.gen(function*() {
     const [scope, now] = [yield* Effect.scope, yield* Durations.makeStopwatch]
     const sizes = Effect.orElseSucceed(sizesOf(node.env.store), (): Usage["tables"] => ({}))
@@ -30,10 +30,7 @@ export const makeScrape = (node: Node): Effect.Effect<Effect.Effect<string>, nev
     })
     return Effect.gen(function*() {
       yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)
-      const replicas = replicasOf(node.env.store)
-      const ofReplica = replicas === undefined ? [] : Prometheus.statusFamilies(yield* replicas.status)
-      const ofNetwork = Prometheus.networkFamilies(yield* node.env.store.network.stats)
-      return Prometheus.render(Prometheus.withProcess([...familiesOf(node, tables), ...ofReplica, ...ofNetwork]))
+      return familiesOf(node, tables)
     })
   })
 

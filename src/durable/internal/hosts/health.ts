@@ -1,23 +1,11 @@
 /** Whether a node can serve calls now. */
 import { isImporter, obstacleOf } from "../../../protocols/durable-actors/Imports.js"
+import type { Health } from "../../../services/internal/cluster-node/types.js"
 import type { Node } from "../node.js"
 import type { Environment } from "../runtime/Environment.js"
 import { replicaProblemOf } from "../stores/replicas.js"
 
-/**
- * The health of a node at one moment.
- *
- * @since 0.4.0
- * @category models
- */
-export interface Health {
-  /** Whether the node should get traffic. */
-  readonly isReady: boolean
-  /** False if the node has ended for good, so that only a new process can help. */
-  readonly isLive: boolean
-  /** What is wrong, for a person. A node that is ready can have problems too. */
-  readonly problems: ReadonlyArray<string>
-}
+export type { Health }
 
 /** A failover makes all nodes wait. They stay ready for this multiple of `lostAfter`, so that they do not all lose traffic. */
 const patience = 1.5

@@ -1,14 +1,11 @@
 /** The checks of what a store is given. Each returns the refusal, or `undefined`. */
 import { Buffer } from "node:buffer"
+import { maxPartitions } from "../../../cluster/internal/plan.js"
 import type { Batch, Claim, Table, Write } from "../../../protocols/durable-actors/Rows.js"
 import { maxKeyLength, overheadBytes, ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
 import { ActorStoreError, type ActorStoreService } from "./types.js"
 
 export const defaultPartitions = 64
-
-export const defaultSchema = "synod_actors"
-
-const maxPartitions = 1_024
 
 type Limits = Pick<ActorStoreService, "maxCommitBytes" | "partitions">
 

@@ -42,7 +42,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
   Effect.gen(function*() {
     yield* checkPartitions(wished) ?? Effect.void
     const network = yield* Network
-    const { machines, nodes = [] }: Listing = yield* Consensus
+    const { machines, nodes = [], obstacle }: Listing = yield* Consensus
     let removal: Removal.Removal | undefined
     const replica = yield* reopening(Effect.provideService(start, RemovalNotice, () => removal?.()))
     if (machines !== undefined) removal = yield* Removal.follow(replica, network, `${machineName}/removal`)
@@ -74,7 +74,8 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
       status: replica.status,
       mismatch: () => mismatch?.detail,
       machines: () => [[machineName, replica], ...[...machines ?? []].filter(([name]) => name !== machineName)],
-      removal
+      removal,
+      obstacle
     }
     return { ...store, replicas }
   })

@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import { isAlone, rivalsAdvice } from "../../../cluster/internal/folder.js"
 import * as NodeId from "../../../core/NodeId.js"
 import { foreignData } from "../../../node/internal/identity/policy.js"
 import * as Declarations from "../../../services/internal/replica/history/declarations.js"
@@ -11,13 +12,6 @@ import type { Status } from "../../../services/ReplicatedStateMachine.js"
 import { machineName } from "./machine.js"
 import type { Replicas, ReplicatedStore } from "./replicas.js"
 import { ActorStoreError } from "./types.js"
-
-export const isAlone = ({ members, node: self }: Status): boolean =>
-  members.every(({ node, role }) => node === self || role === "learner")
-
-const advice =
-  "Only one node of SYNOD_PEERS may begin with a restored or a single node's folder. Move the folders of " +
-  "the others away, and start them with SYNOD_JOIN=true. Keep those folders: they may have steps of their own"
 
 export const unlessRivalled = (
   store: ReplicatedStore,
@@ -30,7 +24,10 @@ export const unlessRivalled = (
       const rivals = others.filter((node) => isApart(node) && replicas.removal?.isConnected(node) === true)
       return rivals.length === 0
         ? Effect.succeed(undefined)
-        : Effect.map(replicas.status, (status) => isAlone(status) ? `${foreignData(rivals)}. ${advice}` : undefined)
+        : Effect.map(
+          replicas.status,
+          (status) => isAlone(status) ? `${foreignData(rivals)}. ${rivalsAdvice}` : undefined
+        )
     })
     const guarded = <A>(call: Effect.Effect<A, ActorStoreError>) =>
       Effect.flatMap(problem, (detail) => detail === undefined ? call : Effect.fail(new ActorStoreError({ detail })))

@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import type { Services } from "../../../cluster/internal/Services.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { NetworkService } from "../../../network/Network.js"
 import type { Batch, Claim, Table, Verdict, View, Write } from "../../../protocols/durable-actors/Rows.js"
@@ -92,6 +93,12 @@ export interface ActorStoreService {
   readonly isExclusive?: boolean
   /** The name of the Raft cluster of an `ActorNode`. Its backups record it. */
   readonly cluster?: string
+  /**
+   * The services of the node of an `ActorNode`. Its backups name those that they do not hold.
+   *
+   * @internal
+   */
+  readonly services?: Services
   /** It is cheap. A store without a maximum lacks it, or gives `undefined`, as does one that cannot tell now. */
   readonly usage?: Effect.Effect<Usage | undefined, ActorStoreError>
   /** The bytes of each table, at a cost that does not grow with the rows. A store that cannot tell lacks it. */

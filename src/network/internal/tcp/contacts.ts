@@ -40,10 +40,14 @@ export class Contacts {
   private readonly departed = new Set<NodeId>()
   /** The peers at whose address nothing listened at the last attempt. */
   readonly absent = new Set<NodeId>()
-  /** The peers that a `Directory` knows to be running. */
-  listed: ReadonlyMap<NodeId, Address | undefined> = new Map()
+  /** For each channel with a `Directory`, the peers that it knows to be running. */
+  readonly lists = new Map<string, ReadonlyMap<NodeId, Address | undefined>>()
 
   constructor(private readonly host: Peers) {}
+
+  isListed(peer: NodeId): boolean {
+    return [...this.lists.values()].some((list) => list.has(peer))
+  }
 
   get ownAddress(): Address {
     const { options: { listen, node, peers }, port } = this.host

@@ -65,7 +65,7 @@ export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
  * its absence: quickly if it said goodbye, and slowly if it may be behind a partition.
  */
 const extraMillis = ({ book, contacts, inbound }: Host, peer: NodeId, absentMillis: number): number => {
-  if (book.isConfigured(peer) || contacts.listed.has(peer) || inbound.has(peer) || absentMillis < restartMillis) {
+  if (book.isConfigured(peer) || contacts.isListed(peer) || inbound.has(peer) || absentMillis < restartMillis) {
     return 0
   }
   return Math.min((absentMillis - restartMillis) / (contacts.hasLeft(peer) ? 2 : 16), longestPauseMillis)

@@ -49,17 +49,17 @@ export const directoryOf = (host: Host, channel: string): Directory => {
     },
     list: (peers) => {
       if (options.meetsStrangers !== true) return
-      const before = contacts.listed
-      contacts.listed = peers
+      const before = contacts.lists.get(channel) ?? new Map<NodeId, undefined>()
+      contacts.lists.set(channel, peers)
       for (const [peer, at] of peers) {
         if (!isAddress(at) || book.isConfigured(peer)) continue
         const isNews = before.get(peer)?.host !== at.host || before.get(peer)?.port !== at.port
         if (book.hear(peer, at) || (isNews && !outbound.has(peer))) host.toDial(peer)
       }
     },
-    sweep: () => {
+    sweep: (isComplete = false) => {
       const strays = book.entries().filter(([peer]) =>
-        !contacts.listed.has(peer) && !inbound.has(peer) && !outbound.has(peer) && !mayHaveOtherUse(peer)
+        !contacts.isListed(peer) && !inbound.has(peer) && !outbound.has(peer) && (isComplete || !mayHaveOtherUse(peer))
       )
       unused = new Map(strays.map(([peer]) => [peer, (unused.get(peer) ?? 0) + 1]))
       for (const [peer, sweeps] of unused) {

@@ -17,6 +17,7 @@ import type { Detector, DetectorWords, Event, Request } from "../../../protocols
 import * as Heartbeat from "../../../protocols/failure-detector/Heartbeat.js"
 import * as Storage from "../../../storage/Storage.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
+import type { ClusterNodeService } from "../cluster-node/types.js"
 import type { FailureDetectorService, TimeoutOptions, View } from "./types.js"
 
 /** Where the detector runs. */
@@ -120,6 +121,22 @@ export const detect = <P extends DetectorWords>(
       watch: (other) => want(other, true),
       forget: (other) => want(other, false)
     }
+  })
+
+/** Watches each new member of a cluster, and forgets each that leaves. Nodes that the application watches stay. */
+export const followMembers = (
+  detector: FailureDetectorService,
+  node: ClusterNodeService
+): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.flatMap(detector.view, ({ nodes }) => {
+    let known = nodes
+    return node.followMembers((members) =>
+      Effect.gen(function*() {
+        for (const other of members) if (!known.includes(other)) yield* detector.watch(other)
+        for (const other of known) if (!members.includes(other)) yield* detector.forget(other)
+        known = members
+      })
+    )
   })
 
 /** Returns the changes since a listener was last informed. Forgotten nodes are not reported. */

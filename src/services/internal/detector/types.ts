@@ -46,7 +46,8 @@ export interface FailureDetectorService {
 }
 
 /**
- * The options of all detectors. All nodes should have the same ones, except for `node` and `seed`.
+ * The options of all detectors. All nodes should have the same ones, except for `node` and `seed`. On a
+ * `ClusterNode`, leave out `node` and `nodes`: the detector then watches the members of the cluster as they change.
  *
  * @since 0.1.0
  * @category models

@@ -21,6 +21,7 @@ import { refuseCondemned } from "./divergence/verdict.js"
 import type { Separation } from "./history/Separation.js"
 import type { LiveMajority } from "./liveMajority.js"
 import { withProbes } from "./liveMajority.js"
+import type { Founding } from "./members/Founding.js"
 import { withOrigin } from "./origin.js"
 import { withRepairs } from "./repair/messages.js"
 import type { Repair } from "./repair/Repair.js"
@@ -32,6 +33,7 @@ import type { DropGate } from "./upgrade/DropGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly feed: Feed<C, R>
+  readonly founding: Founding<S, C, R, P> | undefined
   readonly gate: DropGate<P>
   readonly keeper: SnapshotKeeper
   /** `undefined` if the protocol compares the states itself. */
@@ -49,14 +51,9 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, gate, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair, separation, skip }:
-    Parts<
-      S,
-      C,
-      R,
-      P
-    >
+  parts: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
+  const { divergence, feed, founding, gate, keeper, liveMajority, readiness, repair, separation, skip } = parts
   const { images, onEvent } = algorithm
   const hosted = withOrigin(
     { ...algorithm, protocol: separation?.protocol(algorithm) ?? algorithm.protocol },
@@ -66,6 +63,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   const hasPages = images !== undefined && images.threshold < Infinity
   return {
     ...hosted,
+    protocol: founding?.protocol(hosted.protocol) ?? hosted.protocol,
     // the members of an algorithm that checks itself send no reports, but declare and send pages
     ...(divergence === undefined && {
       codecs: { ...codecs, message: withPages(withReports(codecs.message, 1, hasPages)) },
@@ -84,7 +82,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       },
       aside: (from, message) => {
         if (separation?.refuses(from, message) === true || gate.refuses(from)) return true
-        if (liveMajority.received(from, message)) return true
+        if (liveMajority.received(from, message) || founding?.received(from, message) === true) return true
         if (!(message instanceof Report)) {
           readiness.heard(message)
           return repair?.received(from, message) === true || keeper.received(from, message)
@@ -118,8 +116,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         skip?.onSkip(event.result.revision - 1)
       } else divergence?.applied(event.index, event.result)
     },
-    onBatch,
-    onLifeEnd: onIncarnationEnd,
+    onBatch: parts.onBatch,
+    onLifeEnd: parts.onIncarnationEnd,
     seed: settings.seed,
     hasRandomIds: true,
     disks: algorithm.onLoss && {

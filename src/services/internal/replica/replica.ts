@@ -10,6 +10,7 @@
  * | `DivergenceCheck` | compares the states of the members |
  * | `Repair` | replaces a damaged state by that of another member |
  * | `LiveMajority` | checks a change of the members |
+ * | `Founding` | begins a new machine in a running cluster |
  * | `Separation` | ignores the nodes of another cluster of the same name |
  * | `DropGate` | keeps the node out while a member has a field that its release lacks |
  * | `RevisionSkip` | the first revision of a restored cluster |
@@ -43,6 +44,7 @@ import { replicaOf } from "./interface.js"
 import { liveMajorityOf } from "./liveMajority.js"
 import { restOf } from "./logRest.js"
 import { tailReader } from "./logTail.js"
+import { CurrentSiblings, Founding } from "./members/Founding.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal, withScrubber } from "./repair/Repair.js"
@@ -120,8 +122,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client, keeping })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
     const listeners = { divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
+    const siblings = algorithm.isAdministrable ? yield* CurrentSiblings : undefined
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
+      founding: siblings && new Founding<S, C, R, P>(settings.node, algorithm, host, siblings),
       onBatch: (state) => {
         repair?.see()
         if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)

@@ -91,7 +91,7 @@ export const claim = (
   )
 }
 
-export type Source = Pick<ActorStoreService, "cluster" | "partitions" | "scan">
+export type Source = Pick<ActorStoreService, "cluster" | "partitions" | "scan" | "services">
 
 export type Rows = Extract<Frame, { readonly _tag: "Rows" }>
 

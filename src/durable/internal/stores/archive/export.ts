@@ -11,7 +11,7 @@ import type { ActorStoreService, SnapshotLevel } from "../types.js"
 import type { Failure, Source } from "./access.js"
 import { areEqual, claim, idle, incomplete, inUse, pagesOf, persistently, viewOf } from "./access.js"
 import { ActorArchiveError } from "./error.js"
-import { clusterKey, type Frame, isArchivedNote, makeEncoder, outlivedKey } from "./format.js"
+import { clusterKey, type Frame, isArchivedNote, makeEncoder, omittedKey, outlivedKey } from "./format.js"
 import { seal } from "./seal.js"
 
 export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Failure> =>
@@ -67,6 +67,8 @@ const archiveOf = (
   const rows = view.members.filter(([key]) => isArchivedNote(key))
   if (isOutlived) rows.push([outlivedKey, Uint8Array.of(1)])
   if (source.cluster !== undefined) rows.push([clusterKey, new TextEncoder().encode(source.cluster)])
+  const omitted = source.services?.outsideBackups ?? []
+  if (omitted.length > 0) rows.push([omittedKey, new TextEncoder().encode(JSON.stringify(omitted))])
   const head: Array<Frame> = [{ _tag: "Epochs", epochs: view.partitions.map(({ epoch }) => epoch) }]
   if (rows.length > 0) head.push({ _tag: "Rows", table: "schemas", partition: 0, rows })
   return Stream.fromIterable(head).pipe(

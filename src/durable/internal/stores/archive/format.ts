@@ -32,6 +32,9 @@ export const outlivedKey = "#outlived"
 /** This one has the name of the source's cluster. Its nodes may return, so a restored cluster needs another name. */
 export const clusterKey = "#cluster"
 
+/** This one names the other services of the source's node, whose data the archive does not hold, as a JSON array. */
+export const omittedKey = "#omitted"
+
 /** The notes of `members` that describe the rows. The others describe the source and its hosts. */
 export const isArchivedNote = (key: string): boolean => /^#(caughtUp$|events$|format$|migrate\/)/.test(key)
 

@@ -6,6 +6,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
+import { isNodeId } from "../../../../core/NodeId.js"
 import * as Sides from "../../../../edition/Sides.js"
 
 const { optional, Struct, TaggedStruct } = Schema
@@ -92,6 +93,15 @@ const schemas = {
     onEvent: optional(callback),
     allowsDefect: optional(callback)
   }),
+  "TestCluster.make": Struct({
+    nodes: satisfying(
+      "an array of different names, such as [\"a\", \"b\", \"c\"]",
+      (names) =>
+        Array.isArray(names) && names.length > 0 && names.every(isNodeId) && new Set(names).size === names.length
+    ),
+    links: optional(links)
+  }),
+  "TestCluster restart": Struct({ disk: optional(oneOf("same", "blank")), layer: optional(layer) }),
   "start": layer,
   "restart": Struct({ disk: optional(oneOf("same", "blank", "damaged")), layer: optional(layer) }),
   "skew": Struct({

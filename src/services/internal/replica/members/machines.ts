@@ -8,6 +8,8 @@ export interface Listing extends ConsensusService {
   /** The nodes of its options. */
   readonly nodes?: ReadonlyArray<NodeId>
   readonly machines?: ReadonlyMap<string, Administered>
+  /** Returns why the members must not change now. Only a `ClusterNode` knows such a reason. */
+  readonly obstacle?: () => string | undefined
 }
 
 export const listing = (nodes: ReadonlyArray<NodeId>, consensus: ConsensusService): Listing => {

@@ -1,9 +1,11 @@
-/** The settings of `ActorNode`. Each is an option, and a variable of Effect's `Config` with the same name. */
+/** The settings of a node. Each is an option, and a variable of Effect's `Config` with the same name. */
 import * as Config from "effect/Config"
-import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import type * as Redacted from "effect/Redacted"
 import process from "node:process"
+import { InvalidSettings } from "../../services/internal/cluster-node/types.js"
+
+export { InvalidSettings }
 
 type Secret = string | Redacted.Redacted<string>
 
@@ -18,10 +20,28 @@ export interface Settings {
   readonly id?: string | undefined
   /** The data folder. Defaults to "data". */
   readonly data?: string | undefined
-  /** Chooses Raft: the members with this node, as `a=host:port,b=host:port` or by name. A simulation needs only names. */
+  /** Chooses a cluster: the members with this node, as `a=host:port,b=host:port` or by name. A simulation needs only names. */
   readonly peers?: string | { readonly [node: string]: string } | ReadonlyArray<string> | undefined
   /** Whether a node with an empty folder joins the running `peers`, and never begins a cluster. Defaults to false. */
   readonly join?: boolean | undefined
+  /**
+   * The consensus algorithm. The data record it, so it cannot change. Defaults to "raft".
+   *
+   * @since 0.5.0
+   */
+  readonly algorithm?: "raft" | "multi-paxos" | "pbft" | undefined
+  /**
+   * For PBFT: the file with the private Ed25519 key of this node, in PEM format.
+   *
+   * @since 0.5.0
+   */
+  readonly pbftKeyFile?: string | undefined
+  /**
+   * For PBFT: the folder with the public key of each member, in a file such as `a.pub`.
+   *
+   * @since 0.5.0
+   */
+  readonly pbftPublicKeys?: string | undefined
   /** Chooses PostgreSQL. */
   readonly postgresUrl?: Secret | undefined
   /** Defaults to "synod_actors". */
@@ -51,18 +71,6 @@ export interface Settings {
   readonly tlsClientCaFile?: string | undefined
 }
 
-/**
- * The settings of a node are incomplete, or contradict each other or its data folder.
- *
- * @since 0.4.0
- * @category errors
- */
-export class InvalidSettings extends Data.TaggedError("InvalidSettings")<{ readonly problems: ReadonlyArray<string> }> {
-  override get message(): string {
-    return `the node cannot start:${this.problems.map((problem) => `\n- ${problem}`).join("")}`
-  }
-}
-
 export type Name = keyof Settings
 
 /** The settings that make sense only with another one, by the settings of which each needs one. */
@@ -71,6 +79,9 @@ export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } =
   data: [],
   peers: [],
   join: ["peers"],
+  algorithm: [],
+  pbftKeyFile: ["pbftPublicKeys"],
+  pbftPublicKeys: ["pbftKeyFile"],
   postgresUrl: [],
   postgresSchema: ["postgresUrl"],
   secret: ["peers", "postgresUrl"],

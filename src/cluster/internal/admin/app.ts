@@ -99,7 +99,7 @@ export const appOf = (handlers: Handlers, tokens: Tokens): Effect.Effect<App, ne
       Effect.catchAll((failure) => Effect.succeed(responseOf(failure))),
       Effect.catchAllDefect((defect) =>
         Effect.as(
-          Effect.logError("durable actors: a request of an operator has failed", Cause.die(defect)),
+          Effect.logError("synod: a request of an operator has failed", Cause.die(defect)),
           responseOf({ _tag: "InternalError", message: "the request has failed; the log of the node says why" })
         )
       ),

@@ -10,18 +10,17 @@ import * as Secrets from "../../../http/secrets.js"
 import { formatAddress, isLoopback } from "../../../input/address.js"
 import { BadInput } from "../../../input/BadInput.js"
 import type { Address } from "../../../network/Network.js"
-import { DurableActors } from "../node.js"
 import { appOf } from "./app.js"
-import { handlersOf } from "./handlers.js"
+import { handlersOf, type Operated } from "./handlers.js"
 
-type Started<A> = Effect.Effect<A, BadInput, DurableActors | Scope>
+type Started<A> = Effect.Effect<A, BadInput, Scope>
 
 const maxConnections = 512
 
 /** A query has room for the longest id, with nine bytes for each character. */
 const maxHeaderBytes = 65_536
 
-const appWith = ({ tokens }: Secrets.Secrets): Started<App> =>
+const appWith = (operated: Operated, { tokens }: Secrets.Secrets): Started<App> =>
   Effect.gen(function*() {
     if (tokens === undefined) {
       return yield* new BadInput({
@@ -29,18 +28,20 @@ const appWith = ({ tokens }: Secrets.Secrets): Started<App> =>
           "tokens or tokensFile is missing: the API for operators draws a token only at a loopback address of its own"
       })
     }
-    return yield* appOf(yield* handlersOf(yield* DurableActors), tokens)
+    return yield* appOf(yield* handlersOf(operated), tokens)
   })
 
 /** Returns the app for the server of an application. */
-export const mount = (settings: Pick<Secrets.Settings, "tokens" | "tokensFile">): Started<App> =>
+export const mount = (operated: Operated, settings: Pick<Secrets.Settings, "tokens" | "tokensFile">): Started<App> =>
   Effect.flatMap(
     Secrets.read(settings),
-    (secrets) => Effect.zipLeft(appWith(secrets), Secrets.follow(settings, secrets, { onCertificates: () => {} }))
+    (secrets) =>
+      Effect.zipLeft(appWith(operated, secrets), Secrets.follow(settings, secrets, { onCertificates: () => {} }))
   )
 
 /** Listens until the Scope closes. `token` is the one that it has drawn. */
 export const serve = (
+  operated: Operated,
   { address, tls, tokens, tokensFile }: Omit<Secrets.Settings, "memberTls"> & { readonly address: Address }
 ): Started<{ readonly url: string; readonly token: string | undefined }> =>
   Effect.gen(function*() {
@@ -57,7 +58,7 @@ export const serve = (
       undefined,
       maxHeaderBytes
     )
-    const drain = yield* serveApp(server, yield* appWith(secrets))
+    const drain = yield* serveApp(server, yield* appWith(operated, secrets))
     yield* Secrets.follow(settings, secrets, {
       onCertificates: (certificates) => server instanceof Https.Server && server.setSecureContext(certificates)
     })
@@ -68,6 +69,8 @@ export const serve = (
       drain
     )
     const url = `${tls === undefined ? "http" : "https"}://${formatAddress(bound)}`
-    yield* Effect.logInfo(`durable actors: the inspector is at ${url}/${token === undefined ? "" : `#token=${token}`}`)
+    // scripts of 0.4.0 look for this line
+    const subject = operated.services.all.some(({ data }) => data === "actor store") ? "durable actors" : "synod"
+    yield* Effect.logInfo(`${subject}: the inspector is at ${url}/${token === undefined ? "" : `#token=${token}`}`)
     return { url, token }
   })

@@ -1,10 +1,9 @@
 /** Decides from its settings what a node is. A setting that would have no effect is refused, and so is a partial set. */
 import * as Redacted from "effect/Redacted"
-import { isNodeId } from "../../../core/NodeId.js"
-import { formatAddress, isLoopback, parseAddress } from "../../../input/address.js"
-import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../../input/peers.js"
-import type { Address } from "../../../network/Network.js"
-import { checkPartitions, defaultSchema } from "../stores/arguments.js"
+import { isNodeId } from "../../core/NodeId.js"
+import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
+import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
+import type { Address } from "../../network/Network.js"
 import {
   InvalidSettings,
   type Name,
@@ -15,10 +14,23 @@ import {
   type Variables
 } from "./settings.js"
 
+export const defaultSchema = "synod_actors"
+
+export const maxPartitions = 1_024
+
+const algorithms = { "raft": "Raft", "multi-paxos": "Multi-Paxos", "pbft": "PBFT" }
+
 export interface Plan {
   readonly id: string
   readonly cluster: string
   readonly partitions: number | undefined
+  /** Raft, if it is absent. */
+  readonly algorithm?: Settings["algorithm"]
+  /** The keys of PBFT. A simulated node has none. */
+  readonly keyFiles?: { readonly privateKeyFile: string; readonly publicKeysFolder: string } | undefined
+  /** True if the store is opened only to be filled from a backup. */
+  readonly isRestoring?: boolean
+  /** `Raft` is any cluster whose members keep the data, whichever algorithm it runs. */
   readonly store:
     | { readonly _tag: "Single"; readonly data: string }
     | { readonly _tag: "Raft"; readonly data: string; readonly nodes: ReadonlyArray<string>; readonly joins: boolean }
@@ -36,8 +48,11 @@ export interface Plan {
     | undefined
 }
 
-/** `freshName` is the name of a host on PostgreSQL that has none. A simulated node has its name, and no addresses. */
-export type Place = { readonly freshName: string } | { readonly simulated: string }
+export type Place =
+  /** `freshName` names a host on PostgreSQL that has no name. A node with a network of its own needs no addresses. */
+  | { readonly freshName: string; readonly hasOwnNetwork?: boolean }
+  /** A node in a test has its name from the test, and the members too if the test has started them together. */
+  | { readonly simulated: string; readonly peers?: ReadonlyArray<string> | undefined }
 
 /** The settings as texts, and what is wrong with them. */
 class Given {
@@ -88,23 +103,31 @@ export const planOf = (options: Settings, variables: Variables, place: Place): P
   checkEach(given)
   const { memberTls, tls } = given.parsed(pemFilesOf(texts, given.name)) ?? {}
   const role = "simulated" in place
-    ? simulated(given, place.simulated)
+    ? simulated(given, place.simulated, place.peers)
+    : place.hasOwnNetwork === true
+    ? onOwnNetwork(given, place.freshName)
     : texts.postgresUrl !== undefined
     ? onPostgres(given, texts.postgresUrl, texts.id ?? place.freshName)
     : texts.peers !== undefined
     ? onRaft(given)
     : single(given, texts.id ?? "a")
+  const keyFiles = keyFilesOf(given, "simulated" in place)
   const http = "simulated" in place ? undefined : httpOf(given, tls)
   return role === undefined || problems.length > 0 ? new InvalidSettings({ problems }) : {
     ...role,
     cluster: texts.cluster ?? "synod",
     partitions: texts.partitions === undefined ? undefined : Number(texts.partitions),
+    algorithm: texts.algorithm as Plan["algorithm"], // `checkEach` has checked it
+    keyFiles,
     tcp: role.tcp && { ...role.tcp, memberTls },
     http
   }
 }
 
-const conflicts = [["postgresUrl", "peers"], ["postgresUrl", "data"], ["tokens", "tokensFile"]] as const
+const conflicts = [["postgresUrl", "peers"], ["postgresUrl", "data"], ["postgresUrl", "algorithm"], [
+  "tokens",
+  "tokensFile"
+]] as const
 
 const checkEach = (given: Given): void => {
   const has = (name: Name): boolean => given.texts[name] !== undefined
@@ -120,8 +143,29 @@ const checkEach = (given: Given): void => {
   given.expect("id", "1 to 255 printable characters", isNodeId)
   given.expect("cluster", "1 to 255 characters", (text) => text.length <= 255)
   given.expect("join", "true or false", (text) => text === "true")
-  given.expect("partitions", "an integer from 1 to 1024", (text) => checkPartitions(Number(text)) === undefined)
+  given.expect("algorithm", "raft, multi-paxos or pbft", (text) => Object.hasOwn(algorithms, text))
+  given.expect("partitions", `an integer from 1 to ${maxPartitions}`, (text) => {
+    const count = Number(text)
+    return Number.isInteger(count) && count >= 1 && count <= maxPartitions
+  })
   given.expect("postgresSchema", "1 to 63 bytes", (text) => new TextEncoder().encode(text).length <= 63)
+}
+
+const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keyFiles"] => {
+  const { algorithm, join, pbftKeyFile: privateKeyFile, pbftPublicKeys: publicKeysFolder } = given.texts
+  const [ofKey, ofFolder] = [given.name("pbftKeyFile"), given.name("pbftPublicKeys")]
+  if (algorithm !== "pbft") {
+    return privateKeyFile === undefined
+      ? undefined
+      : given.refuse(`${ofKey} is set, but ${given.name("algorithm")} is not pbft`)
+  }
+  if (join !== undefined) {
+    given.refuse(`the members of PBFT never change, so no node can join: remove ${given.name("join")}`)
+  }
+  if (isSimulated) return undefined
+  return privateKeyFile === undefined || publicKeysFolder === undefined
+    ? given.refuse(`PBFT signs its messages: set ${ofKey} and ${ofFolder} (openssl genpkey -algorithm ed25519)`)
+    : { privateKeyFile, publicKeysFolder }
 }
 
 type Role = Pick<Plan, "id" | "store" | "tcp">
@@ -134,7 +178,7 @@ const isList = (peers: Settings["peers"]): peers is ReadonlyArray<string> => Arr
 
 const peersOf = (given: Given): Peers | undefined => {
   const peers = given.options.peers ?? given.texts.peers ?? ""
-  if (isList(peers)) return given.refuse("the option peers needs addresses outside a simulation: { a: \"host:port\" }")
+  if (isList(peers)) return given.refuse("the option peers needs addresses on TCP: { a: \"host:port\" }")
   return given.parsed(parsePeers(given.name("peers"), typeof peers === "string" ? tight(peers) : peers))
 }
 
@@ -151,18 +195,52 @@ const member = (given: Given, id: string, nodes: ReadonlyArray<string>): Role | 
   return { id, store: { _tag: "Raft", data: folderOf(given), nodes, joins } }
 }
 
-const simulated = (given: Given, id: string): Role | undefined => {
+/** Returns the names in `peers`, which may have addresses too. */
+const namesOf = (given: Given): ReadonlyArray<string> => {
+  const peers = given.options.peers ?? given.texts.peers ?? ""
+  const names = isList(peers)
+    ? peers
+    : typeof peers === "string" && !peers.includes("=")
+    ? tight(peers).split(",")
+    : undefined
+  if (names === undefined) return Object.keys(peersOf(given) ?? {})
+  if (!names.every(isNodeId) || new Set(names).size < names.length) {
+    given.refuse(
+      `${given.name("peers")} takes different names of 1 to 255 printable characters, got ${JSON.stringify(peers)}`
+    )
+  }
+  return names
+}
+
+/** These settings would promise a protection or an address that another network does not have. */
+const ofTcp = ["secret", "listen", "advertise", "memberCertFile", "memberKeyFile", "memberCaFile"] as const
+
+const onOwnNetwork = (given: Given, freshName: string): Role | undefined => {
+  const { id, peers, postgresUrl } = given.texts
+  for (const name of ofTcp.filter((one) => given.texts[one] !== undefined)) {
+    given.refuse(`${given.name(name)} has no effect, because the option network replaces TCP: remove it`)
+  }
+  if (postgresUrl !== undefined) return { id: id ?? freshName, store: databaseIn(given, postgresUrl) }
+  if (peers === undefined) return single(given, id ?? "a")
+  const own = idAmongPeers(given)
+  return own === undefined ? undefined : member(given, own, namesOf(given))
+}
+
+const idAmongPeers = (given: Given): string | undefined =>
+  given.texts.id ?? given.refuse(`SYNOD_ID is missing: it says which of ${given.name("peers")} this node is`)
+
+const simulated = (given: Given, id: string, others: ReadonlyArray<string> | undefined): Role | undefined => {
   const { peers, postgresUrl } = given.options
   if (postgresUrl !== undefined) {
     return given.refuse("a simulation has no PostgreSQL: name its nodes in the option peers")
   }
   given.expect("id", `the name of the simulated node, ${JSON.stringify(id)}`, (text) => text === id)
-  if (peers === undefined) return single(given, id)
-  return member(given, id, isList(peers) ? peers : Object.keys(peersOf(given) ?? {}))
+  if (peers !== undefined) return member(given, id, namesOf(given))
+  return others === undefined || others.length === 1 ? single(given, id) : member(given, id, others)
 }
 
 const onRaft = (given: Given): Role | undefined => {
-  const id = given.texts.id ?? given.refuse(`SYNOD_ID is missing: it says which of ${given.name("peers")} this node is`)
+  const id = idAmongPeers(given)
   const [peers, listen] = [peersOf(given), given.address("listen")]
   if (listen?.port === 0) given.refuse(`${given.name("listen")} has port 0, but the other members must know the port`)
   const secret = secretOf(given, [listen ?? [], Object.values(peers ?? {})].flat())
@@ -171,15 +249,20 @@ const onRaft = (given: Given): Role | undefined => {
   return role && { ...role, tcp: { listen: listen ?? listenerFor(peers[id]!), peers, secret } }
 }
 
-const onPostgres = (given: Given, url: string, id: string): Role => {
+const databaseIn = (given: Given, url: string): Plan["store"] => {
   // the text may have a password
   if (!/^postgres(ql)?:\/\//.test(url)) given.refuse(`${given.name("postgresUrl")} must begin with postgres://`)
+  return { _tag: "Postgres", url: Redacted.make(url), schema: given.texts.postgresSchema }
+}
+
+const onPostgres = (given: Given, url: string, id: string): Role => {
+  const store = databaseIn(given, url)
   const advertised = given.address("advertise")
   given.expect("advertise", "an address that other nodes can reach", (text) => !/^(0\.0\.0\.0|\[::\]):/.test(text))
   const listen = given.address("listen") ?? listenerFor(advertised ?? { host: "", port: 0 })
   return {
     id,
-    store: { _tag: "Postgres", url: Redacted.make(url), schema: given.texts.postgresSchema },
+    store,
     tcp: {
       listen,
       peers: advertised === undefined ? {} : { [id]: advertised },
@@ -210,7 +293,7 @@ const httpOf = (given: Given, tls: PemFiles["tls"]): Plan["http"] => {
 }
 
 /** Says what a node has chosen. `whole` completes the name of its folder. */
-export const sentenceOf = ({ id, store, tcp }: Plan, whole: (folder: string) => string): string => {
+export const sentenceOf = ({ algorithm = "raft", id, store, tcp }: Plan, whole: (folder: string) => string): string => {
   const port = tcp === undefined
     ? ""
     : `; it listens on ${tcp.listen.port === 0 ? `a free port of ${tcp.listen.host}` : formatAddress(tcp.listen)}${
@@ -220,7 +303,7 @@ export const sentenceOf = ({ id, store, tcp }: Plan, whole: (folder: string) => 
     case "Single":
       return `${id} is a single node, with its data in ${whole(store.data)}`
     case "Raft":
-      return `${id} is a node of the Raft cluster ${store.nodes.join(", ")}, with its data in ${
+      return `${id} is a node of the ${algorithms[algorithm]} cluster ${store.nodes.join(", ")}, with its data in ${
         whole(store.data)
       }${port}`
     case "Postgres":

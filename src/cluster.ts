@@ -1,0 +1,63 @@
+/**
+ * What an application on a `ClusterNode` imports: `import { ClusterNode, KeyValue } from "synod/cluster"`. These are
+ * the same modules as in `synod` and `synod/durable`, without the simulator and the checker.
+ *
+ * @since 0.5.0
+ */
+
+/** @since 0.5.0 */
+export * as ClusterNode from "./cluster/ClusterNode.js"
+/** @since 0.5.0 */
+export * as Actor from "./actor/Actor.js"
+/** @since 0.5.0 */
+export * as ActorRef from "./actor/ActorRef.js"
+/** @since 0.5.0 */
+export * as ActorSystem from "./actor/ActorSystem.js"
+/** @since 0.5.0 */
+export * as Mailbox from "./actor/Mailbox.js"
+/** @since 0.5.0 */
+export * as Receptionist from "./actor/Receptionist.js"
+/** @since 0.5.0 */
+export * as Router from "./actor/Router.js"
+/** @since 0.5.0 */
+export * as Self from "./actor/Self.js"
+/** @since 0.5.0 */
+export * as Supervision from "./actor/Supervision.js"
+/** @since 0.5.0 */
+export * as Topic from "./actor/Topic.js"
+/** @since 0.5.0 */
+export * as FaultInjection from "./network/FaultInjection.js"
+/** @since 0.5.0 */
+export * as Network from "./network/Network.js"
+/** @since 0.5.0 */
+export * as Storage from "./storage/Storage.js"
+/** @since 0.5.0 */
+export * as Datasets from "./services/Datasets.js"
+/** @since 0.5.0 */
+export * as DistributedGraph from "./services/DistributedGraph.js"
+/** @since 0.5.0 */
+export * as DistributedLock from "./services/DistributedLock.js"
+/** @since 0.5.0 */
+export * as DistributedSort from "./services/DistributedSort.js"
+/** @since 0.5.0 */
+export * as FailureDetector from "./services/FailureDetector.js"
+/** @since 0.5.0 */
+export * as KeyValue from "./services/KeyValue.js"
+/** @since 0.5.0 */
+export * as LeaderElection from "./services/LeaderElection.js"
+/** @since 0.5.0 */
+export * as MutualExclusion from "./services/MutualExclusion.js"
+/** @since 0.5.0 */
+export * as ReplicatedStateMachine from "./services/ReplicatedStateMachine.js"
+/** @since 0.5.0 */
+export * as TransactionalStore from "./services/TransactionalStore.js"
+/** @since 0.5.0 */
+export * as TwoPhaseCommit from "./services/TwoPhaseCommit.js"
+/** @since 0.5.0 */
+export * as ActorNode from "./durable/ActorNode.js"
+/** @since 0.5.0 */
+export * as DurableActor from "./durable/DurableActor.js"
+/** @since 0.5.0 */
+export * as DurableActors from "./durable/DurableActors.js"
+/** @since 0.5.0 */
+export * as GraphProtocol from "./protocols/graph/index.js"

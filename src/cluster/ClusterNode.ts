@@ -1,0 +1,153 @@
+/**
+ * One layer that makes a process a member of a cluster. Every service of Synod runs on it: plain and remote actors,
+ * state machines, the key-value store, locks, elections, atomic commit, failure detectors, sorting, graphs and durable
+ * actors. They share its name, its members, its port and its folder.
+ *
+ * Its settings decide what the node is, so one program runs alone, in a cluster over TCP, or on PostgreSQL.
+ *
+ * @example
+ * ```ts
+ * import { Effect, Layer } from "effect"
+ * import { ClusterNode, DistributedLock, KeyValue } from "synod/cluster"
+ *
+ * const app = Layer.mergeAll(KeyValue.layer, DistributedLock.layer())
+ * const main = Layer.provideMerge(app, ClusterNode.layer())
+ *
+ * const program = DistributedLock.withLock("colours")(() => KeyValue.put("colour", "blue"))
+ * export const run = Effect.provide(program, main)
+ * ```
+ *
+ * @since 0.5.0
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { ActorSystem } from "../actor/ActorSystem.js"
+import type { NodeId } from "../core/NodeId.js"
+import type { Network, NetworkListenError } from "../network/Network.js"
+import { ClusterNode, type Health } from "../services/internal/cluster-node/types.js"
+import type { ReplicaOptions } from "../services/ReplicaOptions.js"
+import type { Consensus, StartError } from "../services/ReplicatedStateMachine.js"
+import type { LogError } from "../services/SharedLogError.js"
+import type { Storage } from "../storage/Storage.js"
+import { usualLostAfter } from "./internal/foundation.js"
+import { make } from "./internal/node.js"
+import { type InvalidSettings, names, type Settings } from "./internal/settings.js"
+
+/** @since 0.5.0 */
+export { ClusterNode, type ClusterNodeService, type Health } from "../services/internal/cluster-node/types.js"
+
+/** @since 0.5.0 */
+export { InvalidSettings, type Settings } from "./internal/settings.js"
+
+/**
+ * The services that a node provides.
+ *
+ * @since 0.5.0
+ * @category models
+ */
+export type Services = ClusterNode | Network | Storage | Consensus | ActorSystem
+
+/**
+ * The errors with which a node fails to start.
+ *
+ * @since 0.5.0
+ * @category errors
+ */
+export type NodeError = InvalidSettings | NetworkListenError | StartError | LogError
+
+/**
+ * The settings of a node, and the options that only code can give.
+ *
+ * @since 0.5.0
+ * @category models
+ */
+export interface Options<A = never, E = never, R = never> extends Settings {
+  /**
+   * Replaces TCP by another network, such as one in memory. `peers` then needs only names. A function receives the
+   * network that the node would use, and can wrap it, for example in `FaultInjection.layer`. The node then also provides
+   * the other services of the result.
+   */
+  readonly network?:
+    | Layer.Layer<Network, E, R>
+    | ((own: Layer.Layer<Network, InvalidSettings | NetworkListenError>) => Layer.Layer<A | Network, E, R>)
+    | undefined
+  /** Replaces the data folder, for example by `Storage.layerMemory`. */
+  readonly storage?: Layer.Layer<Storage> | undefined
+  /**
+   * How long a node may be silent before the others take over its work. The timeouts of the network and of the consensus
+   * algorithm follow from it, so raise only this one on busy machines. Defaults to 2.5 seconds.
+   */
+  readonly lostAfter?: Duration.DurationInput | undefined
+  /** The limits of each replicated state machine, such as `timeout` and `maxCommandBytes`. */
+  readonly replicas?: Omit<ReplicaOptions, "cluster" | "node" | "nodes"> | undefined
+  /** Whether the messages of plain actors carry trace spans. Defaults to false. */
+  readonly tracing?: boolean | undefined
+}
+
+const ownOptions = ["network", "storage", "lostAfter", "replicas", "tracing"]
+
+/**
+ * Starts a node. Without settings it is a single node, with its data in the folder `data`. `peers` makes it a member of
+ * a cluster, and `postgresUrl` a node on PostgreSQL. A setting that is not among the options comes from Effect's
+ * `Config`, such as `SYNOD_PEERS`. Partial or contradictory settings fail with `InvalidSettings`. Throws a `RangeError`
+ * for an unknown option.
+ *
+ * In a `TestCluster` and in a simulation, the node uses the name, the network and the disk of the test. It then reads
+ * no `Config`, and serves no HTTP.
+ *
+ * @example
+ * ```ts
+ * import { Layer } from "effect"
+ * import { ClusterNode, FaultInjection } from "synod/cluster"
+ *
+ * // a staging cluster on real sockets that loses one message in a hundred
+ * export const node = ClusterNode.layer({
+ *   network: (tcp) => Layer.provide(FaultInjection.layer({ faults: { loss: 0.01 } }), tcp)
+ * })
+ * ```
+ *
+ * @since 0.5.0
+ * @category layers
+ */
+export const layer = <A = never, E = never, R = never>(
+  options: Options<A, E, R> = {}
+): Layer.Layer<Services | A, NodeError | E, R> => {
+  const known = [...names, ...ownOptions]
+  const unknown = Object.keys(options).filter((name) => !known.includes(name))
+  if (unknown.length > 0) {
+    throw new RangeError(`ClusterNode.layer: there is no option ${unknown.join(" or ")}; it takes ${known.join(", ")}`)
+  }
+  const lostAfter = Duration.toMillis(options.lostAfter ?? usualLostAfter)
+  if (!(lostAfter >= 20 && lostAfter < Infinity)) {
+    throw new RangeError(`ClusterNode.layer: lostAfter must be finite and at least 20 ms, got ${lostAfter} ms`)
+  }
+  return make({ ...options, lostAfter })
+}
+
+/**
+ * The name of this node.
+ *
+ * @since 0.5.0
+ * @category accessors
+ */
+export const name: Effect.Effect<NodeId, never, ClusterNode> = Effect.map(ClusterNode, (node) => node.name)
+
+/**
+ * The members of the cluster as this node last saw them, sorted by name. On PostgreSQL, these are the nodes that run.
+ *
+ * @since 0.5.0
+ * @category accessors
+ */
+export const members: Effect.Effect<ReadonlyArray<NodeId>, never, ClusterNode> = Effect.flatMap(
+  ClusterNode,
+  (node) => node.members
+)
+
+/**
+ * Says whether all services of this node can serve calls now, and why not. It never waits, so it suits a probe.
+ *
+ * @since 0.5.0
+ * @category accessors
+ */
+export const health: Effect.Effect<Health, never, ClusterNode> = Effect.flatMap(ClusterNode, (node) => node.health)

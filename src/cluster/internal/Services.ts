@@ -1,0 +1,120 @@
+/**
+ * The services that run on one node. Each service attaches itself while it runs, and the operator's side (health,
+ * metrics, members, the overview and backups) reads only this table.
+ */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import type { ServiceReport } from "../../contract/actors/data.js"
+import type { NodeId } from "../../core/NodeId.js"
+import type { Family, Histogram } from "../../http/prometheus.js"
+import type { Health, Needs } from "../../services/internal/cluster-node/types.js"
+import type { Status } from "../../services/ReplicatedStateMachine.js"
+import type { Handlers } from "./admin/app.js"
+import type { Replicas } from "./members.js"
+
+/** What is known of a service before it has started. */
+export interface Declaration {
+  readonly name: string
+  /** Where its data are. A backup holds only those of the `actor store`. */
+  readonly data: ServiceReport["data"]
+  /** Set if it has read the list of members at its start. */
+  readonly members?: { readonly kind: Needs["members"]; readonly list: ReadonlyArray<NodeId> } | undefined
+}
+
+/** What a running service reports. */
+export interface Reporting {
+  readonly health: () => Health
+  /** The status of its replica, if it is a replicated state machine. */
+  readonly status?: Effect.Effect<Status> | undefined
+  /** Set by a service that administers the members of all machines itself. */
+  readonly replicas?: Replicas | undefined
+  /** Its share of the API for operators. The server builds it once, and only if the node serves HTTP. */
+  readonly admin?: Effect.Effect<Admin, never, Scope.Scope> | undefined
+}
+
+export interface Admin {
+  readonly handlers: Partial<Handlers>
+  readonly metrics: Effect.Effect<ReadonlyArray<Family | Histogram>>
+}
+
+export interface Service extends Declaration, Reporting {}
+
+const starting: Health = { isReady: false, isLive: true, problems: ["it is starting"] }
+
+/**
+ * A node cannot know which services its application will still start. So it is not ready until none has started for
+ * this long, which bridges the gaps between the layers of an application.
+ */
+const settleMillis = 250
+
+export class Services {
+  private readonly entries = new Set<{ service: Service; isStarting: boolean }>()
+  private changedAt: number
+  private isSettled = false
+
+  constructor(private readonly now: () => number) {
+    this.changedAt = now()
+  }
+
+  /** The services, sorted by name. */
+  get all(): ReadonlyArray<Service> {
+    return [...this.entries].map(({ service }) => service).sort((a, b) => a.name < b.name ? -1 : 1)
+  }
+
+  /** Lists a service from the beginning of `start` until the Scope closes, or until `start` fails. */
+  attach<A, E, R, R2>(
+    declaration: Declaration,
+    start: Effect.Effect<A, E, R>,
+    reportingOf: (started: A) => Effect.Effect<Reporting, never, R2>
+  ): Effect.Effect<A, E, R | R2 | Scope.Scope> {
+    return Effect.gen(this, function*() {
+      const entry = { service: { ...declaration, health: () => starting } as Service, isStarting: true }
+      const detach = Effect.sync(() => void this.entries.delete(entry))
+      yield* Effect.acquireRelease(Effect.sync(() => this.entries.add(entry)), () => detach)
+      const started = yield* Effect.onError(start, () => detach)
+      entry.service = { ...declaration, ...yield* reportingOf(started) }
+      entry.isStarting = false
+      this.changedAt = this.now()
+      return started
+    })
+  }
+
+  /** Tells the table that the node has no further service to start. */
+  settle(): void {
+    this.isSettled = true
+  }
+
+  /** The node is ready if all its services are, and live unless one of them has ended for good. */
+  health(): Health {
+    const entries = [...this.entries]
+    this.isSettled ||= entries.every(({ isStarting }) => !isStarting) && this.now() - this.changedAt >= settleMillis
+    // a service that starts later, such as the machine of a new tenant, must not take the node out of service
+    const all = entries.filter(({ isStarting }) => !isStarting || !this.isSettled)
+      .map(({ service: { health, name } }) => ({ name, ...health() }))
+    const problems = all.flatMap(({ name, problems }) =>
+      all.length === 1 ? problems : problems.map((text) => `${name}: ${text}`)
+    )
+    return {
+      isReady: this.isSettled && all.every(({ isReady }) => isReady),
+      isLive: all.every(({ isLive }) => isLive),
+      problems: this.isSettled || problems.length > 0 ? problems : ["the node is starting"]
+    }
+  }
+
+  /** The names of the services that have data which a backup does not hold. */
+  get outsideBackups(): ReadonlyArray<string> {
+    return this.all.flatMap(({ data, name }) => data === "none" || data === "actor store" ? [] : [name])
+  }
+
+  /** The running services that can work only with the members that they have started with. */
+  get fixed(): ReadonlyArray<Service> {
+    return this.all.filter(({ members }) => members?.kind === "fixed")
+  }
+
+  /** Returns why the members of the cluster must not change now. */
+  readonly obstacle = (): string | undefined => {
+    const names = this.fixed.map(({ name }) => name)
+    return names.length === 0 ? undefined : `the members of ${names.join(" and ")} can never change. Deploy the ` +
+      "application without that service first. A member that has lost its disk returns under its old name"
+  }
+}

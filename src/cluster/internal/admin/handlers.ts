@@ -1,0 +1,172 @@
+/** The routes that concern a whole node. A service such as the durable actors adds its own through `Services`. */
+import * as Response from "@effect/platform/HttpServerResponse"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import * as Scope from "effect/Scope"
+import { type Failure, routes } from "../../../contract/actors/api.js"
+import type { Overview, ServiceReport } from "../../../contract/actors/data.js"
+import * as Prometheus from "../../../http/prometheus.js"
+import { permits } from "../../../http/tokens.js"
+import type { NetworkService } from "../../../network/Network.js"
+import * as Members from "../members.js"
+import type { Admin, Service, Services } from "../Services.js"
+import type { Client, Handlers } from "./app.js"
+import { openApi } from "./httpApi.js"
+
+/** The node that the API administers. */
+export interface Operated {
+  readonly node: string
+  readonly network: NetworkService
+  readonly services: Services
+  /** Its members, unless a service administers them. */
+  readonly members?: Members.Administration | undefined
+}
+
+export const handlersOf = (operated: Operated): Effect.Effect<Handlers, never, Scope.Scope> =>
+  Effect.map(adminsOf(operated.services), (admins): Handlers => {
+    const { services } = operated
+    const ofServices = (name: keyof Handlers) => (input: never, client: Client) =>
+      Effect.flatMap(admins, (all) => {
+        const handler = all.find(({ handlers }) => name in handlers)?.handlers[name]
+        return (handler?.(input, client) ?? absent(operated, name)) as Effect.Effect<never, Failure, Scope.Scope>
+      })
+    // the problems name hosts and databases, and a probe has no token
+    const probe = (holds: boolean, what: string) =>
+      holds
+        ? Effect.succeed({ status: "ok" } as const)
+        : Effect.fail<Failure>({ _tag: "Unavailable", message: `the node is not ${what}; api/health says why` })
+    return {
+      ...Record.map(routes, (_, name) => ofServices(name)) as unknown as Handlers, // each keeps the types of its route
+      ...memberHandlers(operated),
+      live: () => probe(services.health().isLive, "live"),
+      ready: () => probe(services.health().isReady, "ready"),
+      health: () => Effect.succeed(services.health()),
+      openApi: () => Effect.sync(openApi),
+      session: (_, { token: { grants, name } }) => Effect.succeed({ name, canChange: permits(grants, "write", "") }),
+      metrics: () =>
+        Effect.map(
+          Effect.flatMap(admins, (all) => scrape(operated, all)),
+          (text) => Response.text(text, { contentType: routes.metrics.success })
+        ),
+      overview: (input, client) =>
+        Effect.gen(function*() {
+          const ofActors = (yield* admins).find(({ handlers }) => "overview" in handlers)?.handlers.overview
+          const overview = yield* ofActors?.(input, client) ?? Effect.succeed(withoutActors(operated))
+          return { ...overview, services: yield* Effect.forEach(services.all, reportOf) }
+        })
+    }
+  })
+
+/** Returns the shares of the present services. Each is built at its first use, and lasts as long as the server. */
+const adminsOf = (services: Services): Effect.Effect<Effect.Effect<ReadonlyArray<Admin>>, never, Scope.Scope> =>
+  Effect.map(Effect.scope, (scope) => {
+    const built = new WeakMap<Service, Admin>()
+    const adminOf = (service: Service) =>
+      service.admin === undefined || built.has(service)
+        ? Effect.void
+        : Effect.map(Scope.extend(service.admin, scope), (admin) => built.set(service, built.get(service) ?? admin))
+    return Effect.suspend(() => {
+      const { all } = services
+      return Effect.map(Effect.forEach(all, adminOf), () => all.flatMap((service) => built.get(service) ?? []))
+    })
+  })
+
+const absent = ({ services }: Operated, route: keyof Handlers): Effect.Effect<never, Failure> => {
+  if (
+    !services.health().isReady && services.all.every(({ data, health }) => data !== "actor store" || !health().isReady)
+  ) {
+    return Effect.fail({ _tag: "Unavailable", message: "the node runs no durable actors yet; api/health says why" })
+  }
+  const others = services.outsideBackups
+  const omitted = route !== "backup" || others.length === 0
+    ? ""
+    : `, and a backup holds nothing of ${others.join(", ")}`
+  return Effect.fail({ _tag: "NotFound", message: `this node runs no durable actors${omitted}` })
+}
+
+const withoutActors = ({ node }: Operated): Overview => ({
+  node,
+  problem: null,
+  isPaused: false,
+  partitions: [],
+  hosts: [],
+  types: []
+})
+
+const reportOf = ({ data, health, name, status }: Service): Effect.Effect<ServiceReport> =>
+  Effect.map(status ?? Effect.succeed(undefined), (replica) => ({
+    name,
+    data,
+    ...health(),
+    replica: replica === undefined ? null : {
+      role: replica.role,
+      leader: replica.leader ?? null,
+      term: replica.term,
+      applied: replica.applied,
+      members: replica.members.map(({ node }) => node)
+    }
+  }))
+
+const scrape = ({ network, node, services }: Operated, admins: ReadonlyArray<Admin>): Effect.Effect<string> =>
+  Effect.gen(function*() {
+    const families = new Map<string, Prometheus.Family>()
+    const add = (family: Prometheus.Family, labels: Readonly<Record<string, string>>) => {
+      const samples = family.samples.map((sample) => ({ ...sample, labels: { ...labels, ...sample.labels } }))
+      families.set(family.name, { ...family, samples: [...families.get(family.name)?.samples ?? [], ...samples] })
+    }
+    const gauge = (name: string, help: string, holds: boolean) => Prometheus.single("gauge", name, help, Number(holds))
+    add(gauge("synod_node_ready", "1 if all services of the node are ready.", services.health().isReady), { node })
+    for (const { data, health, name: service, status } of services.all) {
+      add(gauge("synod_service_ready", "1 if the service can serve calls.", health().isReady), { node, service })
+      // the series of the actor store had no label in 0.4.0, and dashboards select them so
+      const labels = data === "actor store" ? {} : { service }
+      for (const family of status === undefined ? [] : Prometheus.statusFamilies(yield* status)) add(family, labels)
+    }
+    const ofServices = yield* Effect.forEach(admins, ({ metrics }) => metrics)
+    const ofNetwork = Prometheus.networkFamilies(yield* network.stats)
+    return Prometheus.render(Prometheus.withProcess([...ofServices.flat(), ...families.values(), ...ofNetwork]))
+  })
+
+const statusOfReason = {
+  Invalid: "BadRequest",
+  Refused: "Conflict",
+  Unavailable: "Unavailable",
+  Incomplete: "OutcomeUnknown"
+} as const
+
+const memberHandlers = (
+  { members, node, services }: Operated
+): Pick<Handlers, "addMember" | "members" | "removeMember" | "replaceMember"> => {
+  const target = (): Members.Administration => {
+    const replicas = services.all.find((service) => service.replicas !== undefined)?.replicas
+    return replicas === undefined ? members ?? { node } : { node, replicas }
+  }
+  const failed = Effect.mapError(({ message, reason }: Members.MemberChangeFailed): Failure => ({
+    _tag: statusOfReason[reason],
+    message
+  }))
+  const change = (
+    { token }: Client,
+    verb: string,
+    input: object,
+    call: Effect.Effect<boolean, Members.MemberChangeFailed>
+  ) =>
+    Effect.onExit(call, (exit) => {
+      const result = exit._tag === "Failure"
+        ? Cause.pretty(Cause.map(exit.cause, ({ message }) => message)).split("\n")[0]!.replace(/^Error: /, "")
+        : exit.value
+        ? "done"
+        : "nothing to do"
+      return Effect.logInfo(
+        `synod: ${verb} the member ${JSON.stringify(input).slice(0, 600)}, by ${token.name}: ${result}`
+      )
+    }).pipe(failed, Effect.map((changed) => ({ changed })))
+  return {
+    members: () => Effect.map(failed(Members.list(target())), (found) => ({ members: found })),
+    addMember: (input, client) => change(client, "add", input, Members.add(target(), input.node)),
+    removeMember: (input, client) =>
+      change(client, "remove", input, Members.remove(target(), input.node, input.force === true)),
+    replaceMember: (input, client) => change(client, "replace", input, Members.replace(target(), input.node, input.by))
+  }
+}

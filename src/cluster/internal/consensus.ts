@@ -1,0 +1,66 @@
+/** Builds the consensus algorithm of a node that keeps its data in a folder. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
+import { ActorSystem } from "../../actor/ActorSystem.js"
+import { Network } from "../../network/Network.js"
+import type { Listing } from "../../services/internal/replica/members/machines.js"
+import * as Raft from "../../services/Raft.js"
+import type { ReplicaOptions } from "../../services/ReplicaOptions.js"
+import { Consensus } from "../../services/ReplicatedStateMachine.js"
+import { Storage } from "../../storage/Storage.js"
+import { built, type Foundation } from "./foundation.js"
+import type { Plan } from "./plan.js"
+import type { InvalidSettings } from "./settings.js"
+
+/** Returns the layer of an algorithm. `lostAfter` sets its timeouts. */
+export type Algorithm = (
+  options: ReplicaOptions & { readonly joins: boolean },
+  node: Pick<Foundation, "lostAfter" | "plan">
+) => Layer.Layer<Consensus, InvalidSettings, Network | Storage>
+
+export type ReplicaLimits = Omit<ReplicaOptions, "cluster" | "node" | "nodes">
+
+export const raft: Algorithm = ({ joins, ...options }, { lostAfter }) => {
+  const electionTimeout = Math.ceil(lostAfter / 5)
+  return Raft.layer({
+    ...options,
+    joins: joins && "by itself",
+    electionTimeout,
+    heartbeatInterval: 0.33 * electionTimeout // they are most of the work of an idle node
+  })
+}
+
+/** The members that the settings name, with this node. */
+export const listedIn = ({ id, store }: Plan): ReadonlyArray<string> => store._tag === "Raft" ? store.nodes : [id]
+
+export const isJoining = ({ store }: Plan): boolean => store._tag === "Raft" && store.joins
+
+export const consensusOf = (
+  node: Foundation,
+  algorithm: Algorithm,
+  limits: ReplicaLimits = {}
+): Effect.Effect<Listing, InvalidSettings, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { network, plan, services, storage } = node
+    const joins = isJoining(plan)
+    const nodes = listedIn(plan).filter((other) => !joins || other !== plan.id)
+    const layer = algorithm({ ...limits, cluster: plan.cluster, node: plan.id, nodes, joins }, node)
+    const base = Context.add(Context.make(Network, network), Storage, storage)
+    const consensus = yield* built(Consensus, Layer.provide(layer, Layer.succeedContext(base)))
+    return { ...onOwnServices(consensus), obstacle: services.obstacle }
+  })
+
+/**
+ * An algorithm prefers the services of the layer that starts a machine to its own. Those of a node must win: the
+ * application may have a second network, and its actor system closes by other rules.
+ */
+export const onOwnServices = (consensus: Listing): Listing => ({
+  ...consensus,
+  replicate: (machine) =>
+    Effect.mapInputContext(
+      consensus.replicate(machine),
+      (context: Context.Context<Scope.Scope>) => Context.omit(ActorSystem, Network, Storage)(context)
+    )
+})

@@ -1,0 +1,142 @@
+/** What every node has, whichever services it runs: its plan, its network, its storage and its table of services. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Queue from "effect/Queue"
+import * as Random from "effect/Random"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { hostname } from "node:os"
+import { join, resolve } from "node:path"
+import process from "node:process"
+import * as Network from "../../network/Network.js"
+import type { ConsensusService } from "../../services/ReplicatedStateMachine.js"
+import * as Storage from "../../storage/Storage.js"
+import { StorageFailed } from "../../storage/StorageError.js"
+import * as Durations from "../../time/Durations.js"
+import type { Operated } from "./admin/handlers.js"
+import { type Plan, planOf, sentenceOf } from "./plan.js"
+import { Services } from "./Services.js"
+import { InvalidSettings, type Settings, variables } from "./settings.js"
+import { SimulatedNode } from "./simulated.js"
+
+export interface Foundation {
+  readonly plan: Plan
+  /** The time after which a silent node counts as lost, in milliseconds. All timeouts of the node follow from it. */
+  readonly lostAfter: number
+  readonly network: Network.NetworkService
+  readonly storage: Storage.StorageService
+  readonly services: Services
+}
+
+/** What durable actors need of a node. They report on their own replica, so they use the bare algorithm. */
+export class NodeParts extends Context.Tag("synod/internal/NodeParts")<
+  NodeParts,
+  Foundation & {
+    /** Absent on PostgreSQL, where the actor store has tables of its own. */
+    readonly consensus: ConsensusService | undefined
+  }
+>() {}
+
+/** The `lostAfter` that suits the default limits of the network. A longer one stretches them. */
+export const usualLostAfter = 2_500
+
+export const refusal = (problem: string): InvalidSettings => new InvalidSettings({ problems: [problem] })
+
+export const built = <I, S, E, R>(tag: Context.Tag<I, S>, layer: Layer.Layer<I, E, R>) =>
+  Effect.map(Layer.build(layer), (context) => Context.get(context, tag))
+
+const simulatedNode = Effect.map(Effect.serviceOption(SimulatedNode), Option.getOrUndefined)
+
+/** Reads the settings, and logs what they mean. `hasOwnNetwork` is true if the application replaces TCP. */
+export const choosePlan = (options: Settings, hasOwnNetwork = false): Effect.Effect<Plan, InvalidSettings> =>
+  Effect.gen(function*() {
+    const simulated = yield* simulatedNode
+    const plan = simulated === undefined
+      ? planOf(options, yield* variables, { freshName: yield* freshName, hasOwnNetwork })
+      : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers })
+    if (plan instanceof InvalidSettings) return yield* plan
+    yield* Effect.logInfo(`synod: ${sentenceOf(plan, simulated === undefined ? resolve : () => "the simulation")}`)
+    return plan
+  })
+
+/** The id of the process keeps two names apart also if the program fixes the seed of Random. */
+const freshName = Effect.map(
+  Random.nextIntBetween(0, 36 ** 5),
+  (drawn) => `${hostname().slice(0, 63)}-${(drawn + process.pid).toString(36)}`
+)
+
+/** The network that a plan describes: that of the test, TCP, or one in memory for a node without peers. */
+export const networkOf = (
+  { cluster, id, store, tcp }: Plan,
+  lostAfter: number
+): Effect.Effect<Network.NetworkService, InvalidSettings | Network.NetworkListenError, Scope.Scope> =>
+  Effect.gen(function*() {
+    const simulated = yield* simulatedNode
+    if (simulated !== undefined) return simulated.network
+    if (tcp === undefined) return yield* built(Network.Network, Network.layerMemory())
+    const { listen, memberTls, peers, secret } = tcp
+    const Secrets = yield* Effect.promise(() => import("../../http/secrets.js"))
+    const secrets = yield* Effect.mapError(Secrets.read({ memberTls }), ({ message }) => refusal(message))
+    const renewed = yield* Queue.sliding<Network.TlsOptions>(1)
+    yield* Secrets.follow({ memberTls }, secrets, {
+      onCertificates: () => {},
+      onMemberCertificates: (next) => Queue.unsafeOffer(renewed, next)
+    })
+    return yield* built(
+      Network.Network,
+      Network.layerTcp({
+        cluster,
+        secret,
+        node: id,
+        listen,
+        peers,
+        tls: secrets.ofMembers,
+        newTls: Stream.fromQueue(renewed),
+        meetsStrangers: true,
+        addressFile: store._tag === "Raft" ? join(store.data, "addresses.json") : undefined,
+        limits: lostAfter > usualLostAfter
+          ? { silenceTimeoutMillis: Math.ceil(0.6 * lostAfter), handshakeTimeoutMillis: Math.ceil(2 * lostAfter) }
+          : undefined
+      })
+    )
+  })
+
+/** A node on PostgreSQL may be replaced at any time, so a journal in its file system would lose its promises. */
+const noStorage: Storage.StorageService = {
+  open: ({ journal = "main" }) =>
+    new StorageFailed({
+      operation: "open",
+      file: `the journal ${JSON.stringify(journal)}`,
+      code: "ENODEV",
+      cause: new Error("a node on PostgreSQL has no lasting disk. Run this service on a cluster with SYNOD_PEERS")
+    })
+}
+
+export const foundationOf = (
+  plan: Plan,
+  lostAfter: number,
+  network: Network.NetworkService
+): Effect.Effect<Foundation, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { store } = plan
+    const storage = (yield* simulatedNode)?.storage ??
+      (store._tag === "Postgres"
+        ? noStorage
+        : yield* built(Storage.Storage, Storage.layerFile({ directory: store.data })))
+    return { plan, lostAfter, network, storage, services: new Services(yield* Durations.makeStopwatch) }
+  })
+
+/** Serves the API for operators, if the plan has an address for it. Only such a node loads the server. */
+export const serveOperators = (
+  node: Foundation,
+  members?: Operated["members"]
+): Effect.Effect<void, InvalidSettings, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { http, id } = node.plan
+    if (http === undefined) return
+    const { serve } = yield* Effect.promise(() => import("./admin/serve.js"))
+    const operated = { node: id, network: node.network, services: node.services, members }
+    yield* Effect.mapError(serve(operated, http), ({ message }) => refusal(message))
+  })

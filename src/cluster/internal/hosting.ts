@@ -1,0 +1,59 @@
+/** Starts the services that talk to the other members directly: commit, mutual exclusion, detectors, sort and graphs. */
+import * as Effect from "effect/Effect"
+import { createHash } from "node:crypto"
+import { Network, type NetworkService } from "../../network/Network.js"
+import { HaltListener } from "../../node/internal/HaltListener.js"
+import type { ClusterNodeService, Health, Needs } from "../../services/internal/cluster-node/types.js"
+import { haltOf } from "../../services/internal/replica/status/obstacle.js"
+import { type Foundation, refusal } from "./foundation.js"
+import { Membership } from "./membership.js"
+
+export const hostOn = (node: Foundation, membership: Membership): ClusterNodeService["host"] => (needs, start) =>
+  Effect.gen(function*() {
+    const { network, plan, services } = node
+    const lack = plan.store._tag === "Postgres" ? lackOnPostgres(needs) : undefined
+    if (lack !== undefined) return yield* refusal(lack)
+    const hasList = needs.members !== "changing"
+    const list = hasList ? new Membership(node).present : membership.present
+    let halt: string | undefined
+    const health = (): Health => ({
+      isReady: halt === undefined,
+      isLive: halt === undefined,
+      problems: halt !== undefined ? [halt] : hasList ? differences(list, membership.present) : []
+    })
+    const mustAgree = needs.members === "agreed" || needs.members === "fixed"
+    return yield* services.attach(
+      { name: needs.name, data: needs.needsDisk ? "own disk" : "none", members: { kind: needs.members, list } },
+      // a node that is joining is not yet among the members that it knows
+      start({ node: plan.id, nodes: [...new Set([...list, plan.id])], cluster: plan.cluster }).pipe(
+        Effect.provideService(Network, mustAgree ? among(network, list) : network),
+        Effect.provideService(HaltListener, (reason) => halt ??= haltOf(reason))
+      ),
+      () => Effect.succeed({ health })
+    )
+  })
+
+const lackOnPostgres = ({ members, name, needsDisk }: Needs): string | undefined => {
+  const needed = [needsDisk ? "a lasting disk" : [], members === "changing" ? [] : "a fixed list of members"].flat()
+  return needed.length === 0 ? undefined : `${name} needs ${needed.join(" and ")}, but nodes on PostgreSQL keep ` +
+    "nothing and come and go. Run it on a cluster with SYNOD_PEERS, or use a service on the shared log: a state " +
+    "machine, DistributedLock or durable actors"
+}
+
+const differences = (list: ReadonlyArray<string>, members: ReadonlyArray<string>): ReadonlyArray<string> =>
+  JSON.stringify(list) === JSON.stringify(members) ? [] : [
+    `it works with ${list.join(", ")} from SYNOD_PEERS, but the members are now ${members.join(", ")}. Write these ` +
+    "into SYNOD_PEERS, and restart the nodes one by one"
+  ]
+
+/**
+ * Gives a service channels that only nodes with the same list of members share. With two lists, two nodes could each
+ * get the consent of "all others" and hold one lock together. This way the service waits until the lists agree.
+ */
+const among = (network: NetworkService, list: ReadonlyArray<string>): NetworkService => {
+  const digest = createHash("sha256").update(JSON.stringify(list)).digest("hex").slice(0, 12)
+  return {
+    ...network,
+    join: (options) => network.join({ ...options, channel: `${options.channel ?? "main"} ${digest}` })
+  }
+}

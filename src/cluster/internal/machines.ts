@@ -1,0 +1,115 @@
+/** The `Consensus` that a `ClusterNode` provides. Each machine that starts on it becomes one of the node's services. */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import * as NodeId from "../../core/NodeId.js"
+import { foreignData } from "../../node/internal/identity/policy.js"
+import { NodeHalted, RecoveryFailed } from "../../node/NodeError.js"
+import type { Health } from "../../services/internal/cluster-node/types.js"
+import * as Declarations from "../../services/internal/replica/history/declarations.js"
+import type { Listing } from "../../services/internal/replica/members/machines.js"
+import type { Removal } from "../../services/internal/replica/members/removal.js"
+import { RemovalNotice } from "../../services/internal/replica/status/removalNotice.js"
+import type { Replica, StartError, Status } from "../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../time/Durations.js"
+import { isJoining, listedIn } from "./consensus.js"
+import { explain, isAlone, rivalsAdvice } from "./folder.js"
+import type { Foundation } from "./foundation.js"
+import type { Reporting } from "./Services.js"
+
+type Watched = Pick<Replica<unknown, never, unknown>, "crash" | "status">
+
+/** A failover makes all nodes wait. They stay ready for this multiple of `lostAfter`, or they would all lose traffic. */
+const patience = 1.5
+
+export const reporting = (node: Foundation, consensus: Listing, removal: Removal | undefined): Listing => ({
+  ...consensus,
+  replicate: (machine) => {
+    const { plan, services } = node
+    const refuse = (detail: string) => new RecoveryFailed({ node: NodeId.make(plan.id), detail, isHalted: true })
+    const start = consensus.replicate(machine).pipe(
+      Effect.provideService(RemovalNotice, () => removal?.()),
+      Effect.mapError((error): StartError => {
+        const remedy = explain(plan, error)
+        return remedy === undefined ? error : refuse(remedy)
+      }),
+      Effect.tap(({ status }) =>
+        Effect.flatMap(status, (found) => {
+          const problem = mismatch(node, found)
+          return problem === undefined ? Effect.void : refuse(problem)
+        })
+      )
+    )
+    return services.attach(
+      { name: machine.name, data: plan.store._tag === "Postgres" ? "shared log" : "replicated" },
+      start,
+      (replica) => watch(node, machine.name, replica)
+    )
+  }
+})
+
+/** Returns why the members in the data of a machine do not fit the settings. */
+const mismatch = ({ plan }: Foundation, status: Status): string | undefined => {
+  if (plan.store._tag === "Postgres" || status.members.length === 0) return undefined
+  const [members, listed] = [status.members.map(({ node }) => node), listedIn(plan)]
+  if (listed.length === 1 && !isAlone(status)) {
+    return `the folder ${plan.store.data} belongs to a cluster of ${
+      members.join(", ")
+    }: name these nodes in SYNOD_PEERS`
+  }
+  // several such nodes would each grant the same lock
+  return listed.length > 1 && members.length === 1 && !isJoining(plan)
+    ? `the folder ${plan.store.data} is that of a single node, and SYNOD_PEERS names others. To grow this node into ` +
+      `a cluster, set SYNOD_JOIN=true. ${rivalsAdvice}`
+    : undefined
+}
+
+/** Looks at a replica at intervals, because its health depends on how long a problem has lasted. */
+const watch = (node: Foundation, name: string, replica: Watched): Effect.Effect<Reporting, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const now = yield* Durations.makeStopwatch
+    const stopIfRivalled = yield* rivalCheck(node, name, replica)
+    const patienceMillis = patience * node.lostAfter
+    let servedAt = -Infinity
+    const health = (): Health => {
+      const { leader, problem, role, term } = Effect.runSync(replica.status)
+      if (problem === undefined) servedAt = now()
+      const isLive = role !== "stopped"
+      // A release that adds a machine reaches the members one by one, and the machine begins only when all have it. If
+      // the first of them did not become ready, a rolling deploy would never go on to the next.
+      const awaitsDeploy = term === 0 && leader === undefined && now() > patienceMillis && hasBegunOther(node)
+      return {
+        isLive,
+        isReady: isLive && (now() - servedAt <= patienceMillis || awaitsDeploy),
+        problems: problem === undefined ? [] : [awaitsDeploy ? `${problem}. ${ofNewMachine}` : problem]
+      }
+    }
+    const look = Effect.zipRight(Effect.sync(health), stopIfRivalled)
+    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(look, node.lostAfter / 5))))
+    return { health, status: replica.status }
+  })
+
+const ofNewMachine = "If this service is new, it begins when every member runs it, and has all members in SYNOD_PEERS"
+
+const hasBegunOther = ({ services }: Foundation): boolean =>
+  services.all.some(({ status }) => status !== undefined && Effect.runSync(status).term > 0)
+
+/**
+ * Folders that each began alone are clusters of one. They are no members of each other, so the algorithm never compares
+ * them. Returns an Effect that stops the replica if it is alone and has met a peer with another history.
+ */
+const rivalCheck = (
+  { network, plan }: Foundation,
+  name: string,
+  replica: Watched
+): Effect.Effect<Effect.Effect<void>, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const peers = listedIn(plan).filter((peer) => peer !== plan.id).map((peer) => NodeId.make(peer))
+    if (!isJoining(plan)) return Effect.void // `mismatch` has refused such a folder
+    const { isApart } = yield* Declarations.make(network, NodeId.make(plan.id), name)
+    return Effect.flatMap(replica.status, (status) => {
+      const rivals = peers.filter(isApart)
+      return rivals.length > 0 && status.role === "leader" && isAlone(status)
+        ? replica.crash(new NodeHalted({ detail: `${foreignData(rivals)}. ${rivalsAdvice}` }))
+        : Effect.void
+    })
+  })

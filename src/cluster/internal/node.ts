@@ -1,0 +1,157 @@
+/** Puts a `ClusterNode` together. Its parts close in the reverse order: HTTP, actors, consensus, network. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as ActorSystem from "../../actor/ActorSystem.js"
+import { configure } from "../../actor/internal/remote/Remote.js"
+import * as NodeId from "../../core/NodeId.js"
+import { provideMerge } from "../../edition/Layers.js"
+import * as Codec from "../../network/Codec.js"
+import { FaultInjection } from "../../network/FaultInjection.js"
+import { Network, type NetworkListenError } from "../../network/Network.js"
+import { ClusterNode } from "../../services/internal/cluster-node/types.js"
+import type { Listing } from "../../services/internal/replica/members/machines.js"
+import { Consensus } from "../../services/ReplicatedStateMachine.js"
+import { Storage } from "../../storage/Storage.js"
+import { algorithmOf } from "./algorithms.js"
+import { consensusOf, type ReplicaLimits } from "./consensus.js"
+import { discover } from "./discovery.js"
+import {
+  built,
+  choosePlan,
+  type Foundation,
+  foundationOf,
+  networkOf,
+  NodeParts,
+  refusal,
+  serveOperators
+} from "./foundation.js"
+import { hostOn } from "./hosting.js"
+import { reporting } from "./machines.js"
+import type { Administration, Replicas } from "./members.js"
+import { coordinate, Membership } from "./membership.js"
+import type { Plan } from "./plan.js"
+import type { InvalidSettings, Settings } from "./settings.js"
+import { SimulatedNode } from "./simulated.js"
+
+type OwnNetwork = Layer.Layer<Network, InvalidSettings | NetworkListenError>
+
+/** The options of `ClusterNode.layer`, with `lostAfter` in milliseconds. */
+interface Options<A, E, R> extends Settings {
+  readonly network?: Layer.Layer<Network, E, R> | ((own: OwnNetwork) => Layer.Layer<A | Network, E, R>) | undefined
+  readonly storage?: Layer.Layer<Storage> | undefined
+  readonly lostAfter: number
+  readonly replicas?: ReplicaLimits | undefined
+  readonly tracing?: boolean | undefined
+}
+
+export const make = <A, E, R>(options: Options<A, E, R>) =>
+  Layer.unwrapEffect(Effect.gen(function*() {
+    const { lostAfter, network } = options
+    const isSimulated = Option.isSome(yield* Effect.serviceOption(SimulatedNode))
+    if (network === undefined && !isSimulated && Option.isSome(yield* Effect.serviceOption(FaultInjection))) {
+      return yield* refusal(
+        "FaultInjection is provided to the node, but the node opens a network of its own, which would have no faults. " +
+          "Pass the faulty network as an option: ClusterNode.layer({ network })"
+      )
+    }
+    const plan = yield* choosePlan(options, Layer.isLayer(network))
+    const own: OwnNetwork = Layer.scoped(Network, networkOf(plan, lostAfter))
+    // only the function form provides `A`
+    const chosen = (typeof network === "function" ? network(own) : isSimulated ? own : network ?? own) as Layer.Layer<
+      A | Network,
+      E | InvalidSettings | NetworkListenError,
+      R
+    >
+    return provideMerge(
+      Layer.scopedContext(start(plan, isSimulated ? { ...options, storage: undefined } : options)),
+      chosen
+    )
+  }))
+
+const start = (plan: Plan, options: Omit<Options<never, never, never>, "network">) =>
+  Effect.gen(function*() {
+    const foundation = yield* foundationOf(plan, options.lostAfter, yield* Network)
+    const node = options.storage === undefined
+      ? foundation
+      : { ...foundation, storage: yield* ownStorage(plan, options.storage) }
+    const membership = new Membership(node)
+    const { consensus, isShared, removal } = yield* replication(node, membership, options.replicas)
+    const actors = yield* built(
+      ActorSystem.ActorSystem,
+      ActorSystem.layer({
+        node: plan.id,
+        nodes: membership.present,
+        lostAfter: Math.max(5_000, 2 * node.lostAfter),
+        tracing: options.tracing
+      })
+    )
+    yield* membership.follow((members) => Effect.sync(() => configure(actors, members)))
+    yield* serveOperators(node, yield* administration(node, consensus, removal, membership))
+    return Context.make(ClusterNode, {
+      name: NodeId.make(plan.id),
+      members: Effect.sync(() => membership.present),
+      health: Effect.sync(() => node.services.health()),
+      host: hostOn(node, membership),
+      followMembers: membership.follow
+    }).pipe(
+      Context.add(NodeParts, { ...node, consensus: isShared ? undefined : consensus }),
+      Context.add(Storage, node.storage),
+      Context.add(Consensus, reporting(node, consensus, removal)),
+      Context.add(ActorSystem.ActorSystem, actors)
+    )
+  })
+
+const ownStorage = ({ store }: Plan, layer: Layer.Layer<Storage>) =>
+  store._tag === "Postgres"
+    ? refusal("the option storage and SYNOD_POSTGRES_URL exclude each other: a node on PostgreSQL keeps nothing")
+    : built(Storage, layer)
+
+/** Starts the algorithm that the plan names, and keeps `membership` up to date. */
+const replication = (node: Foundation, membership: Membership, limits: ReplicaLimits | undefined) =>
+  Effect.gen(function*() {
+    const { plan, plan: { store } } = node
+    if (store._tag !== "Postgres") {
+      const bare = yield* consensusOf(node, algorithmOf(plan), limits)
+      return { ...yield* coordinate(node, bare, membership), isShared: false }
+    }
+    const { sharedLogOf } = yield* Effect.tryPromise({
+      try: () => import("./postgres.js"),
+      catch: (cause) => refusal(`install the peer dependency @effect/sql-pg: ${String(cause)}`)
+    })
+    const consensus: Listing = yield* sharedLogOf(plan, store, limits)
+    yield* discover(node, consensus, membership)
+    return { consensus, removal: undefined, isShared: true }
+  })
+
+/** What the API for operators lists and changes on a node without durable actors. */
+const administration = (
+  { network, plan }: Foundation,
+  { machines, obstacle }: Listing,
+  removal: Replicas["removal"],
+  membership: Membership
+) =>
+  Effect.gen(function*() {
+    const node = NodeId.make(plan.id)
+    const codec = Codec.fromSchema(Schema.Boolean)
+    const { reachable } = yield* network.join({ node, channel: "synod/node", codec, receive: () => {} })
+    const result: Administration = {
+      node,
+      get replicas() {
+        const all = [...machines ?? []].sort(([a], [b]) => a < b ? -1 : 1)
+        return all.length === 0 ? undefined : { machines: () => all, removal, obstacle }
+      },
+      unreplicated: {
+        members: () =>
+          membership.present.map((other) => ({ node: other, isConnected: other === node || reachable(other) })),
+        advice: plan.store._tag === "Postgres"
+          ? "nodes on PostgreSQL come and go without a change: start or stop their processes"
+          : machines === undefined
+          ? "only Raft and Multi-Paxos can change their members"
+          : "this node runs no replicated service, so SYNOD_PEERS alone names its members: change that, and restart"
+      }
+    }
+    return result
+  })

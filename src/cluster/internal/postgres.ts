@@ -1,0 +1,56 @@
+/** The consensus of a node on PostgreSQL: the shared log. Import this file dynamically, since it loads the driver. */
+import * as PgClients from "@effect/sql-pg/PgClient"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
+import { layerClient } from "../../postgres/connect.js"
+import { identifier } from "../../postgres/sql.js"
+import { failure } from "../../services/internal/shared-log/postgres/errors.js"
+import * as LogConsensus from "../../services/LogConsensus.js"
+import * as PostgresLog from "../../services/PostgresLog.js"
+import { Consensus, type ConsensusService } from "../../services/ReplicatedStateMachine.js"
+import type { LogError } from "../../services/SharedLogError.js"
+import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "./clusterName.js"
+import { onOwnServices, type ReplicaLimits } from "./consensus.js"
+import { built, refusal } from "./foundation.js"
+import { defaultSchema, type Plan } from "./plan.js"
+import type { InvalidSettings } from "./settings.js"
+
+type Database = Extract<Plan["store"], { _tag: "Postgres" }>
+
+export const sharedLogOf = (
+  { cluster, id }: Plan,
+  { schema = defaultSchema, url }: Database,
+  limits: ReplicaLimits = {}
+): Effect.Effect<ConsensusService, InvalidSettings | LogError, Scope.Scope> =>
+  Effect.gen(function*() {
+    const client = yield* Layer.build(Layer.mapError(layerClient({ url }), failure))
+    yield* Effect.provide(checkActorStore(schema, cluster), client)
+    // A schema has one set of logs, which records the name of its cluster. If that name chose the logs instead, a node
+    // with a misspelt name would begin with an empty state.
+    const layer = LogConsensus.layer({ ...limits, node: id, cluster: "synod", application: cluster }).pipe(
+      Layer.provide(PostgresLog.layer({ schema })),
+      Layer.provide(Layer.succeedContext(client))
+    )
+    return onOwnServices(
+      yield* Effect.mapError(built(Consensus, layer), (error) => {
+        const owner = /belongs to the application (".*"), and this is/.exec(error.message)?.[1]
+        return owner === undefined ? error : refusal(ofOtherCluster(String(JSON.parse(owner))))
+      })
+    )
+  })
+
+/** A schema of `ActorNode` already has a name. If the log recorded another, no name would be accepted by both. */
+const checkActorStore = (schema: string, cluster: string) =>
+  Effect.gen(function*() {
+    const sql = (yield* PgClients.PgClient).withoutTransforms()
+    const table = `${identifier(schema)}.members`
+    const found = yield* sql.unsafe("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'members'", [schema])
+    if (found.length === 0) return
+    const rows = yield* sql.unsafe<{ readonly key: string }>(`SELECT key FROM ${table} WHERE key LIKE $1`, [
+      `${clusterKeyPrefix}%`
+    ])
+    const [first] = rows
+    if (first === undefined || rows.some(({ key }) => key === clusterKeyOf(cluster))) return
+    return yield* refusal(ofOtherCluster(decodeURIComponent(first.key.split("/")[1]!)))
+  }).pipe(Effect.catchTag("SqlError", (error) => Effect.fail(failure(error))))

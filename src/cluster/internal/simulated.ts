@@ -1,0 +1,21 @@
+import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type { NetworkService } from "../../network/Network.js"
+import type { StorageService } from "../../storage/Storage.js"
+
+/**
+ * The simulator and `TestCluster` give this to each of their nodes. A `Network` or `Storage` of an application never
+ * changes a plan.
+ */
+export class SimulatedNode extends Context.Tag("synod/internal/SimulatedNode")<
+  SimulatedNode,
+  {
+    readonly name: string
+    readonly network: NetworkService
+    readonly storage: StorageService
+    /** The members, if the test has started them together. */
+    readonly peers?: ReadonlyArray<string> | undefined
+    /** Registers what ends a service without its orderly stop. Only a test outside the simulator needs it. */
+    readonly onKill?: ((end: Effect.Effect<void>) => void) | undefined
+  }
+>() {}

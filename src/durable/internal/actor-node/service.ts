@@ -1,0 +1,18 @@
+/** Durable actors as one of the services of a node. */
+import * as Effect from "effect/Effect"
+import type { Declaration, Reporting } from "../../../cluster/internal/Services.js"
+import { healthOf } from "../hosts/health.js"
+import type { Node } from "../node.js"
+import { replicasOf } from "../stores/replicas.js"
+
+export const declaration: Declaration = { name: "durable actors", data: "actor store" }
+
+export const reportingOf = (node: Node): Reporting => {
+  const replicas = replicasOf(node.env.store)
+  return {
+    health: () => healthOf(node),
+    status: replicas?.status,
+    replicas,
+    admin: Effect.flatMap(Effect.promise(() => import("../admin/handlers.js")), ({ adminOf }) => adminOf(node))
+  }
+}
