@@ -33,6 +33,7 @@ import type { Storage } from "../storage/Storage.js"
 import { usualLostAfter } from "./internal/foundation.js"
 import { make } from "./internal/node.js"
 import { type InvalidSettings, names, type Settings } from "./internal/settings.js"
+import { soleNode } from "./internal/soleNode.js"
 
 /** @since 0.5.0 */
 export { ClusterNode, type ClusterNodeService, type Health } from "../services/internal/cluster-node/types.js"
@@ -122,7 +123,7 @@ export const layer = <A = never, E = never, R = never>(
   if (!(lostAfter >= 20 && lostAfter < Infinity)) {
     throw new RangeError(`ClusterNode.layer: lostAfter must be finite and at least 20 ms, got ${lostAfter} ms`)
   }
-  return make({ ...options, lostAfter })
+  return Layer.provide(make({ ...options, lostAfter }), soleNode("ClusterNode"))
 }
 
 /**

@@ -11,6 +11,7 @@ import * as Option from "effect/Option"
 import { choosePlan, NodeParts, refusal, serveOperators } from "../cluster/internal/foundation.js"
 import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
+import { soleNode } from "../cluster/internal/soleNode.js"
 import { provideMerge } from "../edition/Layers.js"
 import type { NetworkListenError } from "../network/Network.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
@@ -88,20 +89,25 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
       DurableActors.layer(behaviors, { ...limits, lostAfter: options.lostAfter ?? node.lostAfter }),
       Layer.scoped(ActorStore, storeOn(node, options.partitions))
     )
-  return Layer.scopedContext(Effect.gen(function*() {
-    const provided = Option.getOrUndefined(yield* Effect.serviceOption(NodeParts))
-    if (provided !== undefined) yield* refuseSettings(options)
-    const node = provided ?? (yield* ownNode(yield* choosePlan(options), settingsOf(limits).lostAfter))
-    const services = yield* node.services.attach(
-      declaration,
-      Layer.build(actorsOn(node)),
-      (built) => Effect.succeed(reportingOf(Context.get(built, DurableActors.DurableActors)))
-    )
-    const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))
-    test?.onKill?.(Context.get(services, DurableActors.DurableActors).end("the node was killed"))
-    if (provided === undefined) yield* serveOperators(node)
-    return services
+  const startOn = (node: Parts) =>
+    Effect.gen(function*() {
+      const services = yield* node.services.attach(
+        declaration,
+        Layer.build(actorsOn(node)),
+        (built) => Effect.succeed(reportingOf(Context.get(built, DurableActors.DurableActors)))
+      )
+      const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))
+      test?.onKill?.(Context.get(services, DurableActors.DurableActors).end("the node was killed"))
+      return services
+    })
+  const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
+    const node = yield* ownNode(yield* choosePlan(options), settingsOf(limits).lostAfter)
+    return yield* Effect.zipLeft(startOn(node), serveOperators(node))
   }))
+  return Layer.unwrapEffect(Effect.map(Effect.serviceOption(NodeParts), (provided) =>
+    Option.isSome(provided)
+      ? Layer.scopedContext(Effect.zipRight(refuseSettings(options), startOn(provided.value)))
+      : Layer.provide(onOwnNode, soleNode("ActorNode"))))
 }
 
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */

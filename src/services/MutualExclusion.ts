@@ -355,16 +355,22 @@ const layer = <S extends Seat, M>(options: Options, protocol: Protocol<Words<S, 
   if (!nodes.includes(node)) throw new RangeError(`${protocol.name}: node ${JSON.stringify(node)} is not among nodes`)
   if (new Set(nodes).size < nodes.length) throw new RangeError(`${protocol.name}: a node is listed twice`)
   const linked = reliable(protocol, { resendInterval: Duration.toMillis(options.resendInterval ?? 100) })
+  const channel = `mutual-exclusion/${options.name ?? "lock"}`
   const host = ProtocolNode.make<Hosted<S, M>>({
     protocol: recoverable(linked, resume),
     node,
     nodes,
     cluster: JSON.stringify([options.cluster ?? "synod", protocol.name, ...nodes]),
-    channel: `mutual-exclusion/${options.name ?? "lock"}`,
+    channel,
     codecs: Codecs.codecsOf(schemas),
     disks: {
       holds: "replies",
-      onLoss: { _tag: "Stop", advice: "stop all nodes, and start them all on blank disks" }
+      onLoss: {
+        _tag: "Stop",
+        advice: `stop all nodes, and remove the journal of this lock (journal-${
+          encodeURIComponent(channel)
+        }) from each data folder`
+      }
     },
     checkpointBytes: 1_048_576 // each record is a whole state, and only the last one counts
   })

@@ -108,14 +108,18 @@ export const useEverything = (round: number, members: string) =>
         { _tag: "Add", key: "rounds", amount: 1 }
       ])
     )
-    expect((yield* TwoPhaseCommit.run(parts))._tag).toBe("Committed")
+    expect((yield* TwoPhaseCommit.run(parts, { await: "allAcked" }))._tag).toBe("Committed")
     yield* soon(Effect.map(ledger.get("rounds"), (found) => expect(found).toEqual(Option.some(String(round)))))
     expect([...(yield* DistributedGraph.breadthFirstSearch(0)).distances]).toEqual([0, 1, 2, 3, 4, 5])
   })
 
-export const soon = <A, E, R>(effect: Effect.Effect<A, E, R>) => TestCluster.eventually(effect, { within: "90 seconds" })
+export const soon = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+  TestCluster.eventually(effect, { within: "90 seconds" })
 
-export const isReady = Effect.map(ClusterNode.health, (health) => expect(health).toEqual({ isReady: true, isLive: true, problems: [] }))
+export const isReady = Effect.map(
+  ClusterNode.health,
+  (health) => expect(health).toEqual({ isReady: true, isLive: true, problems: [] })
+)
 
 export const on = <A, E, R>(app: Layer.Layer<A, E, R>, options: ClusterNode.Options = {}) =>
   Layer.provideMerge(app, ClusterNode.layer(options))

@@ -47,13 +47,30 @@ const starting: Health = { isReady: false, isLive: true, problems: ["it is start
  */
 const settleMillis = 250
 
+/**
+ * A service that starts after this time is no part of the node's start. It may be the machine of a new tenant, and must
+ * not take the node out of service while it elects its first leader.
+ */
+const startMillis = 60_000
+
+const ofNewMachine = "If this service is new, it begins when every member runs it, and has all members in SYNOD_PEERS"
+
+interface Entry {
+  service: Service
+  /** When its start ended. */
+  startedAt: number | undefined
+  /** Whether the node is ready only if this service is. */
+  isNeeded: boolean
+}
+
 export class Services {
-  private readonly entries = new Set<{ service: Service; isStarting: boolean }>()
-  private changedAt: number
+  private readonly entries = new Set<Entry>()
+  private readonly createdAt: number
   private isSettled = false
 
-  constructor(private readonly now: () => number) {
-    this.changedAt = now()
+  /** `patienceMillis` is more than the start of a replicated service takes in a cluster where all members run it. */
+  constructor(private readonly now: () => number, private readonly patienceMillis = Infinity) {
+    this.createdAt = now()
   }
 
   /** The services, sorted by name. */
@@ -68,13 +85,16 @@ export class Services {
     reportingOf: (started: A) => Effect.Effect<Reporting, never, R2>
   ): Effect.Effect<A, E, R | R2 | Scope.Scope> {
     return Effect.gen(this, function*() {
-      const entry = { service: { ...declaration, health: () => starting } as Service, isStarting: true }
+      const entry: Entry = {
+        service: { ...declaration, health: () => starting },
+        startedAt: undefined,
+        isNeeded: this.now() - this.createdAt < startMillis
+      }
       const detach = Effect.sync(() => void this.entries.delete(entry))
       yield* Effect.acquireRelease(Effect.sync(() => this.entries.add(entry)), () => detach)
       const started = yield* Effect.onError(start, () => detach)
       entry.service = { ...declaration, ...yield* reportingOf(started) }
-      entry.isStarting = false
-      this.changedAt = this.now()
+      entry.startedAt = this.now()
       return started
     })
   }
@@ -87,18 +107,36 @@ export class Services {
   /** The node is ready if all its services are, and live unless one of them has ended for good. */
   health(): Health {
     const entries = [...this.entries]
-    this.isSettled ||= entries.every(({ isStarting }) => !isStarting) && this.now() - this.changedAt >= settleMillis
-    // a service that starts later, such as the machine of a new tenant, must not take the node out of service
-    const all = entries.filter(({ isStarting }) => !isStarting || !this.isSettled)
-      .map(({ service: { health, name } }) => ({ name, ...health() }))
-    const problems = all.flatMap(({ name, problems }) =>
-      all.length === 1 ? problems : problems.map((text) => `${name}: ${text}`)
+    const times = [this.createdAt, ...entries.map(({ startedAt = Infinity }) => startedAt)]
+    this.isSettled ||= times.every((time) => this.now() - time >= settleMillis)
+    const all = entries.map((entry) => this.shareOf(entry))
+    const problems = all.flatMap(({ problems }, i) =>
+      all.length === 1 ? problems : problems.map((text) => `${entries[i]!.service.name}: ${text}`)
     )
     return {
       isReady: this.isSettled && all.every(({ isReady }) => isReady),
       isLive: all.every(({ isLive }) => isLive),
       problems: this.isSettled || problems.length > 0 ? problems : ["the node is starting"]
     }
+  }
+
+  /** What the health of one service means for that of the node. */
+  private shareOf(entry: Entry): Health {
+    const health = entry.service.health()
+    entry.isNeeded ||= health.isReady
+    if (health.isReady || !health.isLive) return health
+    return this.awaitsDeploy(entry)
+      ? { ...health, isReady: true, problems: [...health.problems, ofNewMachine] }
+      : { ...health, isReady: !entry.isNeeded }
+  }
+
+  /**
+   * A release that adds a replicated service reaches the members one by one, and the service begins only when all have
+   * it. If the first of them did not become ready, a rolling deploy would never go on to the next.
+   */
+  private awaitsDeploy({ service, startedAt = Infinity }: Entry): boolean {
+    const hasBegun = ({ status }: Service) => status && Effect.runSync(status).term > 0
+    return this.now() - startedAt > this.patienceMillis && hasBegun(service) === false && this.all.some(hasBegun)
   }
 
   /** The names of the services that have data which a backup does not hold. */

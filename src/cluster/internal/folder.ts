@@ -45,3 +45,17 @@ export const contradiction = (plan: Plan, status: Status): string | undefined =>
   const mustBeAlone = plan.store._tag === "Single" || (isJoining(plan) && !hasPeers)
   return mustBeAlone && !isAlone(status) ? ofCluster(plan, status.members.map(({ node }) => node)) : undefined
 }
+
+/**
+ * `contradiction` for the other machines of a `ClusterNode`. These may be new in a folder that has a cluster, so a blank
+ * one is no slip. A machine that began alone must not get peers without joining: several would each grant the same lock.
+ */
+export const mismatch = (plan: Plan, status: Status): string | undefined => {
+  if (plan.store._tag === "Postgres" || status.members.length === 0) return undefined
+  const hasPeers = listedIn(plan).length > 1
+  if (!hasPeers && !isAlone(status)) return ofCluster(plan, status.members.map(({ node }) => node))
+  return hasPeers && status.members.length === 1 && !isJoining(plan)
+    ? `the folder ${plan.store.data} is that of a single node, and SYNOD_PEERS names others. To grow this node into ` +
+      `a cluster, set SYNOD_JOIN=true. ${rivalsAdvice}`
+    : undefined
+}

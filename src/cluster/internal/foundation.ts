@@ -125,7 +125,13 @@ export const foundationOf = (
       (store._tag === "Postgres"
         ? noStorage
         : yield* built(Storage.Storage, Storage.layerFile({ directory: store.data })))
-    return { plan, lostAfter, network, storage, services: new Services(yield* Durations.makeStopwatch) }
+    return {
+      plan,
+      lostAfter,
+      network,
+      storage,
+      services: new Services(yield* Durations.makeStopwatch, 1.5 * lostAfter)
+    }
   })
 
 /** Serves the API for operators, if the plan has an address for it. Only such a node loads the server. */

@@ -19,7 +19,7 @@ export const hostOn = (node: Foundation, membership: Membership): ClusterNodeSer
     const health = (): Health => ({
       isReady: halt === undefined,
       isLive: halt === undefined,
-      problems: halt !== undefined ? [halt] : hasList ? differences(list, membership.present) : []
+      problems: halt !== undefined ? [halt] : hasList ? differences(needs, list, membership.present) : []
     })
     const mustAgree = needs.members === "agreed" || needs.members === "fixed"
     return yield* services.attach(
@@ -40,11 +40,20 @@ const lackOnPostgres = ({ members, name, needsDisk }: Needs): string | undefined
     "machine, DistributedLock or durable actors"
 }
 
-const differences = (list: ReadonlyArray<string>, members: ReadonlyArray<string>): ReadonlyArray<string> =>
-  JSON.stringify(list) === JSON.stringify(members) ? [] : [
-    `it works with ${list.join(", ")} from SYNOD_PEERS, but the members are now ${members.join(", ")}. Write these ` +
-    "into SYNOD_PEERS, and restart the nodes one by one"
+const differences = (
+  needs: Needs,
+  list: ReadonlyArray<string>,
+  members: ReadonlyArray<string>
+): ReadonlyArray<string> => {
+  if (JSON.stringify(list) === JSON.stringify(members)) return []
+  const remedy = needs.members === "fixed"
+    ? "stop all nodes, and move the journal of this service out of each data folder, since it records the former list"
+    : "and restart the nodes one by one"
+  return [
+    `it works with ${list.join(", ")} from SYNOD_PEERS, but the members are now ${members.join(", ")}. ` +
+    `Write these into SYNOD_PEERS, ${remedy}`
   ]
+}
 
 /**
  * Gives a service channels that only nodes with the same list of members share. With two lists, two nodes could each

@@ -9,10 +9,10 @@ import * as Declarations from "../../services/internal/replica/history/declarati
 import type { Listing } from "../../services/internal/replica/members/machines.js"
 import type { Removal } from "../../services/internal/replica/members/removal.js"
 import { RemovalNotice } from "../../services/internal/replica/status/removalNotice.js"
-import type { Replica, StartError, Status } from "../../services/ReplicatedStateMachine.js"
+import type { Replica, StartError } from "../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../time/Durations.js"
 import { isJoining, listedIn } from "./consensus.js"
-import { explain, isAlone, rivalsAdvice } from "./folder.js"
+import { explain, isAlone, mismatch, rivalsAdvice } from "./folder.js"
 import type { Foundation } from "./foundation.js"
 import type { Reporting } from "./Services.js"
 
@@ -34,7 +34,7 @@ export const reporting = (node: Foundation, consensus: Listing, removal: Removal
       }),
       Effect.tap(({ status }) =>
         Effect.flatMap(status, (found) => {
-          const problem = mismatch(node, found)
+          const problem = mismatch(plan, found)
           return problem === undefined ? Effect.void : refuse(problem)
         })
       )
@@ -47,51 +47,23 @@ export const reporting = (node: Foundation, consensus: Listing, removal: Removal
   }
 })
 
-/** Returns why the members in the data of a machine do not fit the settings. */
-const mismatch = ({ plan }: Foundation, status: Status): string | undefined => {
-  if (plan.store._tag === "Postgres" || status.members.length === 0) return undefined
-  const [members, listed] = [status.members.map(({ node }) => node), listedIn(plan)]
-  if (listed.length === 1 && !isAlone(status)) {
-    return `the folder ${plan.store.data} belongs to a cluster of ${
-      members.join(", ")
-    }: name these nodes in SYNOD_PEERS`
-  }
-  // several such nodes would each grant the same lock
-  return listed.length > 1 && members.length === 1 && !isJoining(plan)
-    ? `the folder ${plan.store.data} is that of a single node, and SYNOD_PEERS names others. To grow this node into ` +
-      `a cluster, set SYNOD_JOIN=true. ${rivalsAdvice}`
-    : undefined
-}
-
 /** Looks at a replica at intervals, because its health depends on how long a problem has lasted. */
 const watch = (node: Foundation, name: string, replica: Watched): Effect.Effect<Reporting, never, Scope.Scope> =>
   Effect.gen(function*() {
     const now = yield* Durations.makeStopwatch
     const stopIfRivalled = yield* rivalCheck(node, name, replica)
-    const patienceMillis = patience * node.lostAfter
     let servedAt = -Infinity
     const health = (): Health => {
-      const { leader, problem, role, term } = Effect.runSync(replica.status)
+      const { problem, role } = Effect.runSync(replica.status)
       if (problem === undefined) servedAt = now()
       const isLive = role !== "stopped"
-      // A release that adds a machine reaches the members one by one, and the machine begins only when all have it. If
-      // the first of them did not become ready, a rolling deploy would never go on to the next.
-      const awaitsDeploy = term === 0 && leader === undefined && now() > patienceMillis && hasBegunOther(node)
-      return {
-        isLive,
-        isReady: isLive && (now() - servedAt <= patienceMillis || awaitsDeploy),
-        problems: problem === undefined ? [] : [awaitsDeploy ? `${problem}. ${ofNewMachine}` : problem]
-      }
+      const isReady = isLive && now() - servedAt <= patience * node.lostAfter
+      return { isReady, isLive, problems: problem === undefined ? [] : [problem] }
     }
     const look = Effect.zipRight(Effect.sync(health), stopIfRivalled)
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(look, node.lostAfter / 5))))
     return { health, status: replica.status }
   })
-
-const ofNewMachine = "If this service is new, it begins when every member runs it, and has all members in SYNOD_PEERS"
-
-const hasBegunOther = ({ services }: Foundation): boolean =>
-  services.all.some(({ status }) => status !== undefined && Effect.runSync(status).term > 0)
 
 /**
  * Folders that each began alone are clusters of one. They are no members of each other, so the algorithm never compares
