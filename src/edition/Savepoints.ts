@@ -5,6 +5,7 @@
 import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
 import * as FiberRef from "effect/FiberRef"
+import * as Requests from "./Requests.js"
 
 interface Savepoint {
   /** Whether a statement from outside of its body has followed it. */
@@ -15,7 +16,7 @@ interface Savepoint {
 const ofEffect = /^(ROLLBACK TO )?SAVEPOINT (EFFECT_SQL_\d+) /
 
 /** The latest savepoints of a fiber and of those that forked it, by name. */
-const own = FiberRef.unsafeMake<ReadonlyMap<string, Savepoint>>(new Map(), { join: (parent) => parent })
+const own = Requests.makeRef<ReadonlyMap<string, Savepoint>>(new Map())
 
 export class Savepoints {
   /** A rollback returns to the latest savepoint with its name. */

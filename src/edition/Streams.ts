@@ -8,6 +8,7 @@ import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import * as Callers from "./Callers.js"
 
 /** A slow reader gets the latest `capacity` values. `listen` returns the function that removes the listener. */
 export const sliding = <A>(
@@ -32,5 +33,5 @@ export const sliding = <A>(
       return values.length > 0 ? Effect.succeed(Chunk.unsafeFromArray(values.splice(0))) : Effect.fail(Option.none())
     }))
     const listening = Effect.acquireRelease(Effect.sync(() => listen(push, end)), (remove) => Effect.sync(remove))
-    return Effect.as(listening, Stream.repeatEffectChunkOption(pull))
+    return Effect.as(listening, Stream.repeatEffectChunkOption(Callers.returning(pull)))
   }))

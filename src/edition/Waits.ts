@@ -4,6 +4,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Callers from "./Callers.js"
 import { exitOf } from "./Fibers.js"
 
 /**
@@ -16,7 +17,7 @@ export const makeMutex = () => {
   return <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
     Effect.acquireUseRelease(
       Effect.sync(() => queue[queue.push(Effect.unsafeMakeLatch(queue.length === 0)) - 1]!),
-      (latch) => latch.whenOpen(effect),
+      (latch) => queue[0] === latch ? effect : Effect.zipRight(Callers.returning(latch.await), effect),
       (latch) =>
         Effect.sync(() => {
           queue.splice(queue.indexOf(latch), 1)
@@ -53,7 +54,7 @@ export const eagerly = <A, E = never>(
     let onResult = (result: Effect.Effect<A, E>): void => void (known ??= result)
     const cancel = begin((result) => onResult(result))
     if (known !== undefined) return known
-    const wait = Effect.async<A, E>((resume) => {
+    const wait = Callers.callback<A, E>((resume) => {
       if (known === undefined) onResult = resume
       else resume(known)
     })

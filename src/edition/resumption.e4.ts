@@ -6,6 +6,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as Scheduler from "effect/Scheduler"
+import * as AsyncContext from "./AsyncContext.js"
 import { hooks } from "./hooks.js"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
@@ -50,8 +51,10 @@ class Microtasks implements Scheduler.SchedulerDispatcher {
     this.tasks.push(task)
     if (this.isScheduled) return
     this.isScheduled = true
-    void this.resolved.then(this.flush)
+    AsyncContext.scheduleOutside(this.microtask, this.flush) // a task without a fiber has no async context of its own
   }
+
+  private readonly microtask = (task: () => void) => this.resolved.then(task)
 
   readonly flush = (): void => {
     const { tasks } = this

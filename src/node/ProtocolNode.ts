@@ -29,6 +29,7 @@ import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
 import type { NodeId } from "../core/NodeId.js"
 import type { Vocabulary } from "../core/Protocol.js"
+import * as Callers from "../edition/Callers.js"
 import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
 import type { OpenError } from "../storage/StorageError.js"
@@ -176,7 +177,7 @@ export const make = <P extends Vocabulary>(
       node: options.node,
       unsafeRequest,
       request: (request) =>
-        Effect.async((resume) => {
+        Callers.callback((resume) => {
           const verdict = unsafeRequest(
             request,
             (reply) =>

@@ -10,6 +10,7 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import { createHash } from "node:crypto"
+import * as Callers from "../edition/Callers.js"
 import { sqlError } from "../edition/Postgres.js"
 import * as Sides from "../edition/Sides.js"
 import type { Done, Query, Rows, Sessions } from "./sessions.js"
@@ -102,7 +103,7 @@ export class Runner {
 
   /** An interrupted caller does not wait for the statement. */
   readonly run = (statement: Statement, ...values: ReadonlyArray<unknown>): Effect.Effect<Rows, SqlError> =>
-    Effect.async((resume) => this.attempt(statement, values, (result) => resume(Sides.toEffect(result))))
+    Callers.callback((resume) => this.attempt(statement, values, (result) => resume(Sides.toEffect(result))))
 
   private queryOf(statement: Statement, values: ReadonlyArray<unknown>): [Query, ReadonlyArray<unknown>] {
     if (typeof statement !== "string" && !("text" in statement)) return [together(readCommitted(statement, values)), []]

@@ -34,6 +34,7 @@ import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import * as NodeId from "../core/NodeId.js"
 import type { Protocol } from "../core/Protocol.js"
+import * as Callers from "../edition/Callers.js"
 import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
 import * as ProtocolNode from "../node/ProtocolNode.js"
@@ -399,7 +400,7 @@ const serve = <S extends Seat, M>(
     ): Effect.Effect<number, ExclusionStopped> =>
       Effect.suspend(() => {
         const own: { waiter: Waiter | undefined } = { waiter: undefined }
-        const waiting = Effect.async<number, ExclusionStopped>((resume) => {
+        const waiting = Callers.callback<number, ExclusionStopped>((resume) => {
           own.waiter = (token) =>
             resume(token === undefined ? Effect.fail(new ExclusionStopped({ node })) : Effect.succeed(token))
           turnstile.wait(own.waiter)

@@ -6,6 +6,7 @@
  * and those to an actor that was once full are observed.
  */
 import * as Effect from "effect/Effect"
+import * as Callers from "../../edition/Callers.js"
 import type { Mailbox } from "../Mailbox.js"
 import { onLeave } from "./actorFiber.js"
 import type { Cell, Extras, Sender } from "./Cell.js"
@@ -35,7 +36,7 @@ const isVacated = (entry: Tagged): entry is Ask => entry instanceof Ask && entry
 
 /** Waits until the mailbox has room, and then adds the message. */
 export const enterLater = (cell: Cell, message: Tagged): Effect.Effect<void> =>
-  Effect.async<void>((resume) => {
+  Callers.callback<void>((resume) => {
     const sender = { message, resume: () => resume(Effect.void), waiting: true }
     enter(cell, sender) // there may be room: Effect may have run other fibers in between
     return Effect.sync(() => {

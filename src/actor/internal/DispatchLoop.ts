@@ -9,6 +9,7 @@
  * The number of messages between two readings of the clock follows from their duration. One reading costs as much as
  * two plain messages, but 64 slow messages are a long turn.
  */
+import * as AsyncContext from "../../edition/AsyncContext.js"
 import type { Turns } from "../Dispatcher.js"
 import { Ring } from "./Ring.js"
 
@@ -63,9 +64,16 @@ export class DispatchLoop {
     this.ready.push(cell)
     if (this.armed === true) return // see the flags of `Cell`
     this.armed = true
-    if (this.budget > 0) this.turns.soon(this.drain)
+    if (this.budget > 0) this.drainSoon()
     else this.refillLater()
   }
+
+  /** One `drain` handles the messages of many requests, so it must not run in the async context of the first sender. */
+  private drainSoon(): void {
+    AsyncContext.scheduleOutside(this.soon, this.drain)
+  }
+
+  private readonly soon = (turn: () => void): void => this.turns.soon(turn)
 
   private readonly drain = (): void => {
     const { batch } = this.turns
@@ -86,7 +94,7 @@ export class DispatchLoop {
     }
     this.armed = this.ready.length > 0
     // waiting fibers continue first, so that their duration counts: 4,096 of them took 24 ms
-    if (this.armed && this.budget > 0) this.turns.soon(this.drain)
+    if (this.armed && this.budget > 0) this.drainSoon()
     else this.refillLater()
   }
 
@@ -137,6 +145,6 @@ export class DispatchLoop {
     this.checkAt = this.budget - this.stride
     // `drain` is not called directly: V8 inlined it here and, in one process of three, compiled it without its callees
     // (12 M instead of 17 M round trips)
-    if (this.armed) this.turns.soon(this.drain)
+    if (this.armed) this.drainSoon()
   }
 }

@@ -13,6 +13,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
+import * as Callers from "../../edition/Callers.js"
 import * as Fibers from "../../edition/Fibers.js"
 import * as Durations from "../../time/Durations.js"
 import { SpawnError } from "../ActorError.js"
@@ -390,7 +391,7 @@ export const armDeadline = (cell: Cell, millis: number): void => {
 
 /** Stops an actor and waits until it has terminated. */
 export const stopAndWait = (cell: Cell, millis: number): Effect.Effect<void> =>
-  Effect.async<void>((resume) => {
+  Callers.callback<void>((resume) => {
     if (cell.terminated !== undefined) return resume(Effect.void)
     ;(cell.watchers ??= new Set()).add(() => resume(Effect.void))
     stop(cell, millis)

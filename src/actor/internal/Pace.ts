@@ -4,6 +4,7 @@
  * operations, however long they take: 10,000 terminations took one turn of 150 ms.
  */
 import * as Effect from "effect/Effect"
+import * as Callers from "../../edition/Callers.js"
 import type { Turns } from "../Dispatcher.js"
 import { type AnyFiber, canWait } from "./fiber.js"
 import { Ring } from "./Ring.js"
@@ -35,7 +36,7 @@ export class Pace {
     return false
   }
 
-  readonly nextTurn: Effect.Effect<void> = Effect.async((resume) => {
+  readonly nextTurn: Effect.Effect<void> = Callers.callback((resume) => {
     this.waiting.push(() => resume(Effect.void))
     if (this.isReleasing) return
     this.isReleasing = true

@@ -4,12 +4,13 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
+import * as Requests from "../../edition/Requests.js"
 import * as Durations from "../../time/Durations.js"
 import { type SpawnError, StashFull } from "../ActorError.js"
 import type { Terminated } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
 import { Note, type Watcher } from "./Envelope.js"
-import { type AnyFiber, fork, interrupt } from "./fiber.js"
+import { type AnyFiber, fork, interrupt, spanHere } from "./fiber.js"
 import { forward } from "./forward.js"
 import { stop } from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
@@ -88,15 +89,15 @@ export class SelfImpl implements Self<Tagged> {
     effect: Effect.Effect<A, E, R>,
     message: (exit: Exit.Exit<A, E>) => Tagged
   ): Effect.Effect<void, never, R> {
-    return Effect.suspend(() =>
-      Effect.asVoid(Effect.forkIn(
-        Effect.flatMap(
-          Effect.exit(effect),
-          (exit) => Effect.sync(() => this.cell.note(new Note(() => this.over ? undefined : message(exit))))
-        ),
-        this.cell.instanceScope()
-      ))
-    )
+    return Effect.suspend(() => {
+      // the effect outlives the locks and the transaction of its handler, but it continues the same trace
+      const span = spanHere()
+      const piped = Effect.flatMap(
+        Effect.exit(span === undefined ? effect : Effect.withParentSpan(effect, span)),
+        (exit) => Effect.sync(() => this.cell.note(new Note(() => this.over ? undefined : message(exit))))
+      )
+      return Effect.asVoid(Effect.forkIn(Requests.outside(piped), this.cell.instanceScope()))
+    })
   }
 
   watch(ref: ActorRef<never>, message: (terminated: Terminated) => Tagged): void {

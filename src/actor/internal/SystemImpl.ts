@@ -8,6 +8,8 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
+import * as AsyncContext from "../../edition/AsyncContext.js"
+import * as Callers from "../../edition/Callers.js"
 import * as Streams from "../../edition/Streams.js"
 import { shielded } from "../../edition/Waits.js"
 import { sleep, stopwatch } from "../../time/Durations.js"
@@ -118,7 +120,7 @@ export class SystemImpl implements RemoteSystem {
   private readonly lists = new Map<number, Deadlines<Ask>>()
   private listsAtMost = 64
   private readonly fibers = new Set<ReturnType<typeof fork>>()
-  private readonly inheritance: Inheritance
+  private readonly inheritance = new Inheritance()
   /**
    * The last incarnation number. With a network, the first one is random, so that an earlier process of this node did
    * not use the same numbers.
@@ -138,7 +140,6 @@ export class SystemImpl implements RemoteSystem {
     this.dispatch = new DispatchLoop(turns)
     this.pace = new Pace(turns)
     this.receptionist = new Listings(this.pace)
-    this.inheritance = new Inheritance(!isTraced)
   }
 
   deadlinesOf(millis: number): { readonly deadlines: Deadlines<Ask>; readonly now: number } {
@@ -172,7 +173,12 @@ export class SystemImpl implements RemoteSystem {
     this.listsAtMost = Math.max(64, 2 * this.lists.size)
   }
 
+  /** A timer or a promise that `initial` creates outlives the request of the spawner. */
   begin(cell: Cell): Effect.Effect<unknown, unknown, unknown> | undefined {
+    return AsyncContext.empty().runInAsyncScope(this.initialize, undefined, cell)
+  }
+
+  private readonly initialize = (cell: Cell): Effect.Effect<unknown, unknown, unknown> | undefined => {
     try {
       unstashAll(cell) // the previous instance stashed these messages for a state that no longer exists
       cell.self = new SelfImpl(cell)
@@ -296,7 +302,7 @@ export class SystemImpl implements RemoteSystem {
           starter.end(Exit.succeed(cell))
         })
       )
-      const started = Effect.async<Cell, unknown>((resume) => starter.wait(resume))
+      const started = Callers.callback<Cell, unknown>((resume) => starter.wait(resume))
       return Effect.onInterrupt(restore(started), () => stopAndWait(cell, 0))
     })
   }
@@ -370,7 +376,7 @@ export class SystemImpl implements RemoteSystem {
     const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
     if (cell.terminated !== undefined) return Exit.succeed(cell.terminated) // it never changes again
     return Effect.suspend(() =>
-      cell.terminated !== undefined ? Effect.succeed(cell.terminated) : Effect.async<Terminated>((resume) => {
+      cell.terminated !== undefined ? Effect.succeed(cell.terminated) : Callers.callback<Terminated>((resume) => {
         // Effect may have run other fibers in between
         if (cell.terminated !== undefined) return resume(Effect.succeed(cell.terminated))
         const watcher = (terminated: Terminated) => resume(Effect.succeed(terminated))

@@ -2,11 +2,12 @@
  * Trace spans that follow messages from the sender to the handler, and to the messages that this handler sends. Only a
  * system with the option `tracing` uses these classes, so other systems do not pay for them.
  *
- * The span is stored in a WeakMap, not in the message, so that comparisons and reports see the original message. If the
- * same object is sent again while it still waits, the span of the last sending counts.
+ * The span is stored in a WeakMap, not in the message, so that comparisons and reports see the original message. Each
+ * ask has its own. If the same object is told again while it still waits, the span of the last sending counts.
  */
 import * as Effect from "effect/Effect"
 import type * as Tracer from "effect/Tracer"
+import * as Spans from "../../edition/Spans.js"
 import type { Cell } from "./Cell.js"
 import { CellImpl } from "./CellImpl.js"
 import { Answered, type Ask, Delivery } from "./Envelope.js"
@@ -16,14 +17,14 @@ import type { Tagged, Verdict } from "./types.js"
 
 const origins = new WeakMap<object, Tracer.AnySpan>()
 
+const askers = new WeakMap<object, Tracer.AnySpan | undefined>()
+
 /** Messages from other nodes, until their handlers begin. The fiber that delivers them is not their sender. */
 const arrivals = new WeakSet<object>()
 
-/** Returns the sampled span in which a message is being sent. */
-export const spanOf = (message: object): Tracer.AnySpan | undefined => {
-  const span = arrivals.has(message) ? origins.get(message) : spanHere()
-  return span?.sampled === true ? span : undefined
-}
+/** Returns the span in which a message is being sent, whether it is sampled or not. */
+export const spanOf = (message: object): Tracer.AnySpan | undefined =>
+  arrivals.has(message) ? origins.get(message) : Spans.realSpan(spanHere())
 
 /** Records the span in which another node has sent a message. */
 export const arrived = (message: object, span: Tracer.AnySpan | undefined): void => {
@@ -49,30 +50,32 @@ export class TracedCell extends CellImpl {
   }
 
   override ask(ask: Ask): void {
-    mark(ask.message)
+    askers.set(ask, spanOf(ask.message))
     super.ask(ask)
   }
 }
 
 /**
- * Returns handlers that run in their own span if their message was sent inside one. Such a handler always returns an
- * Effect.
+ * Returns handlers that run in their own span if their message was sent inside a sampled one. An unsampled span becomes
+ * the parent of the handler's spans, so that they follow its decision. Both kinds of handlers always return an Effect.
  */
 export const tracedTable = (cell: Cell, handlers: object): Table => {
   const { path } = cell
   return new Table(Object.fromEntries(
-    Object.entries(handlers).map(([tag, handler]) => [tag, follow(handler, `synod.actor.${tag}`, path)])
+    Object.entries(handlers).map(([tag, handler]) => [tag, follow(cell, handler, `synod.actor.${tag}`, path)])
   ))
 }
 
-const follow = (handler: Handler, name: string, actor: string): Handler => (state, message) => {
-  const parent = origins.get(message as object)
+const follow = (cell: Cell, handler: Handler, name: string, actor: string): Handler => (state, message) => {
+  const { current } = cell
+  const parent = current !== undefined && askers.has(current) ? askers.get(current) : origins.get(message as object)
   arrivals.delete(message as object)
   if (parent === undefined) return handler(state, message)
   const handled = Effect.suspend(() => {
     const result = handler(state, message)
     return isEffect(result) ? result : Effect.succeed(result)
   })
+  if (!parent.sampled) return Effect.withParentSpan(handled, parent)
   return Effect.withSpan(handled, name, { parent, kind: "consumer", attributes: { actor }, captureStackTrace: false })
 }
 

@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import * as AsyncContext from "../../edition/AsyncContext.js"
 import { AskCycle } from "../ActorError.js"
 import type { Cell } from "./Cell.js"
 import { Ask, isAsked, type Target } from "./Envelope.js"
@@ -37,7 +38,7 @@ const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
 export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void => {
   const program = begin === undefined ? loop(cell) : Effect.zipRight(begin, loop(cell))
   const fiber = cell.fiber = makeFiber(cell.system.FiberClass, cell.inherited, (exit) => cell.onExit(exit), program)
-  runNow(fiber, program)
+  AsyncContext.empty().runInAsyncScope(runNow, undefined, fiber, program)
 }
 
 /**

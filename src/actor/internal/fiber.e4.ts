@@ -4,8 +4,10 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
-import * as Tracer from "effect/Tracer"
+import type * as Tracer from "effect/Tracer"
+import * as AsyncContext from "../../edition/AsyncContext.js"
 import { exitOf } from "../../edition/Fibers.js"
+import * as Requests from "../../edition/Requests.js"
 import { hasDefaultScheduler, internals, interrupt, later, microtasks, schedule } from "../../edition/resumption.js"
 import { assertInstalled } from "./effectVersion.js"
 
@@ -62,14 +64,12 @@ export class Inheritance {
   private shared: References | undefined = undefined
   isObserved = false
 
-  constructor(private readonly withSpan: boolean) {}
-
   of(fiber: AnyFiber): References {
     const { context } = fiber
     if (context !== this.from || this.shared === undefined) {
       this.from = context
       this.isObserved = isObserved(fiber)
-      this.shared = this.withSpan ? context : Context.omit(Tracer.ParentSpan)(context)
+      this.shared = Requests.strip(context)
     }
     return this.shared
   }
@@ -83,10 +83,12 @@ export const fork = <A, E>(
   refs: References,
   effect: Effect.Effect<A, E>,
   options: { readonly immediate?: boolean } = {}
-): Fiber.Fiber<A, E> => Effect.runForkWith(refs)(options.immediate === false ? later(effect) : effect)
+): Fiber.Fiber<A, E> => forkerOf(refs)(options.immediate === false ? later(effect) : effect)
 
-export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E> =>
-  Effect.runForkWith(refs)
+export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E> => {
+  const run = Effect.runForkWith(refs)
+  return (effect) => AsyncContext.empty().runInAsyncScope(() => run(effect))
+}
 
 export const canWait = (fiber: AnyFiber): boolean => fiber.cache.scheduler.executionMode !== "sync"
 

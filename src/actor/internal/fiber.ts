@@ -18,7 +18,10 @@ import * as RuntimeFlags from "effect/RuntimeFlags"
 import * as Scheduler from "effect/Scheduler"
 import * as Scope from "effect/Scope"
 import * as Supervisor from "effect/Supervisor"
-import * as Tracer from "effect/Tracer"
+import type * as Tracer from "effect/Tracer"
+import * as AsyncContext from "../../edition/AsyncContext.js"
+import { ownResume } from "../../edition/Callers.js"
+import * as Requests from "../../edition/Requests.js"
 import { assertInstalled } from "./effectVersion.js"
 
 assertInstalled()
@@ -159,8 +162,8 @@ export const isObserved = (fiber: AnyFiber): boolean => {
 }
 
 /**
- * The FiberRefs that actors inherit from their spawner. They are computed once for each state of the spawner's
- * FiberRefs, so that many actors share one copy.
+ * The FiberRefs that actors inherit from their spawner, which are all but those of its request. They are computed
+ * once for each state of the spawner's FiberRefs, so that many actors share one copy.
  */
 export class Inheritance {
   private from: References | undefined = undefined
@@ -168,43 +171,43 @@ export class Inheritance {
   /** Whether a Supervisor or a scheduler of the last spawner observes the fibers that it starts. */
   isObserved = false
 
-  /** `withSpan` is false if messages carry spans. Otherwise an actor would stay in the span of its spawner forever. */
-  constructor(private readonly withSpan: boolean) {}
-
   of(fiber: AnyFiber): References {
     const refs = internals(fiber)._fiberRefs
     if (refs !== this.from || this.shared === undefined) {
       this.from = refs
       this.isObserved = isObserved(fiber)
-      const shared = inOneQueue(FiberRefs.forkAs(refs, fiber.id()), fiber.id())
-      this.shared = this.withSpan ? shared : withoutSpan(shared, fiber.id())
+      this.shared = inOneQueue(Requests.strip(FiberRefs.forkAs(refs, fiber.id())), fiber.id())
     }
     return this.shared
   }
 }
 
+/** As in Effect's default scheduler, timers and sockets get a turn after this number of rounds of microtasks in a row. */
+const maxRounds = 2_048
+
+const microtask = (task: () => void) => Promise.resolve().then(task)
+const timer = (task: () => void) => setTimeout(task, 0)
+
+/** Its tasks belong to many requests, so they run in the async context of none. */
+const runner = new Scheduler.SchedulerRunner((rounds, drain) =>
+  rounds < maxRounds
+    ? AsyncContext.scheduleOutside(microtask, () => drain(rounds + 1))
+    : AsyncContext.scheduleOutside(timer, () => drain(0))
+)
+
 /**
  * A scheduler with one queue for the fibers of all actors. Effect's default scheduler keeps a queue for each fiber that
- * it ever resumed, in a WeakMap that every garbage collection must traverse. This scheduler uses its queue for tasks
- * without a fiber. A message whose handler returns an Effect takes half the time.
+ * it ever resumed, in a WeakMap that every garbage collection must traverse. With one queue, a message whose handler
+ * returns an Effect takes half the time.
  */
 const sharedQueue: Scheduler.Scheduler = Object.create(Scheduler.defaultScheduler, {
-  scheduleTask: {
-    value: (task: Scheduler.Task, priority: number) => Scheduler.defaultScheduler.scheduleTask(task, priority)
-  }
+  scheduleTask: { value: (task: Scheduler.Task, priority: number) => runner.scheduleTask(task, priority) }
 })
 
 const inOneQueue = (refs: References, fiberId: FiberId.Runtime): References =>
   FiberRefs.getOrDefault(refs, FiberRef.currentScheduler) === Scheduler.defaultScheduler
     ? FiberRefs.updateAs(refs, { fiberId, fiberRef: FiberRef.currentScheduler, value: sharedQueue })
     : refs
-
-const withoutSpan = (refs: References, fiberId: FiberId.Runtime): References =>
-  FiberRefs.updateAs(refs, {
-    fiberId,
-    fiberRef: FiberRef.currentContext,
-    value: Context.omit(Tracer.ParentSpan)(FiberRefs.getOrDefault(refs, FiberRef.currentContext))
-  })
 
 /** Returns the span of the running fiber. A plain handler on the dispatcher's stack has none. */
 export const spanHere = (): Tracer.AnySpan | undefined => Option.getOrUndefined(Fiber.getCurrentFiber())?.currentSpan
@@ -213,17 +216,16 @@ export const spanHere = (): Tracer.AnySpan | undefined => Option.getOrUndefined(
 export const contextHere = (): Context.Context<never> | undefined =>
   Option.getOrUndefined(Fiber.getCurrentFiber())?.currentContext
 
-/** Starts a fiber with the FiberRefs of another fiber. */
+/** Starts a fiber with the FiberRefs of another fiber, and outside of the async context of the running code. */
 export const fork = <A, E>(
   refs: References,
   effect: Effect.Effect<A, E>,
   options: Runtime.RunForkOptions = {}
-): Fiber.RuntimeFiber<A, E> =>
-  Runtime.runFork(Runtime.make({
-    context: FiberRefs.getOrDefault(refs, FiberRef.currentContext),
-    fiberRefs: refs,
-    runtimeFlags: Runtime.defaultRuntimeFlags
-  }))(effect, options)
+): Fiber.RuntimeFiber<A, E> => {
+  const context = FiberRefs.getOrDefault(refs, FiberRef.currentContext)
+  const runtime = Runtime.make({ context, fiberRefs: refs, runtimeFlags: Runtime.defaultRuntimeFlags })
+  return AsyncContext.empty().runInAsyncScope(() => Runtime.runFork(runtime)(effect, options))
+}
 
 /** Like `fork`, for many fibers. They need no Runtime, and share one queue. */
 export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) => Fiber.RuntimeFiber<A, E> => {
@@ -231,7 +233,7 @@ export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) 
   const shared = inOneQueue(refs, id)
   return <A, E>(effect: Effect.Effect<A, E>) => {
     const fiber = makeFiber(anyFiberClass, FiberRefs.forkAs(shared, id), constVoid, effect)
-    runNow(fiber, effect)
+    AsyncContext.empty().runInAsyncScope(runNow, undefined, fiber, effect)
     return fiber as Fiber.RuntimeFiber<A, E> // it runs this effect
   }
 }
@@ -298,7 +300,7 @@ export const awaitAnswer = (
   _fiber: AnyFiber,
   _asker: Asker | undefined,
   ask: (resume: Resume) => void
-): Effect.Effect<unknown, unknown> => park(ask)
+): Effect.Effect<unknown, unknown> => park((resume) => ask(ownResume(resume)))
 
 /** Represents a waiting fiber of another node. */
 export class RemoteAsker implements Asker {

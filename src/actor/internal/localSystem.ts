@@ -8,6 +8,7 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
+import * as Requests from "../../edition/Requests.js"
 import { Dispatcher } from "../Dispatcher.js"
 import { waitingIn } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
@@ -38,8 +39,8 @@ export interface LocalOptions {
   readonly within?: Duration.DurationInput | undefined
   /**
    * Whether messages propagate trace spans. The handler of a message that was sent inside a sampled span runs in a
-   * child span, and so do the handlers of the messages that it sends. Other messages create no span. Defaults to false,
-   * which costs nothing.
+   * child span, and so do the handlers of the messages that it sends. Other messages create no span, but an unsampled
+   * span stays the parent of their handlers. Defaults to false, which costs nothing.
    */
   readonly tracing?: boolean | undefined
 }
@@ -50,7 +51,7 @@ export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemServi
   return Effect.gen(function*() {
     const clock = yield* Clock.clockWith(Effect.succeed)
     const turns = yield* Dispatcher
-    const refs = yield* Effect.getFiberRefs
+    const refs = Requests.strip(yield* Effect.getFiberRefs)
     const fibers = yield* Effect.withFiberRuntime<FiberClass>((fiber) => Effect.succeed(fiberClass(fiber as AnyFiber)))
     const system = new SystemImpl(node, clock, refs, fibers, turns, options.tracing === true)
     const shutdown = options.shutdown === undefined ? undefined : millisOf(options.shutdown, 0)

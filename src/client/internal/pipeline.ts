@@ -16,7 +16,9 @@ import * as Predicate from "effect/Predicate"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { answerFull, maxBatch } from "../../contract/batch.js"
+import * as AsyncContext from "../../edition/AsyncContext.js"
 import * as Fibers from "../../edition/Fibers.js"
+import * as Requests from "../../edition/Requests.js"
 import { OutcomeUnknown, TooLarge, Unavailable } from "../ClientError.js"
 import type { Asked, BatchError, Done, Refusal } from "./batch.js"
 import { execute, outcomeOf } from "./batch.js"
@@ -79,6 +81,8 @@ interface Waiting {
   readonly kind: Kind<unknown, unknown> | undefined
   readonly caller: Caller
   readonly resume: Resume
+  /** The async context in which the caller continues. */
+  readonly context: AsyncContext.AsyncContext
 }
 
 type Answers = ReadonlyArray<unknown>
@@ -124,7 +128,7 @@ export class Pipeline {
 
   static readonly make = (members: Members): Effect.Effect<Pipeline, never, Scope.Scope> =>
     Effect.gen(function*() {
-      const pipeline = new Pipeline(members, yield* Effect.runtime<never>())
+      const pipeline = new Pipeline(members, yield* Requests.outside(Effect.runtime<never>()))
       yield* Effect.addFinalizer(() => pipeline.close)
       return pipeline
     })
@@ -134,16 +138,21 @@ export class Pipeline {
    * single step of its fiber, and everything else is made only for one that fails.
    */
   execute<A, E>(operation: Asked, kind: Kind<A, E>): Effect.Effect<A, E> {
-    return park((resume) => this.add({ operation, needsEntry: kind.needsEntry, kind, caller: currentCaller(), resume }))
+    return park((resume) => this.add(operation, kind.needsEntry, kind, resume))
   }
 
-  private add(waiting: Waiting): void {
+  private add(operation: Asked, needsEntry: boolean, kind: Waiting["kind"], resume: Resume): void {
+    const waiting = { operation, needsEntry, kind, caller: currentCaller(), resume, context: AsyncContext.current() }
     if (this.isClosed) return this.end(waiting, closed)
     this.waiting.push(waiting)
     this.schedule()
   }
 
-  private end({ caller, kind, operation, resume }: Waiting, outcome: Outcome): void {
+  private end(waiting: Waiting, outcome: Outcome): void {
+    waiting.context.runInAsyncScope(this.answer, undefined, waiting, outcome)
+  }
+
+  private readonly answer = ({ caller, kind, operation, resume }: Waiting, outcome: Outcome): void => {
     if (!(outcome instanceof Error)) {
       resumeHere(caller, resume, Exit.succeed(kind === undefined ? outcome : kind.valueOf(outcome)))
     } else if (kind === undefined) resume(Effect.fail(outcome))
@@ -153,16 +162,14 @@ export class Pipeline {
   private recover<A, E>(operation: Asked, failure: Failure, kind: Kind<A, E>): Effect.Effect<Done, Failure> {
     const { isRepeatable, needsEntry } = kind
     if (!isRetryable(failure, isRepeatable)) return Effect.fail(failure)
-    const once = park<Done, Failure>((resume) =>
-      this.add({ operation, needsEntry, kind: undefined, caller: currentCaller(), resume })
-    )
+    const once = park<Done, Failure>((resume) => this.add(operation, needsEntry, undefined, resume))
     return this.members.again(once, isRepeatable)
   }
 
   private schedule(): void {
     if (this.isScheduled || this.requests >= maxRequests) return
     this.isScheduled = true
-    queueMicrotask(() => {
+    AsyncContext.scheduleOutside(queueMicrotask, () => {
       this.isScheduled = false
       while (this.waiting.length > 0 && this.requests < maxRequests) this.send(this.next())
     })

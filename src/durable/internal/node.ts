@@ -6,9 +6,10 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
-import * as Tracer from "effect/Tracer"
 import type { HostReport } from "../../contract/actors/data.js"
+import * as Callers from "../../edition/Callers.js"
 import * as Fibers from "../../edition/Fibers.js"
+import * as Requests from "../../edition/Requests.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
 import { isImporter, obstacleOf } from "../../protocols/durable-actors/Imports.js"
 import { laneOf } from "../../protocols/durable-actors/Lanes.js"
@@ -97,7 +98,7 @@ class Parts implements Node, Listener {
   constructor(readonly env: Environment, readonly readiness: Deferred.Deferred<void, IncompatibleActor>) {
     this.caller = new Caller(env)
     this.hosting = new Hosting(env, this.caller, this.figures)
-    this.ready = Deferred.await(readiness)
+    this.ready = Callers.returning(Deferred.await(readiness))
     this.export = reporter(env.store.node)
     env.time.onSetBack = () => this.hosting.pullBackReminders()
     env.scheduler.setPaused(true)
@@ -325,10 +326,10 @@ export const make = (
     const node: Node = nodeOf(() => parts)
     let journal: Environment["journal"]
     const references = yield* Effect.mapInputContext(
-      Effect.getFiberRefs,
+      Effect.map(Effect.getFiberRefs, Requests.strip),
       (context: Context.Context<never>) => {
         journal = Option.getOrUndefined(Context.getOption(context, Journal))
-        return Context.add(Context.omit(Tracer.ParentSpan)(context), DurableActors, node)
+        return Context.add(context, DurableActors, node)
       }
     )
     const tasks = new Tasks(references, clock)

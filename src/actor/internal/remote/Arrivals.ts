@@ -6,7 +6,7 @@
  * A message from a thread or for a thread may be meant for a third node. It stays encoded, and goes on by `Transit`.
  */
 import * as Cause from "effect/Cause"
-import * as Tracer from "effect/Tracer"
+import * as Spans from "../../../edition/Spans.js"
 import { Reader } from "../../../network/Codec.js"
 import type { Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
@@ -258,7 +258,7 @@ export class Arrivals {
       const message = (Class === Sealed || Class === Routed) && senderSchema !== undefined
         ? new (Class as typeof Sealed)(written._tag, written.bytes.slice(start, end), senderSchema.schema())
         : read(Class === Sealed ? undefined : Class as AnyClass | undefined, written, senderSchema, start, end)
-      if (host.system.isTraced) arrived(message, trace && Tracer.externalSpan({ ...trace, sampled: true }))
+      if (host.system.isTraced) arrived(message, trace && Spans.fromTrace(trace))
       this.onArrival?.(cell, message)
       return message
     } catch (error) {

@@ -11,6 +11,7 @@ import type * as Tracer from "effect/Tracer"
 import type { NodeId } from "../../../core/NodeId.js"
 import { requestId } from "../../../core/Protocol.js"
 import { type Effect as StepEffect, Recorder } from "../../../core/Recorder.js"
+import * as Spans from "../../../edition/Spans.js"
 import type { Endpoint } from "../../../network/Network.js"
 import { creditOf } from "../../../protocols/actor-session/Credits.js"
 import * as Session from "../../../protocols/actor-session/Session.js"
@@ -176,7 +177,7 @@ export class Peer implements Link, RemoteNode {
       const as = this.schemas.introduce(message)
       frame = span === undefined || version < currentVersion
         ? { _tag: "Meant", as, frame: payload }
-        : { _tag: "Traced", as, trace: { traceId: span.traceId, spanId: span.spanId }, frame: payload }
+        : { _tag: "Traced", as, trace: Spans.toTrace(span), frame: payload }
     }
     if (this.isOpen || payload._tag === "Answer") return this.request({ _tag: "Send", data: { frame, onDrop } })
     if (this.queuedBytes > maxQueuedBytes) return onDrop(overflow)

@@ -8,6 +8,8 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Tracer from "effect/Tracer"
+import * as Callers from "../../../edition/Callers.js"
+import * as Spans from "../../../edition/Spans.js"
 import { type Codec, Writer } from "../../../network/Codec.js"
 import { spanOf } from "../Tracing.js"
 import type { Tagged, Verdict } from "../types.js"
@@ -78,7 +80,7 @@ export class Tells {
     const span = this.spanOf(message)
     const lane = to.address.incarnation
     if ((this.lanes.size === 0 || !this.lanes.has(lane)) && this.send(to, message, span)) return undefined
-    return Effect.async<void>((resume) => {
+    return Callers.callback<void>((resume) => {
       const sender = { to, message, span, resume: () => resume(Effect.void) }
       const senders = this.lanes.get(lane) ?? new Set()
       this.lanes.set(lane, senders.add(sender))
@@ -146,7 +148,7 @@ export class Tells {
     if (first === undefined) return
     const { incarnation, path } = locationOf(to.address, link.node)
     const count = messages.length
-    const trace = span && { traceId: span.traceId, spanId: span.spanId }
+    const trace = span && Spans.toTrace(span)
     const written = { _tag: first._tag, bytes }
     const frame = { _tag: "Tells", position: 0, count, path, incarnation, as, messages: written, trace } as const
     const onDrop = (obstacle: Obstacle): void => {

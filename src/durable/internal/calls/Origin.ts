@@ -12,6 +12,8 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { type AnyFiber, hasFinalizers, withFiber } from "../../../actor/internal/fiber.js"
+import * as Callers from "../../../edition/Callers.js"
+import * as Requests from "../../../edition/Requests.js"
 import { laneOf } from "../../../protocols/durable-actors/Lanes.js"
 import { lastSend } from "../../../protocols/durable-actors/Owner.js"
 import { sessionOf } from "../../../protocols/durable-actors/Types.js"
@@ -22,6 +24,10 @@ import { hashed } from "../rows/rowKeys.js"
 import type { Epoch } from "../runtime/Epoch.js"
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
+Requests.addService(CurrentOrigin)
+
+/** The step that has started a fiber. An actor that the step spawns keeps it, so that `self` refuses that actor later. */
+export class StartedIn extends Context.Tag("synod/DurableActors/StartedIn")<StartedIn, Origin>() {}
 
 /** Ends the name of a step whose call comes from a fiber that it has forked. The step may not wait for that fiber. */
 export const perhaps = "?"
@@ -216,7 +222,7 @@ export class Origin {
   /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
   private commit(): Effect.Effect<void, Refused> {
     const { epoch } = this
-    return Effect.async((resume) => {
+    return Callers.callback((resume) => {
       const refuse = () => resume(Effect.fail(hasMoved()))
       if (!epoch.isOpen) return refuse()
       const now = epoch.env.tasks.now()

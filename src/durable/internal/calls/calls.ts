@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Fibers from "../../../edition/Fibers.js"
+import * as Spans from "../../../edition/Spans.js"
 import { OutcomeUnknown, ResultUnreadable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { Refused, StepFailed, textOf } from "../errors.js"
@@ -196,8 +197,8 @@ export const call = (
         stable: given === undefined ? derived?.stable : undefined,
         minLifetime: given === undefined ? origin?.minKeyLifetime : undefined
       }
-    const span = settings.tracing ? Fibers.spanOf(fiber) : undefined
-    const trace = span?.sampled === true ? { traceId: span.traceId, spanId: span.spanId } : undefined
+    const span = settings.tracing ? Spans.realSpan(Fibers.spanOf(fiber)) : undefined
+    const trace = span && Spans.toTrace(span)
     const body = records.body.encode({
       _tag: "Message",
       type: type.name,

@@ -4,7 +4,6 @@ import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import * as Tracer from "effect/Tracer"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import { tagOf } from "../../../edition/Schemas.js"
@@ -16,6 +15,7 @@ import type * as records from "../rows/records.js"
 import { done, type Epoch, type Send, sizeOf } from "../runtime/Epoch.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { detached } from "../steps/asyncContext.js"
+import { traced } from "../steps/tracing.js"
 import type { JobOptions } from "../types.js"
 
 export interface Attempted {
@@ -73,13 +73,10 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
       if (!type.has("message", result._tag) && tagOf(result.constructor ?? {}) === undefined) return []
       return yield* sendsOf(attempted, type, result, trace)
     })
-  const parent = epoch.env.settings.tracing && row.trace !== undefined ? Tracer.externalSpan(row.trace) : undefined
-  const traced = parent === undefined ? run() : Effect.useSpan(
-    `synod.durable.${row.job.tag}`,
-    { parent, kind: "consumer", attributes: { actor: actorKey } },
-    (span) => Effect.withParentSpan(run({ traceId: span.traceId, spanId: span.spanId }), span)
-  )
-  return surrounded(traced, { services: [[CurrentOrigin, origin]], around: detached() })
+  const work = epoch.env.settings.tracing && row.trace !== undefined
+    ? traced(row.trace, row.job.tag, actorKey, run)
+    : run()
+  return surrounded(work, { services: [[CurrentOrigin, origin]], around: detached() })
 }
 
 /** Returns the delay before the next attempt, or undefined if the job is given up. `failures` has the latest failure. */

@@ -1,5 +1,6 @@
 /** A purge at the owner of its actor. The actor stays paused until the last commit, so no message meets a part of it. */
 import * as Effect from "effect/Effect"
+import * as Callers from "../../../edition/Callers.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Activation } from "../hosting/Activation.js"
@@ -22,7 +23,7 @@ const retryMillis = 5_000
 
 /** Takes one step at the actor. Returns why it could not, or else whether the activation has ended. */
 const round = (host: Eraser, epoch: Epoch, { id, type }: Address): Effect.Effect<string | boolean> =>
-  Effect.async((resume) => {
+  Callers.callback((resume) => {
     const actor = host.wake(epoch, type, id)
     const onClose = () => resume(Effect.interrupt)
     if (!epoch.isOpen) return onClose()

@@ -6,7 +6,6 @@
  * Source: M. Shreedhar and G. Varghese, "Efficient Fair Queuing Using Deficit Round Robin", 1996.
  */
 import { Ring } from "../../../actor/internal/Ring.js"
-import { detached } from "../steps/asyncContext.js"
 import type { Tasks } from "./Tasks.js"
 
 const sliceMillis = 5
@@ -107,7 +106,7 @@ export class Scheduler {
     if (this.isScheduled || this.isPaused || this.shares.length === 0) return
     this.isScheduled = true
     this.tasks.soon(() => {
-      if (!this.isPaused) detached()(() => this.slice())
+      if (!this.isPaused) this.slice()
       this.isScheduled = false
       this.schedule()
       this.afterSlice()

@@ -4,6 +4,7 @@ import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type AnyFiber, forkerOf, interruptAll, type References } from "../../../actor/internal/fiber.js"
+import * as AsyncContext from "../../../edition/AsyncContext.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import { poll } from "../../../edition/Fibers.js"
 import * as Durations from "../../../time/Durations.js"
@@ -76,10 +77,10 @@ export class Tasks {
     this.fibers.delete(fiber)
   }
 
-  /** Calls a function in a later turn of the event loop. */
+  /** Calls a function in a later turn of the event loop, and outside of the async context of any request. */
   soon(f: () => void): void {
     this.turns++
-    setImmediate(() => {
+    AsyncContext.scheduleOutside(setImmediate, () => {
       if (!this.isStopped) this.guard(f)
     })
   }

@@ -4,11 +4,10 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
-import * as Tracer from "effect/Tracer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { type Gate, surrounded } from "../../../edition/Surroundings.js"
-import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Origin.js"
+import { type Blocker, CurrentOrigin, type Identity, Origin, StartedIn } from "../calls/Origin.js"
 import { ActorCollections, type CollectionServices, type Plan } from "../collections/ActorCollections.js"
 import type { Changes } from "../collections/Changes.js"
 import { invariant, textOf } from "../errors.js"
@@ -37,6 +36,7 @@ import { selfOf } from "./self.js"
 import { type Change, State } from "./State.js"
 import type { Subject } from "./Subject.js"
 import { isAbandoned, TimedOut } from "./timeouts.js"
+import { traced } from "./tracing.js"
 
 /** What the steps of a node share. */
 export interface StepServices extends CollectionServices {
@@ -204,13 +204,10 @@ export class Steps implements Subject {
   }
 
   private traced(draft: Draft, trace: records.Trace, message: Tagged, handler: NonNullable<Handlers[string]>): unknown {
-    const options = { parent: Tracer.externalSpan(trace), kind: "consumer", attributes: { actor: this.key } } as const
-    return Effect.useSpan(`synod.durable.${message._tag}`, options, (span) => {
-      draft.trace = { traceId: span.traceId, spanId: span.spanId }
+    return traced(trace, message._tag, this.key, (own) => {
+      draft.trace = own
       const result = handler(this.state.value, message)
-      return Effect.isEffect(result) && !(result instanceof Answered)
-        ? Effect.withParentSpan(result, span)
-        : Effect.succeed(result)
+      return Effect.isEffect(result) && !(result instanceof Answered) ? result : Effect.succeed(result)
     })
   }
 
@@ -229,7 +226,7 @@ export class Steps implements Subject {
       minKeyLifetime
     })
     return surrounded(origin.enter(handler), {
-      services: [[CurrentOrigin, origin], [Scope.Scope, scope]],
+      services: [[CurrentOrigin, origin], [StartedIn, origin], [Scope.Scope, scope]],
       around,
       gate: this.gate
     })

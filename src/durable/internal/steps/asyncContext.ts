@@ -2,19 +2,17 @@
  * The context of `node:async_hooks` in which handlers run. It keeps the `AsyncLocalStorage` of callers away from them, and
  * it tells to which step a promise or a timer belongs.
  */
-import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from "node:async_hooks"
-
-/** The context in which this module was loaded. It belongs to no request. */
-const root = new AsyncResource("synod")
+import { AsyncLocalStorage, executionAsyncResource } from "node:async_hooks"
+import * as AsyncContext from "../../../edition/AsyncContext.js"
 
 /** Its first use makes Node.js track all promises of the process, so only the steps of handlers with `self` have an owner. */
 const owners = new AsyncLocalStorage<object>()
 
-const create = (): AsyncResource => new AsyncResource("synod.step")
-
 /** Returns a new context. It has no value of any `AsyncLocalStorage`, except for its owner. */
-const contextOf = (owner: object | undefined): AsyncResource =>
-  root.runInAsyncScope(owner === undefined ? create : () => owners.run(owner, create))
+const contextOf = (owner: object | undefined): AsyncContext.AsyncContext =>
+  owner === undefined
+    ? AsyncContext.empty()
+    : AsyncContext.empty().runInAsyncScope(() => owners.run(owner, AsyncContext.current))
 
 export type Detached = <A>(f: () => A) => A
 

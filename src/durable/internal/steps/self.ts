@@ -5,7 +5,7 @@ import * as Option from "effect/Option"
 import { contextHere } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { CollectionSchemas } from "../../../declare/internal/collections.js"
-import { CurrentOrigin } from "../calls/Origin.js"
+import { CurrentOrigin, StartedIn } from "../calls/Origin.js"
 import { collectionOf } from "../collections/collection.js"
 import type { Recording } from "../journal/Recording.js"
 import { typeOf } from "../schemas/ActorType.js"
@@ -19,7 +19,9 @@ class StepCutOff extends Data.TaggedError("synod/StepCutOff")<{ readonly message
 
 const originHere = () => {
   const context = contextHere()
-  return context && Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+  return context && Option.getOrUndefined(
+    Option.orElse(Context.getOption(context, CurrentOrigin), () => Context.getOption(context, StartedIn))
+  )
 }
 
 /** While a step waits, the fibers, promises and timers of earlier steps may run. */

@@ -13,6 +13,7 @@ import * as Either from "effect/Either"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import * as Callers from "../../../edition/Callers.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import * as Sides from "../../../edition/Sides.js"
 import { decodeSync } from "../../../network/Codec.js"
@@ -136,7 +137,7 @@ class Caller {
   }
 
   private request(server: NodeId, call: Call): Effect.Effect<Answer> {
-    return Effect.async<Answer>((resume) => {
+    return Callers.callback<Answer>((resume) => {
       const id = this.id++
       this.waiters.set(id, {
         server,

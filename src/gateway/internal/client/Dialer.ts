@@ -3,6 +3,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type { Scope } from "effect/Scope"
+import * as Requests from "../../../edition/Requests.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import { closed, isFull, isOtherRelease, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
@@ -109,6 +110,7 @@ export class Dialer<S extends Session> {
       }),
       Effect.interruptible,
       Effect.forkIn(scope),
+      Requests.outside,
       Effect.as(Deferred.await(opening))
     )
   }

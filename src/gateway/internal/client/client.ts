@@ -8,6 +8,7 @@ import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Exposed } from "../../../declare/internal/exposed.js"
 import type { Tagged } from "../../../declare/internal/messages.js"
+import * as Callers from "../../../edition/Callers.js"
 import { sliding } from "../../../edition/Streams.js"
 import * as Durations from "../../../time/Durations.js"
 import { call } from "./calls.js"
@@ -77,7 +78,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
         const keyed = isView ? request : { ...request, isTell, key: own.key ?? (yield* newKey) }
         const timeout = Duration.toMillis(own.timeout ?? options.timeout ?? 30_000)
         const ready = isView ? Effect.void : newReaders.wait(type.name, id, timeout)
-        const json = yield* call(calls, keyed, timeout, declared, ready)
+        const json = yield* Callers.returning(call(calls, keyed, timeout, declared, ready))
         return isTell ? undefined : yield* answer(json)
       })
 

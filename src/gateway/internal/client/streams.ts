@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Stream from "effect/Stream"
 import type { Json } from "../../../declare/internal/json.js"
+import * as Callers from "../../../edition/Callers.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import type { Connection, Update } from "./Connection.js"
@@ -164,8 +165,8 @@ const follow = <A>(dialer: Dialer<Connection>, reader: Reader<A>): Stream.Stream
     dialer.session,
     (setback) => mayWait(setback) ? Effect.zipRight(backOff(0, setback), connect) : fail(setback)
   )
-  return Stream.flatMap(
+  return Callers.returningStream(Stream.flatMap(
     Stream.repeatEffect(Effect.zip(connect, Durations.makeStopwatch)),
     ([connection, elapsed]) => subscribe(connection, elapsed)
-  )
+  ))
 }

@@ -7,6 +7,7 @@ import { isSameRevision } from "../../../durable/internal/events/Subscribers.js"
 import { type Changes, changes, eventOf, unknownJsonOf } from "../../../durable/internal/events/subscriptions.js"
 import type { Revision } from "../../../durable/internal/rows/records.js"
 import { hashed } from "../../../durable/internal/rows/rowKeys.js"
+import * as Callers from "../../../edition/Callers.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { Backlog, type Room } from "./Backlog.js"
@@ -85,7 +86,7 @@ export class Feed {
   /** Returns a wait that ends when the feed has moved on from where it is now. */
   private movement(): Effect.Effect<void, Refused> {
     const { waiting } = this
-    return Effect.async((resume) => {
+    return Callers.callback((resume) => {
       if (this.problem !== undefined) return resume(Effect.fail(this.problem))
       if (waiting !== this.waiting) return resume(Effect.void)
       waiting.add(resume)

@@ -3,6 +3,7 @@
  * Equal reads run one after the other, with a pause between them. Only a few reads run at once, so the actor has time for others.
  */
 import * as Effect from "effect/Effect"
+import * as Callers from "../../../edition/Callers.js"
 import * as Durations from "../../../time/Durations.js"
 
 const pauseMillis = 25
@@ -27,7 +28,7 @@ export class SharedReads<A, E> {
   constructor(private readonly fork: Fork) {}
 
   get(key: string, effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.async((resume) => {
+    return Callers.callback((resume) => {
       if (this.failure !== undefined) return resume(this.failure)
       const read = this.waiting.get(key) ?? { effect, readers: new Set() }
       read.readers.add(resume)

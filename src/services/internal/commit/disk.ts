@@ -9,6 +9,7 @@ import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import * as Callers from "../../../edition/Callers.js"
 import type { Network } from "../../../network/Network.js"
 import { newId } from "../../../node/internal/identity/open.js"
 import { NodeHalted, RecoveryFailed } from "../../../node/NodeError.js"
@@ -121,7 +122,7 @@ const comparisonOf = <P extends Vocabulary>(
     if (events.isOver) return Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))
     const disks = node.unsafeDisks?.()
     if (disks === undefined) return Effect.zipRight(pause, compared)
-    const called = Effect.async<void>((resume) => disks.whenCompared(() => resume(Effect.void)))
+    const called = Callers.callback<void>((resume) => disks.whenCompared(() => resume(Effect.void)))
     return Effect.zipRight(Effect.timeoutOption(Effect.interruptible(called), recheckMillis), compared)
   })
   const hasMet = (peer: NodeId) => hasCompared() && (heard.has(peer) || peer === node.node)

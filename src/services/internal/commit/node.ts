@@ -10,6 +10,8 @@ import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import * as Callers from "../../../edition/Callers.js"
+import * as Requests from "../../../edition/Requests.js"
 import type { Network } from "../../../network/Network.js"
 import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
 import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
@@ -127,7 +129,7 @@ export interface CommitNode extends Endpoint<Question, Reply>, Comparison {
 
 /** Makes a request once. */
 export const ask = <R, A extends object>(node: Endpoint<R, A>, request: R): Effect.Effect<A, Missed> =>
-  Effect.async((resume) =>
+  Callers.callback((resume) =>
     node.unsafeAsk(request, (reply) => resume(typeof reply === "string" ? Effect.fail(reply) : Effect.succeed(reply)))
   )
 
@@ -182,7 +184,7 @@ export const start = (
   decider?: Decider
 ): Effect.Effect<CommitNode, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
   Effect.gen(function*() {
-    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const fork = yield* Requests.outside(FiberSet.makeRuntime<never, void, never>())
     const events = new Listeners<TxEvent>()
     const own: { node: ProtocolNode<Stored> | undefined; epoch: number } = { node: undefined, epoch: 0 }
     let opened = 0

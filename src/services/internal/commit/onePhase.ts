@@ -18,7 +18,9 @@ import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
 import { boolean, optional, string, struct, unionAfter } from "../../../codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Callers from "../../../edition/Callers.js"
 import * as Fibers from "../../../edition/Fibers.js"
+import * as Requests from "../../../edition/Requests.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
 import { Network } from "../../../network/Network.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
@@ -128,7 +130,7 @@ export const join = (
 ): Effect.Effect<Elsewhere, NetworkJoinError, Network | Scope.Scope> =>
   Effect.gen(function*() {
     const network = yield* Network
-    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const fork = yield* Requests.outside(FiberSet.makeRuntime<never, void, never>())
     const { resendInterval = 500, voteTimeout = 5_000 } = settings.config
     const waiting = new Map<TxId, (result: Result | undefined) => void>()
     /** `undefined` means that it is in progress. */
@@ -202,7 +204,7 @@ export const join = (
               Effect.asVoid
             )
           )
-          const result = yield* Deferred.await(said)
+          const result = yield* Callers.returning(Deferred.await(said))
           waiting.delete(tx)
           yield* Effect.sync(() => Fibers.interrupt(asking))
           if (result === undefined) return yield* new InDoubt({ tx })

@@ -11,6 +11,7 @@ import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Protocol } from "../../../core/Protocol.js"
+import * as Requests from "../../../edition/Requests.js"
 import type { Network } from "../../../network/Network.js"
 import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
 import { isOrphan } from "../../../protocols/paxos-commit/Application.js"
@@ -46,7 +47,7 @@ export const start = (
   f: number
 ): Effect.Effect<CommitNode, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
   Effect.gen(function*() {
-    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const fork = yield* Requests.outside(FiberSet.makeRuntime<never, void, never>())
     const events = new Listeners<TxEvent>()
     const own: { node: ProtocolNode<Stored> | undefined } = { node: undefined }
     /** The commits that callers were told, until they end. This node's disk may have no record of them. */

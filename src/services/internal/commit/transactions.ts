@@ -7,6 +7,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Callers from "../../../edition/Callers.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Enlisted, InDoubt, Outcome, RunOptions } from "../../AtomicCommit.js"
@@ -33,7 +34,7 @@ class Awaited<A, E = never> {
   private resume: ((result: Effect.Effect<A, E>) => void) | undefined = undefined
 
   /** The fiber may wait again after an interruption. */
-  readonly wait: Effect.Effect<A, E> = Effect.async((resume) => {
+  readonly wait: Effect.Effect<A, E> = Callers.callback((resume) => {
     if (this.result === undefined) this.resume = resume
     else resume(this.result)
   })

@@ -11,6 +11,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as NodeId from "../../../core/NodeId.js"
+import * as Callers from "../../../edition/Callers.js"
 import type { Network } from "../../../network/Network.js"
 import * as Node from "../../../node/ProtocolNode.js"
 import type { Detector, DetectorWords, Event, Request } from "../../../protocols/failure-detector/Detector.js"
@@ -101,7 +102,7 @@ export const detect = <P extends DetectorWords>(
         () => Effect.sync(() => listeners.delete(signals))
       )
       Queue.unsafeOffer(signals, undefined)
-      return Stream.map(Stream.fromQueue(signals), () => view)
+      return Stream.map(Callers.returningStream(Stream.fromQueue(signals)), () => view)
     }))
     return {
       algorithm,

@@ -6,6 +6,7 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Callers from "../../../edition/Callers.js"
 import * as Durations from "../../../time/Durations.js"
 import type { LockClient } from "./client.js"
 import { watch } from "./forkDeadlock.js"
@@ -68,7 +69,7 @@ const sessionOf = (
   )
 
 const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Refused> => {
-  const opened = Effect.async<LockSession | Refused>((resume) =>
+  const opened = Callers.callback<LockSession | Refused>((resume) =>
     client.open((lockSession) =>
       resume(
         Effect.succeed(typeof lockSession === "string" ? { _tag: "Unavailable", reason: lockSession } : lockSession)
@@ -86,7 +87,7 @@ const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Ref
  * Waits for the outcome of a request. It is cancelled when the time has passed, and may still be granted before that.
  */
 const answerTo = (lockSession: LockSession, request: Request, left: Left): Effect.Effect<Outcome> => {
-  const ended = Effect.async<Outcome>((resume) => request.listen((outcome) => resume(Effect.succeed(outcome))))
+  const ended = Callers.callback<Outcome>((resume) => request.listen((outcome) => resume(Effect.succeed(outcome))))
   return left === undefined ? ended : Effect.flatMap(
     Durations.patiently(Effect.timeoutOption(ended, left())),
     Option.match({

@@ -10,6 +10,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Callers from "../../../edition/Callers.js"
 import { type Entry, exclusive, type Grant, maxOrdinal } from "../../../protocols/lock/index.js"
 import * as Durations from "../../../time/Durations.js"
 import type { LockClient } from "./client.js"
@@ -234,7 +235,7 @@ class Place implements Waiter {
   }
 
   get ended(): Effect.Effect<Held | Refused> {
-    return Effect.async((resume) => {
+    return Callers.callback((resume) => {
       if (this.result !== undefined) resume(Effect.succeed(this.result))
       else this.onResult = (result) => resume(Effect.succeed(result))
     })

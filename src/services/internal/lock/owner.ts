@@ -10,11 +10,11 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as FiberRef from "effect/FiberRef"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { setFiberRef, withFiber } from "../../../actor/internal/fiber.js"
 import { join } from "../../../core/Names.js"
 import * as Fibers from "../../../edition/Fibers.js"
+import * as Requests from "../../../edition/Requests.js"
 import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
 import type { Visit } from "./metrics.js"
@@ -75,7 +75,7 @@ export class Section {
 
 /**
  * The innermost body in which a fiber runs. A fiber inherits it from the fiber that forked it, and may outlive the
- * body.
+ * body. An actor does not inherit it.
  */
 interface Place {
   readonly fiber: number
@@ -89,7 +89,7 @@ interface Place {
   isOver: boolean
 }
 
-const current = FiberRef.unsafeMake<Place | undefined>(undefined, { join: (own) => own })
+const current = Requests.makeRef<Place | undefined>(undefined)
 
 /** The asking owner: a fiber, or a named owner. @internal */
 export interface Asker {

@@ -7,6 +7,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { join } from "../../../core/Names.js"
+import * as Callers from "../../../edition/Callers.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
 import type { LockError } from "../../LockError.js"
 import type { LockClient } from "./client.js"
@@ -83,7 +84,7 @@ export const entering = (
     if (ask.isTry === true) return Effect.fail("Busy")
     const visit = new Visit(client.port.now)
     const { timeout } = ask.options
-    const empty = Effect.async<void>((resume) => {
+    const empty = Callers.callback<void>((resume) => {
       const waiting = leaving.get(key)
       if (waiting === undefined) resume(Effect.void) // Effect may have run other fibers in between
       else waiting.push(() => resume(Effect.void))

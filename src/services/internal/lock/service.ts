@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { type AnyFiber, ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
+import * as Callers from "../../../edition/Callers.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import {
   type Command,
@@ -136,7 +137,7 @@ export const make = (client: LockClient): Effect.Effect<DistributedLockService, 
       }),
       inspect: (name) =>
         Effect.zipRight(
-          Effect.async<void>((resume) => client.afterReleases(name, () => resume(Effect.void))),
+          Callers.callback<void>((resume) => client.afterReleases(name, () => resume(Effect.void))),
           client.port.machine.read((state) => infoOf(state, name))
         ),
       watch: (name, from) => Stream.mapConcat(client.port.machine.watch({ from }), (applied) => eventsOf(applied, name))
@@ -194,12 +195,12 @@ const released = ({ isLocal, release, visit }: Held): Effect.Effect<void> => {
   }
   return isLocal
     ? Effect.sync(() => leave(() => {}))
-    : Effect.async<void>((resume) => leave(() => resume(Effect.void)))
+    : Callers.callback<void>((resume) => leave(() => resume(Effect.void)))
 }
 
 /** Ends the session of a stopping node, and with it all its locks. */
 const closing = (client: LockClient): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Callers.callback((resume) => {
     const lockSession = client.close()
     if (lockSession === undefined) return resume(Effect.void)
     client.port.machine.unsafePropose(
@@ -220,10 +221,10 @@ const whileOpen = <A, E, R>(
 ): Effect.Effect<A, E | SessionLost, R> =>
   Effect.flatMap(Effect.fork(body), (child) => {
     let isLost = false
-    const forget = lockSession.onOver(() => {
+    const forget = lockSession.onOver(Callers.ownResume<void>(() => {
       isLost = true
       interrupt(child)
-    })
+    }))
     const end = (): void => {
       forget()
       leave()
@@ -263,7 +264,7 @@ const grantsTo = ({ grants, holder, lockSession }: Held): ReadonlyArray<LockGran
       token,
       owner: { session: lockSession.id, holder },
       holds,
-      lost: Effect.async<SessionLost>((resume) => {
+      lost: Callers.callback<SessionLost>((resume) => {
         const forget = lockSession.onOver(() => resume(Effect.succeed(new SessionLost({ name, token }))))
         return Effect.sync(forget)
       })

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Callers from "../../../edition/Callers.js"
 import { eagerly } from "../../../edition/Waits.js"
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
@@ -50,7 +51,7 @@ const administer = (
   { attemptMillis, timeoutMillis }: { readonly attemptMillis: number; readonly timeoutMillis: number }
 ): Effect.Effect<void, AdministrationRefused | OutcomeUnknown | Unavailable> => {
   let isOpen = false
-  const once = Effect.async<Answer>((resume) => {
+  const once = Callers.callback<Answer>((resume) => {
     const verdict = ask(request, (reply) => resume(Effect.succeed(reply)))
     if (verdict !== "accepted") resume(Effect.succeed(verdict))
   }).pipe(Effect.timeoutTo({ duration: attemptMillis, onSuccess: (answer) => answer, onTimeout: () => undefined }))
@@ -106,9 +107,9 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
       : Effect.fail(new AdministrationRefused({ reason: "Unsupported" }))
   return {
     propose: (command, options) =>
-      Effect.async((resume) => client.propose(command, resume, millisOf(options?.timeout))),
+      Callers.callback((resume) => client.propose(command, resume, millisOf(options?.timeout))),
     read: <A>(f: (state: S, revision: number) => A, options?: BriefOptions) => {
-      const waitFor: typeof eagerly = options?.isEager === true ? eagerly : Effect.async
+      const waitFor: typeof eagerly = options?.isEager === true ? eagerly : Callers.callback
       return waitFor<A, Unavailable>((resume) =>
         client.reads.read(f, resume, options?.level, millisOf(options?.timeout), options?.isBrief)
       )

@@ -14,6 +14,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { execute, sqlError } from "../../../../edition/Postgres.js"
+import * as Requests from "../../../../edition/Requests.js"
 import { Savepoints } from "../../../../edition/Savepoints.js"
 import { type Guard, within, wrap } from "../../../../edition/Transactions.js"
 import { reasonOf } from "../../../../postgres/sql.js"
@@ -55,6 +56,7 @@ class Current extends Context.Tag("synod/PostgresParticipant/Work")<
   Current,
   { readonly client: SqlClient; readonly connection: Connection }
 >() {}
+Requests.addService(Current)
 
 /**
  * Makes `reserve` return the connection of the branch within its work, because statements on another one would commit by

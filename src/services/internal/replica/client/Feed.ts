@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import * as Callers from "../../../../edition/Callers.js"
 import type { Codec } from "../../../../network/Codec.js"
 import type { Applied } from "../../../ReplicatedStateMachine.js"
 import { Compacted } from "../../../ReplicatedStateMachine.js"
@@ -156,7 +157,7 @@ export class Feed<C, R> {
   }
 
   private until(revision: number): Effect.Effect<void> {
-    return Effect.async<void>((resume) => {
+    return Callers.callback<void>((resume) => {
       const wake = () => resume(Effect.void)
       if (revision <= this.last || this.isClosed) return wake() // Effect may have run other fibers in between
       this.waiting.add(wake)

@@ -5,6 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as AsyncContext from "../../../../edition/AsyncContext.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
@@ -96,7 +97,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       state: host.state,
       keep,
       now,
-      soon: queueMicrotask,
+      soon: (turn) => AsyncContext.scheduleOutside(queueMicrotask, turn),
       busy: () => alarm.ring(),
       isRestarting: () => host.state() === undefined,
       isChecked: () => {

@@ -11,6 +11,7 @@ import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { PageLost } from "../../../../core/Pages.js"
+import * as Callers from "../../../../edition/Callers.js"
 import * as Sides from "../../../../edition/Sides.js"
 import { encodeSync, Reader } from "../../../../network/Codec.js"
 import {
@@ -214,7 +215,7 @@ const holding = <S, C, R>(
 ): Replica<S, C, R> => {
   /** Succeeds with the time that is left when the obstacle is gone. */
   const passed = (obstacle: () => Unavailable | undefined, { timeout = defaultMillis }: ProposeOptions = {}) =>
-    Effect.async<number, Unavailable>((resume) =>
+    Callers.callback<number, Unavailable>((resume) =>
       held.submit(
         { obstacle, run: (left) => resume(Effect.succeed(left)), fail: (error) => resume(Effect.fail(error)) },
         Duration.toMillis(timeout)
