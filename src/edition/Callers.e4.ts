@@ -1,6 +1,6 @@
 /** Effect 4 itself continues a fiber in the async context in which it began to wait. */
-import * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
+import * as Effect from "./effect/Effect.js"
 
 export const ownResume = <A>(resume: (result: A) => void): (result: A) => void => resume
 

@@ -1,9 +1,9 @@
 /** In Effect 4 a FiberRef is a service, and each SQL client has keys of its own for its transaction. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as FiberRef from "effect/FiberRef"
 import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
+import * as FiberRef from "./effect/FiberRef.js"
 
 const keys = new Set<string>([Tracer.ParentSpan.key, References.CurrentLogSpans.key, References.TracerSpanLinks.key])
 

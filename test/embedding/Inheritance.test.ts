@@ -12,6 +12,9 @@ const connection = "key" in SqlClient.TransactionConnection
   ? SqlClient.TransactionConnection
   : SqlClient.TransactionConnection(0)
 
+/** Effect 4 has other names for these. */
+const [logfmt, debug] = [Logger.logfmtLogger ?? Logger.formatLogFmt, LogLevel.Debug ?? "Debug"]
+
 const nothing = () => Effect.void
 const inTransaction = SqlClient.makeWithTransaction({
   transactionTag: connection,
@@ -54,14 +57,14 @@ const inherited = { ...configuration, ...ofRequest(false) }
 const inRequest = (body) =>
   Effect.suspend(() => {
     const lines: Array<string> = []
-    const logger = Logger.map(Logger.logfmtLogger, (line) => void lines.push(line))
+    const logger = Logger.map(logfmt, (line) => void lines.push(line))
     const request = inTransaction(Effect.gen(() => body(makeLook(lines))))
     return DistributedLock.withLock("seats")(() => request).pipe(
       Effect.withSpan("request"),
       Effect.withLogSpan("handling"),
       Effect.annotateLogs({ shop: "north" }),
       Effect.provideService(Setting, "on"),
-      Logger.withMinimumLogLevel(LogLevel.Debug),
+      Logger.withMinimumLogLevel(debug),
       Effect.provide(Logger.replace(Logger.defaultLogger, logger)),
       Effect.scoped,
       Effect.provide(Layer.merge(ActorSystem.layerLocal(), DistributedLock.layerMemory))

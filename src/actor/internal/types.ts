@@ -156,7 +156,7 @@ export interface Self<M> {
   ) => Effect.Effect<ActorRef<N>, E | SpawnError, R>
   /**
    * Runs an effect in the background and sends its exit to this actor as a message. The effect is interrupted when the
-   * actor stops or restarts.
+   * actor stops or restarts. It has neither the locks nor the SQL transaction of the handler.
    */
   readonly pipe: <A, E, R>(
     effect: Effect.Effect<A, E, R>,
