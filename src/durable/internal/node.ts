@@ -326,13 +326,13 @@ export const make = (
     const node: Node = nodeOf(() => parts)
     let journal: Environment["journal"]
     const references = yield* Effect.mapInputContext(
-      Effect.map(Effect.getFiberRefs, Requests.strip),
+      Effect.getFiberRefs,
       (context: Context.Context<never>) => {
         journal = Option.getOrUndefined(Context.getOption(context, Journal))
         return Context.add(context, DurableActors, node)
       }
     )
-    const tasks = new Tasks(references, clock)
+    const tasks = new Tasks(Requests.strip(references), clock)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
     const incarnation = ((yield* Random.nextIntBetween(0, 2 ** 30)) * 2 ** 22 + Math.floor(tasks.wallClock())) % 2 ** 52
     const settings = limitedBy(options, store)
