@@ -13,7 +13,7 @@ const connection = "key" in SqlClient.TransactionConnection
   : SqlClient.TransactionConnection(0)
 
 /** Effect 4 has other names for these. */
-const [logfmt, debug] = [Logger.logfmtLogger ?? Logger.formatLogFmt, LogLevel.Debug ?? "Debug"]
+const [logfmt, debug] = [Logger.logfmtLogger ?? Reflect.get(Logger, "formatLogFmt"), LogLevel.Debug ?? "Debug"]
 
 const nothing = () => Effect.void
 const inTransaction = SqlClient.makeWithTransaction({
