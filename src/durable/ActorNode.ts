@@ -13,6 +13,7 @@ import { type InvalidSettings, names, prerequisites, type Settings } from "../cl
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
 import { provideMerge } from "../edition/Layers.js"
+import * as Requests from "../edition/Requests.js"
 import type { NetworkListenError } from "../network/Network.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
 import * as DurableActors from "./DurableActors.js"
@@ -93,7 +94,7 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
     Effect.gen(function*() {
       const services = yield* node.services.attach(
         declaration,
-        Layer.build(actorsOn(node)),
+        Requests.outside(Layer.build(actorsOn(node))), // a request that starts the node may be in a transaction
         (built) => Effect.succeed(reportingOf(Context.get(built, DurableActors.DurableActors)))
       )
       const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))

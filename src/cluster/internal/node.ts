@@ -8,6 +8,7 @@ import * as ActorSystem from "../../actor/ActorSystem.js"
 import { configure } from "../../actor/internal/remote/Remote.js"
 import * as NodeId from "../../core/NodeId.js"
 import { provideMerge } from "../../edition/Layers.js"
+import * as Requests from "../../edition/Requests.js"
 import * as Codec from "../../network/Codec.js"
 import { FaultInjection } from "../../network/FaultInjection.js"
 import { Network, type NetworkListenError } from "../../network/Network.js"
@@ -58,7 +59,8 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
       )
     }
     const plan = yield* choosePlan(options, Layer.isLayer(network))
-    const own: OwnNetwork = Layer.scoped(Network, networkOf(plan, lostAfter))
+    // a node outlives the request that may have started it, and must not use its transaction or its locks
+    const own: OwnNetwork = Layer.scoped(Network, Requests.outside(networkOf(plan, lostAfter)))
     // only the function form provides `A`
     const chosen = (typeof network === "function" ? network(own) : isSimulated ? own : network ?? own) as Layer.Layer<
       A | Network,
@@ -66,7 +68,7 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
       R
     >
     return provideMerge(
-      Layer.scopedContext(start(plan, isSimulated ? { ...options, storage: undefined } : options)),
+      Layer.scopedContext(Requests.outside(start(plan, isSimulated ? { ...options, storage: undefined } : options))),
       chosen
     )
   }))
