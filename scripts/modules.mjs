@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs"
 import { posix } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { namesIn, root } from "./package/manifest.mjs"
+import { manifest, namesIn, root } from "./package/manifest.mjs"
 import { listed } from "./released/fixtures.mjs"
 
 const read = (file) => readFileSync(`${root}${file}`, "utf8")
@@ -28,6 +28,10 @@ const targetOf = (exports, path) => {
   return exports[key]?.default?.replace("*", path.slice(key.length - "./*".length)).replaceAll(/^\.\/dist\/|\.js$/g, "")
 }
 
+/** Returns the paths that users can import. */
+export const importableIn = (paths, exports = manifest.exports) =>
+  paths.filter((path) => targetOf(exports, path) !== undefined)
+
 /** Returns the module that an entry point exports under a name. */
 const exportedAs = (sources, from, name) => {
   const entry = from === "synod" ? "index" : from.replace(/^synod\//, "")
@@ -37,7 +41,7 @@ const exportedAs = (sources, from, name) => {
 
 /** Returns what is wrong with the public interface, as sentences. `sources` returns the text of a module. */
 export const problems = ({ exports, modules, pages, released, sources, supported }) => {
-  const importable = new Set(modules.filter((path) => targetOf(exports, path) !== undefined))
+  const importable = new Set(importableIn(modules, exports))
   const described = new Set([...pages.matchAll(/["`]synod\/([\w/-]+)["`]/g)].map(([, path]) => path))
   return [
     ...[...importable].filter((path) => !released.includes(path) && !described.has(path)).map((path) =>

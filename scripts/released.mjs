@@ -7,12 +7,12 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from "node:os"
 import { basename, dirname, join } from "node:path"
 import process from "node:process"
-import { pathToFileURL } from "node:url"
 import { linked } from "./effect4/verify/applications.mjs"
 import { runParts } from "./effect4/verify/parts.mjs"
 import { node, stopAll } from "./effect4/verify/processes.mjs"
 import { root } from "./package/manifest.mjs"
 import { fixtures, listed } from "./released/fixtures.mjs"
+import { distOf, namesOf, optionsOf } from "./released/names.mjs"
 import { openData } from "./released/openData.mjs"
 
 const temporary = mkdtempSync(join(tmpdir(), "synod-released-"))
@@ -23,37 +23,32 @@ process.on("exit", () => {
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130))
 
 const application = linked(join(temporary, "application"))
-const dist = join(application, "node_modules", "synod", "dist")
 
-/** Only vitest can load these modules. */
-const needVitest = ["testing", "lab/testing/Vitest"]
+/** Returns the words of a list that `read` no longer finds. */
+const missingIn = async (file, read) => {
+  const released = listed(file)
+  const found = await read(application, released.map(([key]) => key))
+  return released.flatMap(([key, words]) =>
+    words.filter((word) => !found.get(key).includes(word)).map((word) => `${key} ${word}`)
+  )
+}
 
 const modules = async () => {
-  const loader = join(application, "load.mjs")
-  writeFileSync(loader, "export const load = (name) => import(name)")
-  const { load } = await import(pathToFileURL(loader).href)
-  const missing = []
-  for (const [module, names] of listed("modules.txt")) {
-    // some programs import the files of dist instead of the modules of the package
-    if (!existsSync(join(dist, `${module}.js`))) missing.push(`dist/${module}.js`)
-    if (needVitest.includes(module)) continue
-    const found = await load(module === "index" ? "synod" : `synod/${module}`)
-    for (const name of names) if (!(name in found)) missing.push(`${module}.${name}`)
-  }
+  // some programs import the files of dist instead of the modules of the package
+  const files = listed("modules.txt").map(([module]) => `${module}.js`)
+  const missing = [
+    ...files.filter((file) => !existsSync(join(distOf(application), file))).map((file) => `dist/${file}`),
+    ...await missingIn("modules.txt", namesOf)
+  ]
   ok(missing.length === 0, `missing: ${missing.join(", ")}`)
 }
 
 const commands = async () => {
-  const missing = []
-  for (const [command, options] of listed("commands.txt")) {
-    const help = await node([join(dist, "cli", "main.js"), ...command.split(" "), "--help"], application)
-    const found = new Set(help.match(/(?<![\w-])--[a-z][a-z-]*/g))
-    for (const option of options) if (!found.has(option)) missing.push(`${command} ${option}`)
-  }
+  const missing = await missingIn("commands.txt", optionsOf)
   ok(missing.length === 0, `missing: ${missing.join(", ")}`)
 }
 
-const data = () => openData(application, ["schemas", "machines", "cluster", "actors", "server"])
+const data = () => openData(application, ["schemas", "machines", "cluster", "actors", "nodes", "server"])
 
 const compilerOptions = {
   target: "ES2022",

@@ -5,14 +5,14 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { node } from "../effect4/verify/processes.mjs"
 
-/** The readers import Effect from the module `effect`. Throws if one fails. */
-export const openData = async (application, readers, effect = "effect") => {
-  await build({
+/** Joins programs of the folder `data` into a file of the application. They import Effect from the module `effect`. */
+export const bundle = (application, file, programs, effect = "effect") =>
+  build({
     stdin: {
-      contents: readers.map((name) => `import "./${name}.mjs"`).join("\n"),
+      contents: programs.map((name) => `import "./${name}.mjs"`).join("\n"),
       resolveDir: fileURLToPath(new URL("data", import.meta.url))
     },
-    outfile: join(application, "readers.mjs"),
+    outfile: join(application, file),
     bundle: true,
     platform: "node",
     format: "esm",
@@ -25,6 +25,10 @@ export const openData = async (application, readers, effect = "effect") => {
       setup: (bundler) => bundler.onResolve({ filter: /^effect$/ }, () => ({ path: effect, external: true }))
     }]
   })
+
+/** Throws if a reader fails. */
+export const openData = async (application, readers, effect) => {
+  await bundle(application, "readers.mjs", readers, effect)
   const report = await node(["--test-reporter=tap", "readers.mjs"], application)
   const [, passed] = /^# pass ([1-9]\d*)$/m.exec(report) ?? []
   if (passed === undefined) throw new Error(`no data were opened:\n${report}`)

@@ -1,5 +1,5 @@
-/** What `scripts/release-fixture.mjs` packed. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+/** What `scripts/release-fixture.mjs` and `scripts/release-nodes.mjs` packed. */
+import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { brotliDecompressSync } from "node:zlib"
@@ -11,12 +11,16 @@ export const versions = readdirSync(here).filter((name) => existsSync(join(here,
 
 const unpacked = (version: string, file: string) => brotliDecompressSync(readFileSync(join(here, version, file)))
 
+/** The bytes of a file in base 64, or its start if only zeros follow up to `length`. */
+type Content = string | { readonly start: string; readonly length: number }
+
 /** Writes the data folders of a version into a folder. */
 export const unpackData = (version: string, folder: string, archive = "data.json.br"): void => {
-  const files = JSON.parse(unpacked(version, archive).toString()) as Readonly<Record<string, string>> // by path, in base 64
+  const files = JSON.parse(unpacked(version, archive).toString()) as Readonly<Record<string, Content>> // by path
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
-    writeFileSync(join(folder, path), Buffer.from(content, "base64"))
+    writeFileSync(join(folder, path), Buffer.from(typeof content === "string" ? content : content.start, "base64"))
+    if (typeof content !== "string") truncateSync(join(folder, path), content.length)
   }
 }
 
@@ -24,5 +28,12 @@ export const unpackData = (version: string, folder: string, archive = "data.json
 export const unpackNode = (version: string, folder: string): string => {
   const path = join(folder, `synod-${version}.mjs`)
   writeFileSync(path, unpacked(version, "node.mjs.br"))
+  return path
+}
+
+/** Writes `synod/durable` of a version as one module, and gives its path. It imports its dependencies from that folder. */
+export const unpackDurable = (version: string, folder: string): string => {
+  const path = join(folder, `durable-${version}.mjs`)
+  writeFileSync(path, unpacked(version, "durable.mjs.br"))
   return path
 }

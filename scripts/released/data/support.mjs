@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process"
 import { mkdtempSync, readFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { Network, Storage } from "synod"
+import { freePort } from "../../../benchmarks/harness/Ports.js"
 import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
 import { unpackData } from "../../../test/released/support.js"
 
@@ -64,6 +65,13 @@ const releasedPart = (answer, released) => {
 
 /** An object may have more fields than expected. A list must have the same items. */
 export const matches = (actual, expected) => deepStrictEqual(releasedPart(actual, expected), expected)
+
+/** Returns a free address on loopback for each name. */
+export const peersOf = async (names) => {
+  const peers = {}
+  for (const name of names) peers[name] = `127.0.0.1:${await freePort()}`
+  return peers
+}
 
 export const needsPostgres = { skip: !Postgres.requires.installed() && Postgres.requires.hint }
 
