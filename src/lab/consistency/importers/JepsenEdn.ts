@@ -68,13 +68,22 @@ export const parseWorkload = (
 const valueOf = (map: EdnMap): Edn | undefined => {
   const [key, value, f] = [map.get("key"), map.get("value"), map.get("f")]
   const isPair = isVector(value) && (!isKeyword(f) || f.keyword !== "cas" || isVector(value[1]))
-  return key === undefined || isPair ? value : [key, value ?? null]
+  if (key === undefined) return value
+  if (!isPair) return [key, value ?? null]
+  const isOfRegister = isKeyword(f) && f.keyword !== "txn"
+  if (isOfRegister && keyOf(map, value[0] ?? null) !== keyOf(map, key)) {
+    throw wrong(map, "a :value that is no vector, or [KEY VALUE] with the KEY of :key")
+  }
+  return value
 }
 
 const inputOf = (f: string, map: EdnMap): JepsenInput => {
   const value = valueOf(map) ?? null
   if (f === "txn" || (f === "" && isVector(value))) return begun(stepsOf(map, value))
   const [first = null, second = null] = isVector(value) && value.length === 2 ? value : []
+  if (isVector(value) && (f === "read" || f === "write") && value.length !== 2) {
+    throw wrong(map, `:${f} with a single value, or [KEY VALUE]`)
+  }
   switch (f) {
     case "read":
       return isVector(value) ? { _tag: "Get", key: keyOf(map, first) } : { _tag: "Read" }
@@ -134,9 +143,10 @@ const stepsOf = (map: EdnMap, value: Edn): ReadonlyArray<Step> => {
   const expected = "a transaction: a vector of [:r KEY VALUE], [:w KEY VALUE] and [:append KEY VALUE]"
   if (!isVector(value)) throw wrong(map, expected)
   return value.map((each) => {
-    const [f, key = null, given = null] = isVector(each) && each.length <= 3 ? each : []
-    const answer = isVector(given) ? given.map((item) => scalar(map, item)) : scalar(map, given)
-    const step = isKeyword(f) ? stepOf(f.keyword, keyOf(map, key), answer) : undefined
+    const [f, key, given] = isVector(each) && each.length <= 3 ? each : []
+    if (!isKeyword(f) || key === undefined || (given === undefined && f.keyword !== "r")) throw wrong(map, expected)
+    const answer = isVector(given) ? given.map((item) => scalar(map, item)) : scalar(map, given ?? null)
+    const step = stepOf(f.keyword, keyOf(map, key), answer)
     if (step === undefined) throw wrong(map, expected)
     return step
   })

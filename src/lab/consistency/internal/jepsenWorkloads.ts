@@ -8,6 +8,7 @@ import type { EdnMap } from "../importers/edn.js"
 import type { EdnFormat } from "../importers/ednHistory.js"
 import { excerpt, ImportError, type Input } from "../importers/Source.js"
 import { type Edn, isKeyword, isVector, MapForm } from "./edn.js"
+import { holderName, keyName } from "./ednNames.js"
 import { isValue, jsonText, same, type Value } from "./values.js"
 
 export const wrong = (map: EdnMap, expected: string) => new ImportError(map.line, expected, excerpt(map.source))
@@ -17,11 +18,13 @@ export const scalar = (map: EdnMap, value: Edn): Value => {
   throw wrong(map, "a :value of numbers (no ratios, and no digits that a double would lose), strings, booleans or nil")
 }
 
-/** Different keys get different names: a string that looks like another kind of key is quoted. */
+const keyKinds = "a number, a string, a keyword, a symbol, a character or a #uuid"
+
+/** Different keys get different names. */
 export const keyOf = (map: EdnMap, key: Edn): string => {
-  if (isKeyword(key)) return `:${key.keyword}`
-  if (!isValue(key)) throw wrong(map, "a key that is a number, a string or a keyword")
-  return typeof key === "string" && /^(?:["':+\-\d]|nil$|true$|false$)/.test(key) ? JSON.stringify(key) : String(key)
+  const name = keyName(key)
+  if (name === undefined) throw wrong(map, `a key that is ${keyKinds}`)
+  return name
 }
 
 interface Operation {
@@ -42,16 +45,25 @@ const item = (map: EdnMap, value: Edn): Exclude<Value, null> => {
   return scalar(map, value)!
 }
 
+/** A set has no order, so it cannot stand for a list. */
 const list = (value: Edn, map: EdnMap): string => {
+  const items = value ?? []
+  if (!isVector(items)) throw wrong(map, "a :value that is a vector")
+  return jsonText(items.map((each) => scalar(map, each)))
+}
+
+const members = (value: Edn, map: EdnMap): string => {
   const items = typeof value === "object" && value !== null && "members" in value ? value.members : value ?? []
   if (!isVector(items)) throw wrong(map, "a :value that is a vector or a set")
-  return jsonText(items.map((each) => scalar(map, each)))
+  return list(items, map)
 }
 
 /** Returns the first of these fields if the value is a map, and otherwise the value. */
 const field = (value: Edn, names: ReadonlyArray<string>): Edn => {
   if (!(value instanceof MapForm)) return value
-  const at = value.forms.findIndex((form, at) => at % 2 === 0 && isKeyword(form) && names.includes(form.keyword))
+  // a field may be named by a keyword, a symbol or a string
+  const isWanted = (form: Edn): boolean => names.includes(keyName(form)?.replace(/^[:']/, "") ?? "")
+  const at = value.forms.findIndex((form, at) => at % 2 === 0 && isWanted(form))
   return at < 0 ? null : value.forms[at + 1]!
 }
 
@@ -72,12 +84,23 @@ const increment = (sign: number, otherwise: Edn): Operation => ({
 
 const insert: Operation = { input: (key, value, map) => ({ _tag: "Insert", key, value: integer(map, value) }) }
 
+/** Returns the client that the value of an invocation names. A bare number may be a token, so it names nobody. */
+const clientOf = (value: Edn, map: EdnMap): string | undefined => {
+  if (isValue(value) && typeof value !== "string") return undefined
+  const client = field(value, ["client", "holder"])
+  if (client === null) return undefined
+  const name = holderName(client)
+  if (name === undefined) throw wrong(map, `a holder that is ${keyKinds}`)
+  return name
+}
+
 /** The holder is the client that the invocation names. Without one it is the process, or anybody as in Knossos's mutex. */
 const locks = (isOwned: boolean, grant: NonNullable<Operation["output"]>) => {
-  const of = (_tag: "Acquire" | "Release"): Operation["input"] => (key, value, map) => {
-    const client = field(value, ["client", "holder"])
-    return { _tag, key, holder: typeof client === "string" ? client : isOwned ? String(map.get("process")) : "" }
-  }
+  const of = (_tag: "Acquire" | "Release"): Operation["input"] => (key, value, map) => ({
+    _tag,
+    key,
+    holder: clientOf(value, map) ?? (isOwned ? String(map.get("process") ?? null) : "")
+  })
   return { acquire: { input: of("Acquire"), output: grant }, release: { input: of("Release"), output: granted } }
 }
 
@@ -95,7 +118,7 @@ const workloads: { readonly [model: string]: { readonly [f: string]: Operation }
   set: {
     add: update("Add"),
     remove: update("Remove"),
-    read: { input: (key) => ({ _tag: "Members", key }), output: list, isList: true }
+    read: { input: (key) => ({ _tag: "Members", key }), output: members, isList: true }
   },
   queue: {
     enqueue: { input: (key, value, map) => ({ _tag: "Enqueue", key, value: item(map, value) }) },
