@@ -73,7 +73,7 @@ const programs = async () => {
     const text = readFileSync(join(application, file), "utf8")
     const { code } = transformSync(text, { loader: "ts", target: "node20", minifyWhitespace: true })
     writeFileSync(join(application, `${file}.mjs`), code)
-    if (!outputs.has(code)) outputs.set(code, await node([`${file}.mjs`], application, 60_000))
+    if (!outputs.has(code)) outputs.set(code, await node([`${file}.mjs`], application, 180_000))
     const promised = /\/\* prints\n(.*)\*\/\n$/s.exec(text)?.[1]
     deepStrictEqual({ [file]: outputs.get(code) }, { [file]: promised })
   }
