@@ -5,6 +5,7 @@ import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { ownVersion, root } from "./harness/Checkout.js"
 import { choose, choosePublished, type Names, UnknownName } from "./harness/Choice.js"
+import { listJson, listText } from "./harness/List.js"
 import { fdatasyncMillis, load, machine } from "./harness/Machine.js"
 import { measure, type Outcome, type Plan, roundsOf } from "./harness/Measure.js"
 import { originOf } from "./harness/page/origins.js"
@@ -30,6 +31,10 @@ export interface Options extends Names {
   readonly rewrite?: boolean
   /** Skips the cases that have results of this commit and this machine. */
   readonly resume?: boolean
+  /** Prints the suites and their cases, and measures nothing. */
+  readonly list?: boolean
+  /** Repeats a text on standard error, until the function that it returns is called. */
+  readonly showProgress?: (text: string) => () => void
   /** Writes a file of results, or a page. */
   readonly write: (file: string, text: string) => Promise<void>
 }
@@ -68,25 +73,38 @@ const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
 
 const run = async (options: Options, interruption: AbortSignal): Promise<void> => {
   const { against, cases, operations, quick, rounds, suites } = options
+  const isMeasuring = quick || (operations ?? rounds) !== undefined
+  if (options.list === true && (isMeasuring || options.resume === true || options.rewrite === true)) {
+    throw new UnknownName("--list measures nothing, so it takes only suites, --case, --against and --json")
+  }
   if (options.resume === true && (partOf(options) !== "" || options.rewrite === true)) {
     throw new UnknownName("--resume completes the stored results, so it takes no --quick, --operations or --rewrite")
   }
   if (options.rewrite === true) {
-    if (suites.length + against.length + cases.length > 0 || quick || (operations ?? rounds) !== undefined) {
+    if (suites.length + against.length + cases.length > 0 || isMeasuring) {
       throw new UnknownName("--rewrite measures nothing, so it takes no suite and no options of a measurement")
     }
     return writePages(options)
   }
   const published = suites.find((name) => name === "headline" || name === "pages")
-  if (published === undefined) return runSuites(options, interruption)
+  if (published === undefined) {
+    return options.list === true ? list(choose(options, true), options) : runSuites(options, interruption)
+  }
   if (suites.length > 1 || against.length > 0 || operations !== undefined) {
     throw new UnknownName(`${published} has its own peers and sizes, so it takes no suite, --against or --operations`)
   }
-  return runPublished(options, interruption)
+  return options.list === true ? list(choosePublished(options), options) : runPublished(options, interruption)
+}
+
+const list = (cases: ReadonlyArray<Selected>, { json }: Options): void => {
+  process.stdout.write((json ? listJson : listText)(cases).map((line) => `${line}\n`).join(""))
 }
 
 const runSuites = async (options: Options, interruption: AbortSignal): Promise<void> => {
   const chosen = choose(options)
+  if (options.suites.length + options.cases.length === 0) {
+    note(`synod bench: measuring ${chosen.length} cases. \`synod bench --list\` shows how to choose fewer`)
+  }
   const { operations, quick, rounds = 5 } = options
   const measureOne = measuring({ warmups: quick ? 1 : 2, rounds, quick, operations }, options, interruption)
   const part = partOf(options)
@@ -126,7 +144,7 @@ const runPublished = async (options: Options, interruption: AbortSignal): Promis
 }
 
 /** Returns a function that measures and prints one case. It has no result if it skips the case. */
-const measuring = (plan: Plan, { json, resume }: Options, interruption: AbortSignal) => {
+const measuring = (plan: Plan, { json, resume, showProgress }: Options, interruption: AbortSignal) => {
   const flags = process.env["NODE_OPTIONS"] ?? ""
   const origin = {
     version: ownVersion(),
@@ -144,6 +162,14 @@ const measuring = (plan: Plan, { json, resume }: Options, interruption: AbortSig
     return false
   }
   const measured = new Map<string, ReadonlyArray<Outcome>>()
+  const withProgress = async <A>(suite: Suite, group: Group, task: () => Promise<A>): Promise<A> => {
+    const stop = showProgress?.(`${suite.name}, ${group.name}: still running`)
+    try {
+      return await task()
+    } finally {
+      stop?.()
+    }
+  }
   /** Measures the rate that sets the pace of a group, unless this command has done so. */
   const paced = async ({ group, suite }: Selected): Promise<Group | undefined> => {
     const { pace } = group
@@ -153,7 +179,11 @@ const measuring = (plan: Plan, { json, resume }: Options, interruption: AbortSig
     if (!isInstalled(setter)) return undefined
     const { values } =
       measured.get(`${suite.name}, ${other.name}`)?.find(({ implementation }) => implementation.name === setter.name) ??
-        (await measure(other, [setter], plan, openWorker(suite, other, plan, interruption)))[0]!
+        (await withProgress(
+          suite,
+          other,
+          () => measure(other, [setter], plan, openWorker(suite, other, plan, interruption))
+        ))[0]!
     const operations = Math.round(pace.factor * quantile(values, 0.5))
     return { ...group, operations, quickOperations: operations }
   }
@@ -171,13 +201,14 @@ const measuring = (plan: Plan, { json, resume }: Options, interruption: AbortSig
     const before = await conditions(suite)
     note(`${suite.name}, ${group.name}: ${describe({ ...counts, ...before })}`)
     const tick = (round: number): boolean => note(`${suite.name}, ${group.name}: ${roundName(round)} done`)
-    const outcomes = await measure(
-      group,
-      implementations,
-      plan,
-      openWorker(suite, group, plan, interruption),
-      process.stderr.isTTY ? tick : undefined
-    )
+    const outcomes = await withProgress(suite, group, () =>
+      measure(
+        group,
+        implementations,
+        plan,
+        openWorker(suite, group, plan, interruption),
+        process.stderr.isTTY ? tick : undefined
+      ))
     measured.set(`${suite.name}, ${group.name}`, outcomes)
     print(suite, group, outcomes, json)
     return {

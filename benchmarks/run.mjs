@@ -3,12 +3,12 @@
 import { buildSync } from "esbuild"
 import { readdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { fileURLToPath } from "node:url"
+import { fileURLToPath, pathToFileURL } from "node:url"
+import { showProgress } from "../scripts/progress.mjs"
 
 const here = fileURLToPath(new URL(".", import.meta.url))
-const out = fileURLToPath(new URL("../build/bench/", import.meta.url))
 
-const strip = () => {
+const strip = (out) => {
   rmSync(out, { recursive: true, force: true })
   buildSync({
     entryPoints: readdirSync(here, { recursive: true })
@@ -24,7 +24,9 @@ const strip = () => {
 
 /** See Options in main.ts. */
 export const bench = async (given) => {
-  strip()
-  const { main } = await import(new URL("../build/bench/main.js", import.meta.url).href)
-  await main(given)
+  // a listing must not delete the files of a measurement that is running
+  const out = join(here, "..", "build", given.list ? "bench-list" : "bench")
+  strip(out)
+  const { main } = await import(pathToFileURL(join(out, "main.js")).href)
+  await main({ ...given, showProgress: (text) => showProgress(text, 10_000) })
 }

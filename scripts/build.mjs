@@ -11,6 +11,7 @@ import { writeFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
+import { showProgress } from "./progress.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const path = (...parts) => join(root, ...parts)
@@ -85,7 +86,18 @@ const compile = () => {
   return true
 }
 
-/** Builds if src is newer than dist. Returns false if there were errors, which the compiler has printed. */
-export const ensureBuilt = () => isCurrent() || exclusively(() => isCurrent() || compile())
+/** Runs `body` with the lock file, and says so while it waits for the lock or works. */
+const build = (body) => {
+  console.error("synod: building the package")
+  const stop = showProgress("synod: still building the package")
+  try {
+    return exclusively(body)
+  } finally {
+    stop()
+  }
+}
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) process.exitCode = exclusively(compile) ? 0 : 1
+/** Builds if src is newer than dist. Returns false if there were errors, which the compiler has printed. */
+export const ensureBuilt = () => isCurrent() || build(() => isCurrent() || compile())
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) process.exitCode = build(compile) ? 0 : 1

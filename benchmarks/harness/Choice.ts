@@ -19,11 +19,13 @@ export class UnknownName extends Error {
   override readonly name = "UnknownName"
 }
 
+const seeList = "`synod bench --list` shows all suites and cases"
+
 const knownCases = ({ cases }: Names, groups: ReadonlyArray<Group>): void => {
   for (const text of cases) {
     if (!groups.some(({ name }) => name.includes(text))) {
       throw new UnknownName(
-        `--case ${text}: no group of these suites; there are ${groups.map(({ name }) => name).join("; ")}`
+        `--case ${text}: no group of these suites; there are ${groups.map(({ name }) => name).join("; ")}. ${seeList}`
       )
     }
   }
@@ -45,33 +47,36 @@ export const choosePublished = (options: Names): ReadonlyArray<Selected> => {
   return all.filter(({ group }) => cases.length === 0 || cases.some((text) => group.name.includes(text)))
 }
 
-export const choose = (options: Names): ReadonlyArray<Selected> => {
+/** With `isListing`, the result also has the suites, cases and peers that are measured only on request. */
+export const choose = (options: Names, isListing = false): ReadonlyArray<Selected> => {
   for (const name of options.suites) {
     if (!suites.some((suite) => suite.name === name)) {
       throw new UnknownName(
-        `no suite ${name}; there are ${suites.map((suite) => suite.name).join(", ")}, headline and pages`
+        `no suite ${name}; there are ${suites.map((suite) => suite.name).join(", ")}, headline and pages. ${seeList}`
       )
     }
   }
   const chosen = suites.filter(({ isOnRequest, name }) =>
-    options.suites.length === 0 ? isOnRequest !== true : options.suites.includes(name)
+    options.suites.length === 0 ? isListing || isOnRequest !== true : options.suites.includes(name)
   )
   const groups = chosen.flatMap((suite) => suite.groups)
   const peers = new Set(groups.flatMap((group) => group.implementations.flatMap(({ peer }) => peer ?? [])))
   for (const name of options.against) {
     if (!peers.has(name)) {
-      throw new UnknownName(`--against ${name}: these suites know ${[...peers].sort().join(", ") || "no peer"}`)
+      throw new UnknownName(
+        `--against ${name}: these suites know ${[...peers].sort().join(", ") || "no peer"}. ${seeList}`
+      )
     }
   }
   knownCases(options, groups)
   const wanted = (group: Group): boolean =>
     (options.cases.length === 0
-      ? group.isOnRequest !== true
+      ? isListing || group.isOnRequest !== true
       : options.cases.some((text) => group.name.includes(text))) &&
     (options.against.length === 0 || group.implementations.some(({ peer }) => isIn(options.against, peer)))
   return chosen.flatMap((suite) =>
     suite.groups.filter(wanted).map((group) => {
-      const implementations = group.implementations.filter((one) => isChosen(one, options.against))
+      const implementations = group.implementations.filter((one) => isListing || isChosen(one, options.against))
       return { suite, group: { ...group, implementations } }
     })
   )

@@ -91,6 +91,8 @@ export interface Group {
 
 export interface Suite {
   readonly name: string
+  /** What it measures, for `synod bench --list`. */
+  readonly about: string
   /** Whether fdatasync is measured before and after. */
   readonly usesDisk: boolean
   /** Runs only when the command names it. */

@@ -13,10 +13,13 @@ const positive = { min: 1, max: 1_000_000_000 }
 const options = {
   suites: Options.argument("SUITE").pipe(
     Options.withDescription(
-      "folders of benchmarks/suites, such as actor or replicated; defaults to all. " +
+      "a suite that --list shows, such as actor or replicated; defaults to all. " +
         "pages measures and writes all published tables, and headline only those of the overview"
     ),
     Options.repeated
+  ),
+  list: Options.boolean("list").pipe(
+    Options.withDescription("show the suites with their cases and peers, and measure nothing")
   ),
   against: Options.text("against").pipe(
     Options.repeated,
@@ -47,7 +50,9 @@ const options = {
   rewrite: Options.boolean("rewrite").pipe(
     Options.withDescription("write the tables of the pages from benchmarks/results, and measure nothing")
   ),
-  json: Options.boolean("json").pipe(Options.withDescription("print one JSON object for each comparison"))
+  json: Options.boolean("json").pipe(
+    Options.withDescription("print one JSON object for each comparison, or for each case of --list")
+  )
 }
 
 /** The exports of benchmarks/run.mjs. It is outside the package, so no compiler checks this type. */
@@ -64,7 +69,7 @@ const runner = new URL("../../benchmarks/run.mjs", import.meta.url)
  */
 export const benchCommand = Command.make(
   "bench",
-  "Compare the speed of this package with its peers",
+  "Compare the speed of this package with its peers, in a checkout of the repository",
   options,
   (given) =>
     Effect.gen(function*() {
@@ -72,7 +77,8 @@ export const benchCommand = Command.make(
       const rounds = Option.getOrUndefined(given.rounds)
       if (!existsSync(runner)) {
         return yield* new BadInput({
-          message: "bench runs from a checkout of the repository: the published package has no benchmarks/"
+          message: "bench runs from a checkout of the repository: the published package has only the results, in " +
+            "benchmarks/README.md. In a checkout, begin with `npm run synod -- bench --list`"
         })
       }
       yield* Effect.tryPromise({

@@ -1,7 +1,7 @@
 /** The command `synod bench`. */
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs"
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
@@ -17,7 +17,8 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 describe.sequential("synod bench", () => {
   it.each([
     [["nosuch"], "no suite nosuch; there are actor, durable, gateway, tcp, log, replicated"],
-    [["log", "--against", "nobody"], "--against nobody"],
+    [["--list", "--rewrite"], "--list measures nothing"],
+    [["log", "--against", "nobody"], "--against nobody: these suites know no peer. `synod bench --list` shows"],
     [["log", "--case", "nothing"], "--case nothing"],
     [["headline", "log"], "headline has its own peers and sizes"],
     [["headline", "--operations", "10"], "headline has its own peers and sizes"],
@@ -29,6 +30,23 @@ describe.sequential("synod bench", () => {
     [["--operations", "0"], "--operations must be an integer from 1 to 1000000000, got \"0\""]
   ])("%j is bad usage", async (args, expected) => {
     assert.include(refusal(await synod(["bench", ...args])), expected)
+  })
+
+  it("lists every suite with its cases, also those on request", async () => {
+    const json = await synod(["bench", "--list", "--json"])
+    assert.deepStrictEqual([json.status, json.stderr], [0, ""])
+    const cases = json.stdout.trim().split("\n").map((line) => JSON.parse(line))
+    const folders = readdirSync(join(root, "benchmarks", "suites")).filter((name) => name !== "index.ts")
+    assert.sameMembers([...new Set(cases.map(({ suite }) => suite))], folders)
+    const pingPong = cases.find((one) => one.case === "ping-pong")
+    assert.include(pingPong, { suite: "actor", isOnRequest: false })
+    assert.includeMembers(pingPong.peers, ["xstate", "erlang"])
+    assert.isTrue(cases.some(({ isOnRequest, suite }) => isOnRequest && suite !== "editions"))
+  })
+
+  it("lists only the chosen cases", async () => {
+    const { stdout } = await synod(["bench", "log", "--case", "batch 16", "--list"])
+    assert.match(stdout, /^log: appends to a journal.*\n {2}.*batch 16 {2}\(.+\)\n\n`synod bench SUITE/)
   })
 
   it("prints only one JSON object for each comparison, with the documented fields", async () => {
@@ -93,6 +111,6 @@ describe.sequential("synod bench", () => {
     })
     assert.strictEqual(status, 2)
     assert.strictEqual(stdout, "")
-    assert.match(stderr, /^synod: bench runs from a checkout of the repository: [^\n]*\n$/)
+    assert.match(stderr, /^synod: bench runs from a checkout of the repository: [^\n]*bench --list`\n$/)
   })
 })

@@ -254,6 +254,7 @@ const experimental = versionOf("@effect/experimental")
 
 export const actor: Suite = {
   name: "actor",
+  about: "messages between actors in memory",
   usesDisk: false,
   groups: [
     ...messaging,

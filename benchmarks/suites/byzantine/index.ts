@@ -37,6 +37,7 @@ const group = (inFlight: number, operations: number): Group => ({
 
 export const byzantine: Suite = {
   name: "byzantine",
+  about: "the key-value store on PBFT, on four processes",
   usesDisk: true,
   groups: [group(1, 300), group(256, 40_000), group(1_024, 80_000)]
 }

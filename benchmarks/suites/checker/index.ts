@@ -31,6 +31,7 @@ const searching = (
 
 export const checker: Suite = {
   name: "checker",
+  about: "the model checker",
   usesDisk: false,
   groups: [
     searching(Searches.twoPhaseCommit, 4, {

@@ -34,4 +34,9 @@ const group = (inFlight: number, operations: number): Group => ({
   ]
 })
 
-export const cluster: Suite = { name: "cluster", usesDisk: true, groups: [group(1, 200), group(64, 2_000)] }
+export const cluster: Suite = {
+  name: "cluster",
+  about: "the storage of messages for Effect Cluster",
+  usesDisk: true,
+  groups: [group(1, 200), group(64, 2_000)]
+}

@@ -53,6 +53,7 @@ const databases = (inFlight: number, operations: number): Group => ({
 
 export const commit: Suite = {
   name: "commit",
+  about: "atomic commit over two stores",
   usesDisk: true,
   groups: [group(1, 500), group(16, 4_000), group(64, 12_000), databases(16, 2_000), databases(64, 4_000)]
 }

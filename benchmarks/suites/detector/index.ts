@@ -67,4 +67,9 @@ const group = (regime: Regime): Group => ({
   }))
 })
 
-export const detector: Suite = { name: "detector", usesDisk: false, groups: regimes.map(group) }
+export const detector: Suite = {
+  name: "detector",
+  about: "the quality of failure detectors, in virtual time",
+  usesDisk: false,
+  groups: regimes.map(group)
+}

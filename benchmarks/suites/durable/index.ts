@@ -155,6 +155,7 @@ const failover: Group = {
 
 export const durable: Suite = {
   name: "durable",
+  about: "durable actors over HTTP, with fsync",
   usesDisk: true,
   groups: [
     capacity,

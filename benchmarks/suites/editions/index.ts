@@ -23,8 +23,12 @@ const effect4 = (): string =>
 let built: string | undefined
 
 /** Returns the folder of the benchmarks on Effect 4. Each command builds anew, so both editions have the same source. */
-const build = (): string =>
-  built ??= execFileSync(node, [join(root, "scripts", "effect4", "bench.mjs"), "--build"], { encoding: "utf8" }).trim()
+const build = (): string => {
+  if (built !== undefined) return built
+  process.stderr.write("synod bench: building the edition for Effect 4\n")
+  const script = join(root, "scripts", "effect4", "bench.mjs")
+  return built = execFileSync(node, [script, "--build"], { encoding: "utf8" }).trim()
+}
 
 const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group> =>
   suite.groups.filter(({ name }) => names.includes(name)).map((group) => {
@@ -45,6 +49,7 @@ const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group
 
 export const editions: Suite = {
   name: "editions",
+  about: "the edition for Effect 4 beside that for Effect 3",
   usesDisk: true,
   isOnRequest: true,
   machine: () => ({ node: nodeVersion(), effect: `${effect4()} and ${versionOf("effect")}` }),

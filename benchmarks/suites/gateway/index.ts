@@ -67,4 +67,9 @@ const idleWatchers: Group = {
   ]
 }
 
-export const gateway: Suite = { name: "gateway", usesDisk: true, groups: [keyedAsks, oneEvent, idleWatchers] }
+export const gateway: Suite = {
+  name: "gateway",
+  about: "calls and watchers of durable actors through a gateway",
+  usesDisk: true,
+  groups: [keyedAsks, oneEvent, idleWatchers]
+}

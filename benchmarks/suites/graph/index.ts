@@ -55,6 +55,7 @@ const searching = (scale: Scale, searches: number, peers: ReadonlyArray<Implemen
 
 export const graph: Suite = {
   name: "graph",
+  about: "breadth-first search on a partitioned graph",
   usesDisk: false,
   groups: [
     searching(18, 40, []),

@@ -76,6 +76,7 @@ const inProcess = (name: string, role: Implementation["role"], which: "cohort" |
 
 export const lock: Suite = {
   name: "lock",
+  about: "distributed locks on three processes",
   usesDisk: true,
   groups: [
     cluster("uncontended", 1, 1, 5_000), // a member runs compiled code from some 5,000 locks on

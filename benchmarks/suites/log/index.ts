@@ -27,6 +27,7 @@ const group = (name: string, batch: number, operations: number): Group => ({
 
 export const log: Suite = {
   name: "log",
+  about: "appends to a journal, with fsync",
   usesDisk: true,
   groups: [
     group("batch 1", 1, 1_500),

@@ -135,6 +135,7 @@ const fibers = (kind: Calls["kind"], expected: (n: number) => string): Group => 
 
 export const replicated: Suite = {
   name: "replicated",
+  about: "a replicated key-value store on three processes",
   usesDisk: true,
   groups: [
     ...levels.flatMap((inFlight) => {

@@ -6,6 +6,7 @@ import { swarm } from "./swarm.js"
 
 export const runtime: Suite = {
   name: "runtime",
+  about: "the deterministic runtime of simulations",
   usesDisk: false,
   groups: [{
     name: "five heartbeat actors",

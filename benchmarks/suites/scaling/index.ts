@@ -41,6 +41,7 @@ const asks: Shape = { ...puts, operation: "ask", inFlight: 64 }
 
 export const scaling: Suite = {
   name: "scaling",
+  about: "how costs grow with nodes, partitions and actors, in virtual time",
   usesDisk: false,
   groups: [
     group("puts, one at a time", 200, puts, replicas),

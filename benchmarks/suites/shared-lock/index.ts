@@ -61,6 +61,7 @@ const inPostgres = (name: string, names: number): Group => ({
 
 export const sharedLock: Suite = {
   name: "shared-lock",
+  about: "locks with their log in PostgreSQL or etcd",
   usesDisk: true,
   groups: [
     {

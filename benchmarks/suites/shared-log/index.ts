@@ -68,6 +68,7 @@ const onEtcd: Group = {
 
 export const sharedLog: Suite = {
   name: "shared-log",
+  about: "a key-value store with its log in PostgreSQL or etcd",
   usesDisk: true,
   groups: [group(1, 2_000), group(256, 400_000), onEtcd] // some thousand appends until the code is compiled
 }

@@ -84,4 +84,9 @@ const nodes: Group = {
   ]
 }
 
-export const sort: Suite = { name: "sort", usesDisk: false, groups: [kernel, records, nodes] }
+export const sort: Suite = {
+  name: "sort",
+  about: "sorting numbers and records",
+  usesDisk: false,
+  groups: [kernel, records, nodes]
+}

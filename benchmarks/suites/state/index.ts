@@ -56,6 +56,7 @@ const brief = { isOnRequest: true, limitMinutes: 5 }
 
 export const state: Suite = {
   name: "state",
+  about: "snapshots, transfers and restarts of large states",
   usesDisk: true,
   groups: [
     group("10 k keys", puts, small(0.1), 2),

@@ -53,6 +53,7 @@ const roundTrips = (inFlight: number, operations: number): Group => ({
 
 export const tcp: Suite = {
   name: "tcp",
+  about: "small messages between two processes",
   usesDisk: false,
   groups: [
     {
