@@ -3,6 +3,7 @@
 import { buildSync } from "esbuild"
 import { readdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
+import process from "node:process"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { showProgress } from "../scripts/progress.mjs"
 
@@ -22,11 +23,21 @@ const strip = (out) => {
   })
 }
 
+/** Only a terminal gets this progress, because programs expect a single line on standard error for bad usage. */
+const load = async (out) => {
+  const stop = process.stderr.isTTY ? showProgress("synod bench: compiling the benchmarks", 2_000) : undefined
+  try {
+    strip(out)
+    return await import(pathToFileURL(join(out, "main.js")).href)
+  } finally {
+    stop?.()
+  }
+}
+
 /** See Options in main.ts. */
 export const bench = async (given) => {
   // a listing must not delete the files of a measurement that is running
   const out = join(here, "..", "build", given.list ? "bench-list" : "bench")
-  strip(out)
-  const { main } = await import(pathToFileURL(join(out, "main.js")).href)
+  const { main } = await load(out)
   await main({ ...given, showProgress: (text) => showProgress(text, 10_000) })
 }

@@ -1,5 +1,5 @@
 // An ActorNode beside, above and below a lock that has its own network, storage and Raft. Neither takes those of the other.
-import { Console, Effect, Layer, Logger, LogLevel, Option, Schema } from "effect"
+import { Console, Effect, Layer, Logger, LogLevel, Schema } from "effect"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -19,7 +19,7 @@ const ownStack = Raft.layer({ node: "a", nodes: ["a"], timeout }).pipe(
 )
 const locks = Layer.provideMerge(DistributedLock.layer(), ownStack)
 
-let lastToken = -1
+let lastToken = -1n
 const locked = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.flatMap(DistributedLock.DistributedLock, (lock) =>
     lock.withLock("report")(({ token }) => {
@@ -52,7 +52,7 @@ const program = Effect.gen(function*() {
   yield* add.pipe(Effect.provide(Layer.provide(node, deadNetwork)), Effect.flatMap(show("on a dead network")))
   yield* add.pipe(Effect.provide(node), Effect.flatMap(show("alone")))
   yield* locked(Effect.succeed("held")).pipe(Effect.provide(locks), Effect.flatMap(show("the lock alone")))
-  yield* show("a network or a storage from the node")((yield* Effect.provide(services, node)).some(Option.isSome))
+  yield* show("a network or a storage from the node")((yield* Effect.provide(services, node)).some(({ _tag }) => _tag === "Some"))
   for (const name of ["actors", "locks"]) {
     yield* show(`journals of ${name}`)(readdirSync(join(folder, name)).filter((file) => file.startsWith("journal-")))
   }
