@@ -23,7 +23,7 @@ const Show = DurableActor.make("Show", {
 }))
 const hold = (seat: number) => Effect.flatMap(DurableActor.ref(Show, "tonight"), DurableActor.ask(new Hold({ seat })))
 
-const options: ActorNode.Options = { timeout: "2 minutes", lostAfter: "10 seconds" }
+const options: ActorNode.Options = { timeout: "2 minutes" }
 const node = (variables: Record<string, string>, settings: ActorNode.Settings = {}) => {
   const layer: Layer.Layer<DurableActors.DurableActors | ActorStore.ActorStore, { readonly _tag: string }> = ActorNode
     .layer([Show], { ...options, ...settings })
