@@ -4,6 +4,7 @@
  *
  * @since 0.1.0
  */
+import { rewind } from "./internal/rewind.js"
 import * as Prng from "./Prng.js"
 
 /**
@@ -61,6 +62,10 @@ class RandomChoice implements Choice {
     const weight = this.weights[label]
     this.isWeighted = weight !== undefined
     this.threshold = (weight ?? 0) * 0x100000000
+  }
+
+  [rewind](): RandomChoice {
+    return new RandomChoice(this.seed, this.path, this.weights)
   }
 
   fork(label: string): RandomChoice {

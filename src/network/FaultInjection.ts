@@ -3,10 +3,13 @@
  * works in memory and over real sockets. It provides the same tag again, and `FaultInjection`, which changes the faults
  * at run time.
  *
- * Faults are applied at the sender. Partitions are applied when a message is sent and when it arrives, so messages in
- * flight are lost when a partition begins. Without reordering, a link keeps its order, however its delays vary. Delays
- * use the Clock. Each link and each kind of fault has its own stream of the `Choice`, in which 0 is benign. Messages of
- * a node to itself are not affected.
+ * Faults are applied at the sender. Delayed messages in flight are lost when a partition begins, even if it heals before
+ * they are due. A message that the network below already carries is lost if it arrives during the partition. Without
+ * reordering, a link keeps its order, however its delays vary. Delays use the Clock. Each link and each kind of fault
+ * has its own stream of the `Choice`, in which 0 is benign. Messages of a node to itself are not affected.
+ *
+ * An unknown or invalid setting is a `RangeError`: `layer` throws it, and the effects die with it.
+ *
  * Non-goals: crashes and pauses of nodes, which need access to the node.
  *
  * @since 0.1.0
@@ -17,12 +20,14 @@ import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Choice from "../core/Choice.js"
+import { checked, choiceOf } from "../core/internal/faultSettings.js"
 import type { NodeId } from "../core/NodeId.js"
 import * as Codec from "./Codec.js"
 import * as Grudge from "./Grudge.js"
 import * as DelayQueue from "./internal/faults/delayQueue.js"
 import * as Links from "./internal/faults/links.js"
 import type { FaultStats, LinkFaults } from "./internal/faults/links.js"
+import * as Rules from "./internal/faults/rules.js"
 import { type JoinOptions, Network, type NetworkService } from "./Network.js"
 
 /** @since 0.1.0 */
@@ -34,7 +39,14 @@ export type { Delay, LinkFaults } from "./internal/faults/links.js"
  */
 export interface Plan {
   /**
-   * The source of all choices. Defaults to a random one, whose seed is logged when random faults begin. With
+   * Each build with the same seed draws the same faults. Without `seed` and `choice`, a seed is drawn, and logged when
+   * random faults begin.
+   *
+   * @since 0.5.0
+   */
+  readonly seed?: number | undefined
+  /**
+   * The source of all choices, in place of `seed`. Each build starts a `Choice.random` from its seed. With
    * `Choice.benign` only partitions and delays have an effect.
    */
   readonly choice?: Choice.Choice | undefined
@@ -79,7 +91,7 @@ export class FaultInjection extends Context.Tag("synod/FaultInjection")<FaultInj
  * @example
  * ```ts
  * import { Effect, Layer } from "effect"
- * import { Choice, FaultInjection, Grudge, Network, NodeId } from "synod"
+ * import { FaultInjection, Grudge, Network, NodeId } from "synod"
  *
  * const program = Effect.gen(function*() {
  *   const faults = yield* FaultInjection.FaultInjection
@@ -89,7 +101,7 @@ export class FaultInjection extends Context.Tag("synod/FaultInjection")<FaultInj
  *   return yield* faults.stats // how many messages were lost, cut, delayed ...
  * })
  * const lossy = FaultInjection.layer({
- *   choice: Choice.random(1), // equal seeds give equal faults
+ *   seed: 1, // each build loses and delays the same messages
  *   faults: { loss: 0.1, delay: { _tag: "Uniform", min: 1, max: 20 } }
  * })
  * program.pipe(Effect.provide(Layer.provide(lossy, Network.layerMemory())))
@@ -98,12 +110,14 @@ export class FaultInjection extends Context.Tag("synod/FaultInjection")<FaultInj
  * @since 0.1.0
  * @category layers
  */
-export const layer = (plan: Plan = {}): Layer.Layer<Network | FaultInjection, never, Network> =>
-  Layer.scopedContext(Effect.gen(function*() {
+export const layer = (plan: Plan = {}): Layer.Layer<Network | FaultInjection, never, Network> => {
+  checked("FaultInjection", "plan", Rules.plan, plan)
+  return Layer.scopedContext(Effect.gen(function*() {
     const network = yield* Network
     const { control, decorated } = yield* make(network, plan)
     return Context.make(Network, decorated).pipe(Context.add(FaultInjection, control))
   }))
+}
 
 /**
  * Creates the decorator of `layer`. Delayed messages are lost when the Scope closes.
@@ -130,10 +144,11 @@ export const make = (
   plan: Plan = {}
 ): Effect.Effect<{ readonly decorated: NetworkService; readonly control: FaultControl }, never, Scope.Scope> =>
   Effect.gen(function*() {
+    const choice = choiceOf(checked("FaultInjection", "plan", Rules.plan, plan))
     const held = yield* DelayQueue.make(plan.maxInFlight ?? 65_536)
     const { faults = {}, grudge = Grudge.empty } = plan
-    const state = new Links.State(plan.choice ?? Choice.benign, faults, grudge)
-    let isSeeded = plan.choice !== undefined
+    const state = new Links.State(choice ?? Choice.benign, faults, grudge)
+    let isSeeded = choice !== undefined
     const seeded = (faults: LinkFaults) =>
       Effect.suspend(() => {
         if (isSeeded || !Links.isDrawn(faults)) return Effect.void
@@ -173,20 +188,23 @@ const decorate =
             held.flush()
             state.stats.passed++
             endpoint.send(to, sent.message)
-          } else if (held.add(due, () => release(to, sent.message))) {
+          } else if (delay(link, due, sent.message)) {
             state.stats.delayed++
           } else {
             state.stats.overflowed++
           }
         }
       }
-      const release = (to: NodeId, message: M): void => {
-        if (state.isCut(node, to)) {
-          state.stats.cut++
-        } else {
+      /** Returns false if too many messages are delayed. */
+      const delay = (link: Links.Link, due: number, message: M): boolean => {
+        const deliver = (): void => {
+          if (!link.delayed.delete(deliver)) return
           state.stats.passed++
-          endpoint.send(to, message)
+          endpoint.send(link.to, message)
         }
+        if (!held.add(due, deliver)) return false
+        link.delayed.add(deliver)
+        return true
       }
       const reachable = (to: NodeId): boolean => !state.isCut(node, to) && endpoint.reachable(to)
       const isReachedBy = (from: NodeId): boolean => !state.isCut(from, node) && endpoint.isReachedBy?.(from) !== false
@@ -214,22 +232,30 @@ const corrupted = <M>(
   }
 }
 
+const valid = (call: string, faults: LinkFaults): Effect.Effect<LinkFaults> =>
+  Effect.sync(() => checked(`FaultInjection.${call}`, "faults", Rules.faults, faults))
+
 const controlOf = (state: Links.State, seeded: (faults: LinkFaults) => Effect.Effect<void>): FaultControl => ({
   partition: (grudge) =>
     Effect.sync(() => {
-      state.grudge = grudge
+      state.grudge = checked("FaultInjection.partition", "the partition", Rules.grudge, grudge)
+      state.loseDelayed()
     }),
-  isolate: (node) => Effect.sync(() => void state.isolated.add(node)),
+  isolate: (node) =>
+    Effect.sync(() => {
+      state.isolated.add(node)
+      state.loseDelayed()
+    }),
   heal: Effect.sync(() => {
     state.grudge = Grudge.empty
     state.isolated.clear()
   }),
   setFaults: (faults) =>
-    Effect.map(seeded(faults), () => {
+    Effect.map(Effect.flatMap(valid("setFaults", faults), seeded), () => {
       state.faults = faults
     }),
   setLink: (from, to, faults) =>
-    Effect.map(seeded(faults), () => {
+    Effect.map(Effect.flatMap(valid("setLink", faults), seeded), () => {
       state.link(from, to).faults = faults
     }),
   stats: Effect.sync(() => ({ ...state.stats }))

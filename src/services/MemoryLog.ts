@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Choice from "../core/Choice.js"
+import * as Rules from "../core/internal/faultSettings.js"
 import * as Streams from "../edition/Streams.js"
 import { campaign } from "./internal/shared-log/lease.js"
 import { Ledger } from "./internal/shared-log/memory.js"
@@ -39,7 +40,13 @@ export interface Faults {
  */
 export interface Options {
   readonly faults?: Faults | undefined
-  /** Decides delays, losses and gaps. Defaults to a choice with the seed 0. */
+  /**
+   * Decides delays, losses and gaps. Each engine with the same seed draws the same. Defaults to 0.
+   *
+   * @since 0.5.0
+   */
+  readonly seed?: number | undefined
+  /** The source of these decisions, in place of `seed`. Each engine starts a `Choice.random` from its seed. */
   readonly choice?: Choice.Choice | undefined
   /** Positions increase by up to this number. Defaults to 1, without gaps. */
   readonly step?: number | undefined
@@ -112,7 +119,7 @@ export interface MemoryLog {
  */
 export const make = (options: Options = {}): MemoryLog => {
   const limits: Limits = { appendBytes: 4_194_304, appendEntries: 1_024, pieceBytes: 262_144, ...options.limits }
-  const choice = options.choice ?? Choice.random(0)
+  const choice = Rules.choiceOf(Rules.checked("MemoryLog", "options", optionsRule, options)) ?? Choice.random(0)
   const { now = Effect.map(Clock.currentTimeNanos, (nanos) => Number(nanos) / 1e6) } = options
   const ledgers = new Map<string, Ledger>()
   const connections = new Connections(choice, options.timeout ?? "1 second", options.faults ?? {}, options.fork)
@@ -170,7 +177,8 @@ export const make = (options: Options = {}): MemoryLog => {
       engine,
       open: (name) => connections.ask(client, Effect.sync(() => openLog(client, name)), unavailable)
     }),
-    setFaults: (next) => Effect.sync(() => void (connections.faults = next)),
+    setFaults: (next) =>
+      Effect.sync(() => void (connections.faults = Rules.checked("MemoryLog.setFaults", "faults", faultsRule, next))),
     pause: Effect.map(Deferred.make<void>(), (closed) => void (connections.gate ??= closed)),
     resume: Effect.suspend(() => {
       const opened = connections.gate
@@ -186,6 +194,18 @@ export const make = (options: Options = {}): MemoryLog => {
 const engine = "the memory log"
 const unavailable = (detail: string) => new LogUnavailable({ engine, detail })
 const unknown = (detail: string) => new LogOutcomeUnknown({ engine, detail })
+
+const faultsRule = Rules.struct({ loss: Rules.optional(Rules.probability), delay: Rules.optional(Rules.wholeMillis) })
+
+const optionsRule = Rules.plan({
+  faults: Rules.optional(faultsRule),
+  step: Rules.optional(Rules.count),
+  limits: Rules.anything,
+  timeout: Rules.anything,
+  lease: Rules.anything,
+  fork: Rules.anything,
+  now: Rules.anything
+})
 
 /** The connections between the clients and the engine, with their faults. */
 class Connections {

@@ -9,6 +9,8 @@
  * Delays use the Clock and keep the order of acknowledgements. Each node and kind of fault has its own stream of the
  * `Choice`, where 0 is benign.
  *
+ * An unknown or invalid setting is a `RangeError`: `layer` and `make` throw it, and the effects die with it.
+ *
  * Non-goals: crashes that lose unsynced data (see `MemoryDisk.crash`); damage to synced data.
  *
  * @since 0.1.0
@@ -19,6 +21,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import * as Choice from "../core/Choice.js"
+import * as Rules from "../core/internal/faultSettings.js"
 import type { NodeId } from "../core/NodeId.js"
 import { faultyJournal } from "./internal/faultyJournal.js"
 import { Storage, type StorageService } from "./Storage.js"
@@ -54,8 +57,15 @@ export interface Faults {
  */
 export interface Plan {
   /**
-   * The source of all random decisions. Defaults to a random one, and logs its seed when the first random fault is
-   * enabled. With `Choice.benign`, only certain failures occur, and delays are minimal.
+   * Each build with the same seed draws the same faults. Without `seed` and `choice`, a seed is drawn, and logged when
+   * random faults begin.
+   *
+   * @since 0.5.0
+   */
+  readonly seed?: number | undefined
+  /**
+   * The source of all random decisions, in place of `seed`. Each build starts a `Choice.random` from its seed.
+   * With `Choice.benign`, only certain failures occur, and delays are minimal.
    */
   readonly choice?: Choice.Choice | undefined
   /** The faults of every node without faults of its own. */
@@ -122,11 +132,13 @@ export class DiskFaults extends Context.Tag("synod/DiskFaults")<DiskFaults, Faul
  * @since 0.1.0
  * @category layers
  */
-export const layer = (plan: Plan = {}): Layer.Layer<Storage | DiskFaults, never, Storage> =>
-  Layer.effectContext(Effect.map(Storage, (storage) => {
+export const layer = (plan: Plan = {}): Layer.Layer<Storage | DiskFaults, never, Storage> => {
+  Rules.checked("DiskFaults", "plan", planRule, plan)
+  return Layer.effectContext(Effect.map(Storage, (storage) => {
     const { control, decorated } = make(storage, plan)
     return Context.make(Storage, decorated).pipe(Context.add(DiskFaults, control))
   }))
+}
 
 /**
  * Adds faults to a storage service. Returns the service and its control, without layers.
@@ -139,8 +151,9 @@ export const make = (
   plan: Plan = {}
 ): { readonly decorated: StorageService; readonly control: FaultControl } => {
   const stats = { failedJournals: 0, failedOpens: 0, delayed: 0 }
-  let source = plan.choice ?? Choice.benign
-  let isSeeded = plan.choice !== undefined
+  const choice = Rules.choiceOf(Rules.checked("DiskFaults", "plan", planRule, plan))
+  let source = choice ?? Choice.benign
+  let isSeeded = choice !== undefined
   const disks = new Map<NodeId, Disk>()
   let common: Faults = plan.faults ?? {}
   const diskOf = (node: NodeId): Disk => {
@@ -181,11 +194,11 @@ export const make = (
     decorated: { ...storage, open },
     control: {
       setFaults: (faults) =>
-        Effect.map(seeded(faults), () => {
+        Effect.map(Effect.flatMap(valid("setFaults", faults), seeded), () => {
           common = faults
         }),
       setNode: (node, faults) =>
-        Effect.map(seeded(faults), () => {
+        Effect.map(Effect.flatMap(valid("setNode", faults), seeded), () => {
           diskOf(node).own = faults
         }),
       stall: (node) =>
@@ -204,6 +217,19 @@ export const make = (
     }
   }
 }
+
+const faultsRule = Rules.struct({
+  failure: Rules.optional(Rules.struct({
+    code: Rules.oneOf("ENOSPC", "EDQUOT", "EIO", "EROFS"),
+    probability: Rules.optional(Rules.probability)
+  })),
+  delay: Rules.optional(Rules.struct({ min: Rules.millis, max: Rules.millis }, ["min", "max"]))
+})
+
+const planRule = Rules.plan({ faults: Rules.optional(faultsRule) })
+
+const valid = (call: string, faults: Faults): Effect.Effect<Faults> =>
+  Effect.sync(() => Rules.checked(`DiskFaults.${call}`, "faults", faultsRule, faults))
 
 /** Whether these faults involve randomness. */
 const isDrawn = ({ delay, failure }: Faults): boolean =>

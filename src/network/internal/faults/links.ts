@@ -86,10 +86,20 @@ export class State {
     const key = `${from}\n${to}`
     let link = this.links.get(key)
     if (link === undefined) {
-      link = new Link((choice) => choice.fork("net").fork(from).fork(to), this.choice)
+      link = new Link(from, to, this.choice)
       this.links.set(key, link)
     }
     return link
+  }
+
+  /** Loses the delayed messages of every link that is cut now, so that they do not arrive after it has healed. */
+  loseDelayed(): void {
+    for (const link of this.links.values()) {
+      if (link.delayed.size === 0 || !this.isCut(link.from, link.to)) continue
+      this.stats.cut += link.delayed.size
+      link.delayed.clear()
+      link.lastDue = 0
+    }
   }
 
   /** From the next message on, everything is drawn from this stream. */
@@ -103,18 +113,20 @@ export class Link {
   faults: LinkFaults | undefined
   /** The latest time at which an ordered message of this link is due. */
   lastDue = 0
+  /** The deliveries of the messages that `FaultInjection` delays. One that is no longer in this set is lost. */
+  readonly delayed = new Set<() => void>()
   private loss!: Choice
   private duplication!: Choice
   private reordering!: Choice
   private damage!: Choice
   private delay!: Choice
 
-  constructor(private readonly own: (choice: Choice) => Choice, choice: Choice) {
+  constructor(readonly from: NodeId, readonly to: NodeId, choice: Choice) {
     this.draw(choice)
   }
 
   draw(choice: Choice): void {
-    const own = this.own(choice)
+    const own = choice.fork("net").fork(this.from).fork(this.to)
     this.loss = own.fork("loss")
     this.duplication = own.fork("duplication")
     this.reordering = own.fork("reordering")
