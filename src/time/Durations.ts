@@ -47,8 +47,18 @@ const sleepOn = (clock: Clock.Clock, millis: number): Effect.Effect<void> =>
 export const sleep = (duration: Duration.DurationInput): Effect.Effect<void> =>
   Effect.clockWith((clock) => sleepOn(clock, Duration.toMillis(duration)))
 
-const clockOf = (clock: Clock.Clock, millis: () => number): Clock.Clock =>
-  Clocks.make(millis, () => Clocks.monotonic(clock), (duration) => sleepOn(clock, Duration.toMillis(duration)))
+/** Whether only a test moves the time of this clock. */
+export const isTestClock = (clock: Clock.Clock): boolean =>
+  "isManual" in clock || Clocks.asTestClock(clock) !== undefined
+
+const clockOf = (clock: Clock.Clock, millis: () => number): Clock.Clock => {
+  const own = Clocks.make(
+    millis,
+    () => Clocks.monotonic(clock),
+    (duration) => sleepOn(clock, Duration.toMillis(duration))
+  )
+  return isTestClock(clock) ? Object.assign(own, { isManual: true }) : own
+}
 
 /**
  * Runs an effect whose `Effect.sleep`, `Effect.timeout` and `Schedule` may be of any length. `Schedule.cron` follows

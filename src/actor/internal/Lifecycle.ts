@@ -16,6 +16,7 @@ import * as Scope from "effect/Scope"
 import * as Callers from "../../edition/Callers.js"
 import * as Fibers from "../../edition/Fibers.js"
 import * as Durations from "../../time/Durations.js"
+import * as Standstill from "../../time/Standstill.js"
 import { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
 import { startFiber, supervise } from "./actorFiber.js"
@@ -243,7 +244,7 @@ export const inTime = (
       resume(Effect.logWarning(`${what} did not end within ${millis} ms`))
       return Effect.sync(() => interrupt(work))
     })
-    const limit = fork(refs, Effect.zipRight(Durations.sleep(millis), late))
+    const limit = fork(refs, Effect.zipRight(Standstill.lastDeadline(millis), late))
     work.addObserver((exit) => {
       interrupt(limit)
       resume(exit)
@@ -374,13 +375,13 @@ export const armDeadline = (cell: Cell, millis: number): void => {
   cell.more.deadline = fork(
     cell.inherited,
     Effect.gen(function*() {
-      yield* Durations.sleep(millis)
+      yield* Standstill.deadline(millis)
       cell.halt = true
       if (cell.status === GATED) return cancelRestart(cell)
       const { fiber } = cell
       if (fiber === undefined || cell.status !== BUSY) return
       interrupt(fiber)
-      yield* Durations.sleep(cell.options.shutdownMillis)
+      yield* Standstill.lastDeadline(cell.options.shutdownMillis)
       if (cell.fiber !== fiber) return
       yield* Effect.logWarning(`the handler of ${cell.path} cannot be interrupted and is abandoned`)
       cell.fiber = undefined

@@ -12,7 +12,8 @@ import * as AsyncContext from "../../edition/AsyncContext.js"
 import * as Callers from "../../edition/Callers.js"
 import * as Streams from "../../edition/Streams.js"
 import { shielded } from "../../edition/Waits.js"
-import { sleep, stopwatch } from "../../time/Durations.js"
+import { stopwatch } from "../../time/Durations.js"
+import * as Standstill from "../../time/Standstill.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Terminated } from "../DeathWatch.js"
@@ -397,7 +398,7 @@ export class SystemImpl implements RemoteSystem {
       return Effect.zipRight(
         Effect.raceFirst(
           stopAll(this.roots, limit, () => false),
-          sleep(orderedMillis)
+          Standstill.deadline(orderedMillis)
         ),
         Effect.suspend(() => stopAll(this.roots, began + limit - this.now(), () => true))
       )

@@ -15,6 +15,7 @@ import { isImporter, obstacleOf } from "../../protocols/durable-actors/Imports.j
 import { laneOf } from "../../protocols/durable-actors/Lanes.js"
 import type { Event } from "../../protocols/durable-actors/Types.js"
 import * as Durations from "../../time/Durations.js"
+import * as Standstill from "../../time/Standstill.js"
 import { Caller } from "./calls/Caller.js"
 import { recordSurvival, register } from "./deploys/admission.js"
 import { Carriers } from "./deploys/Carriers.js"
@@ -77,8 +78,6 @@ const ticksPerBeat = 5
 
 /** The time that a stop gets for its commits and calls, after the handlers have ended. */
 const stopMillis = 3_000
-/** The real time that a stop gets while a TestClock stands still. */
-const standstillMillis = 1_000
 
 /** A node that rests still looks at the clock of its machine this often. */
 const maxRestMillis = 60_000
@@ -263,9 +262,9 @@ class Parts implements Node, Listener {
       if (this.isStarted && !tasks.isStopped) {
         driver.leave()
         const orderly = Effect.zipRight(isHost ? this.left.await : Effect.void, caller.idle)
-        const deadline = Durations.sleep(settings.handoverTimeout + stopMillis)
+        const deadline = Standstill.deadline(settings.handoverTimeout + stopMillis)
         // this fiber may have been interrupted, so the race needs one of its own
-        const race = tasks.run(Effect.race(orderly, tasks.unlessStill(deadline, standstillMillis, undefined)))
+        const race = tasks.run(Effect.race(orderly, deadline))
         yield* Fibers.exitOf(race!)
       }
       yield* this.end("the node has stopped")

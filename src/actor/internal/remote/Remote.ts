@@ -11,6 +11,7 @@ import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
 import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { Dispatcher } from "../../Dispatcher.js"
 import { type AnyFiber, interruptAll } from "../fiber.js"
 import type { SystemImpl } from "../SystemImpl.js"
@@ -184,7 +185,7 @@ export class Remote implements PeerHost, RemoteNodes {
     const greet = Effect.sync(() => waiting().forEach((peer) => peer.repeat()))
     if (waiting().length > 0) {
       const greeting = Effect.repeatN(Effect.zipLeft(greet, Durations.sleep(closeMillis / 20)), 19)
-      yield* Effect.interruptible(Effect.raceFirst(opened, greeting))
+      yield* Effect.interruptible(Standstill.duringStop(Effect.raceFirst(opened, greeting), Effect.void))
     }
     this.isClosed = true
     const peers = [...this.peers.values()]

@@ -3,6 +3,7 @@ import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Restarts } from "../../../actor/internal/Restarts.js"
 import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { textOf } from "../errors.js"
 import type { Refusal } from "../rows/records.js"
 import { fullDetail } from "../runtime/Capacity.js"
@@ -96,7 +97,7 @@ const crash = (actor: Receiver, item: MailboxItem, cause: Cause.Cause<unknown>):
       ? Effect.zipLeft((item.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
       : Effect.succeed(false)
   )
-  const bounded = tasks.unlessStill(delay, standstill.millis, crashes < standstill.attempts, isAwaited)
+  const bounded = Standstill.unlessStill(delay, standstill.millis, crashes < standstill.attempts, isAwaited)
   actor.retryAfter(item, bounded, () => giveUp(actor, item, textOf(cause)))
 }
 

@@ -39,25 +39,7 @@ export class Tasks {
 
   /** Whether only a test moves the time. */
   get isOnTestClock(): boolean {
-    return Clocks.asTestClock(this.clock) !== undefined || "isManual" in this.clock
-  }
-
-  /**
-   * A test that waits for the node cannot move its clock. So on a TestClock, `wait` ends with `otherwise` if the time has
-   * stood still for `realMillis`, and it `isAwaited`.
-   */
-  unlessStill<A>(wait: Effect.Effect<A>, realMillis: number, otherwise: A, isAwaited = () => true): Effect.Effect<A> {
-    if (!this.isOnTestClock) return wait
-    const standstill = Effect.async<A>((resume) => {
-      let before = this.now()
-      const timer = setInterval(() => {
-        if (this.now() !== before || !isAwaited()) return void (before = this.now())
-        clearInterval(timer)
-        resume(Effect.succeed(otherwise))
-      }, realMillis)
-      return Effect.sync(() => clearInterval(timer))
-    })
-    return Effect.raceFirst(wait, standstill)
+    return Durations.isTestClock(this.clock)
   }
 
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */

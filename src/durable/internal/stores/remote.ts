@@ -21,6 +21,7 @@ import { type Endpoint, Network, type NetworkJoinError } from "../../../network/
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
 import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { checkCommit, checkCoordinate } from "./arguments.js"
 import { Beats } from "./Beats.js"
 import type { Answer, Call, Message } from "./messages.js"
@@ -227,7 +228,9 @@ const snapshotOf = (caller: Caller, level: SnapshotLevel, maxBytes: number, now:
         millis
       )
     // a timeout needs an interruptible fiber, and this one may have been interrupted
-    const close = Effect.interruptible(Effect.ignore(Effect.retry(ask("close"), { times: 1 })))
+    const close = Effect.interruptible(
+      Standstill.duringStop(Effect.ignore(Effect.retry(ask("close"), { times: 1 })), Effect.void)
+    )
     yield* Effect.addFinalizer(() => Effect.flatMap(Effect.forkDaemon(close), Fibers.exitOf))
     // the server may wait for a majority, and keeps a place until it has answered
     const { values: [value] } = yield* ask(level, openMillis)

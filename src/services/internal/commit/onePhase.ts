@@ -25,6 +25,7 @@ import type { NetworkJoinError } from "../../../network/Network.js"
 import { Network } from "../../../network/Network.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Refusal } from "../../../protocols/two-phase-commit/Types.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { Outcome, Participant, RunOptions } from "../../AtomicCommit.js"
 import { Aborted, InDoubt, Transient, VoteNo } from "../../AtomicCommit.js"
 import type { Limit } from "../replica/limits.js"
@@ -191,33 +192,42 @@ export const join = (
       declared: (node) => endpoint.peer?.(node)?.declaration,
       largestWork: contentLimitOf(network),
       run: (node, tx, part, { prepareTimeout = voteTimeout }) =>
-        Effect.gen(function*() {
-          const said = yield* Deferred.make<Result | undefined>()
-          waiting.set(tx, (result) => Deferred.unsafeDone(said, Effect.succeed(result)))
-          send(node, { _tag: "Do", tx, part })
-          const ask = Effect.sync(() => send(node, { _tag: "Ask", tx, participant: part.participant }))
-          const patience = Duration.toMillis(prepareTimeout) / resendInterval
-          const asking = fork(
-            Effect.delay(ask, resendInterval).pipe(
-              Effect.repeatN(Math.ceil(patience)),
-              Effect.zipRight(Deferred.succeed(said, undefined)),
-              Effect.asVoid
+        Effect.uninterruptibleMask((restore) =>
+          Effect.gen(function*() {
+            const said = yield* Deferred.make<Result | undefined>()
+            waiting.set(tx, (result) => Deferred.unsafeDone(said, Effect.succeed(result)))
+            send(node, { _tag: "Do", tx, part })
+            const ask = Effect.sync(() => send(node, { _tag: "Ask", tx, participant: part.participant }))
+            const patience = Duration.toMillis(prepareTimeout) / resendInterval
+            const asking = fork(
+              Effect.delay(ask, resendInterval).pipe(
+                Effect.repeatN(Math.ceil(patience)),
+                Effect.zipRight(Deferred.succeed(said, undefined)),
+                Effect.asVoid
+              )
             )
-          )
-          const result = yield* Callers.returning(Deferred.await(said))
-          waiting.delete(tx)
-          yield* Effect.sync(() => Fibers.interrupt(asking))
-          if (result === undefined) return yield* new InDoubt({ tx })
-          if (result.isCommitted) return yield* committed(tx)
-          const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"
-          return new Aborted({ tx, reason, culprit: { node, ...result.culprit } })
-        }).pipe(Effect.uninterruptible, (sent) =>
+            // an interrupted caller also waits for the outcome
+            const late = Standstill.finalizer(Deferred.await(said))
+            const result = yield* Effect.ensuring(
+              Effect.onInterrupt(restore(Deferred.await(said)), () => late),
+              Effect.sync(() => {
+                waiting.delete(tx)
+                Fibers.interrupt(asking)
+              })
+            )
+            if (result === undefined) return yield* new InDoubt({ tx })
+            if (result.isCommitted) return yield* committed(tx)
+            const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"
+            return new Aborted({ tx, reason, culprit: { node, ...result.culprit } })
+          })
+        ).pipe((sent) =>
           Effect.flatMap(meet(node, Duration.toMillis(prepareTimeout)), (isMet): Completion =>
             isMet
               ? sent
               : Effect.succeed(
                 new Aborted({ tx, reason: "PrepareTimeout", culprit: { node, detail: "it does not answer" } })
-              )))
+              ))
+        )
     }
   })
 

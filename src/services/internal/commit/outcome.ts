@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Reply } from "../../../protocols/two-phase-commit/Types.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { Outcome } from "../../AtomicCommit.js"
 import { Aborted, Committed, CoordinatorUnavailable, InDoubt } from "../../AtomicCommit.js"
 import type { CommitNode, Missed } from "./node.js"
@@ -20,8 +21,11 @@ export type Completion = Effect.Effect<Outcome, InDoubt | CoordinatorUnavailable
 const graceMillis = 5_000
 
 /** Waits for the end of a transaction whose caller was interrupted. */
-export const briefly = <A, E>(tx: TxId, end: Effect.Effect<A, E>): Effect.Effect<A, E | InDoubt> =>
-  Effect.timeoutFail(Effect.interruptible(end), { duration: graceMillis, onTimeout: () => new InDoubt({ tx }) })
+export const briefly = <A, E>(tx: TxId, end: Effect.Effect<A, E>): Effect.Effect<A, E | InDoubt> => {
+  const onTimeout = () => new InDoubt({ tx })
+  const awaited = Effect.interruptible(Standstill.duringStop(end, Effect.failSync(onTimeout)))
+  return Effect.timeoutFail(awaited, { duration: graceMillis, onTimeout })
+}
 
 /** The transaction is committed now. */
 export const committed = (tx: TxId): Effect.Effect<Outcome> =>

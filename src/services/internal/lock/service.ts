@@ -23,6 +23,7 @@ import {
   type State,
   tokenOf
 } from "../../../protocols/lock/index.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { type LockError, SessionLost } from "../../LockError.js"
 import type { Applied } from "../../ReplicatedStateMachine.js"
 import { acquireInCluster } from "./acquire.js"
@@ -195,19 +196,15 @@ const released = ({ isLocal, release, visit }: Held): Effect.Effect<void> => {
   }
   return isLocal
     ? Effect.sync(() => leave(() => {}))
-    : Callers.callback<void>((resume) => leave(() => resume(Effect.void)))
+    : Standstill.untilDone(leave)
 }
 
 /** Ends the session of a stopping node, and with it all its locks. */
 const closing = (client: LockClient): Effect.Effect<void> =>
-  Callers.callback((resume) => {
+  Standstill.untilDone((done) => {
     const lockSession = client.close()
-    if (lockSession === undefined) return resume(Effect.void)
-    client.port.machine.unsafePropose(
-      { _tag: "Close", session: lockSession.id },
-      () => resume(Effect.void),
-      closeMillis
-    )
+    if (lockSession === undefined) return done()
+    client.port.machine.unsafePropose({ _tag: "Close", session: lockSession.id }, done, closeMillis)
     lockSession.end()
   })
 

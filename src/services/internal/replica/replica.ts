@@ -240,7 +240,7 @@ const warnOfUnknown = (
 
 /** What the node does before it stops. */
 const leaving = <S, C, R, P extends Replicating<S, C, R>>(
-  { isBehind }: Pick<Algorithm<P>, "isBehind">,
+  { isBehind, shelf }: Pick<Algorithm<P>, "isBehind" | "shelf">,
   host: Host<P>,
   { last }: SnapshotKeeper,
   gate: DropGate<P>
@@ -253,7 +253,8 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
       return state !== undefined && isBehind(state)
     },
     applied: () => host.state()?.applied ?? 0,
-    imageWriter: last
+    imageWriter: last,
+    isRemote: shelf !== undefined
   })
 
 /** Writes the verdict about the state of this node into its data, if there is one. */

@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Administration, Answered, Request, TakeSnapshot } from "../../../protocols/replication/Types.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { ImageWriter } from "./snapshot/writer.js"
 
 /** Sends a request to the local protocol. If the protocol refuses it, `onReply` is never called. */
@@ -60,6 +61,7 @@ const within = (millis: number, begin: (end: () => void) => void): Effect.Effect
     }
     const timer = setTimeout(end, millis)
     begin(end)
+    return Effect.sync(() => clearTimeout(timer))
   })
 
 /**
@@ -122,13 +124,16 @@ interface Shutdown {
   /** The index of the last command that it has applied. */
   readonly applied: () => number
   readonly imageWriter: Pick<ImageWriter<never, never, unknown>, "hurry" | "isComplete">
+  /** Whether snapshots go to the engine of a shared log, whose requests time out on the Clock, and not to a disk. */
+  readonly isRemote: boolean
 }
 
 /** All steps of a replica before its node stops, in this order. */
-export const leave = ({ applied, ask, imageWriter, isBehind, leads }: Shutdown): Effect.Effect<void> =>
+export const leave = ({ applied, ask, imageWriter, isBehind, isRemote, leads }: Shutdown): Effect.Effect<void> =>
   Effect.gen(function*() {
     const hasLed = leads()
     if (hasLed) yield* handOver(ask)
     if (isBehind() || (hasLed && !leads())) yield* catchUpFully(ask, applied)
-    yield* takeSnapshot(ask, imageWriter)
+    const snapshot = takeSnapshot(ask, imageWriter)
+    yield* isRemote ? Standstill.finalizer(snapshot) : snapshot
   })

@@ -12,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { LogError, LogRefused } from "../../SharedLogError.js"
 import type { Leadership } from "./types.js"
 
@@ -43,7 +44,7 @@ export const campaign = (
     })
     const { begun, term } = yield* Effect.acquireRelease(
       attempt,
-      (held) => Effect.ignore(release(held.term))
+      (held) => Standstill.finalizer(Effect.ignore(release(held.term)))
     )
     const lost = yield* Deferred.make<void>()
     const hold = Effect.gen(function*() {

@@ -13,6 +13,7 @@ import { encodeSync, Reader } from "../../../network/Codec.js"
 import { ownVersion } from "../../../network/internal/version.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../network/Network.js"
 import type { NodeHalted } from "../../../node/NodeError.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { LogError } from "../../SharedLogError.js"
 import type { Entries } from "./entries.js"
 import type { Contact, Received } from "./link.js"
@@ -42,7 +43,7 @@ const patientScope = (onEnd: () => void): Effect.Effect<Scope.Scope, never, Scop
     Effect.gen(function*() {
       onEnd()
       const closing = yield* Effect.forkDaemon(Scope.close(own, exit))
-      yield* Effect.interruptible(Effect.timeoutOption(Fibers.exitOf(closing), farewellMillis))
+      yield* Effect.interruptible(Effect.raceFirst(Fibers.exitOf(closing), Standstill.deadline(farewellMillis)))
     }))
 
 export const logNetwork = <S, C, R>(
