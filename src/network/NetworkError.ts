@@ -18,7 +18,10 @@ export class NetworkJoinError extends Data.TaggedError("NetworkJoinError")<{
   readonly reason: "taken" | "not-hosted" | "bad-channel"
 }> {
   override get message(): string {
-    return `${this.node} cannot join channel ${JSON.stringify(this.channel)}: ${this.reason}`
+    const advice = this.reason === "taken"
+      ? ". The node runs twice, or two of its services have this name; give a state machine of yours another name"
+      : ""
+    return `${this.node} cannot join channel ${JSON.stringify(this.channel)}: ${this.reason}${advice}`
   }
 }
 

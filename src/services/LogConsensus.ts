@@ -39,6 +39,7 @@ import { layerMemory, Storage } from "../storage/Storage.js"
 import * as Durations from "../time/Durations.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import { schemasIn } from "./internal/replica/divergence/messages.js"
+import { withUniqueNames } from "./internal/replica/names.js"
 import { replicate } from "./internal/replica/replica.js"
 import { stillInUse } from "./internal/replica/upgrade/edits.js"
 import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
@@ -116,14 +117,14 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
       const service = yield* SharedLog
       yield* checkOwner(service, settings, options.application)
       const replaced = yield* claim(service, settings)
-      return {
+      return withUniqueNames(settings.node, {
         algorithm: "shared-log",
         replicate: (machine) =>
           Effect.mapInputContext(
             start(settings, machine, replaced),
             (scope: Context.Context<Scope.Scope>) => Context.merge(context, scope)
           )
-      }
+      })
     })
   ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
 }

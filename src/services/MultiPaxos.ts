@@ -88,7 +88,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
   return Layer.effect(
     Consensus,
     Effect.map(Effect.context<ActorSystem.ActorSystem | Network | Storage>(), (context) =>
-      listing(settings.nodes, {
+      listing(settings, {
         algorithm: "multi-paxos",
         replicate: (machine) =>
           Effect.mapInputContext(

@@ -40,6 +40,7 @@ import type { Settings } from "./internal/replica/algorithm.js"
 import { identify } from "./internal/replica/algorithms/identity.js"
 import type { PbftSettings } from "./internal/replica/algorithms/pbftReplica.js"
 import { pbft, withLongMessages } from "./internal/replica/algorithms/pbftReplica.js"
+import { withUniqueNames } from "./internal/replica/names.js"
 import { replicate } from "./internal/replica/replica.js"
 import type { ReplicaOptions } from "./ReplicaOptions.js"
 import { decide } from "./ReplicaOptions.js"
@@ -130,18 +131,21 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
     Effect.gen(function*() {
       const context = yield* Effect.context<ActorSystem.ActorSystem | Network | Storage>()
       const found = yield* PubSub.sliding<Types.Evidence>({ capacity: 256, replay: 256 })
-      return Context.make(Consensus, {
-        algorithm: "pbft",
-        replicate: (machine) =>
-          Effect.mapInputContext(
-            replicate(
-              settings,
-              machine,
-              (capacity) => pbft(settings, machine, (evidence) => publish(found, evidence), capacity)
-            ).pipe(Effect.updateService(Network, (network) => withLongMessages(network, settings))),
-            (scope) => Context.merge(context, scope)
-          )
-      }).pipe(Context.add(Evidence, Stream.fromPubSub(found)))
+      return Context.make(
+        Consensus,
+        withUniqueNames(settings.node, {
+          algorithm: "pbft",
+          replicate: (machine) =>
+            Effect.mapInputContext(
+              replicate(
+                settings,
+                machine,
+                (capacity) => pbft(settings, machine, (evidence) => publish(found, evidence), capacity)
+              ).pipe(Effect.updateService(Network, (network) => withLongMessages(network, settings))),
+              (scope) => Context.merge(context, scope)
+            )
+        })
+      ).pipe(Context.add(Evidence, Stream.fromPubSub(found)))
     })
   ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
 }

@@ -8,6 +8,7 @@ import type { Later, Machine, Step, Untyped } from "./internal/replica/machine.j
 import type { Shape } from "./internal/replica/shape.js"
 import { withDeclared } from "./internal/replica/upgrade/edits.js"
 import { assertSound } from "./internal/replica/upgrade/stages.js"
+import { assertSynchronous, synchronous } from "./internal/replica/values/synchronous.js"
 
 export type { Later, Machine } from "./internal/replica/machine.js"
 
@@ -191,6 +192,7 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
   if (!Number.isSafeInteger(minVersion) || minVersion < 1 || minVersion > known) {
     throw new RangeError(`machine ${JSON.stringify(name)}: minVersion must be from 1 to ${known}, got ${minVersion}`)
   }
+  assertSynchronous(name, apply)
   const from = migration && ("machine" in migration.from ? migration.from.machine : migration.from)
   const made: Machine<S, C, R> = {
     name,
@@ -199,7 +201,8 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
     version: known,
     minVersion,
     migration: migration && { ...migration, from } as Step, // its functions receive only values of `from`
-    apply: (before, one, version = known, revision = 1) => apply(before, one, Math.max(version, minVersion), revision),
+    apply: (before, one, version = known, revision = 1) =>
+      synchronous(apply(before, one, Math.max(version, minVersion), revision)),
     applyAll: applyAll &&
       ((before, commands, version = known, revision = 1, series) =>
         applyAll(before, commands, Math.max(version, minVersion), revision, series)),

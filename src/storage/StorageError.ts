@@ -62,7 +62,10 @@ export class StorageForeign extends Data.TaggedError("StorageForeign")<{
 export class StorageLocked extends Data.TaggedError("StorageLocked")<{ readonly file: string; readonly pid: number }> {
   override get message(): string {
     const holder = this.pid === 0 ? "another process" : `process ${this.pid}`
-    return `${this.file} is held by ${holder}: a journal can be open only once`
+    const advice = this.pid === process.pid || this.file.startsWith("memory:")
+      ? ". If a state machine of yours has the name of another service of this node, give it another name"
+      : ""
+    return `${this.file} is held by ${holder}: a journal can be open only once${advice}`
   }
 }
 

@@ -21,6 +21,7 @@ import { type AnyExit, type AnyFiber, interruptBy, makeScope, park, type Referen
 import type { Table } from "./Handlers.js"
 import * as Lifecycle from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
+import { refusePromise } from "./promises.js"
 import { Ring } from "./Ring.js"
 import { runShort } from "./shortPath.js"
 import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"
@@ -231,7 +232,7 @@ export class CellImpl implements Cell, Runnable {
           this.current = entry
           return this.resolve(entry, result)
         }
-        this.state = result
+        this.state = this.checked(result)
       }
       if (handler === undefined) this.current = undefined
     } catch (defect) {
@@ -268,8 +269,19 @@ export class CellImpl implements Cell, Runnable {
   /** Reports the entry as handled if the handler returns a plain state. `settle` does so after an Effect. */
   private deliverAndReport(entry: Note | Delivery, message: Tagged | undefined): unknown {
     const result = message === undefined ? this.state : this.deliver(message)
-    if (typeof result !== "object" || result === null || !isSpecial(result)) entry.handled?.()
+    if (typeof result !== "object" || result === null || !isSpecial(result)) {
+      this.checked(result)
+      entry.handled?.()
+    }
     return result
+  }
+
+  /** Returns the next state. Throws if it is a Promise, unless the actor has had one as its state from the start. */
+  private checked(next: unknown): unknown {
+    if (typeof next === "object" && next instanceof Promise && !(this.state instanceof Promise)) {
+      refusePromise(next, `a handler of ${this.path}`)
+    }
+    return next
   }
 
   private deliver(message: Tagged): unknown {
@@ -309,7 +321,7 @@ export class CellImpl implements Cell, Runnable {
   }
 
   private answer(entry: Tagged, answered: Answered<unknown, unknown>): void {
-    this.state = answered.next
+    this.state = this.checked(answered.next)
     this.current = undefined
     if (entry instanceof Note) entry.handled?.()
     SlowPath.conclude(this, entry, answered)
@@ -318,7 +330,7 @@ export class CellImpl implements Cell, Runnable {
   private afterBatch(): Effect.Effect<unknown, unknown, unknown> | undefined {
     if (this.afterEach === undefined || this.hasThrown) return void (this.hasThrown = false)
     try {
-      this.state = this.afterEach(this.state)
+      this.state = this.checked(this.afterEach(this.state))
       return undefined
     } catch (defect) {
       this.hasThrown = true
@@ -364,6 +376,7 @@ export class CellImpl implements Cell, Runnable {
     if (value === woken || entry === undefined) return
     this.asking = undefined
     if (value instanceof Answered) return this.answer(entry, value)
+    this.checked(value)
     this.current = undefined
     if (entry instanceof Note || entry instanceof Delivery) entry.handled?.()
     if (!(value instanceof Declared)) this.state = value

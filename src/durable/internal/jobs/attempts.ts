@@ -9,6 +9,7 @@ import * as Clocks from "../../../edition/Clocks.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import { surrounded } from "../../../edition/Surroundings.js"
 
+import { refusePromise } from "../../../actor/internal/promises.js"
 import { CurrentOrigin, type Origin } from "../calls/Origin.js"
 import { textOf } from "../errors.js"
 import type * as records from "../rows/records.js"
@@ -67,7 +68,9 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
     Effect.gen(function*() {
       const { code, job, type } = yield* read(attempted)
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
-      const result = yield* Effect.scoped(handler(job, { id: row.id, key: row.key }))
+      const work = handler(job, { id: row.id, key: row.key })
+      refusePromise(work, `the job ${job._tag}`)
+      const result = yield* Effect.scoped(work)
       // a job whose type is `void` may return anything, but a message of another actor is refused
       if (typeof result !== "object" || result === null) return []
       if (!type.has("message", result._tag) && tagOf(result.constructor ?? {}) === undefined) return []

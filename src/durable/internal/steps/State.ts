@@ -1,5 +1,6 @@
 /** The state of an actor that is awake: its value, its bytes, and the fields of other releases that it carries. */
 import { Buffer } from "node:buffer"
+import { refusePromise } from "../../../actor/internal/promises.js"
 import type { Warn } from "../../../codec/conformance/Walk.js"
 import type { Carried } from "../deploys/Carriers.js"
 import { mustStore } from "../deploys/unchangedStates.js"
@@ -59,6 +60,7 @@ export class State {
     const given = stored === undefined
       ? type.declared.initial(id)
       : type.read("state", stored, formats.of(type, stored), id, this.onExcess)
+    refusePromise(given, "`initial`", "Remove `async`, and load data in a handler")
     const [{ bytes }, value] = type.check("state", "", given, this.onExcess)
     this.carried = stored && carriers.load(stored, bytes)
     this.set(bytes, value)

@@ -5,6 +5,7 @@ import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
+import { refusePromise } from "../../../actor/internal/promises.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { type Gate, surrounded } from "../../../edition/Surroundings.js"
 import { type Blocker, CurrentOrigin, type Identity, Origin, StartedIn } from "../calls/Origin.js"
@@ -300,7 +301,7 @@ export class Steps implements Subject {
     const { item } = draft
     const { type } = this
     const isReply = returned instanceof Answered
-    if (returned instanceof Promise) throw new TypeError("the handler returned a Promise. Wrap it in Effect.promise")
+    refusePromise(isReply ? returned.next : returned, "the handler")
     if (type.has("success", tag) && (!isReply || isLater(returned))) throw new TypeError("a request needs Actor.reply")
     if (isReply && item._tag === "Call" && item.body.isView === true) {
       if (draft.hasEffects || !this.state.equals(returned.next)) {

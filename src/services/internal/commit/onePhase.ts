@@ -181,6 +181,22 @@ export const join = (
       }
     }
 
+    const request = (node: NodeId, tx: TxId, part: Part, millis: number): Completion =>
+      Effect.uninterruptibleMask((restore) =>
+        Effect.flatMap(Deferred.make<Result | undefined>(), (said) => {
+          waiting.set(tx, (result) => Deferred.unsafeDone(said, Effect.succeed(result)))
+          send(node, { _tag: "Do", tx, part })
+          const ask = Effect.sync(() => send(node, { _tag: "Ask", tx, participant: part.participant }))
+          const asks = Effect.repeatN(Effect.delay(ask, resendInterval), Math.ceil(millis / resendInterval))
+          const asking = fork(Effect.asVoid(Effect.zipRight(asks, Deferred.succeed(said, undefined))))
+          const forget = Effect.sync(() => {
+            waiting.delete(tx)
+            Fibers.interrupt(asking)
+          })
+          return Effect.ensuring(answered(node, tx, said, restore), forget)
+        })
+      )
+
     const endpoint = yield* network.join<Message>({
       node: settings.node,
       channel: "one-phase commit",
@@ -192,44 +208,30 @@ export const join = (
       declared: (node) => endpoint.peer?.(node)?.declaration,
       largestWork: contentLimitOf(network),
       run: (node, tx, part, { prepareTimeout = voteTimeout }) =>
-        Effect.uninterruptibleMask((restore) =>
-          Effect.gen(function*() {
-            const said = yield* Deferred.make<Result | undefined>()
-            waiting.set(tx, (result) => Deferred.unsafeDone(said, Effect.succeed(result)))
-            send(node, { _tag: "Do", tx, part })
-            const ask = Effect.sync(() => send(node, { _tag: "Ask", tx, participant: part.participant }))
-            const patience = Duration.toMillis(prepareTimeout) / resendInterval
-            const asking = fork(
-              Effect.delay(ask, resendInterval).pipe(
-                Effect.repeatN(Math.ceil(patience)),
-                Effect.zipRight(Deferred.succeed(said, undefined)),
-                Effect.asVoid
-              )
-            )
-            // an interrupted caller also waits for the outcome
-            const late = Standstill.finalizer(Deferred.await(said))
-            const result = yield* Effect.ensuring(
-              Effect.onInterrupt(restore(Deferred.await(said)), () => late),
-              Effect.sync(() => {
-                waiting.delete(tx)
-                Fibers.interrupt(asking)
-              })
-            )
-            if (result === undefined) return yield* new InDoubt({ tx })
-            if (result.isCommitted) return yield* committed(tx)
-            const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"
-            return new Aborted({ tx, reason, culprit: { node, ...result.culprit } })
-          })
-        ).pipe((sent) =>
-          Effect.flatMap(meet(node, Duration.toMillis(prepareTimeout)), (isMet): Completion =>
-            isMet
-              ? sent
-              : Effect.succeed(
-                new Aborted({ tx, reason: "PrepareTimeout", culprit: { node, detail: "it does not answer" } })
-              ))
-        )
+        Effect.flatMap(meet(node, Duration.toMillis(prepareTimeout)), (isMet): Completion => {
+          if (isMet) return request(node, tx, part, Duration.toMillis(prepareTimeout))
+          const culprit = { node, detail: "it does not answer" }
+          return Effect.succeed(new Aborted({ tx, reason: "PrepareTimeout", culprit }))
+        })
     }
   })
+
+/** An interrupted caller also waits for the answer, because the participant may commit meanwhile. */
+const answered = (
+  node: NodeId,
+  tx: TxId,
+  said: Deferred.Deferred<Result | undefined>,
+  restore: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>
+): Completion =>
+  Effect.flatMap(
+    Effect.onInterrupt(restore(Deferred.await(said)), () => Standstill.finalizer(Deferred.await(said))),
+    (result): Completion => {
+      if (result === undefined) return Effect.fail(new InDoubt({ tx }))
+      if (result.isCommitted) return committed(tx)
+      const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"
+      return Effect.succeed(new Aborted({ tx, reason, culprit: { node, ...result.culprit } }))
+    }
+  )
 
 const resultOf = (outcome: Outcome): Result => {
   if (outcome._tag === "Committed") return { isCommitted: true }

@@ -15,6 +15,7 @@ import * as Fibers from "../../../edition/Fibers.js"
 import {
   type Command,
   exclusive,
+  isReentrant,
   type Mode,
   type Owner,
   permits,
@@ -33,6 +34,7 @@ import { heldScoped, inSpan } from "./metrics.js"
 import { type Asker, askerOf, type Held, runIn, Section } from "./owner.js"
 import { entering, type Hold } from "./reentry.js"
 import { type Ask, cohortOf, type Restore } from "./request.js"
+import { ofOneSize } from "./sizes.js"
 import type { DistributedLockService, HoldOrUnavailable, LockEvent, LockGrant, LockInfo, LockOptions } from "./types.js"
 
 // Information about a lock for people, read from the machine and its log.
@@ -97,6 +99,7 @@ export const make = (client: LockClient): Effect.Effect<DistributedLockService, 
   const cohorts = new Cohorts(client)
   const leaving: Section["leaving"] = new Map()
   const hold = entering(client, leaving, (restore, ask, holder) => {
+    if (!isReentrant(ask.mode)) return ofOneSize(client, restore, ask, acquireInCluster(client, restore, ask, holder))
     const fairness = cohortOf(ask)
     return fairness === undefined
       ? acquireInCluster(client, restore, ask, holder)

@@ -146,7 +146,10 @@ export interface DistributedLockService {
     names: Iterable<string>,
     options?: Omit<LockOptions, "fairness">
   ) => Effect.Effect<ReadonlyArray<LockGrant>, LockError, Scope.Scope>
-  /** Permits of a name. All callers must use the same number of permits. */
+  /**
+   * Permits of a name. All callers must use the same number of permits: a request dies with a `RangeError` while the
+   * name is held with another number.
+   */
   readonly semaphore: (name: string, permits: number) => DistributedSemaphore
   /**
    * Returns the committed state of a lock, linearizable. It includes the releases of this node, and shows a former

@@ -12,6 +12,7 @@ import { Writer } from "../../../../network/Codec.js"
 import { machine } from "../../../StateMachine.js"
 import { encodeResult } from "../batch.js"
 import type { Machine } from "../machine.js"
+import { assertSynchronous } from "../values/synchronous.js"
 import { assertReadable } from "../values/validation.js"
 import type { Definition } from "./engine.js"
 import type { Held } from "./host.js"
@@ -41,6 +42,7 @@ const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   name: string,
   { apply, command, migration, minVersion, result, version }: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
 ): Machine<Held<T>, C, R> => {
+  assertSynchronous(name, apply)
   const scratch = new Writer()
   const step = migration && {
     ...migration,

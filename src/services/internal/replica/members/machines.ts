@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { ConsensusService } from "../../../ReplicatedStateMachine.js"
+import { withUniqueNames } from "../names.js"
 import type { Administered } from "./changes.js"
 
 export interface Listing extends ConsensusService {
@@ -12,7 +13,11 @@ export interface Listing extends ConsensusService {
   readonly obstacle?: () => string | undefined
 }
 
-export const listing = (nodes: ReadonlyArray<NodeId>, consensus: ConsensusService): Listing => {
+export const listing = (
+  { node, nodes }: { readonly node: NodeId; readonly nodes: ReadonlyArray<NodeId> },
+  algorithm: ConsensusService
+): Listing => {
+  const consensus = withUniqueNames(node, algorithm)
   const machines = new Map<string, Administered>()
   return {
     ...consensus,
