@@ -210,7 +210,7 @@ export const join = (
       run: (node, tx, part, { prepareTimeout = voteTimeout }) =>
         Effect.flatMap(meet(node, Duration.toMillis(prepareTimeout)), (isMet): Completion => {
           if (isMet) return request(node, tx, part, Duration.toMillis(prepareTimeout))
-          const culprit = { node, detail: "it does not answer" }
+          const culprit = { node, participant: part.participant, detail: "it does not answer" }
           return Effect.succeed(new Aborted({ tx, reason: "PrepareTimeout", culprit }))
         })
     }

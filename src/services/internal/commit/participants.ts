@@ -81,6 +81,9 @@ const [lookMillis, quietLooks, looksPerWarning] = [10_000, 3, 30]
 /** An interrupted `prepare` is watched for an hour, among this many for each participant. */
 const [lateLooks, maxInterrupted] = [360, 4_096]
 
+/** The number of aborted transactions whose silent participants a node remembers. */
+const maxSilent = 4_096
+
 /** A program without types may return anything. */
 const voteOf = (answer: unknown): "Prepared" | "ReadOnly" | VoteNo => {
   if (answer === "ReadOnly" || answer instanceof VoteNo) return answer
@@ -99,6 +102,8 @@ export class Participants {
   private readonly branches = new TransientMap<TxId, Branch>()
   /** By participant: the aborted transactions whose `prepare` may still take effect, with their remaining looks. */
   private readonly interrupted = new Map<string, Map<TxId, number>>()
+  /** The participants that had not voted when a transaction was aborted. Its caller may hear of the abort later. */
+  private readonly silent = new Map<TxId, ReadonlyArray<string>>()
   private readonly known: ReadonlyMap<string, Participant<unknown>>
   /** The codecs of participants that other nodes may enlist. */
   readonly codecs: ReadonlyMap<string, SharedParticipant["payload"]>
@@ -127,6 +132,11 @@ export class Participants {
   /** Returns the participants of a transaction in progress. */
   of(tx: TxId): ReadonlyArray<string> {
     return this.branches.get(tx)?.participants ?? []
+  }
+
+  /** Returns the participants that have not voted, or had not when the transaction was aborted. */
+  silentIn(tx: TxId): ReadonlyArray<string> {
+    return this.silent.get(tx) ?? [...this.branches.get(tx)?.preparing.keys() ?? []]
   }
 
   has(tx: TxId): boolean {
@@ -272,6 +282,10 @@ export class Participants {
     if (branch.decision !== undefined) return
     this.branches.set(tx, branch)
     branch.decision = decision
+    if (branch.preparing.size > 0 && branch.ballot === undefined) {
+      this.silent.set(tx, [...branch.preparing.keys()])
+      if (this.silent.size > maxSilent) this.silent.delete(this.silent.keys().next().value!)
+    }
     const { participants } = branch
     branch.owing = participants
     if (participants.length === 0) this.end(tx, branch)

@@ -21,6 +21,7 @@ import type { Completion } from "./outcome.js"
 import { briefly, completionOf } from "./outcome.js"
 import { isMeant } from "./ownStore.js"
 import { Unfit, writePayload } from "./payloads.js"
+import { unreachableIn, withSilent } from "./silence.js"
 
 /**
  * How long a connection may take, in milliseconds. Messages before it would be lost, and missed during the whole time
@@ -127,7 +128,7 @@ export class Runs {
             const tx = this.nextId(epoch, false)
             if (gone !== undefined) {
               this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined) // so that its outcome is known
-              const culprit = { node: gone, detail: "it cannot be reached" }
+              const culprit = unreachableIn(work, gone)
               return Effect.succeed(new Aborted({ tx, reason: "PrepareTimeout", culprit }))
             }
             // `undefined` as in `completionOf`
@@ -140,7 +141,8 @@ export class Runs {
               : Duration.toMillis(options.prepareTimeout)
             this.node.unsafeAsk({ _tag: "Begin", transaction: tx, work, voteTimeout }, (reply) => {
               completion.end(
-                completionOf(this.node, tx, reply, work.map(({ node }) => node)) ?? Effect.succeed(undefined)
+                completionOf(this.node, tx, withSilent(this.node, tx, work, reply), work.map(({ node }) => node)) ??
+                  Effect.succeed(undefined)
               )
             })
             const concluded = Effect.flatMap(Effect.exit(restore(completion.wait)), (first): Completion => {
