@@ -70,7 +70,7 @@ const quick = {
   "durable-actors":
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Costs Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
-  "embedding": "AsyncContext Gateway.smoke Inheritance Sampling",
+  "embedding": "Closing Faults Silence Slips Warnings",
   "gateway": "Client.live ClientBundle ClientCalls ClientStreams Feeds Routes Routes.live Server Sockets.live",
   "lab/story": "Words Story.slow",
   "lab/testing": "ActorTest DurableActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",

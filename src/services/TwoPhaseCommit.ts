@@ -277,7 +277,7 @@ const serve = (
   Effect.gen(function*() {
     yield* checkOwners(node.settings)
     const service = make(node, yield* join(node))
-    yield* Effect.addFinalizer(() => node.participants.warnOfLocks)
+    yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
     yield* Effect.forkScoped(node.participants.attend(service.outcome, node.settle === undefined))
     yield* Effect.forkScoped(settleOrphans(node, service.outcome))
     yield* Effect.forkScoped(node.participants.watch)

@@ -37,6 +37,7 @@ import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as SharedLog from "synod/services/SharedLog"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
+import { inSoak } from "../scale.js"
 import { id, quiet } from "../services/support.js"
 import { going, settle } from "../virtualTime.js"
 
@@ -211,11 +212,15 @@ const services: Record<string, Service> = {
   )
 }
 
-const endings = {
-  "one after the other": { concurrency: 1, isCut: false },
-  "together": { concurrency: 3, isCut: false },
-  "without a majority": { concurrency: 1, isCut: true }
-}
+/** The last node of the first ending has no majority either. */
+const endings = [
+  { name: "one after the other", concurrency: 1, isCut: false },
+  { name: "together, without a majority", concurrency: 3, isCut: true },
+  ...inSoak(
+    { name: "together", concurrency: 3, isCut: false },
+    { name: "one after the other, without a majority", concurrency: 1, isCut: true }
+  )
+]
 
 /** Far more real time than a close takes. It only keeps a failing test from hanging. */
 const hangs = Effect.async<string>((resume) => {
@@ -223,7 +228,7 @@ const hangs = Effect.async<string>((resume) => {
   return Effect.sync(() => clearTimeout(timer))
 })
 
-describe.concurrent.each(Object.entries(endings))(
+describe.concurrent.each(endings.map((one) => [one.name, one] as const))(
   "three nodes close %s while the TestClock stands still",
   (_, ending) => {
     for (const [name, start] of Object.entries(services)) {

@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
+import * as TestClock from "effect/TestClock"
 import * as Ledger from "../../src/network/internal/channels/counters.js"
 
 describe("what a network logs", () => {
@@ -12,11 +13,18 @@ describe("what a network logs", () => {
       const ledger = yield* Ledger.make
       for (let i = 0; i < 3; i++) ledger.refuse("a", "malformed", "half a frame")
       assert.deepStrictEqual(lines, ["network: malformed (half a frame)"])
-      for (let i = 0; i < 100; i++) ledger.refuse("a", "unknown-channel", "\"locks\"")
+      const burst = () => {
+        for (let i = 0; i < 200; i++) ledger.unknownChannel("a", "locks")
+      }
+      burst() // the node starts
+      ledger.joined("locks")
+      yield* TestClock.adjust("1 hour")
+      burst() // the node stops
       assert.lengthOf(lines, 1)
-      for (let i = 0; i < 100; i++) ledger.refuse("a", "unknown-channel", "\"locks\"")
+      yield* TestClock.adjust("30 seconds")
+      burst()
       assert.deepStrictEqual(lines.slice(1), ["network: unknown-channel (\"locks\")"])
-      assert.deepStrictEqual(ledger.snapshot().dropped, { malformed: 3, "unknown-channel": 200 })
+      assert.deepStrictEqual(ledger.snapshot().dropped, { malformed: 3, "unknown-channel": 600 })
     }).pipe(Effect.provide(Logger.replace(Logger.defaultLogger, logger)))
   })
 })

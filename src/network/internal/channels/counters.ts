@@ -1,16 +1,17 @@
 /** The counters of a network, and its log, with one line for each peer and reason. */
 import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
+import { makeStopwatch } from "../../../time/Durations.js"
 import type { DropReason, NetworkStats } from "../types.js"
 
 /** Maximum number of peers in the log. Unknown peers must not fill the memory. */
 const maxLogged = 1_024
 
 /**
- * The number of messages for a channel without an endpoint that are not logged. A node that starts joins its channels
- * one after the other, while its peers already send messages.
+ * Messages for a channel without an endpoint are logged only after this many, and after this time. A node joins and
+ * leaves its channels one after the other while its peers send, and may read a long journal in between.
  */
-const startingMessages = 100
+const [startingMessages, startingMillis] = [100, 30_000]
 
 const longestDetail = 1_000
 
@@ -22,8 +23,10 @@ export class Ledger {
   connections = 0
   private readonly dropped: { [reason in DropReason]?: number } = {}
   private readonly logged = new Set<string>()
+  /** For each channel without an endpoint, when its first message arrived. */
+  private readonly unknownSince = new Map<string, number>()
 
-  constructor(private readonly runtime: Runtime.Runtime<never>) {}
+  constructor(private readonly runtime: Runtime.Runtime<never>, private readonly now: () => number) {}
 
   drop(reason: DropReason): void {
     this.dropped[reason] = (this.dropped[reason] ?? 0) + 1
@@ -32,8 +35,21 @@ export class Ledger {
   /** Counts a refusal, and logs the first of its kind. */
   refuse(peer: string, reason: DropReason, detail = ""): void {
     this.drop(reason)
-    if (reason === "unknown-channel" && this.dropped[reason]! <= startingMessages) return
     this.warn(peer, reason, detail, `${peer} ${reason}`)
+  }
+
+  /** Counts a message for a channel without an endpoint, and logs it if such messages continue. */
+  unknownChannel(peer: string, channel: string): void {
+    this.drop("unknown-channel")
+    const since = this.unknownSince.get(channel) ?? (this.unknownSince.size < maxLogged ? this.now() : -Infinity)
+    if (since > -Infinity) this.unknownSince.set(channel, since)
+    if (this.dropped["unknown-channel"]! <= startingMessages || this.now() - since < startingMillis) return
+    this.warn(peer, "unknown-channel", JSON.stringify(channel), `${peer} unknown-channel`)
+  }
+
+  /** The channel has an endpoint now. */
+  joined(channel: string): void {
+    this.unknownSince.delete(channel)
   }
 
   /** Counts a message that has no meaning under the receiver's Schema. */
@@ -78,4 +94,8 @@ export class Ledger {
   }
 }
 
-export const make: Effect.Effect<Ledger> = Effect.map(Effect.runtime<never>(), (runtime) => new Ledger(runtime))
+export const make: Effect.Effect<Ledger> = Effect.zipWith(
+  Effect.runtime<never>(),
+  makeStopwatch,
+  (runtime, now) => new Ledger(runtime, now)
+)

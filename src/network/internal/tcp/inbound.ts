@@ -28,7 +28,7 @@ export const inboundSession = (host: Host, { peer: from, version }: Established,
       if (host.isClosing) return // the peer cannot know yet that the endpoints have left
       return line.channel === controlChannel
         ? contacts.hear(from, readControl(data, start, end))
-        : ledger.refuse(from, "unknown-channel", JSON.stringify(line.channel))
+        : ledger.unknownChannel(from, line.channel)
     }
     let message: unknown
     try {

@@ -247,6 +247,7 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     // one map contains endpoints of every type, and each has a codec that fits its receiver
     const inbox = makeInbox(joining as unknown as JoinOptions<unknown>)
     inboxes.set(channel, inbox)
+    ledger.joined(channel)
     const declaration = declarationOf(joining.codec)
     peerSchemas.hear(node, channel, declaration)
     for (const writer of outbound.values()) writer.introduce(channel, declaration)

@@ -84,6 +84,7 @@ export const makeWorkers = (
         // one map contains endpoints of every type, and each has a codec that fits its receiver
         const inbox = makeInbox(joining as unknown as JoinOptions<unknown>)
         inboxes.set(channel, inbox)
+        ledger.joined(channel)
         const introduction: Introduction = [channel, declarationOf(joining.codec)]
         peerSchemas.hear(node, ...introduction)
         for (const port of open.values()) port.postMessage(introduction)
@@ -164,7 +165,7 @@ class Arrivals {
     const { deliveries, inboxes, ledger } = this
     ledger.bytesReceived += bytes.length + (carried?.byteLength ?? 0)
     const inbox = inboxes.get(channel)
-    if (inbox === undefined) return ledger.refuse(from, "unknown-channel", JSON.stringify(channel))
+    if (inbox === undefined) return ledger.unknownChannel(from, channel)
     try {
       const message = lines.get(channel)!.read(inbox, bytes) // a thread declares a channel before it sends
       const { codec } = inbox.options

@@ -17,11 +17,13 @@ import * as Stream from "effect/Stream"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Fibers from "../../../edition/Fibers.js"
+import { shielded } from "../../../edition/Waits.js"
 import { decodeSync } from "../../../network/Codec.js"
 import { RecoveryFailed } from "../../../node/NodeError.js"
 import type { Decision } from "../../../protocols/two-phase-commit/Durable.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { Participant, SharedParticipant, Transient, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
 import type { Part, Work } from "./codec.js"
@@ -59,6 +61,8 @@ class Branch {
   timesTold = 0
   /** Whether all participants have carried out the decision. */
   isDone = false
+  /** Whether the node voted no because it is stopping, without asking a participant. */
+  isDeclined = false
   /** The participants that have not, and how many looks of `watch` have found any. */
   owing: ReadonlyArray<string> = []
   looks = 0
@@ -80,6 +84,9 @@ const [lookMillis, quietLooks, looksPerWarning] = [10_000, 3, 30]
 
 /** An interrupted `prepare` is watched for an hour, among this many for each participant. */
 const [lateLooks, maxInterrupted] = [360, 4_096]
+
+/** How long a stopping node waits for its transactions. */
+const drainMillis = 2_000
 
 /** The number of aborted transactions whose silent participants a node remembers. */
 const maxSilent = 4_096
@@ -104,6 +111,8 @@ export class Participants {
   private readonly interrupted = new Map<string, Map<TxId, number>>()
   /** The participants that had not voted when a transaction was aborted. Its caller may hear of the abort later. */
   private readonly silent = new Map<TxId, ReadonlyArray<string>>()
+  private isStopping = false
+  private onBranchEnd: (() => void) | undefined
   private readonly known: ReadonlyMap<string, Participant<unknown>>
   /** The codecs of participants that other nodes may enlist. */
   readonly codecs: ReadonlyMap<string, SharedParticipant["payload"]>
@@ -212,14 +221,36 @@ export class Participants {
     }, { discard: true })
   }
 
-  /** Runs when the node stops. */
-  readonly warnOfLocks: Effect.Effect<void> = Effect.suspend(() => {
-    const left = [...this.branches.keys()].filter((tx) => this.branches.get(tx)?.isDone === false)
-    return left.length === 0 ? Effect.void : Effect.logWarning(
-      `The node stops before its participants have ended ${left.length} of their transactions, such as ${left[0]}. ` +
-        `These may keep their locks until the next start. To wait for the participants, use await: "allAcked".`
-    )
-  })
+  /** The transactions in which a participant may hold locks. */
+  private unfinished(): ReadonlyArray<TxId> {
+    return [...this.branches.keys()].filter((tx) => {
+      const { isDone, isDeclined } = this.branches.get(tx)!
+      return !isDone && !isDeclined
+    })
+  }
+
+  /**
+   * Runs when the node stops. It declines new transactions, and waits a while for the others, because a caller is
+   * answered before the participants have committed. A node that `hasFailed` learns no further decision.
+   */
+  drain(hasFailed: () => boolean): Effect.Effect<void> {
+    const drained = Effect.async<void>((resume) => {
+      this.onBranchEnd = () => this.unfinished().length === 0 ? resume(Effect.void) : undefined
+      this.onBranchEnd()
+    })
+    return Effect.gen(this, function*() {
+      this.isStopping = true
+      if (this.unfinished().length > 0 && !hasFailed()) {
+        yield* shielded(Effect.raceFirst(drained, Standstill.deadline(drainMillis)))
+      }
+      const left = this.unfinished()
+      if (left.length === 0) return
+      yield* Effect.logWarning(
+        `The node stops before its participants have ended ${left.length} of their transactions, such as ${left[0]}. ` +
+          `These may keep their locks until the next start. To wait for the participants, use await: "allAcked".`
+      )
+    })
+  }
 
   /** Reports decisions that take long. One timer serves all calls. */
   readonly watch: Effect.Effect<never> = Effect.forever(Effect.delay(
@@ -266,8 +297,12 @@ export class Participants {
   /** Asks all participants at once. */
   prepare(tx: TxId, work: Work): void {
     if (this.has(tx)) return
-    const branch = new Branch(work.map(({ participant }) => participant))
+    const branch = new Branch(this.isStopping ? [] : work.map(({ participant }) => participant))
     this.branches.set(tx, branch)
+    if (this.isStopping) {
+      branch.isDeclined = true
+      return this.answered(tx, branch, work[0]?.participant ?? "", new VoteNo({ reason: "its node is stopping" }))
+    }
     for (const { participant } of work) branch.preparing.set(participant, undefined)
     for (const part of work) {
       const fiber = this.prepareOne(tx, branch, part)
@@ -316,6 +351,7 @@ export class Participants {
     const { refusal, vote } = branch.ballot
     this.host.vote(tx, vote, refusal, () => {
       if (vote === "read-only" && branch.decision === undefined) this.branches.delete(tx)
+      this.onBranchEnd?.()
     })
   }
 
@@ -392,6 +428,7 @@ export class Participants {
     }
     if (decision === "commit") this.host.done(tx, forget)
     else forget()
+    this.onBranchEnd?.()
   }
 
   private forget(tx: TxId, ids: ReadonlyArray<string>): Effect.Effect<void> {

@@ -8,6 +8,9 @@ import * as Runtime from "effect/Runtime"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
 
+/** For this long after its start, a member may wait for its disk and its connections without a warning. */
+const startMillis = 10_000
+
 export class StatusLog {
   private leadership: Pick<Status, "leader" | "term"> | undefined
   private members: Status["members"] | undefined
@@ -15,6 +18,9 @@ export class StatusLog {
   private seen: string | undefined
   private logged: string | undefined
   private looked: number
+  private readonly began: number
+  /** Whether the logged problem was a warning. */
+  private hasWarned = false
 
   /** A problem that lasts less than `patienceMillis` is not logged. An election is shorter. */
   constructor(
@@ -24,7 +30,7 @@ export class StatusLog {
     private readonly now: () => number,
     private readonly patienceMillis: number
   ) {
-    this.looked = now()
+    this.looked = this.began = now()
   }
 
   /** Call it after each batch of steps. Without a leader, the timers of the node ensure that there are some. */
@@ -45,9 +51,13 @@ export class StatusLog {
     if (status.role !== "restarting") this.compare(status.members)
     const hasLasted = status.problem === this.seen
     this.seen = status.problem
-    if (!hasLasted || status.problem === undefined || status.problem === this.logged) return
+    if (!hasLasted || status.problem === undefined) return
+    // a node that has not even had an election waits for members or settings
+    const isStarting = this.leadership === undefined && status.term > 0 && now - this.began < startMillis
+    if (status.problem === this.logged && (this.hasWarned || isStarting)) return
     this.logged = status.problem
-    this.write(Effect.logWarning, `cannot serve: ${status.problem}`)
+    this.hasWarned = !isStarting
+    this.write(isStarting ? Effect.logInfo : Effect.logWarning, `cannot serve: ${status.problem}`)
   }
 
   /** A message that the operator must read immediately. */
