@@ -49,6 +49,9 @@ const Pinged = Actor.make("Pinged", { messages: [Ping], initial: () => 0 }).on({
 })
 const keyOf = (node: string) => Receptionist.key(node, Pinged)
 
+/** On a busy machine, three members in one process miss the default, and rightly warn that they have no leader. */
+const electionTimeout = "1 second"
+
 const services = application({
   layer: ({ data, node, ports }) => {
     const place = { node, nodes: Object.keys(ports) }
@@ -61,7 +64,7 @@ const services = application({
       Effect.flatMap(ActorSystem.spawn(Pinged), (ref) => Receptionist.register(keyOf(node), ref))
     )
     return Layer.mergeAll(
-      Layer.provide(Layer.merge(KeyValue.layer, DistributedLock.layer()), Raft.layer(place)),
+      Layer.provide(Layer.merge(KeyValue.layer, DistributedLock.layer()), Raft.layer({ ...place, electionTimeout })),
       Layer.provideMerge(actor, ActorSystem.layer(place)),
       commit,
       FailureDetector.layerAdaptive(place)
