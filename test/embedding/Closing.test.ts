@@ -80,7 +80,10 @@ const Durable = DurableActor.make("Durable", { messages: [Add, Nap], state: Sche
 const keyOf = (node: string) => Receptionist.key(node, Plain)
 const next = (node: string) => nodes[(nodes.indexOf(node) + 1) % nodes.length]!
 const remote = (node: string) =>
-  Effect.map(Stream.runHead(Stream.flattenIterables(Receptionist.changes(keyOf(next(node))))), Option.getOrThrow)
+  Effect.map(
+    Stream.runHead(Stream.mapConcat(Receptionist.changes(keyOf(next(node))), (refs) => refs)),
+    Option.getOrThrow
+  )
 
 class Total extends ReplicatedStateMachine.Tag<Total>()("Total", {
   command: Schema.Int,
@@ -222,12 +225,6 @@ const endings = [
   )
 ]
 
-/** Far more real time than a close takes. It only keeps a failing test from hanging. */
-const hangs = Effect.async<string>((resume) => {
-  const timer = setTimeout(() => resume(Effect.succeed("open")), 30_000)
-  return Effect.sync(() => clearTimeout(timer))
-})
-
 describe.concurrent.each(endings.map((one) => [one.name, one] as const))(
   "three nodes close %s while the TestClock stands still",
   (_, ending) => {
@@ -253,7 +250,7 @@ describe.concurrent.each(endings.map((one) => [one.name, one] as const))(
           yield* onEach(calls, (call) => Effect.forkScoped(Effect.ignore(call)))
           yield* settle
           const closing = yield* Effect.forkDaemon(Effect.forEach(scopes, (one) => Scope.close(one, Exit.void), ending))
-          assert.strictEqual(yield* Effect.raceFirst(Effect.as(Fiber.join(closing), "closed"), hangs), "closed")
+          assert.isTrue(yield* Effect.isSuccess(Fiber.join(closing))) // a Scope that stays open ends in the timeout of the test
         })))
     }
   }
