@@ -10,6 +10,7 @@
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Callers from "../edition/Callers.js"
 import * as Clocks from "../edition/Clocks.js"
 import { cancellable, shielded } from "../edition/Waits.js"
 import { isTestClock, sleep } from "./Durations.js"
@@ -87,7 +88,7 @@ export const unlessStill = <A>(
 /** Waits until `begin` calls its argument, or until a TestClock stands still. It is meant for finalizers. */
 export const untilDone = (begin: (done: () => void) => void): Effect.Effect<void> =>
   Effect.clockWith((clock) =>
-    Effect.async<void>((resume) => {
+    Callers.callback<void>((resume) => {
       const cancel = isTestClock(clock) ? watchStop(clock, () => resume(Effect.void)) : undefined
       begin(() => {
         cancel?.()

@@ -224,10 +224,15 @@ const answered = (
   restore: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>
 ): Completion =>
   Effect.flatMap(
-    Effect.onInterrupt(restore(Deferred.await(said)), () => Standstill.finalizer(Deferred.await(said))),
+    Effect.onInterrupt(restore(Callers.returning(Deferred.await(said))), () =>
+      Standstill.finalizer(Deferred.await(said))),
     (result): Completion => {
-      if (result === undefined) return Effect.fail(new InDoubt({ tx }))
-      if (result.isCommitted) return committed(tx)
+      if (result === undefined) {
+        return Effect.fail(new InDoubt({ tx }))
+      }
+      if (result.isCommitted) {
+        return committed(tx)
+      }
       const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"
       return Effect.succeed(new Aborted({ tx, reason, culprit: { node, ...result.culprit } }))
     }

@@ -7,6 +7,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Callers from "../../../edition/Callers.js"
 import { isReentrant, type State } from "../../../protocols/lock/index.js"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
@@ -50,7 +51,7 @@ export const ofOneSize = (client: LockClient, restore: Restore, ask: Ask, acquir
     Effect.flatMap(Effect.orElseSucceed(look("stale", before), () => undefined), (seen) => {
       if (seen === undefined) return Effect.void
       const confirmed = Effect.gen(function*() {
-        yield* Effect.async<void>((resume) => client.afterReleases(ask.names[0]!, () => resume(Effect.void)))
+        yield* Callers.callback<void>((resume) => client.afterReleases(ask.names[0]!, () => resume(Effect.void)))
         const found = yield* look("linearizable", before)
         if (found === undefined || found.session === client.current?.id) return found
         yield* Effect.interruptible(
