@@ -15,25 +15,33 @@ describe("all services on one node", () => {
     ["pbft", TwoPhaseCommit.layerPaxosCommit]
   ] as const
   for (const [algorithm, commit] of cases) {
-    it.sim(`keep their data through a kill, on ${algorithm}`, sim, Effect.gen(function*() {
-      const main = () => on(everything(commit), { algorithm })
-      const { nodes: { a, b, c } } = yield* TestCluster.make(main, { nodes: ["a", "b", "c"] })
-      yield* soon(a.run(isReady))
-      yield* a.run(useEverything(1, "a,b,c"))
-      yield* a.kill
-      yield* soon(b.run(Effect.map(FailureDetector.suspected, (suspected) => suspected.has(a.name))))
-      yield* a.restart()
-      for (const node of [a, b, c]) yield* soon(node.run(isReady))
-      yield* a.run(useEverything(2, "a,b,c"))
-    }))
+    it.sim(
+      `keep their data through a kill, on ${algorithm}`,
+      sim,
+      Effect.gen(function*() {
+        const main = () => on(everything(commit), { algorithm })
+        const { nodes: { a, b, c } } = yield* TestCluster.make(main, { nodes: ["a", "b", "c"] })
+        yield* soon(a.run(isReady))
+        yield* a.run(useEverything(1, "a,b,c"))
+        yield* a.kill
+        yield* soon(b.run(Effect.map(FailureDetector.suspected, (suspected) => suspected.has(a.name))))
+        yield* a.restart()
+        for (const node of [a, b, c]) yield* soon(node.run(isReady))
+        yield* a.run(useEverything(2, "a,b,c"))
+      })
+    )
   }
 
-  it.sim("run alone, and leave nothing behind after a stop", sim, Effect.gen(function*() {
-    const { nodes: { solo } } = yield* TestCluster.make(on(everything()), { nodes: ["solo"] })
-    yield* solo.run(useEverything(1, "solo"))
-    yield* solo.stop
-    yield* solo.restart()
-    yield* solo.run(useEverything(2, "solo"))
-    expect(yield* solo.run(ClusterNode.name)).toBe("solo")
-  }))
+  it.sim(
+    "run alone, and leave nothing behind after a stop",
+    sim,
+    Effect.gen(function*() {
+      const { nodes: { solo } } = yield* TestCluster.make(on(everything()), { nodes: ["solo"] })
+      yield* solo.run(useEverything(1, "solo"))
+      yield* solo.stop
+      yield* solo.restart()
+      yield* solo.run(useEverything(2, "solo"))
+      expect(yield* solo.run(ClusterNode.name)).toBe("solo")
+    })
+  )
 })

@@ -64,15 +64,16 @@ const commit = (layer: typeof TwoPhaseCommit.layer) =>
 
 export const actors = ActorNode.layer([Counter], { partitions: 4 })
 
-/** The services that also run on PostgreSQL. */
-export const portable = Layer.mergeAll(
+export const withoutActors = Layer.mergeAll(
   greeter,
   Total.layer,
   KeyValue.layer,
   DistributedLock.layer(),
-  Layer.provideMerge(LeaderElection.layerOmega, FailureDetector.layerAdaptive({ interval: "200 millis" })),
-  actors
+  Layer.provideMerge(LeaderElection.layerOmega, FailureDetector.layerAdaptive({ interval: "200 millis" }))
 )
+
+/** The services that also run on PostgreSQL. */
+export const portable = Layer.merge(withoutActors, actors)
 
 export const everything = (commitLayer = TwoPhaseCommit.layer) =>
   Layer.mergeAll(

@@ -51,6 +51,11 @@ export interface Options<Name extends string> {
   readonly nodes: ReadonlyArray<Name>
   /** The faults that every link has, also after `heal`: loss, delay, duplication and reordering. */
   readonly links?: LinkFaults | undefined
+  /**
+   * In the simulator, a defect inside a node fails the test, also the crash of a supervised actor, unless this function
+   * returns true for it. Outside the simulator such a defect is only logged.
+   */
+  readonly allowsDefect?: ((defect: unknown, node: NodeId) => boolean) | undefined
 }
 
 /**
@@ -123,9 +128,10 @@ export const make = <const Name extends string, A, E, R>(
   options: Options<Name>
 ): Effect.Effect<TestCluster<Name, A>, E, R | Scope.Scope> =>
   Effect.gen(function*() {
-    const { links, nodes: names } = valid("TestCluster.make", options)
+    const { allowsDefect, links, nodes: names } = valid("TestCluster.make", options)
     // both kinds of cluster have the members of this interface, and accept the nodes that they have returned
-    const cluster = (isSimulated() ? yield* Nodes.make({ links }) : yield* Live.make(links ?? {})) as unknown as Driver
+    const cluster =
+      (isSimulated() ? yield* Nodes.make({ allowsDefect, links }) : yield* Live.make(links ?? {})) as unknown as Driver
     const inner = new Map<Node<never>, Node<unknown>>()
     const nodeOf = (node: Node<unknown>): Node<unknown> => {
       const result: Node<unknown> = {

@@ -99,7 +99,8 @@ const schemas = {
       (names) =>
         Array.isArray(names) && names.length > 0 && names.every(isNodeId) && new Set(names).size === names.length
     ),
-    links: optional(links)
+    links: optional(links),
+    allowsDefect: optional(callback)
   }),
   "TestCluster restart": Struct({ disk: optional(oneOf("same", "blank")), layer: optional(layer) }),
   "start": layer,
