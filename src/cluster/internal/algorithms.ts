@@ -18,7 +18,7 @@ type Keys = Pick<Pbft.Authentication, "privateKey" | "publicKeys">
 const multiPaxos: Algorithm = (options, { lostAfter }) =>
   MultiPaxos.layer({ ...options, beatInterval: Math.ceil(lostAfter / 20) })
 
-const pbft: Algorithm = ({ joins: _, ...options }, { lostAfter, plan: { keyFiles } }) =>
+const pbft: Algorithm = (options, { lostAfter, plan: { keyFiles } }) =>
   Layer.unwrapEffect(Effect.map(
     // only a simulated node has no key files
     keyFiles === undefined ? Effect.sync(() => testKeys(options)) : readKeys(keyFiles, options),

@@ -9,7 +9,7 @@ import * as Clocks from "../../../edition/Clocks.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import { surrounded } from "../../../edition/Surroundings.js"
 
-import { refusePromise } from "../../../actor/internal/promises.js"
+import { refusePromise } from "../../../core/internal/promises.js"
 import { CurrentOrigin, type Origin } from "../calls/Origin.js"
 import { textOf } from "../errors.js"
 import type * as records from "../rows/records.js"

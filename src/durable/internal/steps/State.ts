@@ -1,7 +1,7 @@
 /** The state of an actor that is awake: its value, its bytes, and the fields of other releases that it carries. */
 import { Buffer } from "node:buffer"
-import { refusePromise } from "../../../actor/internal/promises.js"
 import type { Warn } from "../../../codec/conformance/Walk.js"
+import { refusePromise } from "../../../core/internal/promises.js"
 import type { Carried } from "../deploys/Carriers.js"
 import { mustStore } from "../deploys/unchangedStates.js"
 import { derivedOf, entriesOf } from "../indexes/derived.js"

@@ -44,7 +44,7 @@ import { replicaOf } from "./interface.js"
 import { liveMajorityOf } from "./liveMajority.js"
 import { restOf } from "./logRest.js"
 import { tailReader } from "./logTail.js"
-import { CurrentSiblings, Founding } from "./members/Founding.js"
+import { make as makeFounding } from "./members/Founding.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal, withScrubber } from "./repair/Repair.js"
@@ -122,10 +122,9 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client, keeping })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
     const listeners = { divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
-    const siblings = algorithm.isAdministrable ? yield* CurrentSiblings : undefined
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
-      founding: siblings && new Founding<S, C, R, P>(settings.node, algorithm, host, siblings),
+      founding: yield* makeFounding<S, C, R, P>(settings.node, algorithm, host),
       onBatch: (state) => {
         repair?.see()
         if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
@@ -152,12 +151,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
     feed.begin(node.unsafeState()?.machine.revision ?? 0)
     yield* warnOfStart(settings, machine, algorithm, status(), statusLog)
-    const stop = Effect.sync(() => {
-      statusSource.isStopped = true
-      client.stop()
-      feed.close()
-      changes.publish()
-    })
+    const stop = Effect.sync(() => stopServing({ changes, client, feed, statusSource }))
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, gate), stop))
     // a stop waits until the data have the verdict
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
@@ -168,6 +162,18 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     keptByReplica.set(replica.status, keeping.all)
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
+
+const stopServing = (parts: {
+  readonly statusSource: { isStopped: boolean }
+  readonly client: { readonly stop: () => void }
+  readonly feed: { readonly close: () => void }
+  readonly changes: Pick<Changes, "publish">
+}): void => {
+  parts.statusSource.isStopped = true
+  parts.client.stop()
+  parts.feed.close()
+  parts.changes.publish()
+}
 
 /** When the node has ended, notes why, and runs `finish` without interruption. */
 const afterEnd = <R>(

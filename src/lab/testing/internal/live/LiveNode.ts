@@ -118,7 +118,7 @@ export class LiveNode {
     const process = this.process!
     if (process.down !== undefined) return
     yield* process.end(new NodeDown({ node: this.name, reason: "stopped" }))
-    const exit = yield* Fiber.interrupt(process.main!)
+    const exit = yield* Effect.zipRight(Fiber.interrupt(process.main!), Fiber.await(process.main!))
     if (Exit.isFailure(exit) && Cause.isDie(exit.cause)) return yield* Effect.die(Cause.squash(exit.cause))
   })
 

@@ -18,6 +18,7 @@
  * @internal
  */
 import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Protocol } from "../../../../core/Protocol.js"
 import type { Greeting } from "../../../../protocols/replication/Admission.js"
@@ -40,6 +41,17 @@ export interface Siblings {
 export class CurrentSiblings extends Context.Reference<CurrentSiblings>()("synod/internal/Siblings", {
   defaultValue: (): Siblings | undefined => undefined
 }) {}
+
+/** Returns undefined unless the replica has siblings, and its algorithm admits new members. */
+export const make = <S, C, R, P extends Replicating<S, C, R>>(
+  node: NodeId,
+  algorithm: Algorithm<P>,
+  host: Host<P>
+): Effect.Effect<Founding<S, C, R, P> | undefined> =>
+  Effect.map(
+    CurrentSiblings,
+    (siblings) => algorithm.isAdministrable && siblings && new Founding(node, algorithm, host, siblings)
+  )
 
 const isHello = (message: unknown): message is Extract<Greeting, { _tag: "Hello" }> =>
   (message as Partial<Greeting>)._tag === "Hello" // each message is an object

@@ -1,5 +1,5 @@
 /** Every replica must compute the same result at once, so `apply` cannot wait for anything. */
-import { refusePromise } from "../../../../actor/internal/promises.js"
+import { refusePromise } from "../../../../core/internal/promises.js"
 
 const remedy = "Remove `async`: do the slow work before `propose`, and put its result into the command"
 
