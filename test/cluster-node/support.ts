@@ -75,12 +75,15 @@ export const withoutActors = Layer.mergeAll(
 /** The services that also run on PostgreSQL. */
 export const portable = Layer.merge(withoutActors, actors)
 
+/** All nodes of a sort must reach the same datasets. */
+const datasets = Datasets.memory()
+
 export const everything = (commitLayer = TwoPhaseCommit.layer) =>
   Layer.mergeAll(
     portable,
     commit(commitLayer),
     MutualExclusion.layerRicartAgrawala(),
-    DistributedSort.layer({ datasets: Datasets.memory() }),
+    DistributedSort.layer({ datasets }),
     DistributedGraph.layer({ graph: GraphProtocol.Generators.path(6) })
   )
 
