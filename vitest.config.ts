@@ -61,7 +61,7 @@ export default defineConfig({
         ...virtual
       },
       { name: "smoke", include: named("smoke"), ...real },
-      { name: "slow", include: named("slow"), ...virtual },
+      { name: "slow", include: [...named("slow"), "examples/**/*.test.ts"], ...virtual },
       { name: "live", include: named("live"), ...real },
       // these files replace clocks and timers of the whole process
       { name: "alone", include: named("alone"), pool: "forks", isolate: true, sequence: { groupOrder: 2 } }

@@ -2,6 +2,7 @@
 // a docstring must have its imports. Files with examples that have none are listed at the end.
 // If a page has `console` blocks, this script carries out its steps. A `ts` block that begins with `// name.ts` creates
 // that file, and a `diff` block changes it. Each command must print what the page shows.
+// A `ts` block that begins with `// examples/PATH` must equal that file, which `npm run check` compiles.
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
@@ -27,6 +28,7 @@ const flatName = (file) => path.relative(root, file).replaceAll(/[^a-zA-Z0-9]/g,
 
 const blocks = []
 const unchecked = []
+const failures = []
 for (
   const file of [
     path.join(root, "README.md"),
@@ -36,7 +38,11 @@ for (
 ) {
   const text = fs.readFileSync(file, "utf8")
   for (const match of text.matchAll(/^```ts\n(.*?)^```/gms)) {
-    blocks.push({ file, at: match.index, text, code: match[1] })
+    const [, example, code] = /^\/\/ (examples\/\S+)\n(.*)$/s.exec(match[1]) ?? []
+    if (example === undefined) blocks.push({ file, at: match.index, text, code: match[1] })
+    else if (fs.readFileSync(path.join(root, example), "utf8") !== code) {
+      failures.push(`${file} does not show the present text of ${example}`)
+    }
   }
 }
 for (const file of files(path.join(root, "src"), ".ts")) {
@@ -61,7 +67,6 @@ const patched = (code, diff) => {
 
 const withoutTimes = (output) => output.trimEnd().replaceAll(/\d+ ms of CPU/g, "some CPU")
 
-const failures = []
 const follow = (page) => {
   const text = fs.readFileSync(page, "utf8")
   if (!text.includes("```console\n")) return

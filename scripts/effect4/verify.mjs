@@ -15,7 +15,7 @@ import { root } from "../package/manifest.mjs"
 import { install, stage, staged } from "./stage.mjs"
 import { installed, linked } from "./verify/applications.mjs"
 import { mixedCluster } from "./verify/cluster.mjs"
-import { examples, firstPages, shop } from "./verify/manual.mjs"
+import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
 import { runParts } from "./verify/parts.mjs"
 import { node, stopAll } from "./verify/processes.mjs"
 import { releasedData } from "./verify/released.mjs"
@@ -161,6 +161,7 @@ const parts = {
   loads: async () => checkLoads(join((await applications())[4], "node_modules", "synod")),
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
+  scheduler: async () => scheduler((await applications())[4]),
   shop: async () => shop((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
   released: async () => `${await vitest("test/released/Data.live")}, ${await releasedData((await applications())[4])}`

@@ -13,6 +13,8 @@ const blocksOf = (page, info = "ts") =>
     ([, code]) => code
   )
 
+const isExample = (code) => code.startsWith("// examples/")
+
 const checkTypes = (application, files) =>
   node([
     join(root, "node_modules", "@typescript", "native", "bin", "tsc"),
@@ -43,14 +45,14 @@ const runBank = async (application, data, ports) => {
   return [Math.min(...all), Math.max(...all)]
 }
 
-/** Returns a file name and the code of each block of the guide. */
+/** Returns a file name and the code of each block of the guide. `scheduler` checks those that are files of examples/. */
 const guideBlocks = () =>
   readdirSync(join(root, "docs", "guide")).flatMap((page) =>
     blocksOf(`docs/guide/${page}`, "ts(?: effect4)?").map((code, at) => [`${basename(page, ".md")}-${at}.ts`, code])
-  )
+  ).filter(([, code]) => !isExample(code))
 
 const programOf = (page) => {
-  const blocks = blocksOf(`docs/guide/${page}.md`)
+  const blocks = blocksOf(`docs/guide/${page}.md`).filter((code) => !isExample(code))
   assert.equal(blocks.length, 1, `${page}.md must have exactly one program for this check to run`)
   return blocks[0]
 }
@@ -59,6 +61,7 @@ export const firstPages = async (applications) => {
   const ports = await freePorts(3)
   const programs = {
     "readme.ts": blocksOf("README.md")[0],
+    "services.ts": programOf("node"),
     "account.ts": programOf("getting-started"),
     "calls.ts": programOf("calls"),
     "events.ts": programOf("events"),
@@ -83,6 +86,7 @@ export const firstPages = async (applications) => {
         .at(-1)
     assert.equal(await lastLine("readme.ts"), String(wallet += 5))
     assert.equal(await lastLine("account.ts"), String(wallet))
+    assert.equal(await lastLine("services.ts"), "Committed")
     assert.equal(await lastLine("calls.ts"), "[ 4, 4, 'sold out' ]")
     assert.equal(await lastLine("events.ts"), "1 hello")
     const [lowest, highest] = await runBank(application, data, ports)
@@ -104,6 +108,15 @@ export const shop = async (application) => {
   const report = JSON.parse(await node([command, "demo", "shop", "--json", "--customers", "30"], folder))
   assert.ok(report.paid > 0, "the shop has sold nothing")
   return `${report.paid} of ${report.orders} orders paid, ${report.refunded} refunded`
+}
+
+/** Checks the types of a copy of the scheduler, and runs its test. */
+export const scheduler = async (application) => {
+  const folder = join(application, "scheduler")
+  cpSync(join(application, "node_modules", "synod", "examples", "scheduler"), folder, { recursive: true })
+  await checkTypes(folder, ["--allowImportingTsExtensions", "run.ts", "scheduler.test.ts"])
+  assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "--dir", folder], application), /Tests +1 passed/)
+  return "ok"
 }
 
 /** A seed gives another run in each edition, so the seed and the schedule of a failure are left out. */

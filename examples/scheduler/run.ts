@@ -1,0 +1,22 @@
+import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
+import { Effect } from "effect"
+import { ClusterNode } from "synod/cluster"
+import { earnings } from "./billing.ts"
+import { resultsOf } from "./customer.ts"
+import { main } from "./main.ts"
+import { submit } from "./queue.ts"
+
+const order = Effect.gen(function*() {
+  const customer = `customer of ${yield* ClusterNode.name}`
+  yield* submit({ id: crypto.randomUUID(), customer, document: `{ "at": ${Date.now()} }` })
+  const latest = (yield* resultsOf(customer)).at(-1) ?? "nothing"
+  yield* Effect.log(`earned ${yield* earnings} cents, last delivered ${latest}`)
+})
+
+order.pipe(
+  Effect.catchAll(Effect.logWarning),
+  Effect.delay("1 second"),
+  Effect.forever,
+  Effect.provide(main),
+  NodeRuntime.runMain
+)
