@@ -63,7 +63,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "the same with handlers that return `tell`",
-    brief: "actors in memory with `tell`",
+    brief: "plain actors with `tell`",
     suite: "actor",
     cases: [
       { group: "effectful ping-pong", label: "ping-pong" },
@@ -77,7 +77,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "the same with `Effect.gen` and a service",
-    brief: "actors in memory with `Effect.gen`",
+    brief: "plain actors with `Effect.gen`",
     suite: "actor",
     cases: [
       { group: "Effect.gen ping-pong", label: "ping-pong" },
@@ -89,6 +89,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "asks of an actor in another process, 1 or 256 in flight: asks a CPU second",
+    brief: "plain actors in two processes",
     suite: "actor",
     cases: [
       { group: "remote asks, one at a time", label: "1 in flight" },
@@ -106,7 +107,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "the same with an HTTP request for each put",
-    brief: "key-value store, small puts",
+    brief: "consensus: puts on three Raft nodes",
     suite: "replicated",
     cases: [{ group: "put over HTTP" }],
     ours: "synod node",
@@ -129,6 +130,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "`TwoPhaseCommit` over two PostgreSQL servers, 16 in flight: transactions a second",
+    brief: "two-phase commit, two databases",
     suite: "commit",
     cases: [{ group: "two PostgreSQL servers, 16 in flight" }],
     ours: "TwoPhaseCommit",

@@ -103,6 +103,9 @@ const follow = (page) => {
 }
 for (const page of files(path.join(root, "docs"), ".md")) follow(page)
 
+// the test in the README imports the application above it
+fs.writeFileSync(path.join(out, "app.ts"), blocks.find(({ code }) => code.startsWith("// app.ts\n")).code)
+
 for (const [index, { at, code, file, text }] of blocks.entries()) {
   const line = text.slice(0, at).split("\n").length + 1
   const name = `${flatName(file)}_${line}.ts`

@@ -6,7 +6,11 @@ const Results = Schema.Array(Schema.String)
 class Deliver extends Actor.Message("Deliver", { result: Schema.String }) {}
 class Latest extends Actor.Request("Latest", { success: Results }) {}
 
-export const Customer = DurableActor.make("Customer", { messages: [Deliver, Latest], state: Results, initial: () => [] })
+export const Customer = DurableActor.make("Customer", {
+  messages: [Deliver, Latest],
+  state: Results,
+  initial: () => []
+})
   .on({
     Deliver: (results, { result }) => [...results, result].slice(-10),
     Latest: (results) => Actor.reply(results, results)

@@ -59,8 +59,12 @@ const programOf = (page) => {
 
 export const firstPages = async (applications) => {
   const ports = await freePorts(3)
+  // each block of the README begins with the name of its file
+  const readme = Object.fromEntries(blocksOf("README.md").map((code) => [/^\/\/ (\S+)/.exec(code)[1], code]))
+  const { "bank.ts": durable, ...front } = readme
   const programs = {
-    "readme.ts": blocksOf("README.md")[0],
+    ...front,
+    "readme.ts": durable,
     "services.ts": programOf("node"),
     "account.ts": programOf("getting-started"),
     "calls.ts": programOf("calls"),
@@ -74,7 +78,7 @@ export const firstPages = async (applications) => {
     for (const [name, code] of Object.entries(programs)) writeFileSync(join(application, name), code)
   }
   // `npm run docs:check` does this for Effect 3
-  await checkTypes(applications[4], ["readme.ts", ...blocks.map(([name]) => name)])
+  await checkTypes(applications[4], ["readme.ts", ...Object.keys(front), ...blocks.map(([name]) => name)])
 
   // each edition continues with the data of the one before
   const data = join(applications[4], "run")
@@ -84,6 +88,7 @@ export const firstPages = async (applications) => {
     const lastLine = async (name) =>
       (await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` })).trim().split("\n")
         .at(-1)
+    assert.equal(await lastLine("actor.ts"), "2")
     assert.equal(await lastLine("readme.ts"), String(wallet += 5))
     assert.equal(await lastLine("account.ts"), String(wallet))
     assert.equal(await lastLine("services.ts"), "Committed")
@@ -92,7 +97,8 @@ export const firstPages = async (applications) => {
     const [lowest, highest] = await runBank(application, data, ports)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
-    assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "bank.test.ts"], application), /Tests +1 passed/)
+    const tests = ["node_modules/vitest/vitest.mjs", "run", "bank.test.ts", "app.test.ts"]
+    assert.match(await node(tests, application), /Tests +2 passed/)
   }
   return "ok"
 }

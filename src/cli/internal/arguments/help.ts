@@ -58,8 +58,8 @@ const options = (described: ReadonlyArray<Described>): string => {
 }
 
 /** The description in package.json. */
-const description = "Durable actors for Effect: accounts, orders and rooms that survive crashes and handle each " +
-  "message exactly once, with a deterministic simulator to test them"
+const description = "An actor framework for Effect: supervised and durable actors, with consensus, commit and locks " +
+  "as services, on a network in memory or on TCP, and a simulator and a model checker to test them"
 
 /** The help of `synod` itself. */
 export const overview = (commands: ReadonlyArray<Item>): string =>
