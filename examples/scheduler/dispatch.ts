@@ -8,7 +8,7 @@ import { Minify, spawnWorker } from "./worker.ts"
 const perform = (worker: ActorRef.ActorRef<Minify>, task: Task) =>
   Effect.gen(function*() {
     const result = yield* ActorRef.ask(worker, new Minify({ document: task.document })).pipe(
-      Effect.catchTag("ActorTerminated", () => Effect.succeed("malformed"))
+      Effect.catchTag("Malformed", () => Effect.succeed("malformed"))
     )
     yield* bill(task)
     yield* deliver(task, result)

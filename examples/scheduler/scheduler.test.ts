@@ -15,7 +15,7 @@ const story = Effect.gen(function*() {
   const { a, b, c } = cluster.nodes
 
   yield* soon(a.run(order("1", "[ 1 ]")))
-  yield* soon(a.run(order("2", "[ oops"))) // crashes the worker
+  yield* soon(a.run(order("2", "[ oops")))
   yield* soon(a.run(order("3", "[ 3 ]")))
   yield* soon(b.run(Effect.map(earnings, (cents) => expect(cents).toBeGreaterThan(0))))
   yield* a.kill // the leader dies during its work

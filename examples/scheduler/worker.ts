@@ -1,13 +1,20 @@
-import { Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { Actor, ActorSystem, Supervision } from "synod/cluster"
 
-export class Minify extends Actor.Request("Minify", { payload: { document: Schema.String }, success: Schema.String }) {}
+class Malformed extends Schema.TaggedError<Malformed>()("Malformed", {}) {}
+export class Minify extends Actor.Request("Minify", {
+  payload: { document: Schema.String },
+  success: Schema.String,
+  failure: Malformed
+}) {}
 
 const Worker = Actor.make("Worker", { messages: [Minify], initial: () => 0 }).on({
-  // JSON.parse throws at a malformed document, which crashes the actor
-  Minify: (handled, { document }) => Actor.reply(JSON.stringify(JSON.parse(document)), handled + 1)
+  Minify: (handled, { document }) =>
+    Effect.try({ try: () => JSON.stringify(JSON.parse(document)), catch: () => new Malformed() }).pipe(
+      Effect.map((result) => Actor.reply(result, handled + 1))
+    )
 })
 
 export const spawnWorker = ActorSystem.spawn(Worker, {
-  supervision: Supervision.restart({ intensity: 1000, period: "1 second" })
+  supervision: Supervision.restart({ intensity: 10, period: "1 second" })
 })
