@@ -1,5 +1,5 @@
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { ClusterNode } from "synod/cluster"
 import { earnings } from "./billing.ts"
 import { resultsOf } from "./customer.ts"
@@ -8,7 +8,8 @@ import { submit } from "./queue.ts"
 
 const order = Effect.gen(function*() {
   const customer = `customer of ${yield* ClusterNode.name}`
-  yield* submit({ id: crypto.randomUUID(), customer, document: `{ "at": ${Date.now()} }` })
+  const now = yield* Clock.currentTimeMillis
+  yield* submit({ id: `${customer} at ${now}`, customer, document: `{ "at": ${now} }` })
   const latest = (yield* resultsOf(customer)).at(-1) ?? "nothing"
   yield* Effect.log(`earned ${yield* earnings} cents, last delivered ${latest}`)
 })
