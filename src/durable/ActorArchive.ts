@@ -6,6 +6,8 @@
  * A backup is taken while the actors serve. During an export or an import, no node may host actors of the store: provide
  * the `ActorStore`, but not `DurableActors.layer`.
  *
+ * An archive holds no data of the other services of a `ClusterNode`. It names them, and a backup logs a warning.
+ *
  * @example
  * ```ts
  * import { Effect, Stream } from "effect"
@@ -20,7 +22,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { ActorArchiveError } from "./internal/stores/archive/error.js"
+import { omissionOf, sealObstacle } from "./internal/admin/omitted.js"
+import { ActorArchiveError } from "./internal/stores/archive/error.js"
 import { backupOf, exportOf } from "./internal/stores/archive/export.js"
 import * as Files from "./internal/stores/archive/files.js"
 import { importInto } from "./internal/stores/archive/import.js"
@@ -46,6 +49,13 @@ export interface BackupOptions {
    * backup fails. It needs a majority, so it excludes `stale`.
    */
   readonly seal?: boolean | undefined
+  /**
+   * Accepts that a move leaves the data of the node's other services behind. If there are such data, a backup with
+   * `seal` and without this option fails with the reason `InUse`, and seals nothing.
+   *
+   * @since 0.5.0
+   */
+  readonly actorsOnly?: boolean | undefined
 }
 
 /**
@@ -66,10 +76,17 @@ export interface BackupOptions {
 export const backupStream = (
   options: BackupOptions = {}
 ): Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> => {
-  assertKnown("backup", options, ["seal", "stale"])
+  assertKnown("backup", options, ["actorsOnly", "seal", "stale"])
   const { seal = false, stale = false } = options
   if (seal && stale) throw new RangeError("backup: a seal needs a majority, so it excludes the option stale")
-  return Stream.flatMap(ActorStore, (store) => backupOf(store, seal ? "seal" : stale ? "stale" : "latest"))
+  return Stream.flatMap(ActorStore, (store) =>
+    Stream.unwrap(Effect.gen(function*() {
+      const omitted = store.services?.outsideBackups ?? []
+      const detail = sealObstacle(omitted, options)
+      if (detail !== undefined) return yield* new ActorArchiveError({ reason: "InUse", detail })
+      if (omitted.length > 0) yield* Effect.logWarning(`durable actors: the backup ${omissionOf(omitted)}`)
+      return backupOf(store, seal ? "seal" : stale ? "stale" : "latest")
+    })))
 }
 
 /**

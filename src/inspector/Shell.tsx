@@ -2,6 +2,7 @@
 import { useLayoutEffect, useRef } from "preact/hooks"
 import type { Output } from "../contract/actors/api.js"
 import type { Overview } from "../contract/actors/data.js"
+import { hasDurableActors } from "../contract/actors/services.js"
 import { ActorView } from "./actor/ActorView.js"
 import { ActorsView } from "./actors/ActorsView.js"
 import * as changes from "./changes.js"
@@ -29,6 +30,7 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
   const main = useRef<HTMLElement>(null)
   const section = route.view === "actor" ? "actors" : route.view
   const title = route.view === "actor" ? idText(route.params["id"] ?? "") : views.find(([v]) => v === section)?.[1]
+  const tabs = overview === undefined || hasDurableActors(overview) ? views : views.slice(0, 1)
   useShortcuts()
   useLayoutEffect(() => {
     document.title = `${title ?? "Not found"} · Synod`
@@ -40,7 +42,7 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
       <header class="top">
         <Brand />
         <nav class="tabs" aria-label="Views">
-          {views.map(([view, name]) => <a href={linkTo(view)} aria-current={view === section && "page"}>{name}</a>)}
+          {tabs.map(([view, name]) => <a href={linkTo(view)} aria-current={view === section && "page"}>{name}</a>)}
         </nav>
         {error ? <Badge tone="bad">Offline</Badge> : overview && <Badge tone="good">Live · node {overview.node}</Badge>}
         {session?.canChange === false && <Badge>Read-only</Badge>}
@@ -70,6 +72,13 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
 }
 
 const View = ({ overview, params, samples, view }: Route & { overview: Overview; samples: ReadonlyArray<Sample> }) => {
+  if (["actors", "actor", "dead-letters"].includes(view) && !hasDurableActors(overview)) {
+    return (
+      <Empty title="This node runs no durable actors">
+        <a href={linkTo("")}>Go to the overview</a>
+      </Empty>
+    )
+  }
   switch (view) {
     case "":
       return <OverviewView overview={overview} samples={samples} />

@@ -1,4 +1,4 @@
-/** The routes for the operators of durable actors. The HttpApi, its access rules and the command derive from this table. */
+/** The routes for the operators of a node. The HttpApi, its access rules and the command derive from this table. */
 import * as Schema from "effect/Schema"
 import { ActorPage, Answer, DeadLetterPage, Description, Overview, RowPage } from "./data.js"
 import { Members } from "./members.js"
@@ -72,7 +72,7 @@ export const routes = {
   describe: read("/api/describe", "An actor, and all that it waits for", actor, Description),
   rows: read("/api/rows", "The rows of a collection", { ...actor, collection: Text, ...page }, RowPage),
   deadLetters: read("/api/dead-letters", "The dead letters of all actors", page, DeadLetterPage),
-  members: read("/api/members", "The nodes with a replica of the store", {}, Members),
+  members: read("/api/members", "The members of the cluster", {}, Members),
   addMember: admin("/api/members/add", "Adds a replica", { node: Text }, Changed),
   removeMember: admin("/api/members/remove", "Removes a replica", { node: Text, force: optional(Flag) }, Changed),
   replaceMember: admin("/api/members/replace", "Replaces a replica by a new one", { node: Text, by: Text }, Changed),
@@ -87,8 +87,8 @@ export const routes = {
   retry: write("/api/retry", "Tries a dead letter or a job again", { key: Text }, Changed),
   backup: admin(
     "/api/backup",
-    "An archive of one moment",
-    { stale: optional(Flag), seal: optional(Flag) },
+    "An archive of one moment of the durable actors",
+    { stale: optional(Flag), seal: optional(Flag), actorsOnly: optional(Flag) },
     "application/octet-stream"
   ),
   unseal: admin("/api/unseal", "Lets a sealed store serve again", {}, Changed)

@@ -1,4 +1,4 @@
-/** The members of a replicated store of durable actors. */
+/** The members of a cluster. */
 import * as Schema from "effect/Schema"
 
 const Member = Schema.Struct({
@@ -10,4 +10,8 @@ const Member = Schema.Struct({
   differsIn: Schema.Array(Schema.String)
 })
 
-export const Members = Schema.Struct({ members: Schema.Array(Member) })
+export const Members = Schema.Struct({
+  members: Schema.Array(Member),
+  /** Set if the API cannot change these members. It says how they change instead. */
+  advice: Schema.optional(Schema.String)
+})

@@ -1,4 +1,5 @@
 import type { Overview } from "../../contract/actors/data.js"
+import { hasDurableActors } from "../../contract/actors/services.js"
 import { type Sample, sum } from "../data/samples.js"
 import { counted, duration, number } from "../data/text.js"
 import { Heading } from "../parts/layout.js"
@@ -6,8 +7,25 @@ import { Chart } from "./Chart.js"
 import { Hosts, Partitions } from "./Hosts.js"
 import { Attention, Busiest } from "./Notable.js"
 import { Replicas } from "./Replicas.js"
+import { Services } from "./Services.js"
 
-export const OverviewView = ({ overview, samples }: { overview: Overview; samples: ReadonlyArray<Sample> }) => {
+interface Props {
+  readonly overview: Overview
+  readonly samples: ReadonlyArray<Sample>
+}
+
+export const OverviewView = (props: Props) =>
+  hasDurableActors(props.overview) ? <WithActors {...props} /> : <WithoutActors {...props.overview} />
+
+const WithoutActors = (overview: Overview) => (
+  <>
+    <Heading title="Overview" text={`${counted(overview.services?.length ?? 0, "service")} · no durable actors`} />
+    <Services {...overview} />
+    <Replicas title="Members" />
+  </>
+)
+
+const WithActors = ({ overview, samples }: Props) => {
   const { hosts } = overview
   const reports = hosts.flatMap(({ report }) => report ?? [])
   const total = (name: string, noun: string) => counted(sum(reports.map(({ figures }) => figures[name] ?? 0)), noun)
@@ -58,7 +76,8 @@ export const OverviewView = ({ overview, samples }: { overview: Overview; sample
         <Hosts {...overview} />
         <Partitions {...overview} />
       </div>
-      <Replicas />
+      <Services {...overview} />
+      <Replicas title="Replicas of the store" />
     </>
   )
 }

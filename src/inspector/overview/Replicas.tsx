@@ -1,22 +1,22 @@
-/** The members of a replicated store. Another store has none, and no card. */
+/** The members of the cluster. A host without a replica and without a `ClusterNode` lists none, and has no card. */
 import { useReading } from "../data/reading.js"
 import { number } from "../data/text.js"
 import { Badge, Card } from "../parts/layout.js"
 import { Table } from "../parts/tables.js"
 
-export const Replicas = () => {
+export const Replicas = ({ title }: { title: string }) => {
   const { error, value } = useReading("members", {})
   return value === undefined || value.members.length === 0 ?
     null :
     (
-      <Card title="Replicas of the store" aside={error && `Not current: ${error}`}>
+      <Card title={value.advice === undefined ? title : "Members"} aside={error && `Not current: ${error}`}>
         <Table
           rows={value.members}
           columns={[
             ["Node", ({ node }) => <span class="id">{node}</span>],
             ["Role", ({ differsIn, isLeader, role }) => (
               <>
-                {role} {isLeader && <Badge tone="busy">leader</Badge>}
+                {value.advice === undefined ? role : "member"} {isLeader && <Badge tone="busy">leader</Badge>}
                 {differsIn.length > 0 && <p class="quiet">differs in {differsIn.join(", ")}</p>}
               </>
             )],

@@ -1,9 +1,11 @@
 /** Checks an archive, and says what it has. */
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
-import type { ActorArchiveError } from "../../../durable/internal/stores/archive/error.js"
-import { clusterKey, Decoder, decoding } from "../../../durable/internal/stores/archive/format.js"
+import { omissionOf } from "../../../durable/internal/admin/omitted.js"
+import { ActorArchiveError } from "../../../durable/internal/stores/archive/error.js"
+import { clusterKey, Decoder, decoding, omittedKey } from "../../../durable/internal/stores/archive/format.js"
 import { status } from "../../Output.js"
 
 export interface Summary {
@@ -14,6 +16,8 @@ export interface Summary {
   readonly sha256: string
   /** The number of rows in each table of the partitions. */
   readonly rows: Readonly<Record<string, number>>
+  /** The other services of the source's node, whose data the archive does not hold. */
+  readonly omitted: ReadonlyArray<string>
 }
 
 export const withProgress = <E>(pieces: Stream.Stream<Uint8Array, E>, text: (bytes: number) => string) =>
@@ -31,7 +35,7 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
     const [decoder, hash] = [new Decoder(), createHash("sha256")]
     const rows: Record<string, number> = {}
     let [partitions, bytes] = [0, 0]
-    let cluster: string | undefined
+    const notes = new Map<string, string>()
     const take = (piece: Uint8Array) => {
       bytes += piece.length
       hash.update(piece)
@@ -39,15 +43,32 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
         if (frame._tag === "Epochs") partitions = frame.epochs.length
         if (frame._tag !== "Rows") continue
         if (frame.table !== "schemas") rows[frame.table] = (rows[frame.table] ?? 0) + frame.rows.length
-        else for (const [key, value] of frame.rows) if (key === clusterKey) cluster = new TextDecoder().decode(value)
+        else {
+          for (const [key, value] of frame.rows) {
+            if (key === clusterKey || key === omittedKey) notes.set(key, new TextDecoder().decode(value))
+          }
+        }
       }
     }
     const shown = withProgress(pieces, (count) => `${count} bytes checked`)
     yield* Stream.runForEach(shown, (piece) => decoding(() => take(piece)))
     yield* decoding(() => decoder.end())
-    return { cluster, partitions, bytes, sha256: hash.digest("hex"), rows }
+    const omitted = yield* namesIn(notes.get(omittedKey) ?? "[]")
+    return { cluster: notes.get(clusterKey), partitions, bytes, sha256: hash.digest("hex"), rows, omitted }
   })
 
-export const lineOf = (file: string, { bytes, partitions, rows }: Summary): string =>
+const namesIn = (note: string): Effect.Effect<ReadonlyArray<string>, ActorArchiveError> =>
+  Effect.try({
+    try: () => Schema.decodeUnknownSync(Schema.Array(Schema.String))(JSON.parse(note)),
+    catch: () =>
+      new ActorArchiveError({
+        reason: "Version",
+        detail: `this release cannot read the note ${omittedKey} of the archive; use the release that has written it`
+      })
+  })
+
+export const linesOf = (file: string, { bytes, omitted, partitions, rows }: Summary): ReadonlyArray<string> => [
   `${file}: ${bytes} bytes, ${partitions} partitions; rows: ` +
-  (Object.entries(rows).map(([table, count]) => `${table} ${count}`).join(", ") || "none")
+  (Object.entries(rows).map(([table, count]) => `${table} ${count}`).join(", ") || "none"),
+  ...omitted.length === 0 ? [] : [`WARNING: the backup ${omissionOf(omitted)}.`]
+]

@@ -7,18 +7,19 @@ import * as Options from "../arguments/inputs.js"
 import { checkOutput, isStandardOutput, type Output, writeFile } from "../output/outputs.js"
 import { withFile } from "../output/withFile.js"
 import { flag, remote } from "./action.js"
-import { lineOf, summaryOf } from "./archives.js"
+import { linesOf, summaryOf } from "./archives.js"
 import { report } from "./text.js"
 
 /** The mode of the file, because it holds all data. */
 const ownerOnly = 0o600
 
-export const backup = remote("write one moment of all actors into a file, while they serve", {
+export const backup = remote("write one moment of all durable actors into a file, while they serve", {
   file: Options.argument("FILE"),
   stale: flag("stale", "read the replica of this node, which needs no majority"),
   seal: flag("seal", "for a move: end all service first, so that the backup has the last step"),
+  actorsOnly: flag("actors-only", "with --seal: accept that the data of the node's other services do not move"),
   overwrite: flag("overwrite", "replace an existing file, when the new one is whole")
-}, (api, { file, json, overwrite, seal, stale }) =>
+}, (api, { actorsOnly, file, json, overwrite, seal, stale }) =>
   Effect.gen(function*() {
     if (seal && stale) return yield* new BadInput({ message: "--seal needs a majority, so it excludes --stale" })
     const output: Output = { option: "backup", file }
@@ -37,7 +38,8 @@ export const backup = remote("write one moment of all actors into a file, while 
         "w",
         (step) =>
           Effect.scoped(Effect.gen(function*() {
-            const pieces = yield* api.download("backup", { seal, stale })
+            // a node of 0.4.0 refuses a field that it does not know
+            const pieces = yield* api.download("backup", { seal, stale, ...actorsOnly ? { actorsOnly } : {} })
             const found = yield* summaryOf(Stream.tap(pieces, (piece) => step((handle) => handle.writeFile(piece))))
             yield* step((handle) => handle.sync())
             return yield* Effect.as(expectFree, found)
@@ -50,9 +52,12 @@ export const backup = remote("write one moment of all actors into a file, while 
         )
       )
     report(json, { file, ...summary }, [
-      lineOf(file, summary),
+      ...linesOf(file, summary),
       ...stale ? ["It lacks the steps that have not reached this replica."] : [],
-      ...seal ? ["The store is sealed. Restore this file, or cancel the move with `synod actors unseal`."] : []
+      ...seal ? ["The store is sealed. Restore this file, or cancel the move with `synod actors unseal`."] : [],
+      ...seal && summary.omitted.length > 0
+        ? ["The seal does not stop the other services. Stop the old nodes before the new ones grant locks."]
+        : []
     ])
   }))
 

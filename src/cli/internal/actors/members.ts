@@ -1,4 +1,4 @@
-/** The actions on the members of a replicated store. */
+/** The actions on the members of a cluster. */
 import * as Effect from "effect/Effect"
 import * as Options from "../arguments/inputs.js"
 import { flag, remote } from "./action.js"
@@ -9,21 +9,24 @@ const node = Options.argument("NODE")
 const yes = (holds: boolean | null) => holds === null ? null : holds ? "yes" : "no"
 
 export const list = remote(
-  "list the nodes that have a replica of the store",
+  "list the members of the cluster",
   {},
   (api, { json }) =>
-    Effect.map(api.call("members", {}), ({ members }) => {
+    Effect.map(api.call("members", {}), ({ advice, members }) => {
       const rows = members.map((one) => [word(one.node), one.role, yes(one.isLeader), yes(one.isConnected), one.lag])
       const notes = members.filter(({ differsIn }) => differsIn.length > 0).map((one) =>
         `${word(one.node)} has another role or none in ${
           one.differsIn.join(", ")
         }; if this lasts, repeat the last change`
       )
-      if (!members.some(({ isLeader }) => isLeader)) notes.push("this node knows no leader, so the list may be old")
+      if (advice !== undefined) notes.push(advice)
+      else if (!members.some(({ isLeader }) => isLeader)) {
+        notes.push("this node knows no leader, so the list may be old")
+      }
       const lines = members.length === 0
         ? ["this node has no replica; synod actors status lists the hosts"]
         : [...table(["NODE", "ROLE", "LEADS", "CONNECTED", "LAG"], rows), ...notes]
-      report(json, { members }, lines)
+      report(json, { members, advice }, lines)
     })
 )
 

@@ -1,6 +1,7 @@
 /** The actions of `synod actors` that only look. */
 import * as Effect from "effect/Effect"
 import { maxPageSize } from "../../../contract/actors/api.js"
+import { hasDurableActors } from "../../../contract/actors/services.js"
 import { CheckFailed } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
@@ -8,10 +9,10 @@ import { integer } from "../arguments/options.js"
 import { actor, flag, maybe, remote } from "./action.js"
 import type { Problem } from "./connection.js"
 import { type Cell, nameOf, report, safe, table, time, word } from "./text.js"
-import { descriptionLines, missingVoters, overviewLines, problemsOf } from "./views.js"
+import { descriptionLines, missingMembers, overviewLines, problemsOf } from "./views.js"
 
 export const status = remote(
-  "show the hosts, and the stuck and the busiest actors",
+  "show the services of a node, the hosts, and the stuck and the busiest actors",
   {},
   (api, { json }) =>
     Effect.gen(function*() {
@@ -19,10 +20,10 @@ export const status = remote(
       const health = yield* api.call("health", {})
       const ofMembers = yield* Effect.match(api.call("members", {}), {
         onFailure: ({ message }) => [message],
-        onSuccess: missingVoters
+        onSuccess: (members) => missingMembers(members, overview)
       })
       const problems = [...new Set([...health.problems, ...problemsOf(overview), ...ofMembers])]
-      const deadLetters = overview.problem !== null ?
+      const deadLetters = overview.problem !== null || !hasDurableActors(overview) ?
         null :
         yield* Effect.match(api.call("deadLetters", { limit: 100 }), {
           onFailure: ({ message }) => {

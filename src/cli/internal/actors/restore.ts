@@ -10,7 +10,7 @@ import * as Files from "../../../durable/internal/stores/archive/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, local, maybe } from "./action.js"
-import { lineOf, summaryOf, withProgress } from "./archives.js"
+import { linesOf, summaryOf, withProgress } from "./archives.js"
 import { report, word } from "./text.js"
 
 const check = (file: string) =>
@@ -23,7 +23,7 @@ const check = (file: string) =>
 export const verify = local(
   "check that a backup is whole, and count its rows",
   { file: Options.argument("FILE") },
-  ({ file, json }) => Effect.map(check(file), (summary) => report(json, { file, ...summary }, [lineOf(file, summary)]))
+  ({ file, json }) => Effect.map(check(file), (summary) => report(json, { file, ...summary }, linesOf(file, summary)))
 )
 
 const target = {
@@ -69,7 +69,7 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
     )
     const { cluster, id, store } = plan
     report(json, { file, ...summary, paused }, [
-      lineOf(file, summary),
+      ...linesOf(file, summary),
       store._tag === "Postgres"
         ? `It is restored into ${databaseOf(store)}. Start the hosts.`
         : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +

@@ -1,6 +1,7 @@
 /** The reports of `status` and `describe`, as lines for people. */
-import type { Description, Histogram, Overview } from "../../../contract/actors/data.js"
+import type { Description, Histogram, Overview, ServiceReport } from "../../../contract/actors/data.js"
 import type { Members } from "../../../contract/actors/members.js"
+import { hasDurableActors } from "../../../contract/actors/services.js"
 import { type Cell, duration, nameOf, table, time, word } from "./text.js"
 
 type Lines = ReadonlyArray<string>
@@ -29,20 +30,25 @@ const p99 = ({ bounds, counts }: Histogram): Cell => {
   return bound === undefined ? `> ${duration(bounds.at(-1) ?? 0)}` : duration(bound)
 }
 
-export const problemsOf = ({ hosts, partitions, problem }: Overview): Lines => {
+export const problemsOf = ({ hosts, partitions, problem, services = [] }: Overview): Lines => {
+  const unready = services.filter(({ isReady }) => !isReady).map(({ name }) => name)
   const unowned = partitions.filter(({ owner }) => owner === null).length
   return [
     ...problem === null ? [] : [problem],
     ...unowned === 0 ? [] : [`no host owns ${unowned} of ${partitions.length} partitions`],
-    ...hosts.flatMap(({ node, problem }) => problem === null ? [] : [`${node}: ${problem}`])
+    ...hosts.flatMap(({ node, problem }) => problem === null ? [] : [`${node}: ${problem}`]),
+    // the health of a node leaves out a service that starts late
+    ...unready.length === 0 ? [] : [`not ready: ${unready.join(", ")}`]
   ]
 }
 
 /** A node that has stopped is no host any longer, but the majority still counts it. */
-export const missingVoters = ({ members }: typeof Members.Type): Lines => {
+export const missingMembers = ({ advice, members }: typeof Members.Type, overview: Overview): Lines => {
   const voters = members.filter(({ role }) => role === "voter")
   const missing = voters.filter(({ isConnected }) => isConnected === false)
-  const count = `${voters.length - missing.length} of ${voters.length} are, and the store needs ${
+  if (advice !== undefined) return missing.map(({ node }) => `the member ${word(node)} is not connected`)
+  const whole = hasDurableActors(overview) ? "store" : "cluster"
+  const count = `${voters.length - missing.length} of ${voters.length} are, and the ${whole} needs ${
     (voters.length >> 1) + 1
   }`
   return missing.map(({ node }) =>
@@ -50,12 +56,20 @@ export const missingVoters = ({ members }: typeof Members.Type): Lines => {
   )
 }
 
+const serviceRow = ({ data, isLive, isReady, name, problems, replica }: ServiceReport): ReadonlyArray<Cell> => [
+  name,
+  !isLive ? "halted" : isReady ? "ready" : "not ready",
+  replica && (replica.leader === null ? "none" : word(replica.leader)),
+  data,
+  problems.join("; ") || undefined
+]
+
 export const overviewLines = (
   overview: Overview,
   problems: Lines,
   letters: { readonly count: number; readonly isComplete: boolean } | null
 ): Lines => {
-  const { hosts, isPaused, node, partitions, types } = overview
+  const { hosts, isPaused, node, partitions, services = [], types } = overview
   const reports = hosts.flatMap(({ report }) => report ?? [])
   const busiest = reports.flatMap(({ busiest }) => busiest).sort((a, b) => b.stepsPerSecond - a.stepsPerSecond)
   const stuck = reports.flatMap(({ stuck }) => stuck).sort((a, b) => b.seconds - a.seconds)
@@ -73,7 +87,13 @@ export const overviewLines = (
     "P99"
   ]
   return [
-    `${word(node)} sees ${hosts.length} ${hosts.length === 1 ? "host" : "hosts"} and ${partitions.length} partitions.`,
+    hasDurableActors(overview)
+      ? `${word(node)} sees ${hosts.length} ${
+        hosts.length === 1 ? "host" : "hosts"
+      } and ${partitions.length} partitions.`
+      : `${word(node)} runs ${services.length} ${
+        services.length === 1 ? "service" : "services"
+      }, and no durable actors.`,
     ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
     ...letters?.count
       ? [
@@ -83,6 +103,7 @@ export const overviewLines = (
       ]
       : [],
     ...section("Problems", problems, [], (problem) => [problem]),
+    ...section("Services", services, ["SERVICE", "STATUS", "LEADER", "DATA", "PROBLEMS"], serviceRow),
     ...section("Hosts", hosts, headings, ({ node, partitions, problem, release, report, takesActors }) => [
       word(node),
       release || undefined,

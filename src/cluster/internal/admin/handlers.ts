@@ -4,7 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Scope from "effect/Scope"
-import { type Failure, routes } from "../../../contract/actors/api.js"
+import { type Failure, type Output, routes } from "../../../contract/actors/api.js"
 import type { Overview, ServiceReport } from "../../../contract/actors/data.js"
 import * as Prometheus from "../../../http/prometheus.js"
 import { permits } from "../../../http/tokens.js"
@@ -72,18 +72,30 @@ const adminsOf = (services: Services): Effect.Effect<Effect.Effect<ReadonlyArray
     })
   })
 
+/** Answers a route of the durable actors on a node that has none, or none yet. */
 const absent = ({ services }: Operated, route: keyof Handlers): Effect.Effect<never, Failure> => {
-  if (
-    !services.health().isReady && services.all.every(({ data, health }) => data !== "actor store" || !health().isReady)
-  ) {
-    return Effect.fail({ _tag: "Unavailable", message: "the node runs no durable actors yet; api/health says why" })
+  if (hasActors(services)) {
+    return Effect.fail({ _tag: "Unavailable", message: "the durable actors of this node are starting" })
   }
   const others = services.outsideBackups
   const omitted = route !== "backup" || others.length === 0
     ? ""
-    : `, and a backup holds nothing of ${others.join(", ")}`
-  return Effect.fail({ _tag: "NotFound", message: `this node runs no durable actors${omitted}` })
+    : `. A backup holds only durable actors, and no data of these services: ${others.join(", ")}`
+  // a node cannot know which services its application will still start
+  return Effect.fail(
+    services.health().isReady
+      ? { _tag: "NotFound", message: `this node runs no durable actors${omitted}` }
+      : {
+        _tag: "Unavailable",
+        message: `this node runs no durable actors now, and is not ready; api/health says why${omitted}`
+      }
+  )
 }
+
+const hasActors = (services: Services): boolean => services.all.some(({ data }) => data === "actor store")
+
+/** The first word of a log line. Scripts and alerts of 0.4.0 look for "durable actors". */
+export const subjectOf = (services: Services): string => hasActors(services) ? "durable actors" : "synod"
 
 const withoutActors = ({ node }: Operated): Overview => ({
   node,
@@ -117,8 +129,13 @@ const scrape = ({ network, node, services }: Operated, admins: ReadonlyArray<Adm
     }
     const gauge = (name: string, help: string, holds: boolean) => Prometheus.single("gauge", name, help, Number(holds))
     add(gauge("synod_node_ready", "1 if all services of the node are ready.", services.health().isReady), { node })
-    for (const { data, health, name: service, status } of services.all) {
-      add(gauge("synod_service_ready", "1 if the service can serve calls.", health().isReady), { node, service })
+    const { all } = services
+    // services can share a name, as two failure detectors do, and Prometheus refuses a series that appears twice
+    for (const service of new Set(all.map(({ name }) => name))) {
+      const isReady = all.every(({ health, name }) => name !== service || health().isReady)
+      add(gauge("synod_service_ready", "1 if the service can serve calls.", isReady), { node, service })
+    }
+    for (const { data, name: service, status } of all) {
       // the series of the actor store had no label in 0.4.0, and dashboards select them so
       const labels = data === "actor store" ? {} : { service }
       for (const family of status === undefined ? [] : Prometheus.statusFamilies(yield* status)) add(family, labels)
@@ -134,6 +151,22 @@ const statusOfReason = {
   Unavailable: "Unavailable",
   Incomplete: "OutcomeUnknown"
 } as const
+
+/** Members that cannot change through the API come from the node. On PBFT they have a leader all the same. */
+const listed = (
+  target: Members.Administration,
+  services: Services
+): Effect.Effect<Output<"members">, Members.MemberChangeFailed> =>
+  Effect.gen(function*() {
+    const members = yield* Members.list(target)
+    if (target.replicas !== undefined || target.unreplicated === undefined) return { members }
+    const status = services.all.find(({ data, status }) => data === "replicated" && status !== undefined)?.status
+    const leader = status === undefined ? undefined : (yield* status).leader
+    return {
+      members: members.map((member) => ({ ...member, isLeader: member.node === leader })),
+      advice: target.unreplicated.advice
+    }
+  })
 
 const memberHandlers = (
   { members, node, services }: Operated
@@ -159,11 +192,11 @@ const memberHandlers = (
         ? "done"
         : "nothing to do"
       return Effect.logInfo(
-        `synod: ${verb} the member ${JSON.stringify(input).slice(0, 600)}, by ${token.name}: ${result}`
+        `${subjectOf(services)}: ${verb} the member ${JSON.stringify(input).slice(0, 600)}, by ${token.name}: ${result}`
       )
     }).pipe(failed, Effect.map((changed) => ({ changed })))
   return {
-    members: () => Effect.map(failed(Members.list(target())), (found) => ({ members: found })),
+    members: () => Effect.suspend(() => failed(listed(target(), services))),
     addMember: (input, client) => change(client, "add", input, Members.add(target(), input.node)),
     removeMember: (input, client) =>
       change(client, "remove", input, Members.remove(target(), input.node, input.force === true)),

@@ -11,7 +11,7 @@ import { formatAddress, isLoopback } from "../../../input/address.js"
 import { BadInput } from "../../../input/BadInput.js"
 import type { Address } from "../../../network/Network.js"
 import { appOf } from "./app.js"
-import { handlersOf, type Operated } from "./handlers.js"
+import { handlersOf, type Operated, subjectOf } from "./handlers.js"
 
 type Started<A> = Effect.Effect<A, BadInput, Scope>
 
@@ -69,8 +69,7 @@ export const serve = (
       drain
     )
     const url = `${tls === undefined ? "http" : "https"}://${formatAddress(bound)}`
-    // scripts of 0.4.0 look for this line
-    const subject = operated.services.all.some(({ data }) => data === "actor store") ? "durable actors" : "synod"
+    const subject = subjectOf(operated.services)
     yield* Effect.logInfo(`${subject}: the inspector is at ${url}/${token === undefined ? "" : `#token=${token}`}`)
     return { url, token }
   })

@@ -13,6 +13,7 @@ import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
 import { ActorStore, type ActorStoreError } from "../stores/types.js"
 import { download } from "./download.js"
+import { sealObstacle } from "./omitted.js"
 import { makeScrape } from "./scrape.js"
 
 type Problem =
@@ -99,13 +100,16 @@ const atStore = <A, E extends { readonly message: string }>(
   })
 
 /** A backup ends when its token is revoked. */
-const backup = (node: Node, { seal = false, stale = false }: Input<"backup">, client: Client) => {
+const backup = (node: Node, options: Input<"backup">, client: Client) => {
+  const { seal = false, stale = false } = options
   if (seal && stale) {
     return Effect.fail<Failure>({ _tag: "BadRequest", message: "a seal needs a majority, so it excludes stale" })
   }
+  const obstacle = sealObstacle(node.env.store.services?.outsideBackups ?? [], options)
+  if (obstacle !== undefined) return Effect.fail<Failure>({ _tag: "BadRequest", message: obstacle })
   const what = seal ? "seal the store and back it up" : stale ? "back up the local replica" : "back up the store"
   const archive = Stream.mapError(
-    ActorArchive.backupStream({ seal, stale }),
+    ActorArchive.backupStream(options),
     failureOf(seal ? "OutcomeUnknown" : "Unavailable")
   )
   return download(

@@ -1,0 +1,19 @@
+/** What an operator is told about the services of a node that a backup does not hold. */
+
+/** `names` is not empty. */
+export const omissionOf = (names: ReadonlyArray<string>): string =>
+  `holds only the durable actors, and no data of these services: ${names.join(", ")}. After a restore they begin ` +
+  "empty, so the fencing tokens of locks begin again"
+
+/**
+ * Returns why a store must not be sealed for a move. The operator would retire the source next, and with it the only
+ * copy of the other services' data.
+ */
+export const sealObstacle = (
+  names: ReadonlyArray<string>,
+  { actorsOnly, seal }: { readonly actorsOnly?: boolean | undefined; readonly seal?: boolean | undefined }
+): string | undefined =>
+  seal !== true || actorsOnly === true || names.length === 0
+    ? undefined
+    : `the store was not sealed, because the move would leave data behind. A backup ${omissionOf(names)}. ` +
+      "To move the actors without them, add --actors-only (the option actorsOnly)"
