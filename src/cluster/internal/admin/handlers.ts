@@ -130,7 +130,7 @@ const scrape = ({ network, node, services }: Operated, admins: ReadonlyArray<Adm
     const gauge = (name: string, help: string, holds: boolean) => Prometheus.single("gauge", name, help, Number(holds))
     add(gauge("synod_node_ready", "1 if all services of the node are ready.", services.health().isReady), { node })
     const { all } = services
-    // services can share a name, as two failure detectors do, and Prometheus refuses a series that appears twice
+    // a machine can have the name of another service, and Prometheus refuses a series that appears twice
     for (const service of new Set(all.map(({ name }) => name))) {
       const isReady = all.every(({ health, name }) => name !== service || health().isReady)
       add(gauge("synod_service_ready", "1 if the service can serve calls.", isReady), { node, service })
