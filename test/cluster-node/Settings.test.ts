@@ -97,4 +97,28 @@ describe("the health of a node", () => {
       yield* Effect.ignore(services.attach({ name: "failed", data: "none" }, Effect.fail("no"), healthy))
       expect(services.all.map(({ name }) => name)).toEqual(["first", "later", "second"])
     })))
+
+  it.effect("excuses a machine that waits for a deploy, but not one that keeps crashing", () =>
+    Effect.scoped(Effect.gen(function*() {
+      let [now, role] = [0, "follower"]
+      const services = new Services(() => now, 1_000)
+      const attach = (name: string, isReady: boolean, status: () => object) =>
+        services.attach(
+          { name, data: "replicated" },
+          Effect.void,
+          () =>
+            Effect.succeed({
+              health: () => ({ isReady, isLive: true, problems: [] }),
+              status: Effect.sync(status) as never
+            })
+        )
+      yield* attach("old", true, () => ({ term: 3, role: "leader" }))
+      yield* attach("new", false, () => ({ term: 0, role }))
+      now += 500
+      expect(services.health().isReady).toBe(false)
+      now += 1_000
+      expect(services.health().isReady).toBe(true)
+      role = "restarting"
+      expect(services.health().isReady).toBe(false)
+    })))
 })

@@ -135,8 +135,12 @@ export class Services {
    * it. If the first of them did not become ready, a rolling deploy would never go on to the next.
    */
   private awaitsDeploy({ service, startedAt = Infinity }: Entry): boolean {
-    const hasBegun = ({ status }: Service) => status && Effect.runSync(status).term > 0
-    return this.now() - startedAt > this.patienceMillis && hasBegun(service) === false && this.all.some(hasBegun)
+    const statusOf = ({ status }: Service) => status && Effect.runSync(status)
+    const own = statusOf(service)
+    // a replica that restarts reports term 0 too
+    const isNew = own?.term === 0 && own.role !== "restarting"
+    return isNew && this.now() - startedAt > this.patienceMillis &&
+      this.all.some((other) => (statusOf(other)?.term ?? 0) > 0)
   }
 
   /** The names of the services that have data which a backup does not hold. */
