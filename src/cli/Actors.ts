@@ -39,6 +39,6 @@ const actions = {
  */
 export const { chooser, commandOf: actorsOf } = withActions(
   "actors",
-  "Operate the durable actors of an application",
+  "Operate the nodes and the durable actors of an application",
   actions
 )

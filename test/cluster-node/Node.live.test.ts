@@ -112,6 +112,20 @@ describe("the folder of a node", () => {
     expect(await once(own, add())).toBe(3)
   })
 
+  it("may have been written by layers that were wired by hand", async () => {
+    const data = folder()
+    const place = { node: "a", nodes: ["a"] }
+    const byHand = Layer.merge(Total.layer, MutualExclusion.layerLamport(place)).pipe(
+      Layer.provide(Raft.layer(place)),
+      Layer.provide([Network.layerMemory(), Storage.layerFile({ directory: data })])
+    )
+    const use = Effect.all([count(), MutualExclusion.withLock(Effect.succeed)])
+    const [, first] = await once(byHand, use)
+    const [counted, second] = await once(on(Layer.merge(Total.layer, MutualExclusion.layerLamport()), { data }), use)
+    expect(counted).toBe(2)
+    expect(second).toBeGreaterThan(first)
+  })
+
   it("is refused with the remedy if it has another name or algorithm", async () => {
     const data = folder()
     await once(on(Total.layer, { data }), count())
