@@ -2,8 +2,9 @@
  * Private PostgreSQL servers for tests and benchmarks: a cluster in a temporary folder, on a free loopback port, that
  * prepares transactions.
  */
-import { spawn, spawnSync } from "node:child_process"
-import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs"
+import { execFileSync, spawn, spawnSync } from "node:child_process"
+import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync } from "node:fs"
+import { renameSync, rmSync } from "node:fs"
 import { delimiter, dirname, join } from "node:path"
 import process from "node:process"
 import { temporaryFolder } from "../../harness/Machine.js"
@@ -38,6 +39,29 @@ export const version = (): string => {
 
 /** The server refuses root: then it runs as nobody. */
 const nobody = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
+
+/**
+ * Fills the empty folder `data` for a new server. `initdb` takes nine times as long as a copy, so its first result is
+ * kept in the folder `POSTGRES_TEMPLATES`, if that is set.
+ */
+const initialize = (data: string, programs: string, initdb: () => void): void => {
+  const templates = process.env["POSTGRES_TEMPLATES"]
+  if (templates === undefined || templates === "") return initdb()
+  const template = join(templates, encodeURIComponent(programs))
+  // unlike `cpSync`, this keeps the owner of the files
+  const copy = (from: string, to: string): void => void execFileSync("cp", ["-a", `${from}/.`, to])
+  if (existsSync(template)) return copy(template, data)
+  initdb()
+  mkdirSync(templates, { recursive: true })
+  const draft = mkdtempSync(`${template}-`)
+  copy(data, draft)
+  try {
+    renameSync(draft, template)
+  } catch (error) {
+    rmSync(draft, { recursive: true })
+    if (!existsSync(template)) throw error // otherwise another process was faster
+  }
+}
 
 /** A server that was started. */
 export interface Server {
@@ -98,7 +122,8 @@ export const start = async (
   const control = (...args: ReadonlyArray<string>): void => run("pg_ctl", ["-D", data, "-w", "-t", "60", ...args])
   const begin = (): void => control("-l", join(home, "log"), "-o", settings.join(" "), "start")
   if (options.standbyOf === undefined) {
-    run("initdb", ["-D", data, "-U", "synod", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"])
+    const args = ["-D", data, "-U", "synod", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]
+    initialize(data, folder, () => run("initdb", args))
   } else {
     const source = ["-h", options.standbyOf.host, "-p", String(options.standbyOf.port), "-U", "synod"]
     run("pg_basebackup", ["-D", data, ...source, "-R", "-c", "fast", "--no-sync"])

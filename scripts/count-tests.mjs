@@ -1,5 +1,5 @@
 // Reads the JSON report of a run of vitest, and writes what the summary of .ci/run needs. Fails if no test has passed.
-// usage: node .ci/count.mjs PREFIX    reads PREFIX.json, and writes PREFIX.counts, PREFIX.failed and PREFIX.skipped
+// usage: node scripts/count-tests.mjs PREFIX    reads PREFIX.json, and writes PREFIX.counts, PREFIX.failed and PREFIX.skipped
 import { readFileSync, writeFileSync } from "node:fs"
 import { relative } from "node:path"
 import process from "node:process"
