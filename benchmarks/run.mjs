@@ -1,13 +1,20 @@
 // Compiles the benchmarks to build/bench and runs them. They import the package by its name, so they measure the dist
 // that is published.
 import { buildSync } from "esbuild"
-import { readdirSync, rmSync } from "node:fs"
+import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { showProgress } from "../scripts/progress.mjs"
 
 const here = fileURLToPath(new URL(".", import.meta.url))
+
+/** Whether `out` was compiled after the last change. Folders count too, because they change when a file is deleted. */
+const isCurrent = (out) => {
+  const compiledAt = statSync(join(out, "compiled"), { throwIfNoEntry: false })?.ctimeMs ?? 0
+  const names = ["", ...readdirSync(here, { recursive: true })]
+  return names.every((name) => statSync(join(here, name)).ctimeMs < compiledAt)
+}
 
 const strip = (out) => {
   rmSync(out, { recursive: true, force: true })
@@ -21,13 +28,14 @@ const strip = (out) => {
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     logLevel: "warning"
   })
+  writeFileSync(join(out, "compiled"), "")
 }
 
 /** Only a terminal gets this progress, because programs expect a single line on standard error for bad usage. */
 const load = async (out) => {
   const stop = process.stderr.isTTY ? showProgress("synod bench: compiling the benchmarks", 2_000) : undefined
   try {
-    strip(out)
+    if (!isCurrent(out)) strip(out)
     return await import(pathToFileURL(join(out, "main.js")).href)
   } finally {
     stop?.()

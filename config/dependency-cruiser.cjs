@@ -387,6 +387,7 @@ module.exports = {
     doNotFollow: { path: "node_modules" },
     tsPreCompilationDeps: true,
     combinedDependencies: false,
+    skipAnalysisNotInRules: true,
     tsConfig: { fileName: require.resolve("./tsconfig.src.json") },
     enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "default", "types"] }
   }

@@ -33,7 +33,9 @@ const newestInput = () => {
   return Math.max(...[path("src"), ...below, ...inputs.map((name) => path(name))].map((file) => statSync(file).mtimeMs))
 }
 
-const isCurrent = () => existsSync(main) && existsSync(stamp) && Number(readFileSync(stamp, "utf8")) >= newestInput()
+/** Whether dist was built from the present source. */
+export const isCurrent = () =>
+  existsSync(main) && existsSync(stamp) && Number(readFileSync(stamp, "utf8")) >= newestInput()
 
 const isAlive = (pid) => {
   try {

@@ -6,6 +6,7 @@ import { cpSync, renameSync, rmSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join } from "node:path"
 import process from "node:process"
+import { isCurrent } from "../build.mjs"
 import { writeCommandLine } from "../package/commandLine.mjs"
 import { writeDeclarations } from "../package/declarations.mjs"
 import { forward } from "../package/forward.mjs"
@@ -27,6 +28,12 @@ const assertDeclared = (imports) => {
     createRequire(join(staged, "package.json")).resolve(id)
   }
 }
+
+/** Both editions have the same command. */
+const copyOrWriteCommandLine = () =>
+  isCurrent()
+    ? cpSync(join(root, "dist", "cli"), join(staged, "dist", "cli"), { recursive: true })
+    : writeCommandLine(staged)
 
 const writeDist = async () => {
   rmSync(join(staged, "dist"), { recursive: true, force: true })
@@ -53,7 +60,7 @@ const writeDist = async () => {
   const [imports] = await Promise.all([
     writeLibrary(staged, modules(), 4),
     writeDeclarations(staged, modules(), withPlainTypes),
-    writeCommandLine(staged)
+    copyOrWriteCommandLine()
   ])
   assertDeclared(imports)
   forward(staged)

@@ -6,7 +6,7 @@ import { build } from "esbuild"
 import { chmodSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import { brotliCompressSync } from "node:zlib"
+import { brotliCompressSync, constants } from "node:zlib"
 import { bundleName, isBundle } from "./inspector.mjs"
 import { licences } from "./licences.mjs"
 import { root } from "./manifest.mjs"
@@ -29,7 +29,9 @@ const swagger = "internal/httpApiSwagger.js"
 /** Writes a module with the same exports, which reads them from a compressed file. */
 const writeSwagger = async (folder) => {
   const texts = await import(pathToFileURL(join(root, "node_modules", "@effect", "platform", "dist", "esm", swagger)))
-  writeFileSync(join(folder, "internal", "httpApiSwagger.json.br"), brotliCompressSync(JSON.stringify({ ...texts })))
+  // the highest quality would take several seconds of each build, and save 50 KB
+  const packed = brotliCompressSync(JSON.stringify({ ...texts }), { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } })
+  writeFileSync(join(folder, "internal", "httpApiSwagger.json.br"), packed)
   const lines = [
     `import { readFileSync } from "node:fs"`,
     `import { brotliDecompressSync } from "node:zlib"`,
