@@ -15,6 +15,8 @@ export default defineConfig({
     testTimeout: scaled(180_000),
     hookTimeout: 180_000,
     pool: "forks",
+    // as in vitest.config.ts: simulations allocate fast
+    execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64"],
     maxWorkers: availableParallelism(),
     isolate: false
   }

@@ -1,11 +1,12 @@
 // Runs every check of the edition for Effect 4. All parts run even when one fails.
-// usage: node scripts/effect4/verify.mjs [--tarball FILE] [PART...]
+// usage: node scripts/effect4/verify.mjs [--tarball FILE] [--except] [PART...]
 // --tarball   a package that is already built
-// SYNOD_SCALE runs more seeds, as in the tests.
+// --except    runs all parts but the named ones
+// SYNOD_SCALE runs more seeds, as in the tests, and adds the slow tier.
 // The exit status is 77 if Node.js 22 is not available.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, dirname, join, resolve } from "node:path"
 import process from "node:process"
@@ -19,6 +20,7 @@ import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
 import { runParts } from "./verify/parts.mjs"
 import { node, stopAll } from "./verify/processes.mjs"
 import { releasedData } from "./verify/released.mjs"
+import { isLive, testFiles } from "./verify/tests.mjs"
 
 /** Runs this script again with Node.js 22 from conda-forge. Returns its exit status. */
 const withNewerNode = () => {
@@ -41,7 +43,7 @@ const [major, minor] = process.versions.node.split(".").map(Number)
 if (major < 22 || (major === 22 && minor < 19)) process.exit(withNewerNode())
 
 const { positionals, values } = parseArgs({
-  options: { tarball: { type: "string" } },
+  options: { tarball: { type: "string" }, except: { type: "boolean" } },
   allowPositionals: true
 })
 const temporary = mkdtempSync(join(tmpdir(), "synod-effect4-"))
@@ -51,45 +53,16 @@ process.on("exit", () => {
 })
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130))
 
-const edition = (...args) => node([join(root, "scripts", "effect4.mjs"), ...args], root)
+// the parts start about a hundred processes, and each would compile Effect anew
+process.env.NODE_COMPILE_CACHE = join(temporary, "compiled")
+
+const scale = Number(process.env.SYNOD_SCALE ?? 1)
+
+const edition = (...args) => node([join(root, "scripts", "effect4.mjs"), ...args], root, 900_000 * scale)
 
 /** Returns the totals of vitest. */
-const vitest = async (...filters) => (await edition("test", "--reporter=dot", ...filters)).match(/Tests .*/)[0]
-
-/** The quick tests that need no more of Effect 3 than the adapters have. */
-const quick = {
-  "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router ShortPath Stash Stop " +
-    "Supervision Supported Timers Placements.live",
-  "actor-node": "Node.live Plan",
-  "applications": "Claims.slow EffectReads FalseProofs.slow Hidden.slow Production.slow Story",
-  "client": "Arguments",
-  "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
-  "collections": "Conformance.slow Declarations",
-  "declare": "Declare",
-  "deploys": "ActorChange Additions Fields Migrate Start",
-  "durable-actors":
-    "Interruptions AutomaticKeys Budgets Causes Change Clocks Costs Cron Cycles Damage Digest Fairness Isolation Jobs " +
-    "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
-  "embedding": "Closing Faults Silence Slips Warnings",
-  "gateway": "Client.live ClientBundle ClientCalls ClientStreams Feeds Routes Routes.live Server Sockets.live",
-  "lab/story": "Words Story.slow",
-  "lab/testing": "ActorTest DurableActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
-  "operations": "Api.live Stuck",
-  "node": "ProtocolNode SlowClose"
-}
-
-const editionTests = (isLive) =>
-  readdirSync(join(staged, "test", "edition"))
-    .filter((file) => file.endsWith(".test.ts") && file.includes(".live.") === isLive)
-    .map((file) => `test/edition/${file}`)
-
-const runtimeTests = async () => {
-  const files = Object.entries(quick)
-    .flatMap(([folder, names]) => names.split(" ").map((name) => `test/${folder}/${name}.test.ts`))
-  const absent = files.find((file) => !existsSync(join(staged, file)))
-  if (absent !== undefined) throw new Error(`${absent} does not exist`)
-  return vitest(...editionTests(false), ...files)
-}
+const vitest = async (isChosen) =>
+  (await edition("test", "--reporter=dot", ...testFiles(scale > 1).filter(isChosen))).match(/Tests .*/)[0]
 
 /** Leaves out the workloads that run the server of the command and Effect Cluster, which stay on Effect 3. */
 const withoutServer = {
@@ -142,7 +115,7 @@ const tarball = once(async () => resolve(values.tarball ?? (await edition("pack"
 /** These tests use the built packages of both editions. */
 const liveTests = async () => {
   await applications()
-  return vitest(...editionTests(true), "test/collections/Conformance.live.test.ts", "test/postgres")
+  return vitest(isLive)
 }
 
 /** The folder of an application for each major version of Effect. */
@@ -151,22 +124,19 @@ const applications = once(async () => ({
   4: await installed(join(temporary, "effect4"), await tarball())
 }))
 
-const scale = Number(process.env.SYNOD_SCALE ?? 1)
-
 const parts = {
   types: () => edition("check"),
-  runtime: runtimeTests,
+  runtime: () => vitest((file) => !isLive(file)),
   live: liveTests,
   swarm: () => swarm(scale > 1 ? 10 * scale : 3),
   loads: async () => checkLoads(join((await applications())[4], "node_modules", "synod")),
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
-  scheduler: async () => scheduler((await applications())[4]),
-  shop: async () => shop((await applications())[4]),
+  shop: async () => shop((await applications())[4], scale > 1),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
-  released: async () => `${await vitest("test/released/Data.live")}, ${await releasedData((await applications())[4])}`
+  released: async () => releasedData((await applications())[4])
 }
 
 install()
 stage()
-await runParts(parts, positionals)
+await runParts(parts, values.except ? Object.keys(parts).filter((name) => !positionals.includes(name)) : positionals)

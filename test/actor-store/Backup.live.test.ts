@@ -11,7 +11,7 @@ import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { ownedTables, sharedTables } from "synod/protocols/durable-actors/Rows"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import { Account, ask, Balance, Deposit, tell } from "../durable-actors/bank.js"
-import { clientOf, kinds } from "../network/postgresClient.js"
+import { clientOf, kinds, runScript } from "../network/postgresClient.js"
 import { quiet } from "../services/support.js"
 import { backup, backupUnderLoad, expectAllMoney, restore } from "./transfers.js"
 
@@ -73,7 +73,7 @@ describe.skipIf(binaries() === undefined)("backups and PostgreSQL", { concurrent
     quiet(Effect.gen(function*() {
       const admin = yield* clientOf("own", server.port)
       const forTables = (statement: (table: string) => string) =>
-        admin.unsafe(["partitions", ...ownedTables, ...sharedTables].map(statement).join(";"))
+        runScript(admin, ["partitions", ...ownedTables, ...sharedTables].map(statement).filter(Boolean).join(";"))
       const until = (text: string) =>
         Effect.repeat(DurableActors.health, { until: ({ problems }) => String(problems).includes(text), schedule })
       yield* Effect.gen(function*() {

@@ -8,11 +8,13 @@ import * as Network from "synod/network/Network"
 import { rolledBack } from "synod/protocols/durable-actors/Imports"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
-import { address, clientOf, kinds } from "../network/postgresClient.js"
+import { address, clientOf, kinds, runScript } from "../network/postgresClient.js"
 import { quiet } from "../services/support.js"
 import { batch, claim, conformance, put, read, whole } from "./conformance.js"
 
 const often = Schedule.spaced(10)
+
+const beginRoutine = ["BEGIN", "SET LOCAL synod.in_routine = on"]
 
 const open = (sql: PgClient, schema: string, options: Partial<PostgresActorStore.Options> = {}) =>
   PostgresActorStore.layer({ node: "a", schema, timeout: "1 minute", ...options }).pipe(
@@ -92,12 +94,15 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
   it.scopedLive("refuses newer tables, tables of others and missing rights, with the way forward", () =>
     Effect.gen(function*() {
       const admin = yield* connect
-      yield* admin.unsafe("CREATE SCHEMA shop; CREATE TABLE shop.events (id int); CREATE ROLE clerk LOGIN")
+      yield* runScript(admin, "CREATE SCHEMA shop; CREATE TABLE shop.events (id int); CREATE ROLE clerk LOGIN")
       expect(yield* refusal(open(admin, "shop"))).toContain("choose another one")
       const clerk = yield* clientOf("own", server.port, { username: "clerk" })
       expect(yield* refusal(open(clerk, "rights"))).toContain("PostgresActorStore.migrate")
       yield* quiet(Effect.provideService(PostgresActorStore.migrate({ schema: "rights" }), PgClient, admin))
-      yield* admin.unsafe("GRANT USAGE ON SCHEMA rights TO clerk; GRANT SELECT ON ALL TABLES IN SCHEMA rights TO clerk")
+      yield* runScript(
+        admin,
+        "GRANT USAGE ON SCHEMA rights TO clerk; GRANT SELECT ON ALL TABLES IN SCHEMA rights TO clerk"
+      )
       expect(yield* refusal(open(clerk, "rights"))).toContain("the user lacks")
       yield* admin.unsafe("GRANT INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA rights TO clerk")
       const store = yield* open(clerk, "rights")
@@ -129,19 +134,21 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       Effect.gen(function*() {
         const admin = yield* connect
         const username = level.replace(" ", "_")
-        yield* admin.unsafe(`CREATE ROLE ${username} LOGIN SUPERUSER;
-          ALTER ROLE ${username} SET default_transaction_isolation = '${level}'`)
+        yield* runScript(
+          admin,
+          `CREATE ROLE ${username} LOGIN SUPERUSER;
+          ALTER ROLE ${username} SET default_transaction_isolation = '${level}'`
+        )
         const store = yield* open(yield* clientOf("own", server.port, { username }), username)
         yield* store.coordinate([], [claim(0, 0), claim(1, 0)])
         const holder = yield* admin.reserve
         // a claim of the partition 0, and an earlier batch of the partition 1
-        yield* holder.executeRaw(
-          `BEGIN; SET LOCAL synod.in_routine = on;
-          UPDATE ${username}.partitions SET epoch = 2, era = era + 1 WHERE partition = 0;
-          UPDATE ${username}.partitions SET sequence = 1, era = era + 1 WHERE partition = 1;
-          INSERT INTO ${username}.outbox VALUES (1, 'sent', '')`,
-          []
-        )
+        yield* Effect.forEach([
+          ...beginRoutine,
+          `UPDATE ${username}.partitions SET epoch = 2, era = era + 1 WHERE partition = 0`,
+          `UPDATE ${username}.partitions SET sequence = 1, era = era + 1 WHERE partition = 1`,
+          `INSERT INTO ${username}.outbox VALUES (1, 'sent', '')`
+        ], (statement) => holder.executeRaw(statement, []))
         expect(yield* store.commit([batch(0, 1, 1)])).toEqual(["Committed"]) // a check of the epoch does not wait
         const late = yield* Effect.fork(
           store.commit([batch(1, 1, 2, put("outbox", "sent")), batch(0, 1, 1, put("actors", "ann", "1"))])
@@ -159,7 +166,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       const admin = yield* connect
       const store = yield* open(admin, "claims", { partitions: 2 })
       const holder = yield* admin.reserve
-      yield* holder.executeRaw("BEGIN; SET LOCAL synod.in_routine = on", [])
+      for (const statement of beginRoutine) yield* holder.executeRaw(statement, [])
       yield* holder.executeRaw("UPDATE claims.partitions SET era = 1, sequence = 1, epoch = partition", [])
       const late = yield* Effect.forEach([0, 1], (number) => Effect.fork(store.coordinate([], [claim(number, 0)])))
       yield* untilWaiting(admin, "Lock", 2)
@@ -287,9 +294,12 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       const store = yield* open(admin, "lost", { partitions: 3 })
       yield* store.coordinate([], [claim(0, 0), claim(1, 0), claim(2, 0)])
       yield* store.commit([batch(0, 1, 5, put("actors", "ann", "5"))])
-      yield* admin.unsafe(`UPDATE lost.partitions SET sequence = 4 WHERE partition = 0;
+      yield* runScript(
+        admin,
+        `UPDATE lost.partitions SET sequence = 4 WHERE partition = 0;
         UPDATE lost.partitions SET owner = 'b' WHERE partition = 1;
-        UPDATE lost.partitions SET epoch = 0, owner = '' WHERE partition = 2`)
+        UPDATE lost.partitions SET epoch = 0, owner = '' WHERE partition = 2`
+      )
       expect(yield* store.commit([0, 1, 2].map((partition) => batch(partition, 1, 6, put("actors", "bob", "6")))))
         .toEqual(["Fenced", "Fenced", "Fenced"])
       expect((yield* store.coordinate([], [])).partitions).toEqual(
@@ -306,14 +316,14 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       const credit = store.commit([batch(1, 1, 1, put("actors", "bob", "5"))])
       yield* admin.unsafe("ALTER TABLE audit.actors RENAME TO away")
       yield* Effect.flip(credit)
-      yield* admin.unsafe("ALTER TABLE audit.away RENAME TO actors; UPDATE audit.partitions SET sequence = 0")
+      yield* runScript(admin, "ALTER TABLE audit.away RENAME TO actors; UPDATE audit.partitions SET sequence = 0")
       expect(yield* credit).toEqual(["Fenced"])
     })))
 
   it.scopedLive("keeps what it has confirmed through a crash of the server, which confirms before it writes", () =>
     Effect.gen(function*() {
       const admin = yield* connect
-      yield* admin.unsafe("CREATE ROLE hasty LOGIN SUPERUSER; ALTER ROLE hasty SET synchronous_commit = off")
+      yield* runScript(admin, "CREATE ROLE hasty LOGIN SUPERUSER; ALTER ROLE hasty SET synchronous_commit = off")
       const store = yield* open(yield* clientOf("own", server.port, { username: "hasty" }), "crash")
       yield* store.coordinate([], [claim(0, 0)])
       yield* store.commit([batch(0, 1, 1, put("actors", "ann", "1"))])

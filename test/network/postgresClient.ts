@@ -13,6 +13,9 @@ export const kinds = ["own", "shared"] as const
 export const postgresClient = ({ host, port, username }: Server) =>
   PgClient.layer({ host, port, username, database: "postgres", maxConnections: 2, connectTimeout: "5 seconds" })
 
+/** Runs several statements in one transaction. The driver of Effect 4 takes only one statement in a query. */
+export const runScript = (sql: PgClient.PgClient, statements: string) => sql.unsafe(`DO $$ BEGIN ${statements}; END $$`)
+
 /** A port that leads to another one. Like a name in DNS, a change affects only new connections. */
 export const address = (first: number) =>
   Effect.gen(function*() {

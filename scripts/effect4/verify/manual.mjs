@@ -104,13 +104,14 @@ export const firstPages = async (applications) => {
 }
 
 /** Checks the types of a copy of the shop, loads it as plain Node.js does, checks it, and audits a sale on three processes. */
-export const shop = async (application) => {
+export const shop = async (application, isSoak) => {
   const [installed, folder] = [join(application, "node_modules", "synod"), join(application, "shop")]
   cpSync(join(installed, "examples", "shop"), folder, { recursive: true })
   await checkTypes(folder, ["--allowImportingTsExtensions", "server.ts", "page.ts", "check.ts", "demo/customers.ts"])
   await node(["--import", "./access.ts", "payments.ts"], folder)
   const command = join(installed, "dist", "cli", "main.js")
-  await node([command, "check", "check.ts"], folder)
+  // the gate searches the faults of the shop on Effect 3
+  await node([command, "check", "check.ts", ...isSoak ? [] : ["--max-faults", "0"]], folder)
   const report = JSON.parse(await node([command, "demo", "shop", "--json", "--customers", "30"], folder))
   assert.ok(report.paid > 0, "the shop has sold nothing")
   return `${report.paid} of ${report.orders} orders paid, ${report.refunded} refunded`

@@ -9,11 +9,14 @@ const pause = (millis) => new Promise((done) => setTimeout(done, millis))
 const running = new Set()
 
 // only npm needs these certificates, and Node.js reads them at each start
-const { NODE_EXTRA_CA_CERTS: _certificates, ...plain } = process.env
+const plain = () => ({ ...process.env, NODE_EXTRA_CA_CERTS: undefined })
 
 /** Starts a program. Its `stdout` and its whole `output` grow while it runs. */
-export const start = (command, args, cwd, env = plain) => {
-  const child = spawn(command, args, { cwd, env: { ...env, NO_COLOR: "1" } })
+export const start = (command, args, cwd, env = plain()) => {
+  const child = spawn(command, args, {
+    cwd,
+    env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ...env, NO_COLOR: "1" }
+  })
   const started = { child, stdout: "", output: "", isOver: false }
   running.add(child)
   child.stdin.on("error", () => {}) // the process was killed
@@ -43,7 +46,7 @@ export const run = async (command, args, cwd, env, millis = 900_000) => {
   return started.stdout
 }
 
-export const node = (args, cwd, millis) => run(process.execPath, args, cwd, plain, millis)
+export const node = (args, cwd, millis) => run(process.execPath, args, cwd, plain(), millis)
 
 /** Waits until `find` returns a value. Throws with the output of the processes if one ends, or after five minutes. */
 export const until = async (what, processes, find) => {

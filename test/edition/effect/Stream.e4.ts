@@ -1,2 +1,2 @@
-export { result as either } from "effect/Stream"
+export { provide as provideLayer, result as either } from "effect/Stream"
 export * from "../../../src/edition/effect/Stream.js"
