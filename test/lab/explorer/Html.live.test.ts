@@ -1,4 +1,9 @@
-import { describe, expect, it } from "@effect/vitest"
+import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { type Browser, chromium as driver, type Page as Tab } from "playwright-core"
 import { networkOf } from "synod/catalogue/published/RegisterClients"
 import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
 import * as Choice from "synod/core/Choice"
@@ -12,7 +17,7 @@ import * as ActionModel from "synod/lab/model/ActionModel"
 import { describe as describeEvent } from "synod/lab/model/Event"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as Transitions from "synod/lab/model/Transitions"
-import { chromium, open, skipped } from "./chromium.js"
+import { chromium, type Page, skipped } from "./chromium.js"
 import { hostile, hostileStory, story } from "./pingPong.js"
 
 /** Returns the content of an element that the script filled. */
@@ -128,6 +133,31 @@ describe("Html", () => {
 })
 
 describe.skipIf(chromium === undefined)(`Html in Chromium${skipped}`, () => {
+  // a browser for each test would cost more than the tests
+  let browser: Browser, page: Tab, folder: string
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), "synod-explorer-"))
+    browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
+    page = await browser.newPage({ viewport: { width: 1280, height: 800 } })
+  })
+  afterAll(async () => {
+    await browser?.close()
+    rmSync(folder, { recursive: true })
+  })
+
+  let files = 0
+
+  /** Opens a page from disk at a fragment, and returns the document after its script has run. */
+  const open = async (html: string, fragment: string): Promise<Page> => {
+    const file = join(folder, `${files++}.html`)
+    writeFileSync(file, html)
+    const console: Array<string> = []
+    page.removeAllListeners("console").on("console", (message) => console.push(message.text()))
+    page.removeAllListeners("pageerror").on("pageerror", (error) => console.push(String(error)))
+    await page.goto(`${pathToFileURL(file).href}#${fragment}`, { timeout: 0 })
+    return { dom: await page.content(), console }
+  }
+
   it("selects the step in the fragment, and shows its properties, changes, messages and state", async () => {
     const { console, dom } = await open(toHtml(story()), "3")
     expect(console).toEqual([])

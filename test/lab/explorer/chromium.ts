@@ -1,11 +1,10 @@
 /** Runs a headless Chromium by its command line. */
 import { spawn } from "node:child_process"
 import { accessSync, constants } from "node:fs"
-import { mkdtemp, rm, writeFile } from "node:fs/promises"
+import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import process from "node:process"
-import { pathToFileURL } from "node:url"
 
 const isProgram = (path: string): boolean => {
   try {
@@ -46,20 +45,6 @@ export interface Page {
   readonly dom: string
   /** The output of its scripts, including errors. */
   readonly console: ReadonlyArray<string>
-}
-
-/** Opens a page from disk at a fragment, and returns the document after its script has run. */
-export const open = async (html: string, fragment: string): Promise<Page> => {
-  const folder = await mkdtemp(join(tmpdir(), "synod-explorer-"))
-  try {
-    const file = join(folder, "trace.html")
-    await writeFile(file, html)
-    const url = `${pathToFileURL(file).href}#${fragment}`
-    const { stderr, stdout } = await run([...options, `--user-data-dir=${join(folder, "profile")}`, url])
-    return { dom: stdout, console: stderr.split("\n").filter((line) => line.includes("CONSOLE")) }
-  } finally {
-    await rm(folder, { recursive: true, force: true, maxRetries: 5 })
-  }
 }
 
 /**

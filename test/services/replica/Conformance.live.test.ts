@@ -41,10 +41,10 @@ const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [
   ["PBFT", pbft]
 ]
 
-/** Each algorithm runs in memory and over TCP with files, and in a soak the first one also on their combinations. */
+/** Each algorithm runs over TCP with files. Raft also runs in memory. A soak gives each of them more of these. */
 const grounds: ReadonlyArray<readonly [string, Grounds, "virtual" | "real"]> = [
-  ["memory network, memory storage", memoryGrounds(), "virtual"],
   ["TCP, files", tcpGrounds(fileLayer), "real"],
+  ["memory network, memory storage", memoryGrounds(), "virtual"],
   ["memory network through its codec, files", memoryGrounds({}, fileLayer, { serialise: true }), "real"],
   ["TCP, memory storage", tcpGrounds(Storage.layerMemory), "real"]
 ]
@@ -117,7 +117,8 @@ const story = <E>(
 describe.sequential.each(algorithms)("KeyValue over %s: conformance", (_, algorithm) => {
   // a story ends after a number of operations, which takes long on a busy machine
   const timeout = 240_000
-  for (const [name, ground, time] of isSoak && algorithm === Raft.layer ? grounds : grounds.slice(0, 2)) {
+  const count = (algorithm === Raft.layer ? 2 : 1) * (isSoak ? 2 : 1)
+  for (const [name, ground, time] of grounds.slice(0, count)) {
     const law = `a linearizable history through a crash, a partition and a restart: ${name}`
     const run = (think: number) =>
       Effect.map(story(networked(algorithm, ground), think), (incarnations) => expect(incarnations).toBe(5))
