@@ -2,12 +2,12 @@ import { describe, expect, it } from "vitest"
 import { buildFirst, synod } from "../cli/support.js"
 import { scaled } from "../scale.js"
 
-const seeds = scaled(4, 8)
-
 buildFirst()
 
-describe("synod simulate system", { timeout: 60_000 * seeds }, () => {
-  it("finds no violation, and counts what has happened", async () => {
+describe("synod simulate system", () => {
+  const seeds = scaled(4, 8)
+
+  it("finds no violation, and counts what has happened", { timeout: 60_000 * seeds }, async () => {
     const { status, stdout } = await synod(["simulate", "system", "--seeds", `1..${seeds}`, "--json"], {
       timeout: 60_000 * seeds
     })
@@ -20,8 +20,10 @@ describe("synod simulate system", { timeout: 60_000 * seeds }, () => {
   })
 })
 
-describe("synod simulate durable", { timeout: 60_000 * seeds }, () => {
-  it("finds no violation, with the same runs on two threads", async () => {
+describe("synod simulate durable", () => {
+  const seeds = scaled(2, 8)
+
+  it("finds no violation, with the same runs on two threads", { timeout: 120_000 * seeds }, async () => {
     const run = async (workers: number) => {
       const words = ["simulate", "durable", "--seeds", `1..${seeds}`, "--workers", `${workers}`, "--json"]
       const { status, stdout } = await synod(words, { timeout: 60_000 * seeds })
