@@ -41,13 +41,21 @@ const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [
   ["PBFT", pbft]
 ]
 
-/** Each algorithm runs over TCP with files. Raft also runs in memory. A soak gives each of them more of these. */
 const grounds: ReadonlyArray<readonly [string, Grounds, "virtual" | "real"]> = [
-  ["TCP, files", tcpGrounds(fileLayer), "real"],
   ["memory network, memory storage", memoryGrounds(), "virtual"],
+  ["TCP, files", tcpGrounds(fileLayer), "real"],
   ["memory network through its codec, files", memoryGrounds({}, fileLayer, { serialise: true }), "real"],
   ["TCP, memory storage", tcpGrounds(Storage.layerMemory), "real"]
 ]
+
+/**
+ * A soak runs each algorithm in memory and over TCP with files, and Raft also on their combinations. Otherwise each
+ * has one of them. PBFT has the one in memory, because its signatures make the other one ten times as expensive.
+ */
+const groundsOf = (algorithm: Algorithm) => {
+  if (isSoak) return algorithm === Raft.layer ? grounds : grounds.slice(0, 2)
+  return algorithm === pbft ? grounds.slice(0, 1) : grounds.slice(1, 2)
+}
 
 const networked = (algorithm: Algorithm, ground: Grounds) =>
   cluster({ timeout: "2 seconds", snapshotEvery: 64, checkpointBytes: 20_000 }, ground, algorithm)
@@ -117,8 +125,7 @@ const story = <E>(
 describe.sequential.each(algorithms)("KeyValue over %s: conformance", (_, algorithm) => {
   // a story ends after a number of operations, which takes long on a busy machine
   const timeout = 240_000
-  const count = (algorithm === Raft.layer ? 2 : 1) * (isSoak ? 2 : 1)
-  for (const [name, ground, time] of grounds.slice(0, count)) {
+  for (const [name, ground, time] of groundsOf(algorithm)) {
     const law = `a linearizable history through a crash, a partition and a restart: ${name}`
     const run = (think: number) =>
       Effect.map(story(networked(algorithm, ground), think), (incarnations) => expect(incarnations).toBe(5))
