@@ -14,7 +14,7 @@ const exceptions = {
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
   "other parts of verify.mjs check the same in the package": "examples released shop swarm",
   "they are written with functions of Effect 3 that have no adapter; `test/edition` tests these parts":
-    "actor applications client codec lab network node services storage"
+    "actor applications client codec lab network node services storage time"
 }
 
 /** The files in those folders that do run. These names include the tier. */
