@@ -139,7 +139,10 @@ const shared = {
     "lab/testing/internal/nodes/"
   ],
   "node/internal/HaltListener": ["cluster/"],
-  "node/internal/(?!identity/|HaltListener)": ["services/internal/(replica|key-value)/", "services/internal/commit/formerLayer"],
+  "node/internal/(?!identity/|HaltListener)": [
+    "services/internal/(replica|key-value)/",
+    "services/internal/commit/formerLayer"
+  ],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
     "durable/internal/stores/",

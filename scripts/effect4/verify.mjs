@@ -127,14 +127,15 @@ const applications = once(async () => ({
 const parts = {
   types: () => edition("check"),
   runtime: () => vitest((file) => !isLive(file)),
-  live: liveTests,
   swarm: () => swarm(scale > 1 ? 10 * scale : 3),
   loads: async () => checkLoads(join((await applications())[4], "node_modules", "synod")),
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
   shop: async () => shop((await applications())[4], scale > 1),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
-  released: async () => releasedData((await applications())[4])
+  released: async () => releasedData((await applications())[4]),
+  // in the gate, the live tests of Effect 3 have ended by now
+  live: liveTests
 }
 
 install()
