@@ -6,8 +6,8 @@ import { isSoak } from "../scale.js"
 
 const script = fileURLToPath(new URL("../../scripts/planted-bugs.mjs", import.meta.url))
 
-/** One bug of durable actors and one of the server. Without names, the script plants all that have a saved seed. */
-const bugs = isSoak ? [] : ["former-owner-commits", "condition-is-ignored"]
+/** Each bug takes two runs of the swarm. Without names, the script plants all that have a saved seed. */
+const bugs = isSoak ? [] : ["former-owner-commits"]
 
 it("the swarm finds each planted bug that has a saved seed", { timeout: 900_000 }, async () => {
   const output = await new Promise<string>((resolve) =>
