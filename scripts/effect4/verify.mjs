@@ -132,6 +132,7 @@ const parts = {
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
   shop: async () => shop((await applications())[4], scale > 1),
+  scheduler: async () => scheduler((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
   released: async () => releasedData((await applications())[4]),
   // in the gate, the live tests of Effect 3 have ended by now
