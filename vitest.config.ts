@@ -60,7 +60,8 @@ export default defineConfig({
         exclude: [...["smoke", "slow", "live", "alone"].flatMap(named), ...plainEffect4],
         ...virtual
       },
-      { name: "smoke", include: named("smoke"), ...real },
+      // each further process would load and optimize Effect again, so these share one, which runs beside the quick tests
+      { name: "smoke", include: named("smoke"), pool: "forks", poolOptions: { forks: { singleFork: true } } },
       { name: "slow", include: [...named("slow"), "examples/**/*.test.ts"], ...virtual },
       { name: "live", include: named("live"), ...real },
       // these files replace clocks and timers of the whole process

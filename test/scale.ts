@@ -21,3 +21,6 @@ export const seedsTo = (count: number, base = count): ReadonlyArray<number> =>
 
 /** Returns these cases in a soak, and none in an ordinary run. */
 export const inSoak = <A>(...cases: ReadonlyArray<A>): ReadonlyArray<A> => isSoak ? cases : []
+
+/** Returns `small` in an ordinary run, and `large` in any soak. It is for sizes and bounds, which do not multiply. */
+export const sized = <const A, const B = A>(small: A, large: B): A | B => isSoak ? large : small

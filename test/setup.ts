@@ -5,7 +5,7 @@ import { scaled } from "./scale.js"
 
 // assertions compare values of Effect by content
 addEqualityTesters()
-FastCheck.configureGlobal({ numRuns: scaled(100) })
+FastCheck.configureGlobal({ numRuns: scaled(30, 100) })
 
 // vitest fails a run if a worker reads no message for a minute, and synchronous tests would follow without a pause
 const { setImmediate } = globalThis

@@ -57,7 +57,7 @@ describe("an archive of durable actors", () => {
       })
   )
 
-  it.effect.each(seedsTo(3))(
+  it.effect.each(seedsTo(1, 3))(
     "law: a cut or changed one is never taken for whole (seed %i)",
     (seed) =>
       Effect.gen(function*() {

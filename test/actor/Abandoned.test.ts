@@ -91,7 +91,7 @@ describe("law 59: abandoned work frees its capacity", () => {
         yield* settle
         expect(served).toEqual(waiting.map(({ n }) => n))
       }).pipe(local),
-    { fastCheck: { numRuns: scaled(30), seed: 1 } }
+    { fastCheck: { numRuns: scaled(12, 30), seed: 1 } }
   )
 
   it.effect("senders that gave up, and interrupted asks without a timeout, are not retained", () =>

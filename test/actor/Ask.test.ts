@@ -433,8 +433,8 @@ describe("ask", () => {
       const ref = yield* ActorSystem.spawn(oracle(), { supervision: Supervision.resume })
       let asked = 0
       const answered = Effect.suspend(() => ActorRef.ask(ref, new Count(), { timeout: 1_000 + asked++ % 3 }))
-      yield* Effect.repeatN(answered, scaled(20_000) - 1)
-      expect(asked).toBe(scaled(20_000))
+      yield* Effect.repeatN(answered, scaled(2_000, 20_000) - 1)
+      expect(asked).toBe(scaled(2_000, 20_000))
       for (let i = 0; i < 400; i++) {
         yield* Effect.exit(ActorRef.ask(ref, new Refuse({ plain: i % 2 === 0 })))
         const lapsing = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Later({ n: i }), { timeout: 1 })))

@@ -42,7 +42,7 @@ describe("death watch", () => {
         yield* settle
         expect(notifications(journal).length).toBe(orders.filter((order) => order === "watch").length)
       }).pipe(local),
-    { fastCheck: { numRuns: scaled(60) } }
+    { fastCheck: { numRuns: scaled(25, 60) } }
   )
 
   it.effect("law 28: a watcher of a terminated actor is notified immediately", () =>

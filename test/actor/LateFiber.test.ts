@@ -73,7 +73,7 @@ describe("the fiber of an actor", () => {
     Effect.gen(function*() {
       const told = story(given, { supervision, drain, shutdown: 400 }, first)
       expect(yield* told).toEqual(yield* Effect.supervised(told, yield* Supervisor.track))
-    }), { fastCheck: { numRuns: scaled(60) } })
+    }), { fastCheck: { numRuns: scaled(20, 60) } })
 
   it.effect("starts with the first Effect, or with the actor if a Supervisor observes it", () =>
     Effect.gen(function*() {

@@ -65,7 +65,7 @@ describe("Ring", () => {
       expect(rest).toEqual(array)
       expect(ring.shift()).toBeUndefined()
     },
-    { fastCheck: { numRuns: scaled(300) } }
+    { fastCheck: { numRuns: scaled(20, 300) } }
   )
 
   it("retains no removed element", () => {

@@ -181,7 +181,7 @@ describe("the short path", () => {
     Effect.gen(function*() {
       const run = history(commands, { supervision, drain, shutdown: "1 hour" }, mailbox)
       expect(yield* local(run)).toEqual(yield* traced(run))
-    }).pipe(timeless), { fastCheck: { numRuns: scaled(150), seed: 1 } })
+    }).pipe(timeless), { fastCheck: { numRuns: scaled(40, 150), seed: 1 } })
 
   it.live("runs generators, services and tells, unless a Supervisor or tracing observes the actor", () =>
     Effect.gen(function*() {

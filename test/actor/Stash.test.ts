@@ -93,7 +93,7 @@ describe("stash", () => {
         yield* settle
         expect(seen).toEqual(Array.from({ length: n }, (_, i) => i))
       })).pipe(Effect.scoped),
-    { fastCheck: { numRuns: scaled(60) } }
+    { fastCheck: { numRuns: scaled(20, 60) } }
   )
 
   it.scoped("law 43: an unstashed message can be stashed again", () =>

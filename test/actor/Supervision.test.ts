@@ -52,7 +52,7 @@ describe("a crash and the waiting messages", () => {
         expect(letters.map((letter) => letter.reason)).toEqual(sent.filter((m) => m instanceof Do).map(() => "poison"))
         expect(letters.map((letter) => letter.message)).toEqual(sent.filter((m) => m instanceof Do))
       }).pipe(Effect.scoped, local),
-    { fastCheck: { numRuns: scaled(30) } }
+    { fastCheck: { numRuns: scaled(12, 30) } }
   )
 
   it.effect("law 15: a request whose handler crashes fails immediately, with the cause", () =>
@@ -224,7 +224,7 @@ describe("intensity", () => {
           }
         }
       }).pipe(local),
-    { fastCheck: { numRuns: scaled(30) } }
+    { fastCheck: { numRuns: scaled(12, 30) } }
   )
 
   it.effect("law 23: an `initial` that fails at a restart counts as a crash", () =>

@@ -3,9 +3,9 @@ import { Actor, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import { nextTime } from "synod/durable/internal/reminders/schedules"
 import { ActorCheck } from "synod/lab"
 import { afterStep, nextReminders } from "synod/lab/applications/internal/rules/reminders"
-import { it } from "synod/testing"
 import { expect } from "vitest"
 import { seedsTo } from "../scale.js"
+import { it } from "../simulated.js"
 import { pickerOf } from "./generator.js"
 import * as toys from "./toys.js"
 
@@ -46,7 +46,7 @@ const forbiddenRunOf = (seed) => {
 }
 
 it("the check allows each order of reminders that concrete times allow", () => {
-  for (const seed of seedsTo(1_000)) expect(forbiddenRunOf(seed)).toBeUndefined()
+  for (const seed of seedsTo(300, 1_000)) expect(forbiddenRunOf(seed)).toBeUndefined()
 })
 
 class Ring extends Actor.Message("Ring", { name: Schema.String }) {}

@@ -17,7 +17,7 @@ const run = (name: string, text: string, ...args: ReadonlyArray<string>) => {
 describe.sequential("synod graph", () => {
   it("gives the same distances for a graph in every format", async () => {
     const names = ["Ada", "Bob Ross", "Cléo", "n10", "n9"]
-    for (const seed of seedsTo(4)) {
+    for (const seed of seedsTo(1, 4)) {
       let state = seed
       const next = (bound: number) => (state = state * 48_271 % 2_147_483_647) % bound
       const matrix = names.map((_, a) =>

@@ -52,7 +52,7 @@ describe("a candidate", () => {
         )
       const candidate = yield* Effect.fork(client.elections.whileLeading("boss", "me", body, { ttl: "3 seconds" }))
       yield* pass(2)
-      for (const seed of seedsTo(4)) {
+      for (const seed of seedsTo(2, 4)) {
         const [before] = running
         if (seed % 2 === 0) member.claims.clear()
         else {

@@ -97,7 +97,7 @@ const counted = (value) => {
 const secretsIn = (json) => json.match(/secret\d+!/g) ?? []
 
 test("a change keeps each unknown value or reports its loss, and no change keeps all in their places", () => {
-  for (let seed = 1; seed <= scaled(60); seed++) {
+  for (let seed = 1; seed <= scaled(15, 60); seed++) {
     const { full, short, value } = generator(Choice.random(seed))
     const [wide, own] = [Codec.fromSchema(full), Codec.fromSchema(short)]
     const description = SchemaChange.describe(wide)

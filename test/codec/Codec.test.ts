@@ -6,7 +6,7 @@ import * as Schema from "effect/Schema"
 import type { Field } from "../../src/codec/schema/recordCodec.js"
 import * as RecordCodec from "../../src/codec/schema/recordCodec.js"
 import * as Codec from "../../src/network/Codec.js"
-import { scaled } from "../scale.js"
+import { scaled, sized } from "../scale.js"
 
 class Put extends Schema.TaggedClass<Put>()("Put", { key: Schema.String, value: Schema.Number }) {}
 class Get extends Schema.TaggedClass<Get>()("Get", { key: Schema.String }) {}
@@ -100,7 +100,7 @@ describe("Codec.fromSchema", () => {
           Arbitrary.make(schema),
           (value) => same(Codec.decodeSync(codec, Codec.encodeSync(codec, value)), value)
         ),
-        { numRuns: scaled(60), seed: 1 }
+        { numRuns: scaled(25, 60), seed: 1 }
       )
     })
 
@@ -123,7 +123,7 @@ describe("Codec.fromSchema", () => {
       const is = Schema.is(schema)
       for (const value of FastCheck.sample(Arbitrary.make(schema), { numRuns: 2, seed: 3 })) {
         const bytes = Codec.encodeSync(codec, value)
-        for (let bit = 0; bit < Math.min(bytes.length, 200) * 8; bit++) {
+        for (let bit = 0; bit < Math.min(bytes.length, sized(40, 200)) * 8; bit++) {
           const damaged = bytes.slice()
           damaged[bit >> 3]! ^= 1 << (bit & 7)
           for (const candidate of [damaged, bytes.slice(0, bit >> 3)]) {

@@ -13,6 +13,7 @@ import * as SchemaChange from "synod/network/SchemaChange"
 import { conform, misfitIn } from "../../src/codec/conformance/conformance.js"
 import { Misfit, nothing, Walk } from "../../src/codec/conformance/Walk.js"
 import { compareStates } from "../../src/services/internal/replica/upgrade/stateTypes.js"
+import { sized } from "../scale.js"
 
 const { Int, Literal, NullOr, String: Text, Struct, TaggedStruct, Tuple, Union, optional } = Schema
 
@@ -68,7 +69,7 @@ const accepts = <S>(narrow: Codec.Codec<S>, wide: Codec.Codec<S>, value: S, befo
 
 describe("the check against a narrower Schema", () => {
   it("law: gives the verdict of that Schema, wherever the type was widened", () => {
-    for (let seed = 0; seed < 132; seed++) {
+    for (let seed = 0; seed < sized(Math.max(widenings.length, places.length), 132); seed++) {
       const random = Prng.make(seed)
       let [narrow, wide, both, only] = widenings[seed % widenings.length]!
       for (const at of [seed % places.length, random.below(places.length)].slice(0, 1 + random.below(2))) {

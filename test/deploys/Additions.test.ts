@@ -4,6 +4,7 @@ import { expect } from "vitest"
 import { tell } from "../durable-actors/bank.js"
 import { deadLetters, outcomeOf, range, story, together } from "../durable-actors/stage.js"
 import { all } from "../durable-actors/worker.js"
+import { scaled } from "../scale.js"
 import { cart, change, ids, Int, under, visit, withDefault } from "./cart.js"
 
 class Credit extends Actor.Message("Credit") {}
@@ -39,7 +40,7 @@ story("calls of a new message and a new type wait for the end of the deploy", fu
   yield* Fiber.join(calls)
   const states = yield* next.run(together(ids, (id) => together([second, wallet], (type) => change(type, id))))
   expect(states.flat()).toEqual(range(32).map(() => ({ n: 5 })))
-}, { seeds: 5 })
+}, { seeds: scaled(2, 5) })
 
 story("such a call is refused at its deadline, and never executed", function*({ caller, host }) {
   const old = yield* host("a", [first])
@@ -97,7 +98,7 @@ story("discarded messages never run, and later sends continue", function*(stage)
   expect(yield* under(stage, [second, wallet], after)).toEqual([{ n: 5 }, { n: 0 }, []])
   for (const table of ["outbox", "jobs", "reminders"]) expect(yield* stage.keys(table)).toEqual([])
   expect((yield* stage.keys("counters")).filter((key) => key.includes("discard"))).toEqual([])
-}, { seeds: 5 })
+}, { seeds: scaled(2, 5) })
 
 story("with deadLetterUnknownAfter they become dead letters, which a later release can resend", function*(stage) {
   yield* rollBack(stage)

@@ -4,6 +4,7 @@ import { expect } from "vitest"
 import { tell } from "../durable-actors/bank.js"
 import { deadLetters, range, story, together } from "../durable-actors/stage.js"
 import { all } from "../durable-actors/worker.js"
+import { sized } from "../scale.js"
 import { cart, change, Int, refusalOf, under, visit, withDefault } from "./cart.js"
 
 class Pay extends Actor.Message("Pay", { amount: Int }) {}
@@ -29,7 +30,8 @@ const migrating = (state = ({ n }) => ({ n: 100 * n })) =>
     }
   })
 const [both, cents] = [migrating(), release({ version: 2 }, true)]
-const many = ["", ...range(700).map(String)]
+const count = sized(280, 700)
+const many = ["", ...range(count).map(String)]
 const fill = (stage) => under(stage, euros, together(many, (id) => change(euros, id, { n: 1 })))
 
 story("one call converts states, reminders, jobs and dead letters, and the migration can go", function*(stage) {
@@ -43,7 +45,7 @@ story("one call converts states, reminders, jobs and dead letters, and the migra
   expect(yield* refusalOf(stage, cents)).toMatch(/DurableActors.migrate/)
   const statuses = yield* under(stage, both, all(DurableActors.migrate(both)), { maxStepBytes: 20_000 })
   expect(statuses.at(-1)).toEqual({
-    converted: 1_003,
+    converted: count + 303,
     partitions: 4,
     finishedPartitions: 4,
     obstacles: [],
@@ -92,7 +94,7 @@ story("an actor whose migration throws is named, and the others are converted", 
   const node = yield* stage.host("a", [picky])
   const run = yield* Effect.fork(node.run(Stream.runDrain(DurableActors.migrate(picky))))
   expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(picky), 10_000)))
-    .toMatchObject({ converted: 700, finishedPartitions: 3, obstacles: [expect.stringMatching(/Cart "3"/)] })
+    .toMatchObject({ converted: count, finishedPartitions: 3, obstacles: [expect.stringMatching(/Cart "3"/)] })
   isFixed = true
   yield* Fiber.join(run)
 })
@@ -116,7 +118,7 @@ story("a handler that hangs is named, and holds back no other actor", function*(
   yield* node.run(Effect.ignore(tell(stuck, "3", new Pay({ amount: 1 }), { timeout: 1_000 })))
   yield* node.run(Stream.runHead(DurableActors.migrate(stuck)))
   expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(stuck), 20_000)))
-    .toMatchObject({ converted: 700, finishedPartitions: 3, obstacles: [`Cart "3": its mailbox is busy`] })
+    .toMatchObject({ converted: count, finishedPartitions: 3, obstacles: [`Cart "3": its mailbox is busy`] })
 })
 
 story("nothing is stored in the earlier version after the verdict", function*(stage) {

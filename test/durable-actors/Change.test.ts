@@ -1,7 +1,8 @@
 import { Chunk, Effect, Layer, Schema, Stream } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { it } from "../simulated.js"
 import { Account, ask, Balance, database, Deposit, host, remote, tell } from "./bank.js"
 
 class Euros extends Actor.Message("Deposit", { euros: Schema.Int }) {}

@@ -89,7 +89,7 @@ describe("a reminder with a Cron", () => {
     for (const change of changes) compare(zone, change, Prng.make(year))
   })
 
-  it.each(seedsTo(4))("law: does so in any zone, seed %i", (seed) => {
+  it.each(seedsTo(1, 4))("law: does so in any zone, seed %i", (seed) => {
     const [random, zones] = [Prng.make(seed), Intl.supportedValuesOf("timeZone")]
     for (let left = 2; left > 0;) {
       const zone = zones[random.below(zones.length)]!

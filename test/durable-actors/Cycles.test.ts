@@ -1,5 +1,6 @@
 import { Clock, Effect } from "effect"
 import { describe, expect } from "vitest"
+import { scaled } from "../scale.js"
 import { call, message, notes, outcomeOf, post, puppet, range, story, together, work } from "./stage.js"
 
 /** `pass a b` asks a, which asks b. The answer is that of the last actor, or the reason why it has none. */
@@ -44,7 +45,7 @@ for (const hosts of ["a", "abc"]) {
         const answers = yield* within(1_000, a.run(calls))
         expect(answers).toContain("Deadlock")
         expect(answers.filter((answer) => answer !== "Deadlock" && answer !== "end")).toEqual([])
-      }, { seeds: 3 })
+      }, { seeds: scaled(1, 3) })
     }
 
     story("fails also under Effect.timeout", function*({ host }) {

@@ -1,7 +1,8 @@
 import { Effect, Layer, Stream } from "effect"
 import { ActorStore, DurableActor, DurableActors } from "synod"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { it } from "../simulated.js"
 import { ask, database, remote } from "./bank.js"
 import { all, Do, Read, worker } from "./worker.js"
 

@@ -1,7 +1,8 @@
 import { Effect, Layer, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { it } from "../simulated.js"
 import { database, remote } from "./bank.js"
 import { all } from "./worker.js"
 

@@ -1,7 +1,9 @@
 import { Effect, Schema } from "effect"
 import { Actor, DurableActor } from "synod"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 import { ask, Balance, database, host, tell } from "./bank.js"
 
 class Fill extends Actor.Message("Fill", { bytes: Schema.Int }) {}
@@ -12,7 +14,7 @@ const Box = DurableActor.make("Box", { messages: [Fill, Order, Balance], state: 
 for (const by of ["send", "reminder"]) {
   it.sim(
     `a ${by} that a full store refuses waits, lets a deletion pass, and then arrives`,
-    { seeds: 2 },
+    { seeds: scaled(1, 2) },
     Effect.gen(function*() {
       const large = new Fill({ bytes: 30_000 })
       let fills = 0

@@ -3,8 +3,10 @@ import { ActorStore, DurableActors } from "synod"
 import { healthOf } from "synod/durable/internal/hosts/health"
 import { moved } from "synod/protocols/durable-actors/Imports"
 import { nodeOf } from "synod/protocols/durable-actors/Types"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { describe, expect } from "vitest"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 import { alone, database, host as remoteHost, onRaft } from "./bank.js"
 import { call, notes, outcomeOf, puppet, range, story, together } from "./stage.js"
 
@@ -131,7 +133,7 @@ describe("hosts that cannot reach each other", () => {
       yield* Effect.zipRight(cluster.heal, Effect.sleep(22_000))
       expect(yield* readiness(nodes)).not.toContain(false)
     },
-    { partitions: 8, seeds: 4 }
+    { partitions: 8, seeds: scaled(2, 4) }
   )
 })
 

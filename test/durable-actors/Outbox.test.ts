@@ -1,8 +1,10 @@
 import { Effect, Either, Layer } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import { partitionOf } from "synod/durable/internal/rows/rowKeys"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { describe, expect, vi } from "vitest"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 import { Account, ask, Balance, database, remote } from "./bank.js"
 import { call, message, metric, notes, puppet, range, story, work } from "./stage.js"
 import { all, Do, Read, worker } from "./worker.js"
@@ -59,7 +61,7 @@ describe("a node with too many unfinished", () => {
 describe("a call from an actor stays behind its earlier sends", () => {
   it.sim(
     "in a handler and in a job, although a full mailbox has declined them",
-    { seeds: 3 },
+    { seeds: scaled(2, 3) },
     Effect.gen(function*() {
       const latch = yield* Effect.makeLatch()
       const Worker = worker(Effect.retry(ask(Account, "ann", new Balance()), { times: 3 }))

@@ -1,6 +1,7 @@
 import { Effect, Queue } from "effect"
 import { DurableActors } from "synod"
 import { describe, expect } from "vitest"
+import { scaled } from "../scale.js"
 import { call, deadLetters, message, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
 
 /** A host that is started again whenever the script `poison` has ended its process. */
@@ -36,7 +37,7 @@ for (const kind of ["send", "reminder", "job"]) {
     const results = yield* a.run(together(innocents, ([kind, id]) => notes(Shop, targetOf(kind, id))))
     expect(results).toEqual(innocents.map(() => ["done"]))
     expect(yield* marks).toEqual([])
-  }, { seeds: 2 })
+  }, { seeds: scaled(1, 2) })
 }
 
 story("an onWake that ends its process no longer runs, and other actors serve", function*(stage) {

@@ -1,7 +1,7 @@
 import { Effect, Layer, Schema, Stream } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors, Supervision } from "synod"
-import { it } from "synod/testing"
 import { expect } from "vitest"
+import { it } from "../simulated.js"
 import { ask, Balance, tell } from "./bank.js"
 
 class Start extends Actor.Request("Start", { success: Schema.Void, failure: Schema.String }) {}

@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import { ActorStore } from "synod"
 import { done } from "synod/durable/internal/runtime/Epoch"
 import { describe, expect } from "vitest"
+import { scaled } from "../scale.js"
 import { Account, ask, Balance, Deposit, tell } from "./bank.js"
 import { call, message, notes, outcomeOf, post, puppet, range, story, together } from "./stage.js"
 
@@ -53,7 +54,7 @@ describe("the keys of users", () => {
       expect((yield* Effect.delay(size, 10_000)) - before).toBeLessThan(200)
     },
     // the number of its partition counts for each row, and the order of the keys shapes the index
-    { maxBytes: 2 ** 30, partitions: 64, seeds: 2 }
+    { maxBytes: 2 ** 30, partitions: 64, seeds: scaled(1, 2) }
   )
 
   story("last for keyLifetime across restarts, and a shorter one applies to them", function*({ host, keys }) {

@@ -1,7 +1,7 @@
 import { Effect, Layer, Schema, Stream } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
-import { it } from "synod/testing"
 import { expect } from "vitest"
+import { it } from "../simulated.js"
 import { ask, Balance, Deposit, tell } from "./bank.js"
 
 class Plan extends Actor.Message("Plan", { repeats: Schema.Boolean }) {}

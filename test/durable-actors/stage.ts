@@ -5,7 +5,8 @@ import { Actor, ActorStore, DurableActor, DurableActors, Network, NodeId } from 
 import { allRows } from "synod/durable/internal/runtime/Reads"
 import { makeMemory } from "synod/durable/internal/stores/memory"
 import * as Clocks from "synod/edition/Clocks"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
+import { it } from "../simulated.js"
 import { ask, tell } from "./bank.js"
 import { all } from "./worker.js"
 

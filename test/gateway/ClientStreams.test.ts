@@ -23,7 +23,7 @@ story("calls, events and views stay exact while sockets break at random", functi
   expect([answers.toSorted((a, b) => a - b), events.map(({ number }) => number)]).toEqual([numbers, numbers])
   for (const views of [sums, doubles]) expect(views).toEqual(views.toSorted((a, b) => a - b))
   expect([sums.at(-1), doubles.at(-1), net.wires.length > 2]).toEqual([30, 60, true])
-}, { seeds: scaled(2) })
+}, { seeds: scaled(1, 2) })
 
 story("a stream notices a silent socket, and continues where it began even before its first event", function*(stage) {
   const { direct, net, page } = yield* begin(stage)

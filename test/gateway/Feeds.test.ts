@@ -5,6 +5,7 @@ import { eventReader, incrementalReader, viewReader } from "synod/gateway/intern
 import { expect } from "vitest"
 import { ask } from "../durable-actors/bank.js"
 import { call, message, metric, notes, post, puppet, range, request, story, together } from "../durable-actors/stage.js"
+import { scaled } from "../scale.js"
 
 class Add extends Actor.Request("Add", { payload: { isSilent: Schema.Boolean }, success: Schema.Int }) {}
 class Total extends Actor.Request("Total", { success: Schema.Int }) {}
@@ -87,7 +88,7 @@ story("quick, slow and late readers miss no event when the owner dies", function
     _tag: "EventsLost",
     last: 65
   })
-}, { seeds: 5 })
+}, { seeds: scaled(2, 5) })
 
 const uses = []
 const counted = (store) => ({

@@ -384,7 +384,7 @@ describe("TimerQueue", () => {
           }
         }
       }),
-      { numRuns: scaled(500) }
+      { numRuns: scaled(100, 500) }
     )
   })
 })

@@ -40,7 +40,7 @@ describe("Pieces", () => {
           expect([at, pieces.written]).toEqual([all.length, all.length])
         }
       }),
-      { numRuns: scaled(40), seed: 5 }
+      { numRuns: scaled(12, 40), seed: 5 }
     )
   })
 })

@@ -9,10 +9,11 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import { makeLinked } from "synod/network/internal/tcp/tcp"
 import { KeyListing } from "synod/services/internal/key-value/listing"
 import { makeClient } from "synod/services/internal/shared-log/etcd/client"
-import { it } from "synod/testing"
 import { expect } from "vitest"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 
-const options = { seeds: 20, preemption: 1, reduceFor: 0 }
+const options = { seeds: scaled(4, 20), preemption: 1, reduceFor: 0 }
 
 const rounds = <E>(round: Effect.Effect<unknown, E>) =>
   Effect.repeatN(Effect.delay(Effect.timeout(round, "1 second"), 1), 40)

@@ -10,12 +10,13 @@ import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
 import { DistributedLock } from "synod/services/DistributedLock"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
-import { it } from "synod/testing"
 import { Feed } from "../../src/services/internal/replica/client/Feed.js"
 import { Listeners } from "../../src/services/internal/replica/listeners.js"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
-const options = { seeds: 8, preemption: 1, reduceFor: 0 }
+const options = { seeds: scaled(4, 8), preemption: 1, reduceFor: 0 }
 
 const rounds = <E, R>(round: Effect.Effect<unknown, E, R>) =>
   Effect.repeatN(Effect.delay(Effect.timeout(round, "1 second"), 1), 40)

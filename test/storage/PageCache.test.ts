@@ -36,7 +36,7 @@ describe("a disk whose sync fails, with a page cache as in Linux", () => {
   it.effect("whichever syncs fail, acknowledged and recovered frames survive every power loss", () =>
     Effect.gen(function*() {
       const seen = { failed: 0, refusedAndKept: 0, checkpoints: 0, lost: 0 }
-      for (let seed = 1; seed <= scaled(50); seed++) {
+      for (let seed = 1; seed <= scaled(25, 50); seed++) {
         const choice = Choice.random(seed)
         let rate = 0
         let disk = new PageCache(choice, () => Choice.happens(choice, rate, "sync fails"))

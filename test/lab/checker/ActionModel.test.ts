@@ -112,7 +112,7 @@ describe("the tables of the checker", () => {
         expect(left).toEqual(came)
         expect(frontier.size).toBe(0)
       }),
-      { numRuns: scaled(60) }
+      { numRuns: scaled(15, 60) }
     )
   })
 

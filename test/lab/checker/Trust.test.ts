@@ -122,7 +122,7 @@ const asking = (state) => ({ id }, _, out) => {
 
 describe("a verdict of the checker", () => {
   it("equals that of a naive search in every mode, also if functions depend on an order", async () => {
-    for (const seed of seedsTo(24)) {
+    for (const seed of seedsTo(8, 24)) {
       const model = generated(seed)
       const expected = naive(model)
       for (const mode of modes) expect(verdicts(await mode(model)), model.name).toEqual(expected)

@@ -3,7 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import type { ListOperation, ListTransaction, Ordering } from "synod/lab/consistency/ListAppend"
 import { AppendedTwice, check } from "synod/lab/consistency/ListAppend"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 
 /** Transactions whose steps take effect one by one and interleave freely, with all anomalies that this causes. */
 const anyHistory: FastCheck.Arbitrary<ReadonlyArray<ListTransaction>> = FastCheck.record({
@@ -141,9 +141,9 @@ describe("list append", () => {
     })
   })
 
-  it("finds no anomaly in 20,000 correct transactions on 200 keys, in real time", () => {
+  it("finds no anomaly in thousands of correct transactions on 200 keys, in real time", () => {
     const lists = new Map<string, Array<number>>()
-    const transactions = Array.from({ length: 20_000 }, (_, i): ListTransaction => {
+    const transactions = Array.from({ length: sized(4_000, 20_000) }, (_, i): ListTransaction => {
       const key = String(i % 200)
       const values = lists.get(key) ?? []
       const operations: ReadonlyArray<ListOperation> = [

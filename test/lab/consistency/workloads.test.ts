@@ -52,7 +52,7 @@ describe("a workload of Jepsen", () => {
   })
 
   it("on a growing set has the verdict of the search", () => {
-    const verdicts = seedsTo(1_500).map((seed) => {
+    const verdicts = seedsTo(300, 1_500).map((seed) => {
       let state = seed * 7_919
       const next = (bound: number) => (state = state * 48_271 % 2_147_483_647) % bound
       const open = new Map<number, { process: number; f: string; value: number | null }>()

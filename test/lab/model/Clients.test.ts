@@ -8,6 +8,7 @@ import * as History from "synod/lab/model/ClientHistory"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as SystemModel from "synod/lab/model/SystemModel"
 import * as Workload from "synod/lab/model/Workload"
+import { inSoak } from "../../scale.js"
 import { a, b } from "./models.js"
 import { agree } from "./twin.js"
 
@@ -76,8 +77,8 @@ const replicated = (options: {
 describe("clients of a model", () => {
   it("both searches agree, with crashes during operations and with delayed writes", () => {
     for (const waits of [true, false]) {
-      for (const faults of [{}, { crashes: 1, restarts: 1 }]) {
-        for (const durability of ["atomic", "delayed"] as const) {
+      for (const faults of [...inSoak({}), { crashes: 1, restarts: 1 }]) {
+        for (const durability of [...inSoak("atomic" as const), "delayed" as const]) {
           expect(agree(replicated({ waits, faults, durability })).distinct).toBeGreaterThan(30)
         }
       }

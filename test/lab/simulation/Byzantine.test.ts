@@ -9,6 +9,7 @@ import type { Behaviour } from "../../../src/lab/simulation/Byzantine.js"
 import { behaviours, lying } from "../../../src/lab/simulation/Byzantine.js"
 import * as Shrink from "../../../src/lab/simulation/Shrink.js"
 import * as Simulation from "../../../src/lab/simulation/Simulation.js"
+import { inSoak } from "../../scale.js"
 import { names } from "./protocols.js"
 
 type Teller = Protocol.Types<
@@ -105,7 +106,7 @@ const run = (shape: ConsistentBroadcast.Shape) =>
   seeds.map((seed) => Simulation.run(ConsistentBroadcast.make(shape), { ...options, seed }))
 
 describe("agreement with Byzantine nodes", () => {
-  it.each([4, 7])("holds with %i nodes, of which less than a third are Byzantine", (nodes) => {
+  it.each([4, ...inSoak(7)])("holds with %i nodes, of which less than a third are Byzantine", (nodes) => {
     const reports = run({ nodes })
     expect(reports.flatMap(({ violations }) => violations)).toEqual([])
     const lies = reports.filter(({ recording }) =>

@@ -2,11 +2,12 @@ import { describe, expect, it } from "@effect/vitest"
 import type { Mutant } from "synod/catalogue/checked/SortBugs"
 import * as Sort from "synod/catalogue/scenarios/Sort"
 import * as Simulation from "synod/lab/simulation/Simulation"
+import { inSoak } from "../../scale.js"
 
 const options = { duration: 3_000, calm: 3_000, faults: "all" } as const
 
 describe("sorting in the simulator", () => {
-  it.each([1, 3, 4])("%i nodes: every answered job has a sorted output, under all faults", (nodes) => {
+  it.each([1, 3, ...inSoak(4)])("%i nodes: every answered job has a sorted output, under all faults", (nodes) => {
     const summary = Simulation.runSeeds(Sort.make({ nodes }), 1, 8, options)
     expect(summary.failures.map(({ seed, violations }) => ({ seed, violations }))).toEqual([])
     expect(summary.operations).toBeGreaterThan(50)

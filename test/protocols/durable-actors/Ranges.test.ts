@@ -3,6 +3,7 @@ import { expect, it } from "vitest"
 import * as Commits from "../../../src/protocols/durable-actors/Commits.js"
 import * as Owner from "../../../src/protocols/durable-actors/Owner.js"
 import * as Sessions from "../../../src/protocols/durable-actors/Sessions.js"
+import { scaled } from "../../scale.js"
 
 const config = { encode: (value) => value, decode: (value) => value }
 const session = "p1"
@@ -58,7 +59,7 @@ class Partition {
 }
 
 it("ranges of answered sends replace their receipts, and no restart between two writes loses or repeats a send", () => {
-  for (let seed = 1; seed <= 300; seed++) {
+  for (let seed = 1; seed <= scaled(80, 300); seed++) {
     const choice = Choice.random(seed)
     const below = (bound) => choice.below(bound, "test")
     const partition = new Partition()

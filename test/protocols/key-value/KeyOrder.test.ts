@@ -3,6 +3,7 @@ import { difference } from "synod/core/internal/trieDifference"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Prng from "synod/core/Prng"
 import { KeyOrder } from "synod/protocols/key-value/KeyOrder"
+import { scaled } from "../../scale.js"
 
 const finished = <A>(steps: Generator<void, A>): A => {
   for (;;) {
@@ -29,7 +30,7 @@ const colliding = ["ylhsu338ockl", "1mowmcs3l1w7o", "fhi8uda0on2z", "b8tq3gjs90r
 
 describe("the order of the keys of a map", () => {
   it("law: it is the sorted list of keys after any changes between two versions", () => {
-    for (let seed = 1; seed <= 8; seed++) {
+    for (let seed = 1; seed <= scaled(4, 8); seed++) {
       const prng = Prng.make(seed)
       const keys = prng.below(2) === 0 ? 12 : 2_500
       const keyOf = (n: number) => n < colliding.length ? colliding[n]! : `k${n}`

@@ -184,7 +184,7 @@ const finished = <A>(steps: Generator<void, A>): A => {
 
 describe("the machine of the key-value store", () => {
   it("law: it gives the answers of a simple model, keeps equal states, and reports exactly the changes", () => {
-    for (let seed = 1; seed <= scaled(10); seed++) {
+    for (let seed = 1; seed <= scaled(4, 10); seed++) {
       const prng = Prng.make(seed)
       const model = new Model()
       let store = KeyValue.initial

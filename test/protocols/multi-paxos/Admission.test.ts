@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as MultiPaxosKeyValue from "synod/catalogue/scenarios/MultiPaxosKeyValue"
 import type { FaultPlan } from "synod/lab/simulation/Faults"
 import * as Simulation from "synod/lab/simulation/Simulation"
+import { sized } from "../../scale.js"
 
 describe("Multi-Paxos with a disk that is lost under clients and faults", () => {
   const plan: Partial<FaultPlan> = {
@@ -22,7 +23,7 @@ describe("Multi-Paxos with a disk that is lost under clients and faults", () => 
     }).violations
 
   it("no acknowledged command is lost, and the node becomes a member again", () => {
-    for (let seed = 1; seed <= 12; seed++) expect([seed, run(seed)]).toEqual([seed, []])
+    for (let seed = 1; seed <= sized(4, 12); seed++) expect([seed, run(seed)]).toEqual([seed, []])
   })
 
   it("also during membership changes; if two voters are left and one of them lost its disk, no node leads", () => {
@@ -31,11 +32,11 @@ describe("Multi-Paxos with a disk that is lost under clients and faults", () => 
         property
       )
     let still = 0
-    for (let seed = 1; seed <= 12; seed++) {
+    for (let seed = 1; seed <= sized(4, 12); seed++) {
       const violations = run(seed, { nodes: 3, joiners: 2, operators: 2 })
       expect([seed, violations.filter((one) => !isStill(one))]).toEqual([seed, []])
       if (violations.length > 0) still++
     }
-    expect(still).toBeLessThan(6)
+    expect(still).toBeLessThan(sized(2, 6))
   })
 })

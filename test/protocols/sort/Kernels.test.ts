@@ -157,7 +157,7 @@ describe("sort kernels", () => {
             ends.map((own) => own.reduce((a, b) => a + b))
           )
         }),
-        { numRuns: scaled(40) }
+        { numRuns: scaled(10, 40) }
       )
     }
   })

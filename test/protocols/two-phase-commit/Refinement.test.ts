@@ -7,6 +7,7 @@ import { encode } from "synod/core/Canonical"
 import * as NodeId from "synod/core/NodeId"
 import { checkSystem } from "synod/lab/checker/Checker"
 import type { Durable } from "synod/protocols/two-phase-commit/Durable"
+import { inSoak } from "../../scale.js"
 import { tx } from "./support.js"
 
 const transaction = tx(1, 1, NodeId.make("c"))
@@ -53,7 +54,7 @@ const refines = (options: Options) => {
 
 describe("two-phase commit refines TCommit", () => {
   it.each<readonly [string, Options]>([
-    ["with 3 participants", { participants: 3 }],
+    ...inSoak(["with 3 participants", { participants: 3 }] as const),
     ["where a node crashes and comes back", { participants: 2, faults: { crashes: 1, restarts: 1 } }],
     ["where peers are asked", { participants: 2, isCooperative: true, faults: { crashes: 1 } }]
   ])("%s", (_, options) => {

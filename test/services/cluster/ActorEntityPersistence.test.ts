@@ -16,6 +16,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
 import * as Choice from "synod/core/Choice"
 import * as ActorEntity from "synod/services/ActorEntity"
+import { scaled } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import { start } from "./clusterRunner.js"
@@ -153,7 +154,7 @@ describe("ActorEntity: a persisted message", () => {
       expect(finished.toSorted()).toEqual([0, 1])
     }))
 
-  for (let seed = 1; seed <= 5; seed++) {
+  for (let seed = 1; seed <= scaled(2, 5); seed++) {
     story(
       `law: is handled once, through stops, crashes, stashes and full mailboxes (seed ${seed})`,
       () =>

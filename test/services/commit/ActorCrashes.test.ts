@@ -9,10 +9,11 @@ import * as NodeId from "synod/core/NodeId"
 import * as TxId from "synod/protocols/two-phase-commit/TxId"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { hostOf } from "../../../src/services/internal/commit/node.js"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
+import { it } from "../../simulated.js"
 
 class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
 
@@ -49,7 +50,7 @@ for (const isPaxos of [false, true]) {
       Effect.gen(function*() {
         const cluster = yield* Nodes.make({ allowsDefect: () => true })
         const all = yield* Effect.forEach(nodes, (node) => cluster.start(node, layerOf(node, isPaxos)))
-        for (let millis = 0; millis < 20; millis++) {
+        for (let millis = 0; millis < 20; millis += sized(2, 1)) {
           const key = `crash after ${millis} ms`
           const work = all.map(({ name }) =>
             TwoPhaseCommit.enlist({ node: name, id: name, payload }, [
@@ -86,7 +87,7 @@ for (const isPaxos of [false, true]) {
       const slow: Other = { ...reader, prepare: () => Effect.as(Effect.sleep(10), "ReadOnly") }
       const b = yield* cluster.start("b", layerOf("b", isPaxos, slow, bystander))
       const work = nodes.map((node) => TwoPhaseCommit.enlist({ node, id: "reader", payload }, []))
-      for (let millis = 1; millis < 20; millis++) {
+      for (let millis = 1; millis < 20; millis += sized(2, 1)) {
         yield* a.run(TwoPhaseCommit.run(work, { prepareTimeout: millis }))
         yield* Effect.sleep("1 second")
         expect(committed, `timeout after ${millis} ms`).toEqual([])

@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer"
 import * as Prng from "synod/core/Prng"
 import * as TxId from "synod/protocols/two-phase-commit/TxId"
 import { make, maxBytes } from "synod/services/internal/commit/postgres/branchNames"
+import { sized } from "../../scale.js"
 
 const tx = (coordinator: string, epoch = 1, sequence = 1) => `${coordinator}:${epoch}:${sequence}` as TxId.TxId
 
@@ -13,7 +14,7 @@ describe("the names of branches", () => {
     const word = () =>
       Array.from({ length: 1 + prng.below(4) }, () => ["a", "b", ":", "%", "3A", "1", "#"][prng.below(7)]).join("")
     const branches = new Map<string, string>()
-    const all = Array.from({ length: 2_000 }, () => {
+    const all = Array.from({ length: sized(600, 2_000) }, () => {
       const [owner, participant, coordinator] = [word(), word(), word()]
       const names = make(owner, participant)
       const branch = tx(coordinator, 1 + prng.below(3), 1 + prng.below(3))

@@ -9,8 +9,9 @@ import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { type Journal, Storage } from "synod/storage/Storage"
-import { Deterministic, it } from "synod/testing"
+import { Deterministic } from "synod/testing"
 import { afterEach, describe, expect, test, vi } from "vitest"
+import { it } from "../../simulated.js"
 import { ground, Recording } from "./support.js"
 
 const once = { seeds: 1, reduceFor: 0 }

@@ -13,6 +13,7 @@ import { fromSchema } from "synod/network/Codec"
 import type { Participant, TwoPhaseCommitService, TxId } from "synod/services/TwoPhaseCommit"
 import { enlist, shared, VoteNo } from "synod/services/TwoPhaseCommit"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
+import { inSoak } from "../../scale.js"
 import { going, ground } from "./support.js"
 
 const nodes = ["a", "b", "c"] as const
@@ -108,7 +109,7 @@ const run = (seed: number) =>
   })
 
 describe("a bank over Paxos Commit", () => {
-  for (const seed of [1, 2]) {
+  for (const seed of [1, ...inSoak(2)]) {
     it.scoped(`the sum does not change while nodes crash and restart (seed ${seed})`, () =>
       Effect.gen(function*() {
         const { accounts, committed, doubts } = yield* run(seed)

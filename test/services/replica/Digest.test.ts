@@ -59,7 +59,7 @@ describe("the digest of a state", () => {
           const isSame = Buffer.compare(bytes, Codec.encodeSync(codec, b)) === 0
           expect(text(codec, a) === text(codec, b)).toBe(isSame)
         }),
-        { numRuns: scaled(50) }
+        { numRuns: scaled(15, 50) }
       )
     }
   )

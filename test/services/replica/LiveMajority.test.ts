@@ -12,6 +12,7 @@ import { KeyValue } from "synod/services/KeyValue"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import { seedsTo } from "../../scale.js"
 import { going, id } from "../support.js"
 
 type Algorithm = (
@@ -51,7 +52,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
       expect((yield* replica.status).members.map(({ node }) => node)).toEqual(["a", "c"])
     })))
 
-  it.scoped.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  it.scoped.each(seedsTo(3, 8))(
     "the cluster serves after any change, made or refused: seed %i",
     (seed) =>
       going(Effect.gen(function*() {

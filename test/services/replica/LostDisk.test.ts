@@ -13,6 +13,7 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import { isSoak } from "../../scale.js"
 import { going } from "../support.js"
 
 const id = NodeId.make
@@ -32,13 +33,13 @@ const cluster = Effect.map(
     })
 )
 
-describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("%s", (_, layer) => {
+describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("%s", (name, layer) => {
   const first = ["a", "b", "c"]
 
   it.scoped.each([
     { who: "joined", options: { node: "d", nodes: ["a"], joins: true }, added: ["d"], removed: ["a"] },
     { who: "began the cluster", options: { node: "c", nodes: first }, added: ["d", "e"], removed: ["a", "b"] }
-  ])(
+  ].filter(({ who }) => isSoak || (who === "joined") === (name === "Raft")))(
     "a member that $who is admitted again although all others in its list were removed",
     ({ added, options, removed }) =>
       going(Effect.gen(function*() {

@@ -5,9 +5,10 @@ import * as Layer from "effect/Layer"
 import { Reader } from "synod/network/Bytes"
 import * as Datasets from "synod/services/Datasets"
 import * as DistributedSort from "synod/services/DistributedSort"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { ScratchFiles } from "../../../src/services/internal/sort/scratchFile.js"
+import { it } from "../../simulated.js"
 
 const names = ["a", "b", "c"]
 const numbers = (first: number) => Float64Array.from({ length: 60 }, (_, i) => first + (i * 7) % 60)

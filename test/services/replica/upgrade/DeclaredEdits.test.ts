@@ -17,6 +17,7 @@ import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
 import { StorageFailed } from "synod/storage/StorageError"
+import { inSoak } from "../../../scale.js"
 import { foundation } from "../../foundations.js"
 import { going } from "../../support.js"
 
@@ -61,7 +62,7 @@ const logging = <A, E, R>(test: (warnings: Array<string>) => Effect.Effect<A, E,
   return going(Effect.provide(test(warnings), Logger.replace(Logger.defaultLogger, logger)))
 }
 
-describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("over %s", (kind) => {
+describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as const)("over %s", (kind) => {
   const stored = Effect.tap(foundation(kind, ["a"]), ({ start }) =>
     Effect.gen(function*() {
       yield* set(yield* start("a", plain), { items: 1 })

@@ -5,6 +5,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as MachineChange from "synod/services/MachineChange"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
+import { isSoak } from "../../../scale.js"
 import { type Foundation, foundation } from "../../foundations.js"
 import { going, id, quiet } from "../../support.js"
 
@@ -55,7 +56,11 @@ const test = <E>(name: string, body: () => Effect.Effect<void, E, Scope.Scope>) 
   it.scoped(name, () => going(quiet(body())))
 
 describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, over %s", (kind) => {
-  for (const end of ["stop", "crash"] as const) {
+  // the algorithms share this logic, so outside a soak they divide the cases between them
+  const share = <A>(ofRaft: ReadonlyArray<A>, ofPaxos: ReadonlyArray<A>) =>
+    isSoak ? [...ofRaft, ...ofPaxos] : kind === "Raft" ? ofRaft : ofPaxos
+
+  for (const end of share<"stop" | "crash">(["stop"], ["crash"])) {
     test(`stops at each start beside members that have it, and can be taken back, after a ${end}`, () =>
       Effect.gen(function*() {
         const { replicas: [, b], start, ...ground } = yield* cluster(kind)
@@ -70,8 +75,9 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, ov
       }))
   }
 
-  for (const count of [1, 2, 3]) {
+  for (const count of share([1, 3], [2])) {
     for (const [name, next] of Object.entries({ credit, merged })) {
+      if (!isSoak && (next === credit) !== (count === 1)) continue
       test(`loses nothing on ${count} of 3 nodes, if ${name} follows`, () =>
         Effect.gen(function*() {
           const { replicas, roll, start } = yield* cluster(kind)
@@ -84,7 +90,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, ov
     }
   }
 
-  for (const pagedImageBytes of [Infinity, 1]) {
+  for (const pagedImageBytes of share([Infinity], [1])) {
     test(`stops at a new member, with pagedImageBytes ${pagedImageBytes}`, () =>
       Effect.gen(function*() {
         const { roll, start } = yield* cluster(kind, { pagedImageBytes })
