@@ -8,8 +8,9 @@ import { check, checkSystem } from "synod/lab/checker/Checker"
 import type { ActionModel } from "synod/lab/model/ActionModel"
 import { isLiveness, predicates } from "synod/lab/model/Property"
 import { group, permuteState } from "synod/lab/model/Symmetry"
-import { isSoak } from "../../scale.js"
+import { inSoak, isSoak } from "../../scale.js"
 import { always, asOne } from "../mutants/finding.js"
+import { nameOf, traces } from "../mutants/retracing.js"
 import { countsOf, openCounts, rows } from "./corpus.js"
 import { exploreActions, exploreSystem } from "./oracle.js"
 
@@ -143,6 +144,8 @@ describe("models after published ones", () => {
     })
 
     for (const mutant of Object.keys(entry.mutants)) {
+      // these searches are long, and test/catalogue/mutants follows their traces
+      if (!isSoak && nameOf(entry, mutant) in traces) continue
       it(`${entry.name} finds its mutant ${mutant}, with a trace`, () => {
         const found = Catalog.build(entry, { mutant }, {
           actions: (model) => {
@@ -242,8 +245,8 @@ const follow = <V extends Values>(
 
 describe("atomic commitment", () => {
   it.each([
-    [{ broadcast: "reliable" }, 4_284, 23_988, 19],
-    [{ broadcast: "simple", participants: 3 }, 54_944, 218_352, 21]
+    [{ broadcast: "reliable" }, 4_284, 23_988, 19] as const,
+    ...inSoak([{ broadcast: "simple", participants: 3 }, 54_944, 218_352, 21] as const)
   ])("%o has the counts of TLA+'s examples", (parameters, distinct, generated, depth) => {
     expect(countsOf(entryOf("atomic-commitment"), parameters)).toEqual({ distinct, generated, depth, complete: true })
   })

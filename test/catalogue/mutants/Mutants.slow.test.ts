@@ -3,6 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
 import process from "node:process"
 import * as Catalog from "synod/catalogue/Catalog"
+import { isSoak } from "../../scale.js"
 import type { Finding } from "./finding.js"
 import { find } from "./finding.js"
 import { nameOf, retrace, traces, write } from "./retracing.js"
@@ -24,7 +25,7 @@ const planted = Catalog.entries.flatMap((entry) =>
 /** These searches take a minute, so they are recorded only if they have no record. */
 const long: ReadonlySet<string> = new Set(["R11-reused-position"])
 
-/** The test follows the known traces of these, because the searches take more than a second. */
+/** Even a soak only follows the known traces of these, because the searches take several seconds. */
 const retraced: ReadonlySet<string> = new Set([
   ...long,
   "R10-unconfirmed-read",
@@ -38,6 +39,9 @@ const retraced: ReadonlySet<string> = new Set([
   "waiter-cannot-leave"
 ])
 
+/** Outside a soak, the test follows the known trace of a bug whose search visits this many states. */
+const manyStates = 500
+
 describe("planted bugs of the catalogue", () => {
   if (process.env["SYNOD_WRITE"] !== undefined) {
     it("are recorded", { timeout: 600_000 }, () => {
@@ -46,7 +50,9 @@ describe("planted bugs of the catalogue", () => {
         if (long.has(mutant) && name in recorded) return `  "${name}": ${JSON.stringify(recorded[name])}`
         const found = find(entry, mutant)
         expect(found.violates.length).toBeGreaterThan(0)
-        if (retraced.has(mutant)) events[name] = found.events
+        const isRetraceable = () => retrace(entry, mutant, found.events).join() === found.violates.join()
+        if (retraced.has(mutant) || (found.states >= manyStates && isRetraceable())) events[name] = found.events
+        else delete events[name]
         return `  "${name}": ${JSON.stringify(recordOf(found))}`
       })
       write(events)
@@ -57,7 +63,7 @@ describe("planted bugs of the catalogue", () => {
 
   for (const { entry, mutant, name } of planted) {
     it(`${entry.name} with ${mutant} is found as recorded`, () => {
-      if (retraced.has(mutant)) {
+      if (retraced.has(mutant) || (!isSoak && name in traces)) {
         const events = traces[name] ?? []
         const violates = retrace(entry, mutant, events).join(", ")
         return expect(recorded[name]).toMatchObject({ violates, steps: events.length })

@@ -1,4 +1,4 @@
-/** Follows a known trace to a planted bug, where the search for it takes more than a second. */
+/** Follows a known trace to a planted bug, which is much faster than the search for it. */
 import fs from "node:fs"
 import * as Catalog from "synod/catalogue/Catalog"
 import { encode } from "synod/core/Canonical"

@@ -54,14 +54,19 @@ const told = ({ property, traceLength, verdict }: Result): readonly [property: s
   traceLength === undefined ? verdict : `${verdict} in ${traceLength}`
 ]
 
+/** Outside a soak, a larger row is searched only this far, and its undecided cells are left to the soak. */
+const firstStates = 600
+
 describe("every cell is as documented", () => {
   for (const subject of subjects) {
     it(subject.name, () => {
-      for (const { faults } of begin(subject)) {
+      for (const row of begin(subject)) {
+        const { faults } = row
         if (large[subject.name]?.includes(faults) === true) continue
-        const { end, results } = report(subject.name, faults)
-        expect([faults, end]).toEqual([faults, "exhausted"])
-        expect(results.filter(({ isExpected }) => !isExpected).map((result) => [faults, ...told(result)])).toEqual([])
+        const { end, results } = isSoak ? report(subject.name, faults) : row.start().run({ maxStates: firstStates })
+        if (isSoak) expect([faults, end]).toEqual([faults, "exhausted"])
+        const decided = results.filter(({ verdict }) => end === "exhausted" || verdict !== "unknown")
+        expect(decided.filter(({ isExpected }) => !isExpected).map((result) => [faults, ...told(result)])).toEqual([])
       }
     })
   }
@@ -307,8 +312,22 @@ const bugs: ReadonlyArray<
   ["sync-termination-detection", "claim-early", "none (3 nodes)", { "no false detection": "violated in 1" }]
 ]
 
+/** Long searches for bugs that `test/catalogue/mutants` also finds. Only a soak runs them here. */
+const repeated = new RegExp(`^(${
+  [
+    "lock: .*",
+    "raft: votes-twice",
+    "two-phase-commit: (forget-.*|silent-coordinator)",
+    "paxos-commit: (own-wish|counts-twice|nobody-leads|forget-.*)",
+    "adaptive-detector: never-grows",
+    "roucairol-carvalho: never-ask-again",
+    "maekawa: first-untold"
+  ].join("|")
+})$`)
+
 describe("a planted bug is found, with a shortest run", () => {
   for (const [protocol, mutant, faults, found, maxStates = 16_000] of bugs) {
+    if (!isSoak && repeated.test(`${protocol}: ${mutant}`)) continue
     it(`${protocol}: ${mutant}`, () => {
       const row = begin(subjectOf(protocol), mutant).find((one) => one.faults === faults)!
       const search = row.start()
@@ -392,6 +411,8 @@ describe("one more fault, or one premise less, reverses a verdict", () => {
     ["raft", "a stable leader", "GST, none (3 nodes, 1 term)", "1 crash (3 nodes, 1 term)", 4]
   ]
   for (const [protocol, property, holds, violated, length] of flips) {
+    // Omega is built on the timeout detector, whose row with these bounds takes as long
+    if (!isSoak && protocol === "omega") continue
     it(`${protocol}, ${property}: ${holds}, and ${violated}`, () => {
       const cell = (faults: string) => report(protocol, faults).results.find((one) => one.property === property)
       expect(cell(holds)?.verdict).toMatch(/^holds/)
