@@ -58,7 +58,7 @@ describe("a backup", () => {
     })
   }
 
-  for (const seed of seedsTo(2)) {
+  for (const seed of seedsTo(1, 2)) {
     story(
       `law: through a replica under faults, it fails or is exact and up to date (seed ${seed})`,
       function*(cluster) {

@@ -183,7 +183,7 @@ describe("a node without a replica, on Raft", () => {
       }
     })))
 
-  it.each(seedsTo(2))(
+  it.each(seedsTo(1, 2))(
     "law: under faults it sees all confirmed writes, and afterwards it commits, seed %i",
     (seed) =>
       simulated(

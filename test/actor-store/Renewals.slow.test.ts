@@ -3,11 +3,12 @@ import { ActorStore, DurableActors, Network } from "synod"
 import { ActorNode } from "synod/durable"
 import { counter, hostsIn, notesIn } from "synod/durable/internal/hosts/notes"
 import { stored } from "synod/durable/internal/rows/records"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { Account, ask, Balance, onRaft } from "../durable-actors/bank.js"
 import { logInto, together } from "../durable-actors/stage.js"
 import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 
 const replicas = ["a", "b", "c"]
 const statusAt = (node) => node.run(Effect.flatMap(ActorStore.ActorStore, (store) => store.replicas.status))

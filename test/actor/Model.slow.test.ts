@@ -15,7 +15,7 @@ import type { Terminated } from "synod/actor/DeathWatch"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { isSoak, scaled } from "../scale.js"
+import { inSoak, scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -363,7 +363,7 @@ const clear = (lines: ReadonlyArray<string>, { unclear }: Model) =>
     return unclear.includes(`${to} ${who}`) ? line.replace(/Ended \d \w+/, `Ended ${who}`) : line
   })
 
-const seeds = isSoak ? [1, 2, 3, 4] : [1, 2]
+const seeds = [1, ...inSoak(2, 3, 4)]
 
 describe("the runtime and the reference actor system", () => {
   const coveredBy = seeds.map(() => new Set<string>())

@@ -25,7 +25,7 @@ const law = (name: string, options: { from: number; seeds: number }, holdsFor: (
   })
 
 // the first of these seeds have small models
-law("each simulated ending exists in the model", { from: 42, seeds: scaled(3) }, async (seed) => {
+law("each simulated ending exists in the model", { from: 42, seeds: scaled(1, 3) }, async (seed) => {
   const application = applicationOf(seed)
   const [calm, ...others] = await run(
     Effect.forEach(troubles, (one, i) => realEnding(application, one, 101 * seed + i))
@@ -35,7 +35,7 @@ law("each simulated ending exists in the model", { from: 42, seeds: scaled(3) },
   await expectInModel(application, others, 6)
 })
 
-law("symmetry changes no ending", { from: 1, seeds: scaled(2) }, async (seed) => {
+law("symmetry changes no ending", { from: 1, seeds: scaled(1, 2) }, async (seed) => {
   let own = seed
   while (!planOf(own).isSymmetric) own += 1_001
   const application = applicationOf(own)

@@ -3,6 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Actor, DurableActor, type DurableActors } from "synod/durable"
 import { ActorCheck } from "synod/lab"
+import { isSoak } from "../scale.js"
 
 class No extends Schema.TaggedError<No>()("No", {}) {}
 export class Go extends Actor.Message("Go") {}
@@ -105,11 +106,17 @@ export const pair = (name: string, sign: string | RegExp, make: (hasBug: boolean
     await gives(make(false), "holds")
   })
 
-/** The actor "a" ends in exactly these states: the check has a run for each, and none for another. */
+/**
+ * The actor "a" ends in exactly these states: the check has a run for each, and none for another. The real runtime
+ * repeats the run to the last of them, and in a soak to each.
+ */
 export const ends = (name: string, states: ReadonlyArray<string>, options: ActorCheck.Options) =>
   it(name, async () => {
-    await gives({ ...options, atEnd: is("a", ...states) }, "holds")
-    for (const state of states) {
+    const reached = new Set<string>()
+    const noted = ({ stateOf }: ActorCheck.View) => reached.add(stateOf(Toy, "a")).size > 0
+    await gives({ ...options, atEnd: { ...is("a", ...states), noted } }, "holds")
+    expect(reached).toEqual(new Set(states))
+    for (const state of isSoak ? states : states.slice(-1)) {
       await gives(
         { ...options, atEnd: is("a", ...states.filter((one) => one !== state)) },
         "violated",

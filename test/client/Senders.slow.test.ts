@@ -30,5 +30,5 @@ it.live("law: each write to a healthy member succeeds", () =>
       const outcomes = yield* Effect.all(Array(4).fill(Effect.replicateEffect(write, 6)), { concurrency: "unbounded" })
       expect(outcomes.flat()).toHaveLength(24)
     }),
-    { seeds: scaled(12) }
+    { seeds: scaled(6, 12) }
   ))

@@ -7,7 +7,7 @@ import { PersistentMap } from "../../src/core/PersistentMap.js"
 import * as Codec from "../../src/network/Codec.js"
 import { shortened, translatorOf } from "../../src/network/internal/channels/declarations.js"
 import * as SchemaChange from "../../src/network/SchemaChange.js"
-import { scaled } from "../scale.js"
+import { isSoak, scaled } from "../scale.js"
 import { expected, leaves, mayFollow, meaningEdit, plain, unit, wrapped, wrappers } from "./meaningEdits.js"
 import type { Edit } from "./schemaEdits.js"
 
@@ -48,18 +48,19 @@ const assertLaw = (name: string, edit: Edit, choice: Choice.Choice): void => {
 }
 
 describe("an edit keeps the meaning of a value, or is unsafe and refuses it", () => {
-  for (const [name, leaf] of Object.entries(leaves)) {
+  for (const [row, [name, leaf]] of Object.entries(leaves).entries()) {
     it(name, () => {
       const choice = Choice.random(1)
       assertLaw(name, leaf, choice)
-      for (const [around, wrapper] of Object.entries(wrappers)) {
+      for (const [column, [around, wrapper]] of Object.entries(wrappers).entries()) {
+        if (!isSoak && (row + column) % 3 !== 0) continue // each wrapper still meets a third of the edits
         if (mayFollow(name, around)) assertLaw(around, wrapped(leaf, wrapper), choice)
       }
     })
   }
 
   it("at any depth", () => {
-    for (let seed = 1; seed <= scaled(50, 150); seed++) {
+    for (let seed = 1; seed <= scaled(10, 150); seed++) {
       const choice = Choice.random(seed)
       const edit = meaningEdit(choice, 4)
       assertLaw(`seed ${seed}: ${edit.name}`, edit, choice)
@@ -69,7 +70,7 @@ describe("an edit keeps the meaning of a value, or is unsafe and refuses it", ()
 
 describe("a description without details", () => {
   it("is no change, in either direction", () => {
-    for (let seed = 1; seed <= scaled(20, 60); seed++) {
+    for (let seed = 1; seed <= scaled(6, 60); seed++) {
       const { after, name } = meaningEdit(Choice.random(seed), 3)
       const codec = Codec.fromSchema(after)
       const old = released(stored(codec))

@@ -42,7 +42,7 @@ const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value))
 
 describe("members that accept the same value", () => {
   it("law: a value keeps its fields when members are added or reordered, at each restart", () => {
-    for (let seed = 0; seed < scaled(180); seed++) {
+    for (let seed = 0; seed < scaled(60, 180); seed++) {
       const random = Prng.make(seed)
       const [around, wrap] = places[seed % places.length]!
       const [x, y, z] = [memberOf(random), memberOf(random), memberOf(random)]

@@ -121,7 +121,7 @@ describe("a packed map", () => {
           expect(keysOfDifference(one, packed)).toEqual(keysOfDifference(other, plain))
         }
       }),
-      { seed: 1, numRuns: scaled(4, 10) }
+      { seed: 1, numRuns: scaled(2, 10) }
     )
   })
 

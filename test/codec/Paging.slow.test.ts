@@ -119,7 +119,7 @@ describe("a map in pages", () => {
         }
         expect(JSON.stringify(map)).toBe(JSON.stringify(original))
       }),
-      { numRuns: scaled(5, 12) }
+      { numRuns: scaled(2, 12) }
     )
   })
 

@@ -1,7 +1,7 @@
 import { Effect, Layer } from "effect"
 import { ActorStore, Network, Raft, Storage } from "synod"
-import { it } from "synod/testing"
 import { describe } from "vitest"
+import { it } from "../simulated.js"
 import { conformance } from "./conformance.js"
 
 const kept = (layer) => Effect.map(Layer.build(Layer.fresh(layer)), Layer.succeedContext)

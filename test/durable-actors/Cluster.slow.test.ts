@@ -1,7 +1,8 @@
 import { Effect, Fiber, Random } from "effect"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 import { Account, ask, Balance, database, Deposit, host, onRaft, tell, Transfer } from "./bank.js"
 
 const names = ["a", "b", "c"]

@@ -25,7 +25,7 @@ const abc = ["a", "b", "c"]
 
 const story = (name: string, body, seeds = 2) =>
   it(name, async () => {
-    for (let seed = 1; seed <= scaled(seeds); seed++) {
+    for (let seed = 1; seed <= scaled(Math.ceil(seeds / 2), seeds); seed++) {
       const { exit } = await Effect.runPromise(Deterministic.run(Effect.gen(body), { seed }))
       if (exit._tag === "Failure") throw new Error(`seed ${seed}: ${Cause.pretty(exit.cause)}`)
     }

@@ -98,7 +98,7 @@ describe("symmetry", () => {
       expect(reduced.distinctStates).toBe(twin.orbits)
       expect(reduced.depth).toBe(plain.depth)
     },
-    { fastCheck: { numRuns: scaled(80), seed: 7 } }
+    { fastCheck: { numRuns: scaled(20, 80), seed: 7 } }
   )
 
   it("law: states that look the same to each name but are not renamings of each other are different orbits", () => {

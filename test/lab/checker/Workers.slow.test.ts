@@ -12,7 +12,7 @@ import { explore, serve, WorkerDied } from "synod/lab/checker/Workers"
 import * as Model from "synod/lab/model/ActionModel"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import type { Property } from "synod/lab/model/Property"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 
 /** Two connected ports on one thread. A message is copied and arrives later. */
 const line = (): readonly [Port & { readonly end: (code: number) => void }, Port] => {
@@ -82,7 +82,7 @@ describe("law: several workers give the counts and verdicts of one", () => {
   it("equal counts, verdicts and lengths of traces for two-phase commit and paxos", async () => {
     const cases: ReadonlyArray<readonly [make: () => Exploration<unknown>, ...numbers: ReadonlyArray<number>]> = [
       [twoPhase, 2],
-      [paxos, 1, 2]
+      [paxos, ...inSoak(1), 2]
     ]
     for (const [make, ...numbers] of cases) {
       const alone = make().run()

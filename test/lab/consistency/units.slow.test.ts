@@ -250,7 +250,7 @@ describe("import: a malformed line is an error that names the line", () => {
           }
         }
       ),
-      { numRuns: scaled(2000), seed: 1 }
+      { numRuns: scaled(500, 2_000), seed: 1 }
     )
   })
 })

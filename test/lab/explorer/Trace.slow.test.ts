@@ -169,7 +169,7 @@ const accountsForMessages = <P extends Vocabulary, H>(model: SystemModel.SystemM
 }
 
 describe("messages of traces match the states", () => {
-  const seeds = seedsTo(5)
+  const seeds = seedsTo(1, 5)
 
   it("for every system in the catalogue", () => {
     const systems = Catalog.entries.flatMap((entry) =>

@@ -5,6 +5,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Catalog from "synod/catalogue/Catalog"
 import type { Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
+import { inSoak, sized } from "../../scale.js"
 
 type Parameters = NonNullable<Catalog.Request["parameters"]>
 
@@ -28,7 +29,7 @@ const holds: ReadonlyArray<readonly [name: string, parameters?: Parameters]> = [
   ["ring-election"],
   ["hirschberg-sinclair"],
   ["failure-detector"],
-  ["failure-detector", { crashes: 2 }],
+  ...inSoak(["failure-detector", { crashes: 2 }] as const),
   ["failure-detector", { nodes: 2, time: "stable" }],
   ["failure-detector", { nodes: 2, time: "nothing" }],
   ["bully"],
@@ -59,10 +60,10 @@ describe("the other algorithms of the catalogue", () => {
     })
   }
 
-  it("the ring elections hold on every ring of 3 nodes, and on all rings of 4 if one node starts", () => {
+  it("the ring elections hold on every ring of 3 nodes, and on rings of 4 if one node starts", () => {
     for (const name of ["ring-election", "hirschberg-sinclair"]) {
       expect(run(name, { ring: 1 }).wrong).toEqual([])
-      for (let ring = 0; ring < 6; ring++) expect(run(name, { nodes: 4, asked: 1, ring }).wrong).toEqual([])
+      for (let ring = 0; ring < sized(2, 6); ring++) expect(run(name, { nodes: 4, asked: 1, ring }).wrong).toEqual([])
     }
   })
 

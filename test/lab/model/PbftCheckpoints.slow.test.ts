@@ -2,8 +2,9 @@
 import { expect, it } from "@effect/vitest"
 import { checkSystem } from "synod/lab/checker/Checker"
 import { pbftCheckpoints } from "../../../src/catalogue/checked/PbftCheckpoints.js"
+import { inSoak } from "../../scale.js"
 
-it.each([0, 1])("every replica keeps the true state with a certificate, after %i crashes", (crashes) => {
+it.each([...inSoak(0), 1])("every replica keeps the true state with a certificate, after %i crashes", (crashes) => {
   const { distinctStates, end, properties } = checkSystem(pbftCheckpoints({ crashes }))
   expect(properties.filter(({ verdict }) => verdict !== "holds")).toEqual([])
   expect(end).toBe("exhausted")

@@ -5,6 +5,7 @@ import { raftMembers, raftMembersEntry } from "synod/catalogue/checked/RaftMembe
 import { checkSystem } from "synod/lab/checker/Checker"
 import type { Values } from "synod/lab/model/Entry"
 import { asOne } from "../../catalogue/mutants/finding.js"
+import { sized } from "../../scale.js"
 
 type Given = Parameters<typeof raftMembers>[0]
 
@@ -57,7 +58,9 @@ describe("Raft, the production code, while its members change, to exhaustion", (
     it(`the bounds of ${name} show no violation without the bug`, () => {
       const sound = model({}, name)
       const claims = sound.properties.flatMap((one) => one.kind === "always" ? [one] : [])
-      const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims)] }, { maxStates: 10_000 })
+      const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims)] }, {
+        maxStates: sized(1_000, 10_000)
+      })
       expect(failure).toBeUndefined()
       expect(properties[0]?.verdict).not.toBe("violated")
     })

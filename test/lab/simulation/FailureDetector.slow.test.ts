@@ -21,7 +21,7 @@ const violated = (bug: Bug, seeds: number): ReadonlyArray<string> =>
   Simulation.runSeeds(FailureDetector.heartbeat({ nodes: 5, bug }), 1, seeds, { ...course, faults: "all" })
     .failures.map(({ violations }) => violations[0]!.property)
 
-const seeds = scaled(3)
+const seeds = scaled(1, 3)
 
 describe("after the faults all nodes suspect the crashed ones and no others, and follow one leader", () => {
   const scenarios: { readonly [name: string]: <A>(use: <P extends Vocabulary>(scenario: Scenario<P>) => A) => A } = {

@@ -4,6 +4,7 @@ import * as Catalog from "synod/catalogue/scenarios/Catalog"
 import * as GraphJobs from "synod/catalogue/scenarios/GraphJobs"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import * as Corpus from "../../protocols/graph/corpus.js"
+import { inSoak } from "../../scale.js"
 
 const times = { duration: 3_000, calm: 10_000 }
 
@@ -11,7 +12,7 @@ const times = { duration: 3_000, calm: 10_000 }
 const plan = { crash: 0.8, drop: 0.02, duplicate: 0.05, reorder: 0.1, slowLink: 0.02 }
 
 describe("jobs on a partitioned graph in the simulator", () => {
-  it.each([1, 2, 3, 8])("%i nodes answer like one machine, under every fault", (nodes) => {
+  it.each([1, 3, ...inSoak(2, 8)])("%i nodes answer like one machine, under every fault", (nodes) => {
     const scenario = GraphJobs.make({ nodes })
     const { counters, failures, operations } = Simulation.runSeeds(scenario, 1, 2, { ...times, faults: "all", plan })
     expect(failures.map(({ seed, violations }) => ({ seed, violations }))).toEqual([])

@@ -16,6 +16,7 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import { NonDeterminism } from "synod/lab/testing/SimulationError"
+import { scaled, sized } from "../../scale.js"
 import * as planted from "./planted.js"
 
 /** A reference that a module stored before the simulation started. */
@@ -51,10 +52,10 @@ const busy = Effect.gen(function*() {
 })
 
 describe("the deterministic runtime", () => {
-  it.effect("law 55: the same seed gives the same trace, byte for byte; 30 seeds give 30 different runs", () =>
+  it.effect("law 55: the same seed gives the same trace, byte for byte; different seeds give different runs", () =>
     Effect.gen(function*() {
       const hashes = new Set<string>()
-      for (let seed = 1; seed <= 30; seed++) {
+      for (let seed = 1; seed <= sized(8, 30); seed++) {
         const first = yield* Deterministic.run(busy, { seed, trace: true })
         const again = yield* Deterministic.run(busy, { seed, trace: true })
         expect(JSON.stringify(again)).toBe(JSON.stringify(first))
@@ -63,7 +64,7 @@ describe("the deterministic runtime", () => {
         expect(first.millis).toBe(3_600_000)
         hashes.add(first.hash)
       }
-      expect(hashes.size).toBe(30)
+      expect(hashes.size).toBe(sized(8, 30))
     }))
 
   it.effect("law 55: recording a trace does not change the run", () =>
@@ -259,7 +260,7 @@ describe("each option of a schedule finds a bug that the others miss", () => {
 
   it.effect("preemption finds a lost update", () =>
     Effect.gen(function*() {
-      expect(yield* finds(planted.lostUpdate, { preemption: 0 }, 100)).toBe(false)
+      expect(yield* finds(planted.lostUpdate, { preemption: 0 }, scaled(25, 100))).toBe(false)
       expect(yield* finds(planted.lostUpdate, {})).toBe(true)
     }))
 
@@ -271,7 +272,7 @@ describe("each option of a schedule finds a bug that the others miss", () => {
 
   it.effect("a stall lets a late fiber catch up", () =>
     Effect.gen(function*() {
-      expect(yield* finds(planted.staggered, {}, 100)).toBe(false)
+      expect(yield* finds(planted.staggered, {}, scaled(25, 100))).toBe(false)
       expect(yield* finds(planted.staggered, { stall: { chance: 0.1, upTo: "20 millis" } })).toBe(true)
     }))
 })

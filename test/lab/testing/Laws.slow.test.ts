@@ -21,7 +21,7 @@ import { it } from "synod/testing"
 import { a, b, counter, memory, sent, system, told, Total } from "../../actor/remoteSupport.js"
 import { scaled } from "../../scale.js"
 
-const schedules = { seeds: scaled(20, 50), timeout: scaled(300_000) }
+const schedules = { seeds: scaled(8, 50), timeout: scaled(300_000) }
 
 class Item extends Actor.Message("Item", { from: Schema.Int, n: Schema.Int }) {}
 class Boom extends Actor.Message("Boom") {}

@@ -14,10 +14,10 @@ import * as Raymond from "synod/protocols/mutual-exclusion/Raymond"
 import * as RicartAgrawala from "synod/protocols/mutual-exclusion/RicartAgrawala"
 import * as RoucairolCarvalho from "synod/protocols/mutual-exclusion/RoucairolCarvalho"
 import * as SuzukiKasami from "synod/protocols/mutual-exclusion/SuzukiKasami"
-import { isSoak } from "../../scale.js"
+import { inSoak, scaled, sized } from "../../scale.js"
 import { Drive } from "./drive.js"
 
-const sizes = [1, 2, 3, 7, 13, 31]
+const sizes = [1, 2, 3, 7, 13, ...inSoak(31)]
 const size = (nodes: number): number => coterie(Array.from({ length: nodes }), undefined).length
 const depth = (nodes: number): number => Math.floor(Math.log2(nodes))
 
@@ -74,7 +74,7 @@ const suite = <S extends Seat, M>(protocol: Protocol<Words<S, M>>, cost: Cost): 
     it("law: a handler never throws, does not change its arguments, and is deterministic", () => {
       const prng = Prng.make(7, protocol.name)
       const drive = new Drive(protocol, 4)
-      for (let i = 0; i < 3_000; i++) {
+      for (let i = 0; i < scaled(500, 3_000); i++) {
         const node = prng.below(4)
         // every message can arrive at any node, with any sender, at any time, and repeatedly
         const messages = drive.said
@@ -144,7 +144,7 @@ suite(Raymond.protocol, {
 
 describe("coterie", () => {
   it("law: any two sets intersect, each node is in its own set, all sets have one size, and each node is in the same number of sets", () => {
-    for (let count = 1; count <= (isSoak ? 60 : 40); count++) {
+    for (let count = 1; count <= (sized(20, 60)); count++) {
       const nodes = Array.from({ length: count }, (_, i) => i)
       const sets = nodes.map((node) => new Set(coterie(nodes, node)))
       const load = nodes.map((node) => sets.filter((set) => set.has(node)).length)

@@ -91,6 +91,6 @@ describe("a disk that is lost under clients and faults", () => {
     ).violations
 
   it("no acknowledged command is lost, and the node becomes a member again", () => {
-    for (let seed = 1; seed <= scaled(12); seed++) expect([seed, run(seed)]).toEqual([seed, []])
+    for (let seed = 1; seed <= scaled(4, 12); seed++) expect([seed, run(seed)]).toEqual([seed, []])
   })
 })

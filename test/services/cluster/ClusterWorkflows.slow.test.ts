@@ -148,7 +148,7 @@ describe("ClusterStorage", () => {
     return [Order.toLayer(() => Effect.zipLeft(charge, DurableDeferred.await(Shipped))), tell, smallReserve()]
   })
 
-  for (const [count, size] of [[3, 9_000], [7, 2_500], [7, 1_200]] as const) {
+  for (const [count, size] of [[3, 9_000] as const, ...inSoak([7, 2_500] as const, [7, 1_200] as const)]) {
     story(`law: accepted workflows end well at maxStateBytes (${count} with results of ${size} bytes)`, () => {
       let runs = 0
       const execute = Effect.sync(() => (runs++, "x".repeat(size)))

@@ -11,8 +11,10 @@ import { DiskRefused } from "synod/node/internal/identity/policy"
 import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { afterEach, describe, expect, vi } from "vitest"
+import { sized } from "../../scale.js"
+import { it } from "../../simulated.js"
 import { Recording } from "./support.js"
 
 const nodes = ["a", "b", "c"]
@@ -165,7 +167,7 @@ it.sim(
         Layer.provide(Raft.layer({ node: options.node, nodes }))
       )
     )
-    for (let disks = 1; disks <= 6; disks++) {
+    for (let disks = 1; disks <= sized(3, 6); disks++) {
       if (disks > 1) yield* Effect.all([a.restart({ disk: "blank" }), accept])
       yield* Effect.all([a.run(run("b", "c")), rest])
       expect(stores[1]!.committed.size).toBe(disks)

@@ -3,8 +3,9 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect, vi } from "vitest"
+import { it } from "../../simulated.js"
 import { Recording } from "./support.js"
 
 const once = { seeds: 1, reduceFor: 0 }

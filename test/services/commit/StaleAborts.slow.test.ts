@@ -9,8 +9,10 @@ import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { isSoak } from "../../scale.js"
+import { it } from "../../simulated.js"
 
 class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
 
@@ -55,7 +57,7 @@ const crashTwice = (hosts: ReadonlyArray<string>, isPaxos: boolean) =>
 const once = { seeds: 1, reduceFor: 0 }
 
 for (const isPaxos of [false, true]) {
-  for (const hosts of [["b"], ["a", "b"]]) {
+  for (const hosts of isSoak ? [["b"], ["a", "b"]] : [isPaxos ? ["a", "b"] : ["b"]]) {
     it.sim(
       `law: prepare never follows abort, with the store at ${hosts.join(" and ")}${
         isPaxos ? ", and Paxos Commit" : ""

@@ -10,6 +10,7 @@ import type * as Scope from "effect/Scope"
 import { fiberIds } from "synod/lab/testing/internal/effectGlobals"
 import type { DistributedLockService, LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
+import { isSoak } from "../../scale.js"
 import { going } from "../support.js"
 import { lockCluster } from "./lockSupport.js"
 
@@ -35,7 +36,7 @@ const counter = () => {
 }
 
 for (const [ground, service] of grounds) {
-  for (const [kind, options] of kinds) {
+  for (const [kind, options] of isSoak || ground === "memory" ? kinds : kinds.slice(1)) {
     const law = (
       says: string,
       story: (locks: DistributedLockService) => Effect.Effect<unknown, unknown, Scope.Scope>
@@ -65,7 +66,7 @@ for (const [ground, service] of grounds) {
             })
         ]
       ]
-      for (const [how, fork] of forks) {
+      for (const [how, fork] of isSoak || ground === "memory" ? forks : forks.slice(0, 1)) {
         law(`fibers under a lock exclude each other from another: ${how}`, (locks) =>
           Effect.gen(function*() {
             const { seen, work } = counter()

@@ -13,6 +13,7 @@ import { DistributedLock } from "synod/services/DistributedLock"
 import * as LogConsensus from "synod/services/LogConsensus"
 import * as MemoryLog from "synod/services/MemoryLog"
 import { SharedLog } from "synod/services/SharedLog"
+import { scaled } from "../../scale.js"
 import { story } from "../shared-log/cluster.js"
 
 interface Nodes {
@@ -103,7 +104,7 @@ describe("the release of a lock", () => {
 
   onLog("its own node sees it at once, and other nodes when the log has it", ({ a, b }) =>
     Effect.gen(function*() {
-      for (let i = 0; i < 20; i++) {
+      for (let i = 0; i < scaled(5, 20); i++) {
         yield* a.withLock("x")(() => Effect.void)
         expect((yield* a.inspect("x")).holders).toEqual([])
         yield* a.withLock("x")(() => Effect.void)

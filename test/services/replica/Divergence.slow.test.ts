@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as NodeId from "synod/core/NodeId"
+import { sized } from "../../scale.js"
 import type { Code } from "../sums.js"
 import { cluster, names, until } from "../sums.js"
 import { going, quiet } from "../support.js"
@@ -24,7 +25,7 @@ const telling = <A, E, R>(story: Effect.Effect<A, E, R>): Effect.Effect<Readonly
     )
   })
 
-describe.each(names)("replicas over %s whose states differ", (name) => {
+describe.each(names.slice(0, sized(1, names.length)))("replicas over %s whose states differ", (name) => {
   it.scoped("one of three halts with a reason, and does not return until its data are moved away", () =>
     quiet(going(
       Effect.gen(function*() {

@@ -25,6 +25,7 @@ import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
+import { isSoak } from "../../scale.js"
 import type { Algorithm, Grounds } from "../support.js"
 import { cluster, going, id, limited, memoryGrounds, names } from "../support.js"
 
@@ -49,12 +50,12 @@ const grounds = (maxMessageBytes: number, disk: MemoryDisk.Options): Grounds =>
     (ground) => ({ a: ground, b: ground, c: ground })
   )
 
-describe.each(algorithms)("limits over %s", (_, algorithm) => {
+describe.each(algorithms)("limits over %s", (name, algorithm) => {
   it.scoped.each([
     { options: {}, message: 4_096, disk: {}, by: "maxFrameBytes of the network" },
     { options: { maxCommandBytes: 9_000 }, message: 65_536, disk: { maxFrameBytes: 4_096 }, by: "maxCommandBytes" },
     { options: {}, message: 16_384, disk: { maxQueuedBytes: 4_096 }, by: "maxFrameBytes of the network" }
-  ])(
+  ].filter((_, i) => isSoak || algorithms[i]![0] === name))(
     "law: a command is refused immediately or reaches every replica: %o",
     ({ by, disk, message, options }) =>
       going(Effect.gen(function*() {
@@ -93,6 +94,9 @@ describe.each(algorithms)("limits over %s", (_, algorithm) => {
         }
       }
     })))
+
+  // the remaining limits are enforced by code that all algorithms share
+  if (!isSoak && name !== "Raft") return
 
   it.scoped("law: a full state refuses commands that make it grow, and accepts reads, deletes and shorter values", () =>
     going(Effect.gen(function*() {

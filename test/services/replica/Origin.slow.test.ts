@@ -19,6 +19,7 @@ import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
 import { definition } from "../../../src/services/internal/key-value/machine.js"
+import { isSoak } from "../../scale.js"
 import { going, id } from "../support.js"
 import { earlierRaft, readByEarlier } from "./upgrade/earlierRelease.js"
 
@@ -143,7 +144,9 @@ describe("a restart with further names", () => {
 })
 
 describe("a crash at any write of a member", () => {
-  const cases = Array.from({ length: 16 }, (_, i) => ({ nth: i + 1, keep: i % 2 }))
+  const cases = Array.from({ length: 16 }, (_, i) => ({ nth: i + 1, keep: i % 2 })).filter(({ nth }) =>
+    isSoak || nth <= 4 || nth % 5 === 0
+  )
 
   it.scoped.each(cases)(
     "law: write $nth, keeping $keep: the members of its cluster are on disk before any other data",

@@ -14,7 +14,7 @@ describe("a replica that stops", () => {
   it.each([["in memory", KeyValue.layer], ["on disk", DiskKeyValue.layer]])(
     "leaves no listing and no image of a store %s behind",
     async (_, store) => {
-      for (const seed of seedsTo(2)) {
+      for (const seed of seedsTo(1, 2)) {
         const { fibers, timers } = await simulate(
           Effect.gen(function*() {
             const raft = Raft.layer({ ...alone, snapshotEvery: 2, pagedImageBytes: 64 })

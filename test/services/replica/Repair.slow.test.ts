@@ -25,7 +25,7 @@ import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
 import * as Storage from "synod/storage/Storage"
-import { scaled } from "../../scale.js"
+import { isSoak, scaled } from "../../scale.js"
 import type { Algorithm } from "../support.js"
 
 const secrets = (node: string, nodes: ReadonlyArray<string>) =>
@@ -181,126 +181,132 @@ const isWaiting = ({ problem = "" }: Status) => /waits for a member with a good 
 
 const seeds = scaled(1, 2)
 
-describe.each(algorithms)("a damaged member of %s", (_, algorithm, nodes) => {
-  it.live(
-    "law: while each page has a good copy, every member answers correctly again",
-    () =>
-      Effect.forEach(Array.from({ length: seeds }, (_, i) => i + 1), (seed) =>
-        simulated(
-          Effect.gen(function*() {
-            const choice = Choice.random(seed)
-            const one = <A>(items: ReadonlyArray<A>) => items[choice.below(items.length, "one")]!
-            const cluster = yield* clusterOf(algorithm, nodes, seed)
-            yield* cluster.setFaults({
-              loss: one([0, 0.03]),
-              duplication: 0.05,
-              delay: { _tag: "Uniform", min: 1, max: 10 }
-            })
-            const spared = one([...nodes, undefined])
-            const victims = nodes.filter((node) =>
-              node !== spared && (spared === undefined || one([true, true, false]))
-            )
-            const down = nodes.filter(() => one([true, false]))
-            for (const node of down) yield* one([cluster.stop, cluster.kill])(node)
-            const shared = cluster.shared()
-            for (const node of victims) {
-              if (spared === undefined) cluster.flip(node, shared.splice(choice.below(shared.length, "page"), 1)[0]!)
-              else if (down.includes(node) && one([true, false, false])) yield* cluster.erase(node)
-              else for (let i = one([1, 3]); i > 0; i--) cluster.flip(node, one(cluster.pagesOf(node)))
-            }
-            for (const node of down) yield* cluster.start(node)
-            // a read or a command finds the damage, and a crash interrupts the repair
-            for (const node of victims) {
-              const finding = one([true, false])
-                ? cluster.at(node).read((map) => [...map].length, { level: "stale" })
-                : Effect.void
-              yield* Effect.timeoutOption(finding, one([1, 10, 30, 100]))
-              if (one([true, false])) yield* Effect.zipRight(cluster.kill(node), cluster.start(node))
-            }
-            yield* cluster.count(one(nodes), ...one([keys, [one(keys)]]))
-            for (const node of nodes) yield* cluster.check(node)
-            for (const node of nodes) yield* cluster.count(node, one(keys))
-            for (const node of nodes) yield* cluster.kill(node)
-            for (const node of nodes) yield* cluster.start(node)
-            for (const node of nodes) yield* cluster.check(node)
-          }),
-          seed
-        )),
-    600_000
-  )
+describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
+  "a damaged member of %s",
+  (_, algorithm, nodes) => {
+    it.live(
+      "law: while each page has a good copy, every member answers correctly again",
+      () =>
+        Effect.forEach(Array.from({ length: seeds }, (_, i) => i + 1), (seed) =>
+          simulated(
+            Effect.gen(function*() {
+              const choice = Choice.random(seed)
+              const one = <A>(items: ReadonlyArray<A>) => items[choice.below(items.length, "one")]!
+              const cluster = yield* clusterOf(algorithm, nodes, seed)
+              yield* cluster.setFaults({
+                loss: one([0, 0.03]),
+                duplication: 0.05,
+                delay: { _tag: "Uniform", min: 1, max: 10 }
+              })
+              const spared = one([...nodes, undefined])
+              const victims = nodes.filter((node) =>
+                node !== spared && (spared === undefined || one([true, true, false]))
+              )
+              const down = nodes.filter(() => one([true, false]))
+              for (const node of down) yield* one([cluster.stop, cluster.kill])(node)
+              const shared = cluster.shared()
+              for (const node of victims) {
+                if (spared === undefined) cluster.flip(node, shared.splice(choice.below(shared.length, "page"), 1)[0]!)
+                else if (down.includes(node) && one([true, false, false])) yield* cluster.erase(node)
+                else for (let i = one([1, 3]); i > 0; i--) cluster.flip(node, one(cluster.pagesOf(node)))
+              }
+              for (const node of down) yield* cluster.start(node)
+              // a read or a command finds the damage, and a crash interrupts the repair
+              for (const node of victims) {
+                const finding = one([true, false])
+                  ? cluster.at(node).read((map) => [...map].length, { level: "stale" })
+                  : Effect.void
+                yield* Effect.timeoutOption(finding, one([1, 10, 30, 100]))
+                if (one([true, false])) yield* Effect.zipRight(cluster.kill(node), cluster.start(node))
+              }
+              yield* cluster.count(one(nodes), ...one([keys, [one(keys)]]))
+              for (const node of nodes) yield* cluster.check(node)
+              for (const node of nodes) yield* cluster.count(node, one(keys))
+              for (const node of nodes) yield* cluster.kill(node)
+              for (const node of nodes) yield* cluster.start(node)
+              for (const node of nodes) yield* cluster.check(node)
+            }),
+            seed
+          )),
+      600_000
+    )
 
-  it.live("repairs a page that nobody reads", () =>
-    simulated(Effect.gen(function*() {
-      const cluster = yield* clusterOf((options) => algorithm({ ...options, scrubMillis: 1_000 }), nodes)
-      cluster.flip("a", cluster.shared()[0]!)
-      yield* Effect.timeout(cluster.reaches("a", "is repaired", isRepaired), 5_000)
-      yield* cluster.check("a")
-    })))
+    it.live("repairs a page that nobody reads", () =>
+      simulated(Effect.gen(function*() {
+        const cluster = yield* clusterOf((options) => algorithm({ ...options, scrubMillis: 1_000 }), nodes)
+        cluster.flip("a", cluster.shared()[0]!)
+        yield* Effect.timeout(cluster.reaches("a", "is repaired", isRepaired), 5_000)
+        yield* cluster.check("a")
+      })))
 
-  it.live("says what it waits for, serves nothing meanwhile, and says when it is repaired", () =>
-    simulated(Effect.gen(function*() {
-      const cluster = yield* clusterOf(algorithm, nodes)
-      for (const node of nodes) yield* cluster.stop(node)
-      yield* cluster.erase("a")
-      yield* cluster.start("a")
-      yield* cluster.reaches("a", "waits", isWaiting)
-      assert.match((yield* cluster.at("a").status).problem!, /b: not connected/)
-      const read = yield* Effect.flip(cluster.at("a").read((map) => map.size, { level: "stale", timeout: 1_000 }))
-      assert.strictEqual(read._tag, "Unavailable")
-      // the others have no quorum without its vote
-      for (const node of nodes.slice(1, -1)) yield* cluster.start(node)
-      yield* cluster.reaches("a", "is repaired", isRepaired)
-      yield* cluster.check("a")
-      assert.match(cluster.lines.join("\n"), /a: its state is damaged.* is lost[^]*a: has repaired its state/)
-    })))
+    it.live("says what it waits for, serves nothing meanwhile, and says when it is repaired", () =>
+      simulated(Effect.gen(function*() {
+        const cluster = yield* clusterOf(algorithm, nodes)
+        for (const node of nodes) yield* cluster.stop(node)
+        yield* cluster.erase("a")
+        yield* cluster.start("a")
+        yield* cluster.reaches("a", "waits", isWaiting)
+        assert.match((yield* cluster.at("a").status).problem!, /b: not connected/)
+        const read = yield* Effect.flip(cluster.at("a").read((map) => map.size, { level: "stale", timeout: 1_000 }))
+        assert.strictEqual(read._tag, "Unavailable")
+        // the others have no quorum without its vote
+        for (const node of nodes.slice(1, -1)) yield* cluster.start(node)
+        yield* cluster.reaches("a", "is repaired", isRepaired)
+        yield* cluster.check("a")
+        assert.match(cluster.lines.join("\n"), /a: its state is damaged.* is lost[^]*a: has repaired its state/)
+      })))
 
-  it.live("learns of damage from the member that fetches the page", () =>
-    simulated(Effect.gen(function*() {
-      const cluster = yield* clusterOf(algorithm, nodes)
-      const last = nodes.at(-1)!
-      for (const node of ["a", last]) yield* cluster.stop(node)
-      yield* cluster.erase("a")
-      const pages = cluster.shared().length === 0 ? cluster.pagesOf("b") : cluster.shared()
-      const donors = nodes.slice(1, -1)
-      const page = pages.find((name) => nodes.slice(1).every((node) => cluster.pagesOf(node).includes(name)))!
-      for (const node of donors) cluster.flip(node, page)
-      yield* cluster.start("a")
-      for (const node of donors) yield* cluster.reaches(node, "has noticed", ({ repair }) => repair !== undefined)
-      yield* cluster.start(last)
-      for (const node of nodes) yield* cluster.check(node)
-    })))
-})
+    it.live("learns of damage from the member that fetches the page", () =>
+      simulated(Effect.gen(function*() {
+        const cluster = yield* clusterOf(algorithm, nodes)
+        const last = nodes.at(-1)!
+        for (const node of ["a", last]) yield* cluster.stop(node)
+        yield* cluster.erase("a")
+        const pages = cluster.shared().length === 0 ? cluster.pagesOf("b") : cluster.shared()
+        const donors = nodes.slice(1, -1)
+        const page = pages.find((name) => nodes.slice(1).every((node) => cluster.pagesOf(node).includes(name)))!
+        for (const node of donors) cluster.flip(node, page)
+        yield* cluster.start("a")
+        for (const node of donors) yield* cluster.reaches(node, "has noticed", ({ repair }) => repair !== undefined)
+        yield* cluster.start(last)
+        for (const node of nodes) yield* cluster.check(node)
+      })))
+  }
+)
 
-describe.each(logs)("a damaged member of %s", (_, algorithm, nodes) => {
-  it.live("keeps the entries that it has accepted, when it is the only one that has them", () =>
-    simulated(Effect.gen(function*() {
-      const cluster = yield* clusterOf(algorithm, nodes)
-      yield* cluster.kill("b")
-      yield* cluster.count("a", ...keys)
-      yield* cluster.stop("a")
-      yield* cluster.kill("c")
-      yield* cluster.erase("a")
-      for (const node of ["a", "b"]) yield* cluster.start(node)
-      for (const node of ["b", "a"]) yield* cluster.check(node)
-    })))
+describe.each(logs.filter(([name]) => isSoak || name === "Multi-Paxos"))(
+  "a damaged member of %s",
+  (_, algorithm, nodes) => {
+    it.live("keeps the entries that it has accepted, when it is the only one that has them", () =>
+      simulated(Effect.gen(function*() {
+        const cluster = yield* clusterOf(algorithm, nodes)
+        yield* cluster.kill("b")
+        yield* cluster.count("a", ...keys)
+        yield* cluster.stop("a")
+        yield* cluster.kill("c")
+        yield* cluster.erase("a")
+        for (const node of ["a", "b"]) yield* cluster.start(node)
+        for (const node of ["b", "a"]) yield* cluster.check(node)
+      })))
 
-  it.live("follows a change of the members during its repair", () =>
-    simulated(Effect.gen(function*() {
-      const cluster = yield* clusterOf(algorithm, nodes)
-      yield* cluster.stop("a")
-      yield* cluster.erase("a")
-      yield* cluster.at("b").changeMembership([{ _tag: "AddLearner", id: NodeId.make("d"), promote: false }])
-      yield* cluster.count("b", ...keys)
-      yield* cluster.start("a")
-      yield* cluster.check("a")
-      assert.lengthOf((yield* cluster.at("a").status).members, 4)
-    })))
+    it.live("follows a change of the members during its repair", () =>
+      simulated(Effect.gen(function*() {
+        const cluster = yield* clusterOf(algorithm, nodes)
+        yield* cluster.stop("a")
+        yield* cluster.erase("a")
+        yield* cluster.at("b").changeMembership([{ _tag: "AddLearner", id: NodeId.make("d"), promote: false }])
+        yield* cluster.count("b", ...keys)
+        yield* cluster.start("a")
+        yield* cluster.check("a")
+        assert.lengthOf((yield* cluster.at("a").status).members, 4)
+      })))
 
-  it.live("does not start if it is alone, and names the way forward", () =>
-    simulated(Effect.gen(function*() {
-      const cluster = yield* clusterOf(algorithm, ["a"])
-      yield* cluster.stop("a")
-      yield* cluster.erase("a")
-      assert.match((yield* Effect.flip(cluster.start("a"))).message, /is lost.*no other member.*restore a backup/)
-    })))
-})
+    it.live("does not start if it is alone, and names the way forward", () =>
+      simulated(Effect.gen(function*() {
+        const cluster = yield* clusterOf(algorithm, ["a"])
+        yield* cluster.stop("a")
+        yield* cluster.erase("a")
+        assert.match((yield* Effect.flip(cluster.start("a"))).message, /is lost.*no other member.*restore a backup/)
+      })))
+  }
+)

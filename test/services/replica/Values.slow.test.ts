@@ -28,7 +28,7 @@ import * as SharedLog from "synod/services/SharedLog"
 import * as Storage from "synod/storage/Storage"
 import { kindOf, observed } from "../../codec/values.js"
 import { logged } from "../../network/logged.js"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 import { going } from "../support.js"
 
 const keys = Object.fromEntries(["a", "b", "c"].map((name) => [name, Pbft.generateKeys()]))
@@ -135,33 +135,38 @@ const mistakes = machine("mistakes", {
   }
 })
 
-describe.each(["Raft", "Multi-Paxos", "PBFT", "a shared log"] as const)("values over %s", (algorithm) => {
-  it.effect("a value without an encoding fails its command alone, and one that breaks a filter is stored", () =>
-    story(Effect.gen(function*() {
-      const { lines, start } = yield* cluster(mistakes, { algorithm, nodes: ["a", "b", "c"] })
-      const replicas = [yield* start("a"), yield* start("b"), yield* start("c")]
-      for (const replica of replicas) {
-        yield* replica.propose("count")
-        const commands = ["undefined", "count", "deep", "result", "negative"] as const
-        expect(yield* Effect.forEach(commands, (one) => verdictOf(replica.propose(one)), { concurrency: 5 })).toEqual([
-          expect.stringContaining("state.last: expected a string, found undefined"),
-          "executed",
-          expect.stringMatching(/state\.list\.next.*nesting beyond 512 levels/),
-          expect.stringContaining("result: expected a number, found a string"),
-          "executed"
-        ])
-        expect(yield* replica.propose("negative result")).toBe(-1)
-      }
-      yield* repeated(16, replicas[0]!.propose("count"))
-      lines.length = 0
-      replicas[1] = yield* start("b")
-      for (const replica of replicas) {
-        const { count, left, stock } = yield* replica.read(whole)
-        expect([count, left, [...stock]]).toEqual([31, -1, [["ada", -2]]])
-      }
-      expect(lines.join("\n")).toMatch(/^WARN.*state\.(left|stock\.ada): not a NonNegative, so it breaks a filter/m)
-    })))
-})
+describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "PBFT", "a shared log"] as const)(
+  "values over %s",
+  (algorithm) => {
+    it.effect("a value without an encoding fails its command alone, and one that breaks a filter is stored", () =>
+      story(Effect.gen(function*() {
+        const { lines, start } = yield* cluster(mistakes, { algorithm, nodes: ["a", "b", "c"] })
+        const replicas = [yield* start("a"), yield* start("b"), yield* start("c")]
+        for (const replica of replicas) {
+          yield* replica.propose("count")
+          const commands = ["undefined", "count", "deep", "result", "negative"] as const
+          expect(yield* Effect.forEach(commands, (one) => verdictOf(replica.propose(one)), { concurrency: 5 })).toEqual(
+            [
+              expect.stringContaining("state.last: expected a string, found undefined"),
+              "executed",
+              expect.stringMatching(/state\.list\.next.*nesting beyond 512 levels/),
+              expect.stringContaining("result: expected a number, found a string"),
+              "executed"
+            ]
+          )
+          expect(yield* replica.propose("negative result")).toBe(-1)
+        }
+        yield* repeated(16, replicas[0]!.propose("count"))
+        lines.length = 0
+        replicas[1] = yield* start("b")
+        for (const replica of replicas) {
+          const { count, left, stock } = yield* replica.read(whole)
+          expect([count, left, [...stock]]).toEqual([31, -1, [["ada", -2]]])
+        }
+        expect(lines.join("\n")).toMatch(/^WARN.*state\.(left|stock\.ada): not a NonNegative, so it breaks a filter/m)
+      })))
+  }
+)
 
 describe("values", () => {
   it.effect("beside a member of an earlier release a command is executed as there, and the cluster continues", () =>
@@ -261,7 +266,7 @@ describe("values", () => {
 
   it.effect("law: every replica has what the log gives, also after a restart from a snapshot", () =>
     story(Effect.gen(function*() {
-      for (let seed = 0; seed < scaled(6); seed++) {
+      for (let seed = 0; seed < scaled(2, 6); seed++) {
         const random = Prng.make(seed)
         const { next, schema } = kindOf(random, 2)
         const values: Array<unknown> = []

@@ -13,6 +13,7 @@ import * as Network from "synod/network/Network"
 import * as Pbft from "synod/services/Pbft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import { isSoak } from "../../../scale.js"
 import { going } from "../../support.js"
 
 const nodes = ["a", "b", "c", "d"]
@@ -60,7 +61,9 @@ const sources: ReadonlyArray<readonly [string, typeof truth]> = [
 describe.each([["in pages", 2_000], ["as a whole", 1_000_000]])(
   "a replica that receives a state %s",
   (_, pagedImageBytes) => {
-    it.scoped.each(sources)(
+    it.scoped.each(
+      sources.filter(([, first]) => isSoak || (pagedImageBytes < 10_000 ? first !== truth : first === lie))
+    )(
       "has the state of the others: %s",
       ([, first]) => {
         const lines: Array<string> = []

@@ -6,7 +6,7 @@ import { simulate } from "../../../lab/testing/nodesSupport.js"
 import { seedsTo } from "../../../scale.js"
 
 it("law: no two nodes of Multi-Paxos stand or lead in one term, although all start at once", async () => {
-  for (const seed of seedsTo(3)) {
+  for (const seed of seedsTo(1, 3)) {
     const owners = new Map<number, Set<string>>()
     const follow = Effect.flatMap(
       KeyValue.KeyValue,

@@ -22,7 +22,7 @@ const until = (condition: () => boolean) =>
   Effect.timeout(Effect.repeat(Effect.sleep(5), { until: condition }), "3 seconds")
 
 it("a member that is killed during each copy collects no states, and an idle one keeps only its own", async () => {
-  for (const seed of seedsTo(2)) {
+  for (const seed of seedsTo(1, 2)) {
     await simulate(
       Effect.gen(function*() {
         const cluster = yield* Nodes.make({ states: { pieceBytes: 64 } } as Nodes.Options)

@@ -16,6 +16,7 @@ import * as Raft from "synod/services/Raft"
 import * as DiskFaults from "synod/storage/DiskFaults"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
+import { isSoak } from "../../../scale.js"
 import type { Algorithm } from "../../support.js"
 import { going, id, quiet } from "../../support.js"
 
@@ -98,7 +99,7 @@ const caughtUp = (store: KeyValue.KeyValueService, with_: KeyValue.KeyValueServi
 
 describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
   "a member that lost a large state: %s",
-  (_, algorithm) => {
+  (name, algorithm) => {
     it.scoped("receives it in pages while the others serve, and the status shows the progress", () =>
       quiet(going(Effect.gen(function*() {
         const { a, wipe } = yield* cluster(algorithm)
@@ -113,6 +114,9 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
         yield* Fiber.interrupt(writing)
         yield* caughtUp(c, a)
       }))))
+
+    // all algorithms share the transfer of pages, so one of them is enough for its faults
+    if (!isSoak && name !== "Raft") return
 
     it.scoped("says that earlier releases cannot read its data, as soon as it has the snapshot", () =>
       quiet(going(Effect.gen(function*() {

@@ -14,7 +14,7 @@ import type { ReplicaOptions } from "synod/services/ReplicaOptions"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 import { logged } from "../../../network/logged.js"
-import { inSoak } from "../../../scale.js"
+import { isSoak } from "../../../scale.js"
 import { going, id, limited } from "../../support.js"
 import { algorithms } from "../upgrade/upgrades.js"
 
@@ -95,7 +95,7 @@ const withLog = <E>(test: (lines: Array<string>) => Effect.Effect<void, E, Scope
 }
 
 describe.each(["Raft", "Multi-Paxos"] as const)("a new member of %s", (algorithm) => {
-  it.effect.each([1, 2, 3, ...inSoak(4, 5, 6)])(
+  it.effect.each(isSoak ? [1, 2, 3, 4, 5, 6] : algorithm === "Raft" ? [1, 2] : [3])(
     "receives any state over any network, and votes: seed %i",
     (seed) =>
       withLog((lines) =>

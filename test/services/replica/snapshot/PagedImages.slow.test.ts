@@ -22,7 +22,7 @@ import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
 import * as Storage from "synod/storage/Storage"
 import { StorageFailed } from "synod/storage/StorageError"
-import { scaled } from "../../../scale.js"
+import { isSoak, scaled } from "../../../scale.js"
 import type { Algorithm } from "../../support.js"
 import { going, quiet } from "../../support.js"
 
@@ -180,6 +180,9 @@ describe.each(algorithms)("large images over %s", (name, algorithm) => {
         assert.isAbove(paged, 3)
       })))
   )
+
+  // all algorithms share the code of the remaining tests
+  if (!isSoak && name !== "Raft") return
 
   it.scoped("only the pages of the newest image remain, and the status shows the size of the state", () =>
     quiet(goingOn(Effect.gen(function*() {

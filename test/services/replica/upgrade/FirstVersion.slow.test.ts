@@ -50,7 +50,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log", "PBFT"] as const)("a new c
   )
 })
 
-describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("a new cluster on %s", (kind) => {
+describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as const)("a new cluster on %s", (kind) => {
   it.scoped("keeps its version without a command", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation(kind, ["a"])

@@ -12,6 +12,7 @@ import * as MachineChange from "synod/services/MachineChange"
 import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import { expected, meaningEdit, plain } from "../../../codec/meaningEdits.js"
+import { inSoak } from "../../../scale.js"
 import { going, quiet } from "../../support.js"
 import { cluster, memory, names } from "./upgrades.js"
 
@@ -82,7 +83,7 @@ describe("a start does what the check says, and keeps each value", () => {
   Object.entries(forms).forEach(([form, codecOf], f) => {
     Object.entries(sizes).forEach(([size, bytes], s) =>
       it.scoped(`of ${form}, ${size}`, () =>
-        going(Effect.forEach([1, 2, 3, 4], (round) =>
+        going(Effect.forEach([1, ...inSoak(2, 3, 4)], (round) =>
           Effect.gen(function*() {
             const choice = Choice.random(100 * f + 10 * s + round)
             const edit = meaningEdit(choice, 2)

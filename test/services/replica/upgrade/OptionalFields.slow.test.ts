@@ -17,6 +17,7 @@ import * as Raft from "synod/services/Raft"
 import type { Machine, Replica } from "synod/services/ReplicatedStateMachine"
 import { Consensus, machine } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import { inSoak, sized } from "../../../scale.js"
 import { going, quiet } from "../../support.js"
 
 interface Item {
@@ -63,7 +64,7 @@ describe("a lenient digest", () => {
   it.each(Object.entries(holders))("law: %s: it ignores only whether a field is absent or undefined", (_, one) => {
     const random = Prng.make(1)
     expect(one.hasOptional).toBe(true)
-    for (const length of [1, 5, 40, 900]) {
+    for (const length of [1, 5, 40, sized(200, 900)]) {
       const absent = Array.from({ length }, (_, id): Item => id % 3 === 2 ? { id, note: "x".repeat(90) } : { id })
       const mixed = absent.map((item, i) => i === 0 || random.below(2) === 0 ? { note: undefined, ...item } : item)
       const at = random.below(length)
@@ -143,9 +144,12 @@ const upgrade = <S>(code: Code<S>, steps: number) =>
   ))
 
 describe("a rolling upgrade", () => {
-  it.scoped.each([1, 2])("adds an optional field, with commands at %i steps", (steps) => upgrade(whole, steps))
+  it.scoped.each([1, ...inSoak(2)])(
+    "adds an optional field, with commands at %i steps",
+    (steps) => upgrade(whole, steps)
+  )
 
-  it.scoped.each([1, 2])("adds one in pages, with commands at %i steps", (steps) => upgrade(paged, steps))
+  it.scoped.each([...inSoak(1), 2])("adds one in pages, with commands at %i steps", (steps) => upgrade(paged, steps))
 
   it.scoped("widens a type with a new version, and a failed command fails at every replica", () =>
     quiet(going(

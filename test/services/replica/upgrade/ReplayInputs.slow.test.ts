@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Choice from "synod/core/Choice"
 import { machine } from "synod/services/ReplicatedStateMachine"
-import { seedsTo } from "../../../scale.js"
+import { inSoak, seedsTo } from "../../../scale.js"
 import { foundation } from "../../foundations.js"
 import { going, id, quiet } from "../../support.js"
 
@@ -46,7 +46,7 @@ describe.each(["Raft", "Multi-Paxos", "PBFT", "a shared log"] as const)("an edit
     }))))
 })
 
-describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("releases on %s", (kind) => {
+describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as const)("releases on %s", (kind) => {
   it.scoped("a blank member with another initial state gets the state of the cluster", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation(kind, ["a"])

@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as NodeId from "synod/core/NodeId"
 import * as Storage from "synod/storage/Storage"
+import { isSoak } from "../../../scale.js"
 import { going, quiet } from "../../support.js"
 import {
   changeOneByOne,
@@ -44,6 +45,9 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
         rounds = yield* round(nodes, rounds)
       }
     }))))
+
+  // the remaining tests concern code that the algorithms share
+  if (!isSoak && algorithm !== "Raft") return
 
   it.scoped("refuse a command that one of them cannot read, until it is upgraded", () =>
     going(quiet(Effect.gen(function*() {

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as NodeId from "synod/core/NodeId"
+import { sized } from "../../../scale.js"
 import type { Code, Replica } from "../../sums.js"
 import { cluster, names, until } from "../../sums.js"
 import { going, quiet } from "../../support.js"
@@ -31,7 +32,7 @@ describe.each([...names, "a shared log"] as const)("a machine over %s with a new
     )))
 })
 
-describe.each(names)("a machine over %s with a new version", (name) => {
+describe.each(names.slice(0, sized(1, names.length)))("a machine over %s with a new version", (name) => {
   it.scoped("leads to equal states in a rolling upgrade under load, with snapshots and a crash", () =>
     quiet(going(
       Effect.gen(function*() {

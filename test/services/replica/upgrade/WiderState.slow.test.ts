@@ -6,7 +6,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Choice from "synod/core/Choice"
 import { machine } from "synod/services/ReplicatedStateMachine"
-import { seedsTo } from "../../../scale.js"
+import { inSoak, seedsTo } from "../../../scale.js"
 import { foundation } from "../../foundations.js"
 import { going, quiet } from "../../support.js"
 
@@ -27,7 +27,7 @@ const code = (item: Schema.Schema.AnyNoContext, result: Schema.Schema.AnyNoConte
 
 const [narrow, wide] = [code(Int), code(NullOr(Int))]
 
-describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("a wider Schema on %s", (kind) => {
+describe.each([...inSoak("Raft" as const), "Multi-Paxos", "a shared log"] as const)("a wider Schema on %s", (kind) => {
   it.scoped.each(seedsTo(1))(
     "law: each replica has the commands that succeeded, and no other (seed %i)",
     (seed) =>
