@@ -9,7 +9,7 @@ import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import { conform, misfitIn } from "../../src/codec/conformance/conformance.js"
 import { Misfit, nothing, Walk } from "../../src/codec/conformance/Walk.js"
-import { scaled } from "../scale.js"
+import { scaled, sized } from "../scale.js"
 import { keys, kindOf, observed } from "./values.js"
 
 const reloaded = <A>(codec: Codec.Codec<A>, value: A): A =>
@@ -27,7 +27,7 @@ const attempt = <A>(run: () => A): { value: A } | { misfit: string } => {
 describe("conformance", () => {
   it("law: a value that conforms is the same after encoding and decoding, whatever it shares", () => {
     const tally = { value: 0, misfit: 0 }
-    for (let seed = 0; seed < scaled(150); seed++) {
+    for (let seed = 0; seed < scaled(40, 150); seed++) {
       const random = Prng.make(seed)
       const { next, schema } = kindOf(random, 1 + seed % 3)
       const codec = Codec.fromSchema(schema)
@@ -54,8 +54,8 @@ describe("conformance", () => {
         before = shared.value
       }
     }
-    expect(tally.value).toBeGreaterThan(1_100)
-    expect(tally.misfit).toBeGreaterThan(70)
+    expect(tally.value).toBeGreaterThan(sized(290, 1_100))
+    expect(tally.misfit).toBeGreaterThan(sized(18, 70))
   })
 
   it("keys with the same hash keep their order", () => {

@@ -13,7 +13,7 @@ import { relate } from "../../src/codec/translation/translation.js"
 import * as Choice from "../../src/core/Choice.js"
 import * as Codec from "../../src/network/Codec.js"
 import * as SchemaChange from "../../src/network/SchemaChange.js"
-import { scaled } from "../scale.js"
+import { scaled, sized } from "../scale.js"
 import { type Edit, edit, Lost } from "./schemaEdits.js"
 
 const { Array: List, Int, Number, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
@@ -377,7 +377,7 @@ describe("SchemaChange: the data types of Effect", () => {
 
 describe("SchemaChange: random Schemas", () => {
   const each = (lossy: number, law: (edit: Edit, values: ReadonlyArray<unknown>, seed: number) => void): void => {
-    for (let seed = 1; seed <= scaled(100); seed++) {
+    for (let seed = 1; seed <= scaled(35, 100); seed++) {
       const choice = Choice.random(seed)
       const one = edit({ choice: choice.fork("schema"), depth: 3, lossy })
       const values = Array.from({ length: 8 }, (_, i) => one.value(choice.fork(`value ${i}`)))
@@ -431,7 +431,7 @@ describe("SchemaChange: random Schemas", () => {
         assert.deepStrictEqual(Codec.decodeSync(next, Codec.encodeSync(old, value)), move(value))
       }
     })
-    assert.isAbove(same, 10)
+    assert.isAbove(same, sized(3, 10))
   })
 
   it("a value without a loss is read by a node of the other version, and returns unchanged", () => {
@@ -457,8 +457,8 @@ describe("SchemaChange: random Schemas", () => {
         }
       }
     })
-    assert.isAbove(kept, 100)
-    assert.isAbove(lost, 100)
+    assert.isAbove(kept, sized(35, 100))
+    assert.isAbove(lost, sized(35, 100))
   })
 
   it("never misread a value after unsafe edits", () => {
@@ -477,6 +477,6 @@ describe("SchemaChange: random Schemas", () => {
         }
       }
     })
-    assert.isAbove(refused, 50)
+    assert.isAbove(refused, sized(17, 50))
   })
 })

@@ -6,6 +6,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { createHash } from "node:crypto"
 import { readFileSync, writeFileSync } from "node:fs"
 import process from "node:process"
+import { sized } from "../scale.js"
 import { brandedLeaf, leafNames, storedLeaf, storedSample, storedSet } from "./formats/samples.js"
 
 const file = new URL("formats/recorded.json", import.meta.url)
@@ -45,7 +46,7 @@ describe("equivalent Schemas", () => {
   })
 
   it("have the recorded descriptions, bytes and verdicts when they are generated and edited", () => {
-    const samples = seeds.map(storedSample)
+    const samples = seeds.slice(0, sized(80, seeds.length)).map(storedSample)
     for (const [i, sample] of samples.entries()) {
       expect(digestOf(sample), `seed ${seeds[i]}: ${JSON.stringify(sample)}`).toBe(recorded.seeds[i])
     }

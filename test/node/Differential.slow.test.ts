@@ -15,7 +15,7 @@ import * as Raft from "synod/protocols/raft/Raft"
 import type * as Types from "synod/protocols/raft/Types"
 import type { Host } from "../../src/lab/simulation/internal/Node.js"
 import { SimulatedNode } from "../../src/lab/simulation/internal/Node.js"
-import { scaled } from "../scale.js"
+import { scaled, sized } from "../scale.js"
 import { a, b, bench } from "./support.js"
 
 type Input<P extends Protocol.Vocabulary> =
@@ -262,7 +262,7 @@ describe("the production driver and the simulated node", () => {
       f.property(f.array(input, { maxLength: 60, size: "max" }), (inputs) => {
         longest = Math.max(longest, compare(puppet, inputs))
       }),
-      { numRuns: scaled(300) }
+      { numRuns: scaled(80, 300) }
     )
     expect(longest).toBeGreaterThan(30)
   })
@@ -338,9 +338,9 @@ describe("the production driver and the simulated node", () => {
         outcome(() => inputs.forEach((one, i) => alone.input(one, Protocol.requestId(1, i))))
         if (alone.log.some((one) => Canonical.encode(one).includes("LeaderElected"))) leaders++
       }),
-      { numRuns: scaled(200) }
+      { numRuns: scaled(60, 200) }
     )
     expect(longest).toBeGreaterThan(40)
-    expect(leaders).toBeGreaterThan(50)
+    expect(leaders).toBeGreaterThan(sized(10, 50))
   })
 })

@@ -7,7 +7,7 @@ import { check, start } from "synod/lab/checker/Checker"
 import { runsOf } from "synod/lab/checker/internal/kernel/ActionTables"
 import { insideOf } from "synod/lab/checker/internal/search/exploration"
 import * as ActionModel from "synod/lab/model/ActionModel"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 
 type Counters = { readonly [name: string]: number }
 
@@ -69,13 +69,13 @@ const found = <V extends { readonly [name: string]: unknown }>(
 describe("a search that expands many states together", () => {
   it("law: reports the counts, verdicts and traces of one that expands them one at a time", () => {
     let large = 0
-    for (let seed = 1; seed <= scaled(30); seed++) {
+    for (let seed = 1; seed <= scaled(8, 30); seed++) {
       const model = randomModel(seed)
       const report = found(model, single) // it also fills the results, so that both searches see the same ones
       expect(found(model), `seed ${seed}`).toEqual(report)
       if (report.distinctStates > 2_000) large++
     }
-    expect(large).toBeGreaterThan(10)
+    expect(large).toBeGreaterThan(sized(2, 10))
   })
 
   it("counts any number of steps that change nothing, also while variables get more values", () => {

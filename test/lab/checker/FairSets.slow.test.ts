@@ -10,7 +10,7 @@ import { check, start } from "synod/lab/checker/Checker"
 import { Narrow, Wide } from "synod/lab/checker/internal/tables/Columns"
 import type { Property } from "synod/lab/model/ActionModel"
 import type { FairActions, Strength } from "synod/lab/model/Fairness"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import type { Edge, Graph, Place } from "./lassos.js"
 import { falseAlarm, modelOf } from "./lassos.js"
 
@@ -133,9 +133,9 @@ describe("liveness agrees with a search over all sets of places", () => {
           if (verdict === "violated") expect(falseAlarm(example, properties[index]!, found)).toBeUndefined()
         }
       }),
-      { numRuns: scaled(400), seed: 11 }
+      { numRuns: scaled(120, 400), seed: 11 }
     )
-    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(300)
+    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(sized(90, 300))
   })
 
   it("alternating bit: every value gets the same verdict, under all combinations of fairness", () => {
@@ -186,7 +186,7 @@ describe("memory for liveness", () => {
           expect(wide.get(place)).toBe(-number + 0)
         }
       }),
-      { numRuns: scaled(100), seed: 12 }
+      { numRuns: scaled(30, 100), seed: 12 }
     )
     const small = new Narrow()
     for (let place = 0; place < 1 << 15; place++) small.set(place, place & 0xff)

@@ -7,7 +7,7 @@ import type { Property } from "synod/lab/model/ActionModel"
 import * as Fairness from "synod/lab/model/Fairness"
 import type { Formula } from "synod/lab/model/Formula"
 import * as F from "synod/lab/model/Formula"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import type { Edge, Graph, Place } from "./lassos.js"
 import { disagreement, lassoOf, modelOf } from "./lassos.js"
 
@@ -255,9 +255,9 @@ describe("liveness agrees with an enumeration of all runs", () => {
         for (const { verdict } of report.properties) if (verdict !== "unknown") seen[verdict]++
         expect(disagreement(of, properties, report, 6)).toBeUndefined()
       }),
-      { numRuns: scaled(400), seed: 3 }
+      { numRuns: scaled(120, 400), seed: 3 }
     )
-    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(150)
+    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(sized(40, 150))
   })
 
   it("for formulas", () => {
@@ -272,9 +272,9 @@ describe("liveness agrees with an enumeration of all runs", () => {
         for (const { verdict } of report.properties) if (verdict !== "unknown") seen[verdict]++
         expect(disagreement(of, properties, report, 6)).toBeUndefined()
       }),
-      { numRuns: scaled(400), seed: 4 }
+      { numRuns: scaled(120, 400), seed: 4 }
     )
-    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(150)
+    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(sized(40, 150))
   })
 
   it("for properties and equivalent formulas, also depth first and with exact states", () => {
@@ -300,7 +300,7 @@ describe("liveness agrees with an enumeration of all runs", () => {
           }
         }
       }),
-      { numRuns: scaled(60), seed: 5 }
+      { numRuns: scaled(20, 60), seed: 5 }
     )
   })
 })

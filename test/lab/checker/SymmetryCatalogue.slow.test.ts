@@ -7,19 +7,21 @@ import * as Catalog from "synod/catalogue/Catalog"
 import type { Limits, Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import { isLiveness } from "synod/lab/model/Property"
-import { isSoak } from "../../scale.js"
+import { isSoak, sized } from "../../scale.js"
 
 /**
  * Maximum number of states without symmetry. Larger models are searched in both ways up to the depth that this limit
  * reaches.
  */
-const most = isSoak ? 8_000 : 1_500
+const most = sized(1_500, 8_000)
 
 /**
  * In this model, two votes of one term may wait for one write. A renaming does not keep their order, so 6 of 2,659
  * states are counted differently.
  */
 const merging = "raft R4-votes-twice"
+
+const planted = ["vanlightly-raft commit-alone", "two-phase-commit commit-at-first", "raft R3-hasty-candidate"]
 
 type Run = (symmetry: boolean, limits: Limits) => Report<unknown>
 
@@ -52,6 +54,8 @@ describe("symmetry of the catalogue", () => {
   for (const entry of Catalog.entries) {
     for (const mutant of [undefined, ...Object.keys(entry.mutants)]) {
       const name = mutant === undefined ? entry.name : `${entry.name} ${mutant}`
+      // a planted bug changes one rule of a model, so a few of them stand for the others
+      if (!isSoak && mutant !== undefined && !planted.includes(name)) continue
       const run = runOf(entry, mutant)
       if (run === undefined) continue
       it(`law: ${name}: equal verdicts and lengths of traces, and the sizes of the orbits add up`, () => {
@@ -75,10 +79,10 @@ describe("symmetry of the catalogue", () => {
     }
   }
 
-  it("more than 15 models are compared", () => {
+  it("many models are compared", () => {
     expect(compared).toEqual(
       expect.arrayContaining(["two-phase-commit", "synod", "vanlightly-raft commit-alone", "alternating-bit", "echo"])
     )
-    expect(compared.length).toBeGreaterThan(15)
+    expect(compared.length).toBeGreaterThan(sized(8, 15))
   })
 })

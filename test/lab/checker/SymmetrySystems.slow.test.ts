@@ -19,7 +19,7 @@ import * as SystemModel from "synod/lab/model/SystemModel"
 import * as TimeModel from "synod/lab/model/TimeModel"
 import * as Transitions from "synod/lab/model/Transitions"
 import * as Workload from "synod/lab/model/Workload"
-import { isSoak } from "../../scale.js"
+import { inSoak, isSoak, sized } from "../../scale.js"
 import { a, b, c, voting } from "../model/models.js"
 import { explorePlain, keyOf } from "../model/twin.js"
 
@@ -205,12 +205,12 @@ describe("symmetry of systems", () => {
 
   it("law: bugs of Raft with three nodes are found with traces of equal length that can be replayed", () => {
     const entry = Catalog.find("raft")!
-    for (const mutant of ["R3-hasty-candidate", "R24-commits-uncovered"]) {
+    for (const mutant of ["R3-hasty-candidate", ...inSoak("R24-commits-uncovered")]) {
       Catalog.build(entry, { mutant }, {
         actions: () => expect.unreachable("Raft is a system"),
         system: (model) => {
-          const plain = checkSystem(model, { maxStates: 10_000 })
-          const reduced = checkSystem(model, { symmetry: true, maxStates: 10_000 })
+          const plain = checkSystem(model, { maxStates: sized(2_000, 10_000) })
+          const reduced = checkSystem(model, { symmetry: true, maxStates: sized(2_000, 10_000) })
           const violated = ({ properties }: typeof plain) =>
             properties.filter(({ verdict }) => verdict === "violated").map(({ name, trace }) => [name, trace!.length])
           expect(violated(reduced)).toEqual(expect.arrayContaining(violated(plain)))

@@ -4,7 +4,7 @@ import { type Event, fromEvents, type History, MalformedHistory } from "synod/la
 import { check, checkWith, type Result } from "synod/lab/consistency/Linearizability"
 import { fencedLock, type LockInput } from "synod/lab/consistency/Locks"
 import type { Value } from "synod/lab/consistency/Specification"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import { historyOf, verify } from "./bruteForce.js"
 
 const lock = fencedLock()
@@ -58,11 +58,11 @@ describe("the check of fenced locks without a search agrees with the search", ()
           }
         }
       }),
-      { numRuns: scaled(6_000), seed: 20261217 }
+      { numRuns: scaled(1_000, 6_000), seed: 20261217 }
     )
     const consistent = seen.filter((verdict) => verdict === "consistent").length
-    expect(consistent).toBeGreaterThan(600)
-    expect(consistent).toBeLessThan(scaled(5_400))
+    expect(consistent).toBeGreaterThan(sized(100, 600))
+    expect(consistent).toBeLessThan(scaled(900, 5_400))
   })
 
   /**
@@ -85,10 +85,10 @@ describe("the check of fenced locks without a search agrees with the search", ()
     return made(events)
   }
 
-  it("a million operations take one step each", () => {
-    const history = turns(500_000)
+  it("the operations of a long history take one step each", () => {
+    const history = turns(sized(50_000, 500_000))
     const result = check(lock, history)
-    expect(result).toMatchObject({ verdict: "consistent", steps: 1_000_000 })
+    expect(result).toMatchObject({ verdict: "consistent", steps: sized(100_000, 1_000_000) })
   })
 
   it("reports the second holder if two hold the lock at once", () => {

@@ -7,7 +7,7 @@ import { type Event, fromEvents, type History, MalformedHistory } from "synod/la
 import { keyValue, type KeyValueInput, type Value } from "synod/lab/consistency/Specification"
 import { fromHistory, type Transactions, Unsupported } from "synod/lab/consistency/Transactions"
 import type { Verdict } from "synod/lab/consistency/Verdict"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import { canExplain } from "./bruteForce.js"
 import * as Orders from "./orders.js"
 import type { Op } from "./orders.js"
@@ -151,7 +151,7 @@ const historyOf = (ops: ReadonlyArray<Op>, random: Prng): History<KeyValueInput,
 
 describe("every checker agrees with a brute force over all orders on random histories", () => {
   const random = make(20261124)
-  const all = Array.from({ length: scaled(2_000) }, () => randomOps(random))
+  const all = Array.from({ length: scaled(500, 2_000) }, () => randomOps(random))
   const seen = new Map<string, number>()
 
   it("all verdicts are equal, and every implication between levels holds", () => {
@@ -179,8 +179,8 @@ describe("every checker agrees with a brute force over all orders on random hist
 
   it("both verdicts were common at every level", () => {
     for (const level of [...untimed, "linearizable"]) {
-      expect(seen.get(`${level} true`), level).toBeGreaterThan(100)
-      expect(seen.get(`${level} false`), level).toBeGreaterThan(100)
+      expect(seen.get(`${level} true`), level).toBeGreaterThan(sized(20, 100))
+      expect(seen.get(`${level} false`), level).toBeGreaterThan(sized(20, 100))
     }
   })
 })

@@ -10,7 +10,7 @@ import * as Sequential from "synod/lab/consistency/Sequential"
 import * as SessionGuarantees from "synod/lab/consistency/SessionGuarantees"
 import { keyValue, type KeyValueInput, type Specification, type Value } from "synod/lab/consistency/Specification"
 import { fromHistory, type ReadOrWrite, type Transactions, Unsupported } from "synod/lab/consistency/Transactions"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import { historyOf } from "./bruteForce.js"
 import { forEachObject, keyValue as keyValueObject, type TestedObject } from "./objects.js"
 
@@ -61,10 +61,10 @@ describe("sequential consistency of any object", () => {
         expect(result.verdict).toBe(isSequential(specification, random) ? "consistent" : "inconsistent")
         if (result.verdict === "consistent") consistent++
       }),
-      { numRuns: scaled(600), seed: 20261124 }
+      { numRuns: scaled(200, 600), seed: 20261124 }
     )
-    expect(consistent).toBeGreaterThan(60)
-    expect(consistent).toBeLessThan(590)
+    expect(consistent).toBeGreaterThan(sized(20, 60))
+    expect(consistent).toBeLessThan(sized(197, 590))
   }
   forEachObject((object) => {
     it(`${object.specification.name}: agrees with all interleavings, also with repeated values`, () => laws(object))
@@ -339,9 +339,9 @@ describe("levels without real time, on histories with real time", () => {
           expect(Consistency.check("linearizable", keyValue(), random).verdict).toBe("inconsistent")
         }
       }),
-      { numRuns: scaled(3000), seed: 5 }
+      { numRuns: scaled(600, 3_000), seed: 5 }
     )
-    expect(refused).toBeGreaterThan(300)
+    expect(refused).toBeGreaterThan(sized(60, 300))
   })
 
   it("a causal pattern may refute a history that the search for a linearization could not decide", () => {

@@ -33,7 +33,7 @@ const laws = <S, I>({ input, outputsOf, specification }: TestedObject<S, I>, num
 
 describe("agrees with a brute force over all orders: verdict, witness and longest prefix", () => {
   forEachObject((object) => {
-    it(object.specification.name, () => laws(object, scaled(800)))
+    it(object.specification.name, () => laws(object, scaled(200, 800)))
   })
 
   it("gives the same verdict without the commit rule", () => {

@@ -4,7 +4,7 @@ import * as FastCheck from "effect/FastCheck"
 import * as Collections from "synod/lab/consistency/Collections"
 import * as Locks from "synod/lab/consistency/Locks"
 import type { Specification, Value } from "synod/lab/consistency/Specification"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import { forEachObject, type TestedObject } from "./objects.js"
 
 /** Steps on one partition. Each has a random output or an unknown one. */
@@ -49,9 +49,9 @@ describe("every specification", () => {
             }
           }
         }),
-        { numRuns: scaled(400), seed: 3 }
+        { numRuns: scaled(100, 400), seed: 3 }
       )
-      expect(pure).toBeGreaterThan(100)
+      expect(pure).toBeGreaterThan(sized(25, 100))
     })
 
     it(`${specification.name}: every state allows an unknown output`, () => {
@@ -61,7 +61,7 @@ describe("every specification", () => {
             expect(specification.step(state, operation, undefined)).toBeDefined()
           }
         }),
-        { numRuns: scaled(200), seed: 4 }
+        { numRuns: scaled(50, 200), seed: 4 }
       )
     })
 
@@ -83,7 +83,7 @@ describe("every specification", () => {
             }
           }
         }),
-        { numRuns: scaled(100), seed: 5 }
+        { numRuns: scaled(25, 100), seed: 5 }
       )
     })
   })

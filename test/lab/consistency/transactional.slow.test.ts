@@ -2,7 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import { checkFile, type Consistency, type Model } from "synod/lab/consistency/CheckFile"
 import { ImportError, parse, toSynod } from "synod/lab/consistency/Import"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 
 type Step = readonly ["r" | "w", string, number | null]
 
@@ -81,9 +81,9 @@ describe("transactions on registers", () => {
           expect(serializable).toBe(isExplained(transactions, false) ? "consistent" : "inconsistent")
         }
       }),
-      { numRuns: scaled(3_000), seed: 26 }
+      { numRuns: scaled(800, 3_000), seed: 26 }
     )
-    expect(Math.min(counts.consistent, counts.inconsistent)).toBeGreaterThan(300)
+    expect(Math.min(counts.consistent, counts.inconsistent)).toBeGreaterThan(sized(80, 300))
   })
 
   it("are equal after export and import", () => {

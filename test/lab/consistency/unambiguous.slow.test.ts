@@ -11,7 +11,7 @@ import {
 import { type Event, fromEvents, type History, MalformedHistory } from "synod/lab/consistency/History"
 import { check, checkWith, type Result } from "synod/lab/consistency/Linearizability"
 import { keyValue, type KeyValueInput, type Specification, type Value } from "synod/lab/consistency/Specification"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import { canExplain, historyOf, partOf, verify } from "./bruteForce.js"
 
 /** The same history with its writes numbered in the order of their calls, so that each value is written once. */
@@ -116,13 +116,14 @@ const agree = <S, I>(
 }
 
 describe("if each value is written once, the check without a search agrees with the search", () => {
-  it("register: same verdict, same prefix, and a valid order", () => agree(keyValue(), registerHistory, scaled(1_000)))
-  it("queue: same verdict, same prefix, and a valid order", () => agree(queue(), queueHistory, scaled(1_000)))
+  it("register: same verdict, same prefix, and a valid order", () =>
+    agree(keyValue(), registerHistory, scaled(250, 1_000)))
+  it("queue: same verdict, same prefix, and a valid order", () => agree(queue(), queueHistory, scaled(250, 1_000)))
 
-  it("stack: same verdict, same prefix, and a valid order", () => agree(stack(), stackHistory, scaled(1_000)))
+  it("stack: same verdict, same prefix, and a valid order", () => agree(stack(), stackHistory, scaled(250, 1_000)))
 
   it("priority queue: same verdict, same prefix, and a valid order", () =>
-    agree(priorityQueue(), priorityHistory, scaled(1_000)))
+    agree(priorityQueue(), priorityHistory, scaled(250, 1_000)))
 
   it("a value that was written twice is decided by the search, and so is a write of the initial value", () => {
     const history = fromEvents<KeyValueInput, Value>([
@@ -225,15 +226,15 @@ describe("the core of a refutation", () => {
       FastCheck.property(registerHistory, (history) => {
         if (isRefutedCore(keyValue(), history)) refuted++
       }),
-      { numRuns: scaled(1500), seed: 11 }
+      { numRuns: scaled(300, 1_500), seed: 11 }
     )
     FastCheck.assert(
       FastCheck.property(queueHistory, (history) => {
         if (isRefutedCore(queue(), history)) refuted++
       }),
-      { numRuns: scaled(1500), seed: 12 }
+      { numRuns: scaled(300, 1_500), seed: 12 }
     )
-    expect(refuted).toBeGreaterThan(500)
+    expect(refuted).toBeGreaterThan(sized(100, 500))
   })
 
   it("a stale read among 600 operations: the read, the write that it returned, and a write that it missed", () => {

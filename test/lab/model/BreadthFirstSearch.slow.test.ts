@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { checkSystem } from "synod/lab/checker/Checker"
 import { breadthFirstSearch } from "../../../src/catalogue/checked/BreadthFirstSearch.js"
+import { isSoak } from "../../scale.js"
 
 const bounds = {
   partitions: 2,
@@ -13,6 +14,9 @@ const bounds = {
   crashes: 0,
   asks: 0
 } as const
+
+/** Only a soak completes the search of a larger space. */
+const maxStates = 21_000
 
 describe("breadth-first search over partitions", () => {
   const spaces = [
@@ -28,7 +32,12 @@ describe("breadth-first search over partitions", () => {
   ] as const
   for (const [says, other, states] of spaces) {
     it(`keeps every claim: ${says}`, () => {
-      const report = checkSystem(breadthFirstSearch({ ...bounds, ...other }))
+      const model = breadthFirstSearch({ ...bounds, ...other })
+      if (!isSoak && states > maxStates) {
+        const { end, properties } = checkSystem(model, { maxStates })
+        return expect([end, properties.filter(({ verdict }) => verdict === "violated")]).toEqual(["states", []])
+      }
+      const report = checkSystem(model)
       expect(report.properties.filter(({ verdict }) => verdict !== "holds").map(({ name }) => name)).toEqual([])
       expect([report.end, report.distinctStates]).toEqual(["exhausted", states])
     })

@@ -8,7 +8,7 @@ import { operations } from "synod/catalogue/checked/Operations"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModels from "synod/lab/model/NetworkModel"
 import { asOne } from "../../catalogue/mutants/finding.js"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled, sized } from "../../scale.js"
 
 describe("Multi-Paxos, the production code, to exhaustion", () => {
   /** Checks that every claim holds in every state, and that some leader can decide. Returns the number of states. */
@@ -22,7 +22,13 @@ describe("Multi-Paxos, the production code, to exhaustion", () => {
   const restart = { faults: { crashes: 1, restarts: 1 } }
   it.each<readonly [string, Options]>([
     ["three nodes, two elections: writes are atomic", { nodes: 3, elections: 2, durability: "atomic" }],
-    ["three nodes, one election, a crash with restart: writes are delayed", { nodes: 3, elections: 1, ...restart }],
+    ...inSoak(
+      ["three nodes, one election, a crash with restart: writes are delayed", {
+        nodes: 3,
+        elections: 1,
+        ...restart
+      }] as const
+    ),
     ["two nodes, two elections, one proposal: writes are delayed", { nodes: 2, elections: 2, proposals: 1 }],
     [
       "two nodes, a snapshot every entry whose image comes at any time, a crash with restart: writes are delayed",
@@ -30,7 +36,7 @@ describe("Multi-Paxos, the production code, to exhaustion", () => {
     ]
   ])("%s", (_, options) => expect(statesOf(options)).toBeGreaterThan(1_000))
 
-  it.each([["add", 2], ["replace", 3]] as const)(
+  it.each([["add", 2] as const, ["replace", sized(2, 3)] as const])(
     "two nodes and a newcomer, one change: %s, %i elections",
     (ask, elections) =>
       expect(
@@ -57,7 +63,7 @@ describe("planted bugs of Multi-Paxos", () => {
       system: (model) => {
         const claims = model.properties.flatMap((one) => one.kind === "always" ? [one] : [])
         const { failure, properties } = checkSystem({ ...model, properties: [asOne(claims)] }, {
-          maxStates: scaled(4_000, 20_000)
+          maxStates: scaled(500, 20_000)
         })
         expect(failure).toBeUndefined()
         expect(properties[0]?.verdict).not.toBe("violated")

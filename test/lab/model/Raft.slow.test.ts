@@ -8,7 +8,7 @@ import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import type { SystemModel } from "synod/lab/model/SystemModel"
 import { asOne } from "../../catalogue/mutants/finding.js"
-import { isSoak, scaled } from "../../scale.js"
+import { isSoak, scaled, sized } from "../../scale.js"
 import { agree } from "./twin.js"
 
 const crash = { crashes: 1, restarts: 1 }
@@ -57,25 +57,25 @@ describe("Raft, the production code, to exhaustion", () => {
 
   it.each([
     ["at once", {}],
-    ["at any later time", { isImagedLater: true, elections: isSoak ? 3 : 2 }]
+    ["at any later time", { isImagedLater: true, elections: sized(1, 3) }]
   ])("a snapshot every entry whose image comes %s, a session's commands, a crash with restart", (_, images) => {
-    const options = { nodes: 1, elections: 3, faults: crash, commands: 2, tries: 2, snapshotEvery: 1 }
-    expect(statesOf({ ...options, ...images })).toBeGreaterThan(1_000)
+    const options = { nodes: 1, elections: sized(2, 3), faults: crash, commands: 2, tries: 2, snapshotEvery: 1 }
+    expect(statesOf({ ...options, ...images })).toBeGreaterThan(sized(100, 1_000))
   })
 
-  it("two nodes, two entries, a snapshot every entry whose image comes at any later time, a crash with restart", () => {
+  it("two nodes, a proposal and in a soak two, a snapshot every entry whose image comes at any later time, a crash with restart", () => {
     const images = { snapshotEvery: 1, isImagedLater: true }
-    expect(statesOf({ nodes: 2, elections: 1, voteLease: false, faults: crash, proposals: 2, ...images }))
-      .toBeGreaterThan(10_000)
+    expect(statesOf({ nodes: 2, elections: 1, voteLease: false, faults: crash, proposals: sized(1, 2), ...images }))
+      .toBeGreaterThan(sized(1_000, 10_000))
   })
 
   it("a search with symmetry covers as many states as one without", () => {
-    const options = { nodes: 2, elections: 1, faults: crash, proposals: 1 }
+    const options = { nodes: 2, elections: 1, faults: crash, proposals: sized(0, 1) }
     expect(statesOf(options, true)).toBe(statesOf(options))
   })
 
   it("both searches agree if the plain one can be completed", () => {
-    expect(agree(raft({ nodes: 2, elections: 2 })).distinct).toBeGreaterThan(500)
+    expect(agree(raft({ nodes: 2, elections: sized(1, 2) })).distinct).toBeGreaterThan(sized(20, 500))
     expect(agree(raft({ nodes: 1, elections: 2, faults: crash, commands: 1, snapshotEvery: 1 })).distinct)
       .toBeGreaterThan(100)
   })
@@ -89,7 +89,7 @@ describe("planted bugs of Raft", () => {
     it(`the bounds of ${name} show no violation without the bug`, () => {
       const sound = raftOf(Catalog.valuesOf(raftEntry, {}, name), control)
       const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims(sound))] }, {
-        maxStates: scaled(4_000, 20_000)
+        maxStates: scaled(500, 20_000)
       })
       expect(failure).toBeUndefined()
       expect(properties[0]?.verdict).not.toBe("violated")

@@ -9,7 +9,7 @@ import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as Partition from "synod/lab/model/Partition"
 import type { System } from "synod/lab/model/SystemModel"
 import * as Transitions from "synod/lab/model/Transitions"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 import type { Vote } from "./models.js"
 import { a, b, c, voting } from "./models.js"
 import { agree, exploreInterned, keyOf } from "./twin.js"
@@ -40,13 +40,13 @@ describe("the transitions of a system, as plain values and interned", () => {
           for (const blocked of ["delay", "drop"] as const) {
             if (faults.partitions === undefined && blocked === "drop") continue
             const partitions = { cuts: [...Partition.halves([a, b, c]), new Map([[a, new Set([b])]])], blocked }
-            states += agree(voting({ candidates, network, faults, partitions }), scaled(1_000)).distinct
+            states += agree(voting({ candidates, network, faults, partitions }), scaled(200, 1_000)).distinct
           }
         }
       }
       states += agree(singleDecreePaxos({ servers: 2, clients: 1, network })).distinct
     }
-    expect(states).toBeGreaterThan(10_000)
+    expect(states).toBeGreaterThan(sized(2_000, 10_000))
   })
 
   it("a random walk with `enabled` and `apply` visits only states that the checker finds", () => {
@@ -113,7 +113,7 @@ describe("the transitions of a system, as plain values and interned", () => {
           expect(keyOf(model, decoded())).toBe(keyOf(model, system))
         }
       }),
-      { seed: 7, numRuns: scaled(200) }
+      { seed: 7, numRuns: scaled(50, 200) }
     )
     expect([...kinds].toSorted()).toEqual(
       ["Crash", "Deliver", "Drop", "Duplicate", "Fire", "Heal", "Partition", "Restart"]

@@ -2,15 +2,15 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Catalog from "synod/catalogue/scenarios/Catalog"
 import * as Lock from "synod/catalogue/scenarios/Lock"
 import * as Simulation from "synod/lab/simulation/Simulation"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 
 const options = { duration: 3_000, calm: 6_000, faults: "all" } as const
 
 describe("the lock machine in the simulator", () => {
   it("law: under every fault a lock has one holder, every user gets it, and nothing remains", () => {
-    const { counters, failures, operations } = Simulation.runSeeds(Lock.make({ nodes: 3 }), 1, scaled(10, 25), options)
+    const { counters, failures, operations } = Simulation.runSeeds(Lock.make({ nodes: 3 }), 1, scaled(3, 25), options)
     expect(failures.map(({ seed, violations }) => ({ seed, violations }))).toEqual([])
-    expect(operations).toBeGreaterThan(1_000)
+    expect(operations).toBeGreaterThan(sized(300, 1_000))
     expect(Math.min(counters.crashes, counters.dropped, counters.partitions)).toBeGreaterThan(0)
   })
 

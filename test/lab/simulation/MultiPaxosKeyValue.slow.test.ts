@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as MultiPaxosKeyValue from "synod/catalogue/scenarios/MultiPaxosKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { mutants } from "../../catalogue/mutants/multiPaxos.js"
-import { inSoak, scaled } from "../../scale.js"
+import { inSoak, isSoak, scaled } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000, faults: "all" } as const
 
@@ -10,7 +10,7 @@ describe("Multi-Paxos in the simulator", () => {
   it.each([{ nodes: 1 }, { nodes: 3 }, { nodes: 4, elect: 2 }, ...inSoak({ nodes: 5 }, { nodes: 5, elect: 4 })])(
     "all faults, $nodes nodes, electing quorums of $elect: every invariant holds after every step, every history is linearizable",
     (shape) => {
-      const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(2, 4), options)
+      const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(1, 4), options)
       assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
       assert.isAbove(summary.counters.crashes, 0)
       assert.isAbove(summary.operations, 100)
@@ -19,7 +19,7 @@ describe("Multi-Paxos in the simulator", () => {
 
   it("a follower that restarts receives entries again that its disk already has, because it does not know that they match", () => {
     const scenario = MultiPaxosKeyValue.make({ nodes: 3 })
-    for (const seed of [95, 97, 99]) {
+    for (const seed of [95, ...inSoak(97, 99)]) {
       assert.deepStrictEqual(
         Simulation.run(scenario, { ...options, duration: 8_000, calm: 5_000, seed }).violations,
         []
@@ -29,7 +29,7 @@ describe("Multi-Paxos in the simulator", () => {
 
   it("with frequent snapshots and no tail, leaders adopt logs and followers catch up from images", () => {
     const shape = { nodes: 3, maxEntriesPerMessage: 1, snapshotEvery: 5, snapshotTail: 0, clients: 12 }
-    const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(2, 4), options)
+    const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(1, 4), options)
     assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
   })
 
@@ -48,7 +48,7 @@ describe("Multi-Paxos in the simulator", () => {
 
   it("the membership changes, up to all members: every invariant holds after every step, every history is linearizable", () => {
     const scenario = MultiPaxosKeyValue.make({ nodes: 3, joiners: 2, operators: 2 })
-    const summary = Simulation.runSeeds(scenario, 1, scaled(2, 4), options)
+    const summary = Simulation.runSeeds(scenario, 1, scaled(1, 4), options)
     assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
     assert.isAbove(summary.counters.crashes, 0)
   })
@@ -81,6 +81,7 @@ describe("planted bugs of Multi-Paxos", () => {
     const run = { seed, faults, duration: 10_000, calm: 4_000, ...(plan === undefined ? {} : { plan }) }
     const report = Simulation.run(MultiPaxosKeyValue.make({ ...shape, bug: name }), run)
     assert.include(report.violations.map((violation) => violation.property), property)
-    assert.deepStrictEqual(Simulation.run(MultiPaxosKeyValue.make(shape), run).violations, [])
+    // without the bug the run does not end early, so it takes most of the time
+    if (isSoak) assert.deepStrictEqual(Simulation.run(MultiPaxosKeyValue.make(shape), run).violations, [])
   })
 })

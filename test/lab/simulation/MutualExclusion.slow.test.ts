@@ -38,10 +38,10 @@ describe.each(MutualExclusion.names)("%s in the simulator", (name) => {
 
   it("alone it tolerates delays, and reordering if it declares this; lost messages block it, and reliable links repair this", () => {
     const reorder = name === "lamport-mutex" ? 0 : 0.5
-    expect(violated(name, { nodes: 3, below: "nothing" }, { slowLink: 0.05, reorder })).toBeUndefined()
+    expect(violated(name, { nodes: 3, below: "nothing" }, { slowLink: 0.05, reorder }, scaled(4, 20))).toBeUndefined()
     const harm = { drop: 0.05, duplicate: 0.05, reorder: 0.1 }
     expect(violated(name, { nodes: 3, below: "nothing" }, harm)).toBeDefined()
-    expect(violated(name, { nodes: 3, below: "links" }, harm, 5)).toBeUndefined()
+    expect(violated(name, { nodes: 3, below: "links" }, harm, scaled(2, 5))).toBeUndefined()
   })
 
   it.each(use(name, ({ bugs }) => Object.keys(bugs)))("finds the planted bug %s", (bug) => {

@@ -10,7 +10,7 @@ describe("Paxos Commit in the simulator", () => {
   it.each([[1, 0], [3, 0], [3, 1], ...inSoak<[number, number]>([5, 2])])(
     "%i nodes, f = %i: atomic under all faults, and no transaction stays in doubt",
     (nodes, f) => {
-      const summary = Simulation.runSeeds(PaxosCommit.make({ nodes, f }), 1, scaled(5), options)
+      const summary = Simulation.runSeeds(PaxosCommit.make({ nodes, f }), 1, scaled(2, 5), options)
       expect(summary.failures.map(({ seed, violations }) => ({ seed, violations }))).toEqual([])
       expect(summary.operations).toBeGreaterThan(100)
       expect(summary.counters.crashes).toBeGreaterThan(0)

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { bugs } from "synod/catalogue/checked/PbftBugs"
 import * as PbftKeyValue from "synod/catalogue/scenarios/PbftKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
-import { inSoak, scaled } from "../../scale.js"
+import { inSoak, isSoak, scaled, sized } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000 }
 
@@ -34,7 +34,7 @@ describe("PBFT in the simulator", { timeout }, () => {
     }
   )
 
-  it.each([{ imaging: 30 }, { imaging: 200, checkpointEvery: 4 }])(
+  it.each([...inSoak({ imaging: 30 }), { imaging: 200, checkpointEvery: 4 }])(
     "every invariant holds while applications create the images and choose the digests: %o",
     (shape) => {
       for (let seed = 1; seed <= scaled(1, 2); seed++) {
@@ -46,7 +46,9 @@ describe("PBFT in the simulator", { timeout }, () => {
   )
 
   it("equal seeds give equal traces", () => {
-    const hash = (seed: number) => runWith(seed, { nodes: 4 }).traceHash
+    const times = sized({ duration: 500, calm: 500 }, options)
+    const hash = (seed: number) =>
+      Simulation.run(PbftKeyValue.make({ nodes: 4 }), { ...times, seed, faults: "all" }).traceHash
     const first = hash(3)
     assert.strictEqual(hash(3), first)
     assert.notStrictEqual(first, hash(4))
@@ -89,6 +91,6 @@ describe("planted bugs of PBFT", { timeout }, () => {
       ? runWith(seed, { nodes: 4, bug })
       : runClean(seed, { nodes: 4, bug, ...clean })
     assert.include(violations.map((violation) => violation.property), property)
-    if (clean !== undefined) assert.deepStrictEqual(runClean(seed, { nodes: 4, ...clean }).violations, [])
+    if (isSoak && clean !== undefined) assert.deepStrictEqual(runClean(seed, { nodes: 4, ...clean }).violations, [])
   })
 })

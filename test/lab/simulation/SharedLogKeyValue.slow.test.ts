@@ -10,7 +10,7 @@ describe("replicas on a shared log in the simulator", () => {
   it.each([{ nodes: 1 }, { nodes: 3 }, { nodes: 3, snapshotEvery: 5, clients: 8 }])(
     "all faults, $nodes nodes, a snapshot every $snapshotEvery entries: equal states, and every history is linearizable",
     (shape) => {
-      const summary = Simulation.runSeeds(SharedLogKeyValue.make(shape), 1, scaled(3), options)
+      const summary = Simulation.runSeeds(SharedLogKeyValue.make(shape), 1, scaled(1, 3), options)
       assert.deepStrictEqual(summary.failures.map(({ seed, violations }) => ({ seed, violations })), [])
       assert.isAbove(summary.counters.crashes, 0)
       assert.isAbove(summary.operations, 100)

@@ -7,6 +7,7 @@ import { Cluster } from "../../../src/lab/simulation/internal/Cluster.js"
 import * as Recording from "../../../src/lab/simulation/Recording.js"
 import type { Scenario } from "../../../src/lab/simulation/Scenario.js"
 import * as Simulation from "../../../src/lab/simulation/Simulation.js"
+import { scaled, sized } from "../../scale.js"
 import type { Heartbeat } from "./protocols.js"
 import { ghosts, heartbeat, names, register } from "./protocols.js"
 import { under } from "./support.js"
@@ -34,7 +35,10 @@ const throughFile = (recording: Recording.Recording): Recording.Recording => {
 const odd = (id: string): boolean => Number(id.slice(1)) % 2 === 1
 
 const hashes = () =>
-  Array.from({ length: 100 }, (_, seed) => Simulation.run(register(false, 3), { ...options, seed }).traceHash)
+  Array.from(
+    { length: sized(20, 100) },
+    (_, seed) => Simulation.run(register(false, 3), { ...options, seed }).traceHash
+  )
 
 /**
  * Returns the pairs (receiver, sender) in the order of their messages, and the number of messages that a later one of
@@ -58,12 +62,12 @@ describe("determinism", () => {
   it("equal seeds give equal hashes, and different seeds different ones", () => {
     const first = hashes()
     expect(hashes()).toEqual(first)
-    expect(new Set(first).size).toBe(100)
+    expect(new Set(first).size).toBe(first.length)
     for (const hash of first) expect(hash).toMatch(/^[0-9a-f]{16}$/)
   })
 
   it("a recording replays its run, also after it was written to a file and read", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= scaled(4, 20); seed++) {
       const recorded = Simulation.run(heartbeat(5), { ...options, seed })
       const again = Simulation.replay(heartbeat(5), throughFile(recorded.recording))
       expect(again.traceHash).toBe(recorded.traceHash)
@@ -115,14 +119,14 @@ describe("the benign tape", () => {
 
 describe("the durability gate", () => {
   it("an answer behind the gate is never lost", () => {
-    const summary = Simulation.runSeeds(register(false, 3), 1, 150, { ...options, faults: "crash" })
+    const summary = Simulation.runSeeds(register(false, 3), 1, scaled(30, 150), { ...options, faults: "crash" })
     expect(summary.failures.map((report) => report.violations)).toEqual([])
-    expect(summary.counters.crashes).toBeGreaterThan(100)
-    expect(summary.operations).toBeGreaterThan(10_000)
+    expect(summary.counters.crashes).toBeGreaterThan(sized(20, 100))
+    expect(summary.operations).toBeGreaterThan(sized(2_000, 10_000))
   })
 
   it("an answer that bypasses the gate is lost, and the simulator finds and replays it", () => {
-    const summary = Simulation.runSeeds(register(true, 3), 1, 150, { ...options, faults: "crash" })
+    const summary = Simulation.runSeeds(register(true, 3), 1, scaled(30, 150), { ...options, faults: "crash" })
     expect(summary.failures.length).toBeGreaterThan(0)
     const report = summary.failures[0]!
     expect(report.violations[0]!.property).toBe("Durability")

@@ -10,7 +10,10 @@ describe("a bank with two-phase commit in the simulator", () => {
   it.each([1, 3, ...inSoak(4)])(
     "all faults, %i nodes: one decision per transaction, no transaction stays in doubt, and no money is created",
     (nodes) => {
-      const summary = Simulation.runSeeds(TwoPhaseCommit.make({ nodes }), 1, scaled(12), { ...options, faults: "all" })
+      const summary = Simulation.runSeeds(TwoPhaseCommit.make({ nodes }), 1, scaled(4, 12), {
+        ...options,
+        faults: "all"
+      })
       expect(summary.failures.map(({ seed, violations }) => ({ seed, violations }))).toEqual([])
       expect(summary.counters.crashes).toBeGreaterThan(0)
       expect(summary.operations).toBeGreaterThan(100)

@@ -9,7 +9,7 @@ import type { Violation } from "synod/protocols/raft/Members"
 import { Monitor } from "synod/protocols/raft/Monitor"
 import * as StepInvariants from "synod/protocols/raft/StepInvariants"
 import { mutants } from "../../catalogue/mutants/raft.js"
-import { isSoak, scaled } from "../../scale.js"
+import { isSoak, scaled, sized } from "../../scale.js"
 
 interface Seen {
   steps: number
@@ -66,12 +66,12 @@ const judge = (options: RaftKeyValue.Options, run: Omit<Simulation.Options, "cal
 describe("the monitor and its simple implementation", () => {
   it("find no violation in runs with the published rules", () => {
     let steps = 0
-    for (let seed = 1; seed <= scaled(4); seed++) {
+    for (let seed = 1; seed <= scaled(2, 4); seed++) {
       const seen = judge({ nodes: seed % 2 === 0 ? 3 : 5 }, { seed, faults: "all", duration: 2_500 })
       assert.deepStrictEqual([seen.fast, seen.slow], [undefined, undefined])
       steps += seen.steps
     }
-    assert.isAbove(steps, 5_000)
+    assert.isAbove(steps, sized(2_000, 5_000))
   })
 
   it("detect the same violations: the monitor at the same step or earlier, and usually within one step", () => {
@@ -80,6 +80,7 @@ describe("the monitor and its simple implementation", () => {
     for (const { found: { faults, plan, property: _, seed, ...options }, name, plant } of mutants) {
       if (options.drift !== undefined) continue // the simple implementation does not remember earlier leaders
       if (name.startsWith("R49") || name.startsWith("R50")) continue // about images, which neither of them reads
+      if (!isSoak && found > 8) break
       // the simple implementation is slow in long runs, and the simulator's tests find each of these bugs
       const run = { seed, faults, duration: isSoak ? 8_000 : 3_000, ...(plan === undefined ? {} : { plan }) }
       const { fast, slow } = judge({ ...options, ...plant }, run)

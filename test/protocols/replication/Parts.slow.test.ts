@@ -19,7 +19,7 @@ import * as MultiPaxosConfig from "synod/protocols/multi-paxos/Config"
 import * as MultiPaxos from "synod/protocols/multi-paxos/MultiPaxos"
 import * as Invariants from "synod/protocols/pbft/Invariants"
 import * as Pbft from "synod/protocols/pbft/Pbft"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled, sized } from "../../scale.js"
 import * as Pbfts from "../pbft/cluster.js"
 import { Cluster } from "../raft/cluster.js"
 import { Replicas } from "../replicas.js"
@@ -254,15 +254,15 @@ describe("a replica of PBFT that starts again", () => {
 
 describe("with every fault, every invariant holds after every step, and all nodes apply everything in the end", () => {
   const members = { nodes: 3, joiners: 2, operators: 2, imaging: 80, ...single }
-  it.each([
-    ["Raft", RaftKeyValue.make({ nodes: 3, ...single })],
+  it.each<readonly [string, unknown]>([
+    ...inSoak(["Raft", RaftKeyValue.make({ nodes: 3, ...single })] as const),
     ["Raft with changes of its members", RaftKeyValue.make(members)],
-    ["Multi-Paxos", MultiPaxosKeyValue.make({ nodes: 3, ...single })],
+    ...inSoak(["Multi-Paxos", MultiPaxosKeyValue.make({ nodes: 3, ...single })] as const),
     ["Multi-Paxos with changes of its members", MultiPaxosKeyValue.make(members)],
     ["PBFT", PbftKeyValue.make({ nodes: 4, ...single })]
   ])("%s", (_, scenario) => {
     for (let seed = 1; seed <= scaled(1, 2); seed++) {
-      const options = { seed, faults: "all", duration: 3_000, calm: 5_000 } as const
+      const options = { seed, faults: "all", duration: sized(1_500, 3_000), calm: 5_000 } as const
       expect(Simulation.run(scenario as never, options).violations, `seed ${seed}`).toEqual([])
     }
   })

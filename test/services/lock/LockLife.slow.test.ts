@@ -10,7 +10,7 @@ import { apply, exclusive, initial, shared, successorOf, tokenOf } from "synod/p
 import { OutcomeUnknown } from "synod/services/ReplicatedStateMachine"
 import type { Port, Request } from "../../../src/services/internal/lock/session.js"
 import { LockSession } from "../../../src/services/internal/lock/session.js"
-import { scaled } from "../../scale.js"
+import { scaled, sized } from "../../scale.js"
 
 const sessions = 3
 
@@ -123,12 +123,12 @@ const run = (seed: number) => {
 describe("the requests of nodes", () => {
   it("law: one owner holds the lock and tokens grow, for any delays of the log and of notifications", () => {
     const total = { entries: 0, early: 0 }
-    for (let seed = 1; seed <= scaled(250); seed++) {
+    for (let seed = 1; seed <= scaled(60, 250); seed++) {
       const { early, entries } = run(seed)
       total.entries += entries
       total.early += early
     }
-    expect(total.entries).toBeGreaterThan(2_500)
-    expect(total.early).toBeGreaterThan(250)
+    expect(total.entries).toBeGreaterThan(sized(600, 2_500))
+    expect(total.early).toBeGreaterThan(sized(60, 250))
   })
 })

@@ -9,7 +9,7 @@ import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import { raft } from "../../../../src/services/internal/replica/algorithms/raftReplica.js"
 import { Batch, commandsOf, type Results } from "../../../../src/services/internal/replica/batch.js"
 import { type Edit, edit } from "../../../codec/schemaEdits.js"
-import { scaled } from "../../../scale.js"
+import { scaled, sized } from "../../../scale.js"
 
 const settings = {
   electionTimeout: 100,
@@ -79,7 +79,7 @@ const attempt = <A>(read: () => A) => Either.try({ try: read, catch: (error) => 
 
 describe("a log between nodes with random Schemas", () => {
   const each = (lossy: number, law: (edit: Edit, values: ReadonlyArray<unknown>) => void): void => {
-    for (let seed = 1; seed <= scaled(50); seed++) {
+    for (let seed = 1; seed <= scaled(20, 50); seed++) {
       const choice = Choice.random(seed)
       const one = edit({ choice: choice.fork("schema"), depth: 3, lossy })
       const values = Array.from({ length: 4 }, (_, i) => one.value(choice.fork(`value ${i}`)))
@@ -105,8 +105,8 @@ describe("a log between nodes with random Schemas", () => {
         seen[loss === undefined ? "read" : "refused"]++
       }
     })
-    assert.isAbove(seen.read, 25)
-    assert.isAbove(seen.refused, 25)
+    assert.isAbove(seen.read, sized(10, 25))
+    assert.isAbove(seen.refused, sized(10, 25))
   })
 
   it("law: a node that cannot read a batch stores and forwards its original bytes", () => {

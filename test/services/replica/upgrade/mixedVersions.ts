@@ -15,6 +15,7 @@ import * as Linearizability from "synod/lab/consistency/Linearizability"
 import type { Value } from "synod/lab/consistency/Specification"
 import * as Grudge from "synod/network/Grudge"
 import type { Replica, StartError } from "synod/services/ReplicatedStateMachine"
+import { sized } from "../../../scale.js"
 import * as Crashing from "../../crashing.js"
 import type { Append, Result, State } from "./releases.js"
 import * as Releases from "./releases.js"
@@ -266,7 +267,7 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
 
     for (const node of nodes) yield* start(node, base)
     const clients = yield* Effect.forEach(voters, (_, i) => Effect.fork(client(nodes[i]!)))
-    for (let events = 8 + draw(10, "events"); events > 0; events--) {
+    for (let events = sized(5, 8) + draw(sized(3, 10), "events"); events > 0; events--) {
       yield* Effect.sleep(draw(800, "between"))
       yield* event
       yield* look
