@@ -8,6 +8,7 @@ import { Session } from "node:inspector"
 import { describe, expect, it, vi } from "vitest"
 import { Actor, DurableActor, type DurableActors } from "../../src/durable.js"
 import * as ActorCheck from "../../src/lab/applications/ActorCheck.js"
+import { isSoak, sized } from "../scale.js"
 
 class Go extends Actor.Request("Go", { success: Schema.Void }) {}
 class Put extends Actor.Message("Put", { n: Schema.Number }) {}
@@ -79,7 +80,9 @@ const run = (options: Options) =>
 const cases = (title: string, all: Record<string, readonly ["holds" | "violated" | RegExp, Options]>) =>
   describe(title, { concurrent: false, sequential: true }, () => {
     it.each(Object.entries(all))("%s", async (_, [expected, options]) => {
-      const { claims, text, unexplored } = await run(options)
+      // a read without a declared clock is named at once, and the search after each jump of the clock takes seconds
+      const isNamed = expected instanceof RegExp && expected.source.includes("reads the clock") && !options.clock
+      const { claims, text, unexplored } = await run(isNamed && !isSoak ? { ...options, maxClockJumps: 0 } : options)
       expect(claims[0]!.verdict, text).toBe(typeof expected === "string" ? expected : "unknown")
       if (typeof expected !== "string") expect(unexplored.join("\n"), text).toMatch(expected)
     })
@@ -123,7 +126,7 @@ cases("a read of the clock is named", {
   "but not one of logs, spans, metrics, Schedules and timeouts": ["holds", doing(() => traced())]
 })
 
-const timed = { clock: ["1 minute"] } as const
+const timed = { clock: ["1 minute"], ...sized({ maxClockJumps: 1 }, {}) } as const
 const stored = { clock: "stored" } as const
 const deadline: Body = (at) => at === 0 ? Date.now() : bad(Date.now() > at + 60_000)
 const stamp = Effect.flatMap(Clock.currentTimeMillis, put)
@@ -396,7 +399,7 @@ describe("a check", { concurrent: false, sequential: true }, () => {
     const time = { now: Date.now }
     const all = () => [time.now, Date, Date.now, Math.random, randomUUID, existsSync, setTimeout, process.hrtime]
     const before = all()
-    await run(doing(() => time.now()))
+    await run(doing(() => time.now(), { maxClockJumps: 0 }))
     expect(all()).toEqual(before)
   })
 

@@ -1,32 +1,33 @@
 import { Context, Effect, Layer } from "effect"
-import * as Deterministic from "synod/lab/testing/Deterministic"
 import * as Network from "synod/network/Network"
 import * as FailureDetector from "synod/services/FailureDetector"
-import { expect, it } from "vitest"
+import { expect } from "vitest"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 
-it("an adaptive detector leaves the network if a layer beside it fails", () =>
-  Effect.runPromise(Deterministic.check(
-    Effect.gen(function*() {
-      const network = Context.get(yield* Layer.build(Network.layerMemory()), Network.Network)
-      const joined = Effect.unsafeMakeLatch()
-      let endpoints = 0
-      const counted = Effect.acquireRelease(Effect.sync(() => endpoints++), () => Effect.sync(() => endpoints--))
-      const detector = Layer.provide(
-        FailureDetector.layerAdaptive({ node: "a", nodes: ["a", "b"] }),
-        Layer.succeed(Network.Network, {
-          ...network,
-          join: (options) => Effect.ensuring(Effect.zipRight(counted, network.join(options)), joined.open)
-        })
+it.sim(
+  "an adaptive detector leaves the network if a layer beside it fails",
+  { seeds: scaled(1, 3), preemption: 0.5, reduceFor: 0, timeout: scaled(180_000) },
+  Effect.gen(function*() {
+    const network = Context.get(yield* Layer.build(Network.layerMemory()), Network.Network)
+    const joined = Effect.unsafeMakeLatch()
+    let endpoints = 0
+    const counted = Effect.acquireRelease(Effect.sync(() => endpoints++), () => Effect.sync(() => endpoints--))
+    const detector = Layer.provide(
+      FailureDetector.layerAdaptive({ node: "a", nodes: ["a", "b"] }),
+      Layer.succeed(Network.Network, {
+        ...network,
+        join: (options) => Effect.ensuring(Effect.zipRight(counted, network.join(options)), joined.open)
+      })
+    )
+    for (let turns = 0; turns < 300; turns++) {
+      yield* joined.close
+      const failure = joined.whenOpen(
+        Effect.zipRight(Effect.repeatN(Effect.yieldNow(), turns), Effect.fail("no disk"))
       )
-      for (let turns = 0; turns < 300; turns++) {
-        yield* joined.close
-        const failure = joined.whenOpen(
-          Effect.zipRight(Effect.repeatN(Effect.yieldNow(), turns), Effect.fail("no disk"))
-        )
-        const start = Effect.scoped(Layer.build(Layer.merge(detector, Layer.effectDiscard(failure))))
-        expect(yield* Effect.flip(start)).toBe("no disk")
-        expect(endpoints).toBe(0)
-      }
-    }),
-    { seeds: 3, preemption: 0.5, reduceFor: 0 }
-  )))
+      const start = Effect.scoped(Layer.build(Layer.merge(detector, Layer.effectDiscard(failure))))
+      expect(yield* Effect.flip(start)).toBe("no disk")
+      expect(endpoints).toBe(0)
+    }
+  })
+)
