@@ -7,6 +7,7 @@ import { runRange } from "../../src/swarm/run.js"
 import type { Workload } from "../../src/swarm/Workload.js"
 import { http } from "../../src/swarm/workloads/http/http.js"
 import { simulate } from "../lab/testing/nodesSupport.js"
+import { sized } from "../scale.js"
 
 const countSurvivors = async (references: ReadonlyArray<WeakRef<object>>) => {
   setFlagsFromString("--expose-gc")
@@ -27,7 +28,7 @@ it("the connections of killed servers do not outlive their runs", async () => {
     ...http,
     draw: (run, use) => Effect.tap(http.draw(run, use), () => runs.push(new WeakRef(run)))
   }
-  for (let seed = 1; runs.length < 8; seed++) {
+  for (let seed = 1; runs.length < sized(4, 8); seed++) {
     await Effect.runPromise(runRange({ from: seed, to: seed }, { workloads: [workload] }))
   }
   // a collection need not free everything
