@@ -6,13 +6,17 @@ import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
+import { NodeParts } from "../cluster/internal/foundation.js"
+import { SimulatedNode } from "../cluster/internal/simulated.js"
+import { provideMerge } from "../edition/Layers.js"
 import type { Cluster, Node } from "../lab/testing/Nodes.js"
 import { Network } from "../network/Network.js"
 import { Restore } from "../services/internal/replica/revisionSkip.js"
-import type { Machine, Replica } from "../services/ReplicatedStateMachine.js"
+import type { ConsensusService, Machine, Replica } from "../services/ReplicatedStateMachine.js"
 import { Consensus } from "../services/ReplicatedStateMachine.js"
 import type { Pages } from "../storage/Pages.js"
 import { Storage } from "../storage/Storage.js"
+import { nodeLayer } from "./clusterNode.js"
 import { names } from "./configuration.js"
 import { PageUse } from "./judges/PageUse.js"
 import { Traffic } from "./judges/Traffic.js"
@@ -63,6 +67,7 @@ export class Deployment {
   members: ReadonlyArray<string>
   /** The release with which new nodes start. */
   release = 1
+  hasNewMachine = false
   listener: Listener | undefined
   private named: number
   private readonly traffic: Traffic
@@ -112,7 +117,7 @@ export class Deployment {
   ): Effect.Effect<Host> {
     return Effect.suspend(() => {
       const host = Object.assign(
-        new Host({ ...start, release: this.release }),
+        new Host({ ...start, release: this.release, hasNewMachine: this.hasNewMachine }),
         { isJoining: start.joins !== false },
         fields
       )
@@ -151,7 +156,7 @@ export class Deployment {
     host.pageUses = new Map()
     if (host.isIdle) return Layer.empty
     const guest = this.parts.plans.find(({ guests }) => guests?.names.includes(start.node))?.guests?.layer(start)
-    return (guest ?? this.memberOf(host)).pipe(
+    return (guest ?? (this.run.configuration.isOnNode === true ? this.onNode(host) : this.memberOf(host))).pipe(
       Layer.provide(this.surroundingsOf(host)),
       Layer.provide(Logger.add(this.loggerOf(host)))
     )
@@ -159,8 +164,29 @@ export class Deployment {
 
   private memberOf({ closed, replicas, start }: Host): Layer.Layer<never, unknown, Network | Storage> {
     const { ground, plans } = this.parts
-    const consensus = Layer.provide(registering(replicas, closed), ground.layer(start))
+    const consensus = Layer.provide(
+      Layer.effect(Consensus, Effect.map(Consensus, registering(replicas, closed))),
+      ground.layer(start)
+    )
     return Layer.provide(Layer.mergeAll(Layer.empty, ...plans.map((plan) => plan.layer(start, consensus))), consensus)
+  }
+
+  private onNode({ closed, replicas, start }: Host): Layer.Layer<never, unknown> {
+    const { plans } = this.parts
+    const register = registering(replicas, closed)
+    const node = Layer.map(
+      nodeLayer(this.run.configuration, start, plans.find(({ nodeOptions }) => nodeOptions)?.nodeOptions),
+      (services) => {
+        // durable actors take their consensus from the parts, which the type of the layer hides
+        const parts = Option.getOrThrow(Context.getOption(services, NodeParts))
+        return services.pipe(
+          Context.add(Consensus, register(Context.get(services, Consensus))),
+          Context.add(NodeParts, { ...parts, consensus: parts.consensus && register(parts.consensus) })
+        )
+      }
+    )
+    const layers = plans.map((plan) => plan.layerOnNode?.(start) ?? plan.layer(start, node))
+    return provideMerge(Layer.mergeAll(Layer.empty, ...layers), node)
   }
 
   private surroundingsOf(host: Host): Layer.Layer<Network | Storage, never, Network | Storage> {
@@ -179,8 +205,13 @@ export class Deployment {
       return use.pages
     }
     return Layer.effectContext(Effect.map(Effect.all([Network, Storage]), ([network, storage]) => {
-      const services = Context.make(Storage, probedStorage(host.identities.follow(storage), notice, follow)).pipe(
-        Context.add(Network, probedNetwork(network, this.parts.maxMessageBytes, notice, onOversized, admits))
+      const probed = {
+        storage: probedStorage(host.identities.follow(storage), notice, follow),
+        network: probedNetwork(network, this.parts.maxMessageBytes, notice, onOversized, admits)
+      }
+      const services = Context.make(Storage, probed.storage).pipe(
+        Context.add(Network, probed.network),
+        Context.add(SimulatedNode, { name: node, ...probed })
       )
       return restoredAt === undefined
         ? services
@@ -203,26 +234,23 @@ export class Deployment {
   }
 }
 
-/** A consensus that adds each replica to a list, for as long as it runs. */
-const registering = (replicas: Array<Replicated>, closed: Set<string>): Layer.Layer<Consensus, never, Consensus> =>
-  Layer.effect(
-    Consensus,
-    Effect.map(Consensus, (consensus) => ({
-      ...consensus,
-      replicate: (machine) =>
-        Effect.tap(consensus.replicate(machine), (replica) => {
-          const one = { machine, replica } as Replicated // the frame only passes on their values
-          return Effect.acquireRelease(
+/** Makes a consensus add each replica to a list, for as long as it runs. */
+const registering =
+  (replicas: Array<Replicated>, closed: Set<string>) => (consensus: ConsensusService): ConsensusService => ({
+    ...consensus,
+    replicate: (machine) =>
+      Effect.tap(consensus.replicate(machine), (replica) => {
+        const one = { machine, replica } as Replicated // the frame only passes on their values
+        return Effect.acquireRelease(
+          Effect.sync(() => {
+            replicas.push(one)
+            closed.delete(machine.name)
+          }),
+          () =>
             Effect.sync(() => {
-              replicas.push(one)
-              closed.delete(machine.name)
-            }),
-            () =>
-              Effect.sync(() => {
-                replicas.splice(replicas.indexOf(one), 1)
-                closed.add(machine.name)
-              })
-          )
-        })
-    }))
-  )
+              replicas.splice(replicas.indexOf(one), 1)
+              closed.add(machine.name)
+            })
+        )
+      })
+  })

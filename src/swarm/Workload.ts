@@ -9,6 +9,7 @@ import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import type * as ClusterNode from "../cluster/ClusterNode.js"
 import type { Event } from "../lab/testing/Nodes.js"
 import type { Network } from "../network/Network.js"
 import type { ReplicaOptions } from "../services/ReplicaOptions.js"
@@ -26,7 +27,12 @@ export interface Configuration {
   readonly tempo: number
   /** The thresholds of all replicas. */
   readonly options: Omit<ReplicaOptions, "node" | "nodes">
+  /** Whether the nodes are built on `ClusterNode.layer`, instead of on the layer of their algorithm. */
+  readonly isOnNode?: boolean
 }
+
+/** The options of `ClusterNode.layer` that a workload may set. */
+export type NodeOptions = Pick<ClusterNode.Options<never, ClusterNode.NodeError>, "network" | "tracing">
 
 /** What the parts of a run share. */
 export interface Run {
@@ -71,6 +77,8 @@ export interface Start {
   readonly release: number
   /** Whether its options name the other kind of store. */
   readonly hasWrongStore?: boolean
+  /** Whether it runs the release that adds the machine of the workload `newMachine`. */
+  readonly hasNewMachine?: boolean
 }
 
 /**
@@ -89,6 +97,11 @@ export interface Plan<S> {
     start: Start,
     consensus: ReturnType<Ground["layer"]>
   ) => Layer.Layer<S, unknown, Consensus | Network | Storage>
+  /** Replaces `layer` in a run on `ClusterNode.layer`. Its services take their name and their members from the node. */
+  readonly layerOnNode?:
+    | ((start: Start) => Layer.Layer<Exclude<S, ClusterNode.Services>, unknown, ClusterNode.Services>)
+    | undefined
+  readonly nodeOptions?: NodeOptions
   /** Further nodes, which run no replica. They suffer faults and get upgrades like the members. */
   readonly guests?: {
     readonly names: ReadonlyArray<string>
@@ -128,6 +141,8 @@ export interface Workload {
   readonly isPassive?: boolean
   /** Whether it shares no run with another workload. */
   readonly isAlone?: boolean
+  /** Whether it runs a program of Synod that assembles its own node, and so cannot run on `ClusterNode.layer`. */
+  readonly isOwnProgram?: boolean
   /** Workloads with the same service, such as "store", never share a run. */
   readonly service?: string
   readonly fits: (configuration: Configuration) => boolean

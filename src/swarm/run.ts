@@ -9,6 +9,7 @@ import * as Deterministic from "../lab/testing/Deterministic.js"
 import * as Globals from "../lab/testing/internal/Globals.js"
 import type { Simulator } from "../lab/testing/internal/Simulator.js"
 import * as Nodes from "../lab/testing/Nodes.js"
+import * as OnNode from "./clusterNode.js"
 import { drawHardware, drawOptions, drawShape, withRoomFor } from "./configuration.js"
 import { equality, healthOfAll, leadership } from "./convergence.js"
 import { Deployment } from "./Deployment.js"
@@ -22,6 +23,7 @@ import { retire } from "./operator/TaskContext.js"
 import * as Parts from "./parts.js"
 import { rareEvents as ofWatchdog, Watchdog } from "./Watchdog.js"
 import type { Configuration, Foundation, Plan, Run, Workload } from "./Workload.js"
+import { newMachine } from "./workloads/newMachine.js"
 
 /** The result of one seed, as plain data. */
 export interface Outcome {
@@ -43,6 +45,7 @@ export interface Options {
   readonly trace?: boolean
   /** Maximum number of turns of a run. */
   readonly maxTurns?: number
+  /** With this option, no run is on `ClusterNode.layer`, which has algorithms of its own. */
   readonly foundations?: ReadonlyArray<Foundation>
   readonly workloads?: ReadonlyArray<Workload>
   /** Features and faults that are off in every run. */
@@ -69,7 +72,7 @@ export const profiles: Readonly<Record<ProfileName, Profile>> = {
     rareEvents: () => [
       ...ofOperator,
       ...ofWatchdog,
-      ...[...Parts.foundations, ...Parts.workloads, ...Parts.groups].flatMap(({ rareEvents }) => rareEvents)
+      ...[...Parts.foundations, ...Parts.workloads, ...Parts.groups, newMachine].flatMap(({ rareEvents }) => rareEvents)
     ],
     perform: (...given) => perform(...given)
   },
@@ -90,7 +93,8 @@ export const isDrawnBy = (seed: number, names: ReadonlyArray<string>): boolean =
   const draws = drawsOf(seed)
   const observations = new Observations(draws.fork("features"), () => 0, false)
   draw(draws.fork("configuration"), observations, {})
-  const parts = new Set([...Parts.foundations, ...Parts.workloads, ...Parts.groups].map(({ name }) => name))
+  const parts = new Set([...Parts.foundations, ...Parts.workloads, ...Parts.groups, newMachine].map(({ name }) => name))
+  parts.add(OnNode.feature)
   const has = (name: string) =>
     parts.has(name) || name.startsWith("state: ") ? observations.features.has(name) : observations.allows(name)
   return names.every((name) => name.startsWith("no ") ? !has(name.slice(3)) : has(name))
@@ -161,13 +165,22 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   const foundation = draws.pick(options.foundations ?? Parts.foundations)
   const shape = drawShape(draws, foundation)
   const main = drawWorkloads(draws, options.workloads ?? Parts.workloads, shape)
-  const workloads = [...main, ...options.workloads ? [] : Parts.drawGroup(draws.fork("group"), shape, main)]
+  const group = options.workloads ? [] : Parts.drawGroup(draws.fork("group"), shape, main)
+  const ofNode = draws.fork(OnNode.feature)
+  const isOnNode = options.foundations === undefined && options.without?.includes(OnNode.feature) !== true &&
+    OnNode.drawsNode(ofNode, shape, main)
+  const added = newMachine.fits({ ...shape, isOnNode }) && ofNode.chance(0.4) ? [newMachine] : []
+  const workloads = [...main, ...group, ...added]
+  if (isOnNode) {
+    observations.used(OnNode.feature)
+    observations.exclude(OnNode.excludes)
+  }
   observations.exclude([foundation, ...workloads].flatMap(({ excludes = [] }) => excludes))
   if (!workloads.some(({ hasReleases }) => hasReleases)) observations.exclude(["upgrade"])
   if (!workloads.every(({ isPassive }) => isPassive)) observations.exclude(["foreign history"])
   const lastingBytes = workloads.reduce((sum, { quotaBytes = 0 }) => sum + quotaBytes, 0)
   const drawn = { ...shape, options: drawOptions(draws, shape, observations.allows) }
-  const configuration = { ...shape, options: withRoomFor(lastingBytes, drawn) }
+  const configuration = { ...shape, isOnNode, options: withRoomFor(lastingBytes, drawn) }
   const hardware = drawHardware(draws, configuration, observations.allows)
   for (const { name } of [foundation, ...workloads]) observations.used(name)
   observations.used(`state: ${shape.state}`)
@@ -234,7 +247,8 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       plans,
       maxMessageBytes
     })
-    const operator = new Operator(runOf("operator"), deployment, ground, plans)
+    const addsMachine = workloads.includes(newMachine)
+    const operator = new Operator(runOf("operator"), deployment, ground, plans, addsMachine)
     const watchdog = new Watchdog(runOf("watchdog"), deployment)
     yield* operator.begin
     const ends = (
@@ -254,7 +268,9 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
         Effect.forEach(plans, (plan) => plan.clients(at), { concurrency: "unbounded" })
       )
       const operating = yield* Effect.forkScoped(operator.work)
-      yield* Effect.scoped(Effect.zipRight(Effect.forkScoped(ground.faults ?? Effect.void), disturb(run, deployment)))
+      yield* Effect.scoped(
+        Effect.zipRight(Effect.forkScoped(ground.faults ?? Effect.void), disturb(run, deployment, addsMachine))
+      )
       isHealed = true
       yield* watchdog.heal
       tell("the faults have ended")
@@ -268,6 +284,10 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       yield* run.eventually("members catch up", healthOfAll(deployment))
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
       yield* run.eventually("a member leads", leadership(deployment))
+      if (configuration.isOnNode) {
+        yield* run.eventually("members are ready", OnNode.readiness(deployment))
+        yield* run.eventually("nodes agree on the members", OnNode.agreement(deployment))
+      }
       yield* irregularly(run, "replicas are equal", equality(deployment))
       for (const node of deployment.members) {
         yield* irregularly(run, "no leak", leaks(deployment, node, mayHaveListings))
@@ -294,9 +314,11 @@ const irregularly = (
 /** Injects the faults that the seed has left on, and then ends them. */
 const disturb = (
   { allows, configuration: { tempo }, draws, used }: Run,
-  deployment: Deployment
+  deployment: Deployment,
+  addsMachine: boolean
 ): Effect.Effect<void> => {
-  const duration = tempo * draws.between(15, 30)
+  // the deploy of a machine takes about as long as the other faults last
+  const duration = tempo * draws.between(15, 30) * (addsMachine ? 2 : 1)
   if (!faults.some(([feature]) => allows(feature))) return Effect.sleep(duration)
   return Effect.map(
     deployment.cluster.nemesis({

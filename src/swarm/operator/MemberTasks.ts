@@ -6,6 +6,7 @@ import type { Change } from "../../protocols/replication/Types.js"
 import { knownNames } from "../configuration.js"
 import { health, ofReplicas } from "../convergence.js"
 import type { Host, Replicated } from "../Deployment.js"
+import type { NodeTasks } from "./NodeTasks.js"
 import { retire, type TaskContext, wake } from "./TaskContext.js"
 
 const maxMembers = 5
@@ -13,7 +14,8 @@ const maxMembers = 5
 export class MemberTasks {
   private changes = 0
 
-  constructor(private readonly context: TaskContext) {}
+  /** `nodes` is given in a run on `ClusterNode.layer`, whose settings must follow the members. */
+  constructor(private readonly context: TaskContext, private readonly nodes: NodeTasks | undefined) {}
 
   changeMembers(): Effect.Effect<void> {
     const { damaged, deployment: { members }, run } = this.context
@@ -43,10 +45,12 @@ export class MemberTasks {
       if (leaving !== undefined && !members.some(isKnown) && !(task === "replaced" && isKnown(deployment.nextName))) {
         return
       }
+      if (this.nodes !== undefined) yield* this.nodes.awaitCluster
       const leader = yield* leaving?.replicas[0]?.replica.status ?? Effect.succeed(undefined)
       if (leaving !== undefined && run.allows("lost machines") && run.draws.chance(0.7)) yield* this.lose(leaving)
       const joining = task === "removed" ? undefined : yield* this.startJoining()
       run.used("members")
+      this.nodes?.configure([...members, ...joining ? [joining.start.node] : []])
       const removal: ReadonlyArray<Change> = leaving === undefined ? [] : [{ _tag: "Remove", id: leaving.node.name }]
       yield* joining === undefined ? this.change(removal) : this.admit(joining, removal)
       deployment.members = [
@@ -55,6 +59,7 @@ export class MemberTasks {
       ]
       if (joining !== undefined) joining.isJoining = joining.wasForeign = false
       run.count(`member ${task}`)
+      if (this.nodes !== undefined) yield* this.nodes.completeChange
       if (leaving === undefined) return
       if (leader?.role === "leader") run.count("leader removed")
       this.context.damaged = undefined
@@ -96,7 +101,10 @@ export class MemberTasks {
   private startJoining(): Effect.Effect<Host> {
     const { deployment, run } = this.context
     const { restoredAt, start: { cluster } } = deployment.hostOf(this.context.anyMember())
-    const joins = run.allows("joining by itself") && run.draws.chance(0.5) ? "by itself" as const : true
+    const asks = this.nodes === undefined
+      ? run.allows("joining by itself") && run.draws.chance(0.5)
+      : run.configuration.foundation === "raft" // a node has no setting for that
+    const joins = asks ? "by itself" as const : true
     const start = { node: deployment.newName(), nodes: deployment.members, joins, cluster }
     return Effect.gen(this, function*() {
       const isTried = run.allows("foreign history") && !this.context.hasRestored &&
@@ -107,7 +115,11 @@ export class MemberTasks {
         wasForeign: true
       })
       yield* this.addForeign(host, joins === "by itself")
-      Object.assign(host, { start: { ...start, release: deployment.release }, isJoining: true, isMisfit: false })
+      Object.assign(host, {
+        start: { ...host.start, ...start, release: deployment.release },
+        isJoining: true,
+        isMisfit: false
+      })
       yield* host.node.restart({ disk: "blank" })
       return host
     })

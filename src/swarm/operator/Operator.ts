@@ -13,6 +13,7 @@ import { crash, revive } from "../Watchdog.js"
 import type { Ground, Plan, Run } from "../Workload.js"
 import { DiskTasks } from "./DiskTasks.js"
 import { MemberTasks } from "./MemberTasks.js"
+import { NodeTasks } from "./NodeTasks.js"
 import { retire, TaskContext, wake } from "./TaskContext.js"
 
 export const rareEvents = [
@@ -36,7 +37,10 @@ export const rareEvents = [
   "lost state on disk",
   "foreign node refused",
   "foreign node stopped",
-  "change without a live majority refused"
+  "change without a live majority refused",
+  "node: members changed",
+  "node: a release adds a machine",
+  "node: a deploy waits for each node to be ready"
 ]
 
 /** Longer than an actor waits for its finalizers. */
@@ -46,15 +50,21 @@ export class Operator {
   readonly context: TaskContext
   private readonly members: MemberTasks
   private readonly disks: DiskTasks
+  private readonly nodes: NodeTasks
+  /** The number of tasks before the deploy of a new machine, if the run has one. */
+  private tasksBeforeMachine: number
 
   constructor(
     private readonly run: Run,
     private readonly deployment: Deployment,
     ground: Ground,
-    private readonly plans: ReadonlyArray<Plan<never>>
+    private readonly plans: ReadonlyArray<Plan<never>>,
+    addsMachine: boolean
   ) {
     this.context = new TaskContext(run, deployment, ground)
-    this.members = new MemberTasks(this.context)
+    this.nodes = new NodeTasks(this.context)
+    this.tasksBeforeMachine = addsMachine ? run.draws.pick([0, 0, 1, 2]) : Infinity
+    this.members = new MemberTasks(this.context, run.configuration.isOnNode === true ? this.nodes : undefined)
     this.disks = new DiskTasks(this.context)
   }
 
@@ -96,6 +106,13 @@ export class Operator {
   /** Draws one of the tasks that are possible now. Those in which most features meet have the greatest weights. */
   private anyTask(): Effect.Effect<void> {
     const { context, deployment, disks, members, plans, run: { allows, configuration, draws, tell } } = this
+    // a member that loses its damaged disk while the machine begins could be the only one that has begun it
+    if (this.tasksBeforeMachine-- <= 0 && context.damaged === undefined) {
+      this.tasksBeforeMachine = Infinity
+      tell("the operator begins: new machine")
+      context.obstacle = "the deploy of a new machine has not ended"
+      return this.nodes.addMachine
+    }
     const size = deployment.members.length
     const hasSpareDisk = context.ground.losses(size) > 0
     const ofDisk = configuration.foundation === "shared-log" ? 1 : 3 // its nodes keep nothing

@@ -9,6 +9,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as ClusterNode from "../../cluster/ClusterNode.js"
 import * as NodeId from "../../core/NodeId.js"
 import * as TransactionalStore from "../../services/TransactionalStore.js"
 import * as TwoPhaseCommit from "../../services/TwoPhaseCommit.js"
@@ -58,7 +59,7 @@ export const commit: Workload = {
       const bank = new Bank(run)
       let crashes = 0
       return use<Services>({
-        layer: layerOf(run, bank.stores.includes(replicated)),
+        ...layersOf(run, bank.stores.includes(replicated)),
         clients: (at) =>
           callers(run, run.draws.between(1, 4), (draws) => {
             const node = draws.pick(run.members())
@@ -74,7 +75,7 @@ export const commit: Workload = {
     })
 }
 
-const layerOf = (run: Run, hasReplicated: boolean): Plan<Services>["layer"] => {
+const layersOf = (run: Run, hasReplicated: boolean): Pick<Plan<Services>, "layer" | "layerOnNode"> => {
   const { configuration: { nodes, tempo }, draws } = run
   const kind = draws.pick(["two-phase commit", "replicated decisions", "Paxos Commit"])
   const f = draws.between(0, (nodes.length - 1) >> 1)
@@ -84,24 +85,41 @@ const layerOf = (run: Run, hasReplicated: boolean): Plan<Services>["layer"] => {
     maxTransactions: draws.pick([4, 16, 65_536])
   }
   run.used(kind)
-  return ({ node }) =>
-    Layer.unwrapScoped(Effect.gen(function*() {
-      const stores = [yield* TransactionalStore.make({ node, name: node })]
-      if (hasReplicated) stores.push(yield* TransactionalStore.makeReplicated({ node, name: replicated }))
-      const participants = stores.map((store) => TwoPhaseCommit.shared(store, TransactionalStore.payload))
-      const options = { ...thresholds, node, nodes, participants }
-      const layer = kind === "Paxos Commit"
-        ? TwoPhaseCommit.layerPaxosCommit({ ...options, f })
-        : kind === "replicated decisions"
-        ? TwoPhaseCommit.layerReplicated(options)
-        : TwoPhaseCommit.layer(options)
-      return Layer.merge(layer, Layer.succeed(Stores, stores)).pipe(Layer.tap((context) =>
-        Effect.map(
-          Context.get(context, TwoPhaseCommit.TwoPhaseCommit).inDoubt,
-          (doubts) => doubts.length > 0 && run.count(events.recovered)
+  const participantsOf = (stores: ReadonlyArray<TransactionalStore.TransactionalStore>) =>
+    stores.map((store) => TwoPhaseCommit.shared(store, TransactionalStore.payload))
+  const complete = <E, R>(
+    layer: Layer.Layer<TwoPhaseCommit.TwoPhaseCommit, E, R>,
+    stores: ReadonlyArray<TransactionalStore.TransactionalStore>
+  ) =>
+    Layer.merge(layer, Layer.succeed(Stores, stores)).pipe(Layer.tap((context) =>
+      Effect.map(
+        Context.get(context, TwoPhaseCommit.TwoPhaseCommit).inDoubt,
+        (doubts) => doubts.length > 0 && run.count(events.recovered)
+      )
+    ))
+  const ofTwoPhases = kind === "replicated decisions" ? TwoPhaseCommit.layerReplicated : TwoPhaseCommit.layer
+  return {
+    layer: ({ node }) =>
+      Layer.unwrapScoped(Effect.gen(function*() {
+        const stores = [yield* TransactionalStore.make({ node, name: node })]
+        if (hasReplicated) stores.push(yield* TransactionalStore.makeReplicated({ node, name: replicated }))
+        const options = { ...thresholds, node, nodes, participants: participantsOf(stores) }
+        return complete(
+          kind === "Paxos Commit" ? TwoPhaseCommit.layerPaxosCommit({ ...options, f }) : ofTwoPhases(options),
+          stores
         )
-      ))
-    }))
+      })),
+    layerOnNode: () =>
+      Layer.unwrapScoped(Effect.gen(function*() {
+        const stores = [yield* TransactionalStore.make({ name: yield* ClusterNode.name })]
+        if (hasReplicated) stores.push(yield* TransactionalStore.makeReplicated({ name: replicated }))
+        const options = { ...thresholds, participants: participantsOf(stores) }
+        return complete(
+          kind === "Paxos Commit" ? TwoPhaseCommit.layerPaxosCommit({ ...options, f }) : ofTwoPhases(options),
+          stores
+        )
+      }))
+  }
 }
 
 /** Supervision restarts the coordinator or a store, and the process continues. */

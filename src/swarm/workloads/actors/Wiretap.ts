@@ -28,6 +28,7 @@ export class Wiretap {
         ...network,
         join: <M>(options: JoinOptions<M>) =>
           Effect.map(network.join(options), (endpoint) => {
+            if (options.channel !== "actors") return endpoint // the other services of a `ClusterNode`
             this.links.set(options.node, endpoint.reachable)
             return {
               ...endpoint,

@@ -23,6 +23,7 @@ import { provideMerge } from "../../../edition/Layers.js"
 import { Threads } from "../../../lab/testing/internal/nodes/threads.js"
 import { Network } from "../../../network/Network.js"
 import { makeStopwatch } from "../../../time/Durations.js"
+import { lostAfterOf } from "../../clusterNode.js"
 import type { Draws } from "../../Draws.js"
 import { injected } from "../../Watchdog.js"
 import type { At, Run, Workload } from "../../Workload.js"
@@ -65,6 +66,8 @@ const events = {
 /** A node that no member has in its options. It opens an actor system for each job. */
 const passer = "passer"
 
+const nodeHeartbeat = 1_000
+
 const brokenStream = "actors: a stream fails"
 const deadThread = "actors: a thread dies"
 
@@ -80,6 +83,9 @@ export const actors: Workload = {
       const options = {
         heartbeat: draws.size(tempo / 4, tempo),
         lostAfter: draws.size(tempo / 2, 6 * tempo),
+        // the actor system of a node has these times
+        ...run.configuration.isOnNode &&
+          { heartbeat: nodeHeartbeat, lostAfter: Math.max(5_000, 2 * lostAfterOf(run.configuration)) },
         tracing: run.allows("tracing")
       }
       const mailbox = Mailbox.bounded(draws.size(2, 64))
@@ -116,6 +122,8 @@ export const actors: Workload = {
               Layer.provide(ActorSystem.layer({ ...options, node, nodes: run.members() }), office.wiretap.layer())
             )
           ),
+        layerOnNode: ({ node }) => Layer.scoped(Process, open(node)),
+        nodeOptions: { tracing: options.tracing, network: (own) => Layer.provide(office.wiretap.layer(), own) },
         guests: {
           names: run.allows("passing nodes") ? [passer] : [],
           layer: () =>
@@ -374,7 +382,8 @@ class Office {
   private silence(): Effect.Effect<string | undefined> {
     return Effect.gen(this, function*() {
       const before = this.wiretap.contactsOf(passer)
-      yield* Effect.sleep(3 * this.run.configuration.tempo)
+      const { isOnNode, tempo } = this.run.configuration
+      yield* Effect.sleep(3 * (isOnNode === true ? nodeHeartbeat : tempo))
       return this.wiretap.contactsOf(passer) === before ? undefined : `${passer} is still contacted`
     })
   }

@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import * as ActorNode from "../../../durable/ActorNode.js"
 import * as ActorStore from "../../../durable/ActorStore.js"
 import * as DurableActor from "../../../durable/DurableActor.js"
 import * as DurableActors from "../../../durable/DurableActors.js"
@@ -65,12 +66,15 @@ export const durable: Workload = {
       const guests = allows("nodes without a replica") ? ["g1", "g2"].slice(0, draws.between(1, 2)) : []
       const run: Run = { ...frame, members: () => [...frame.members(), ...guests] }
       const [appends, rooms] = [new Appends(run), new Rooms(run)]
-      const actorsOf = drawActors(run, appends, rooms, guests)
-      const storeOf = drawStore(frame)
+      const { actorNodeOf, actorsOf } = drawActors(run, appends, rooms, guests)
+      const stored = () => {
+        const storeOf = drawStore(frame)
+        return (start: Start) => Layer.provide(actorsOf(start), storeOf(start.node))
+      }
       const subscriber = { last: 0 }
       if (guests.length > 0) run.used("nodes without a replica")
       return use<Node>({
-        layer: (start) => Layer.provide(actorsOf(start), storeOf(start.node)),
+        layer: actorNodeOf ?? stored(),
         guests: {
           names: guests,
           layer: (start) =>
@@ -117,12 +121,30 @@ const drawActors = (run: Run, appends: Appends, rooms: Rooms, guests: ReadonlyAr
         })
     }))
   )
-  return ({ node, release }: Start) => {
-    const types = [journalOf(run, release, jobKeys, onStep(node)), rooms.type]
-    return onlyCall === (guests.includes(node) ? "guests" : "members")
-      ? DurableActors.layerCaller(types, options)
-      : Layer.provide(DurableActors.layer(types, options), Layer.fresh(pausing))
+  const typesOf = ({ node, release }: Start) => [journalOf(run, release, jobKeys, onStep(node)), rooms.type]
+  const partitions = onlyCall === "members" ? undefined : drawActorNode(run)
+  return {
+    actorsOf: (start: Start) =>
+      onlyCall === (guests.includes(start.node) ? "guests" : "members")
+        ? DurableActors.layerCaller(typesOf(start), options)
+        : Layer.provide(DurableActors.layer(typesOf(start), options), Layer.fresh(pausing)),
+    actorNodeOf: partitions === undefined
+      ? undefined
+      : (start: Start) => ActorNode.layer(typesOf(start), { ...options, partitions })
   }
+}
+
+/**
+ * Returns the number of partitions, if the members run `ActorNode.layer` on their `ClusterNode`. That layer keeps its store
+ * on disk, where no quota applies, unless the algorithm is PBFT.
+ */
+const drawActorNode = ({ configuration: { foundation, isOnNode, options }, draws, used }: Run): number | undefined => {
+  const own = draws.fork("actor node")
+  if (isOnNode !== true || (options.maxStateBytes !== undefined && foundation !== "pbft") || own.chance(0.2)) {
+    return undefined
+  }
+  used("actor node")
+  return own.between(1, 4)
 }
 
 const clients = (run: Run, at: At<Node>, appends: Appends, rooms: Rooms): Effect.Effect<void> => {

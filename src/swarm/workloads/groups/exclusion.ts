@@ -17,6 +17,7 @@ export const exclusion = group("mutual exclusion", [killedInside], (run) => {
   })
   return {
     layer: (node, nodes) => layer({ node, nodes }),
+    layerOnNode: () => layer(),
     operation: (draws, node) =>
       MutualExclusion.withLock((token) =>
         Effect.acquireUseRelease(

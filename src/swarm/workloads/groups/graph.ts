@@ -25,6 +25,7 @@ export const graph = group("graph", [silent], (run) => {
     Math.abs(a % columns - b % columns) + Math.abs(Math.floor(a / columns) - Math.floor(b / columns))
   return {
     layer: (node, nodes) => DistributedGraph.layer({ ...options, node, nodes }),
+    layerOnNode: () => DistributedGraph.layer(options),
     operation: (draws) =>
       Effect.gen(function*() {
         const source = draws.between(0, rows * columns - 1)

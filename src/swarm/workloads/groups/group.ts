@@ -2,15 +2,20 @@
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import type * as ClusterNode from "../../../cluster/ClusterNode.js"
+import { provideMerge } from "../../../edition/Layers.js"
 import type { Network } from "../../../network/Network.js"
 import type { Storage } from "../../../storage/Storage.js"
+import { nodeLayer, problem } from "../../clusterNode.js"
 import type { Draws } from "../../Draws.js"
-import type { Run, Workload } from "../../Workload.js"
+import type { At, Run, Workload } from "../../Workload.js"
 import { callers } from "../callers.js"
 import { Fleet } from "./Fleet.js"
 
 interface Service<S> {
   readonly layer: (node: string, nodes: ReadonlyArray<string>) => Layer.Layer<S, unknown, Network | Storage>
+  /** Replaces `layer` in a run on `ClusterNode.layer`. */
+  readonly layerOnNode?: () => Layer.Layer<S, unknown, ClusterNode.Services>
   /** Judges its own result. It may fail during the faults, and must succeed at each node after them. */
   readonly operation: (draws: Draws, node: string) => Effect.Effect<void, Error, S>
 }
@@ -28,8 +33,15 @@ export const group = <S>(
     Effect.sync(() => {
       const { tempo } = run.configuration
       const length = run.draws.pick([1, 2, 3, 3])
-      const { layer, operation } = draw(run)
-      const fleet = new Fleet(run, Array.from({ length }), (_, node, nodes) => layer(node, nodes))
+      const { layer, layerOnNode, operation } = draw(run)
+      const onNode = run.configuration.isOnNode === true ? layerOnNode : undefined
+      const fleet = new Fleet<unknown, S>(run, Array.from({ length }), (_, node, nodes) =>
+        onNode === undefined
+          ? layer(node, nodes)
+          : provideMerge(onNode(), nodeLayer(run.configuration, { node, nodes, joins: false, cluster: name })))
+      // only such a node provides `ClusterNode`
+      const areReady = (at: At<S>) =>
+        fleet.require(at, "members are ready", () => problem as Effect.Effect<string | undefined>)
       const within = (draws: Draws, node: string, millis: number) =>
         Effect.map(Effect.timeoutOption(operation(draws, node), millis), (ended) =>
           Option.isSome(ended) ? undefined : "it still waits")
@@ -44,7 +56,10 @@ export const group = <S>(
             )
           }),
         settle: (at) =>
-          fleet.require(at, `${name} works after the faults`, (node) => within(run.draws, node, 60_000))
+          fleet.require(at, `${name} works after the faults`, (node) =>
+            within(run.draws, node, 60_000)).pipe(
+              (works) => onNode === undefined ? works : Effect.zipRight(works, areReady(at))
+            )
       }))
     })
 })

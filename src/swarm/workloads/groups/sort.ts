@@ -50,6 +50,7 @@ export const sort = group("sort", [repeated, external], (run) => {
   return {
     layer: (node, nodes) =>
       Layer.provide(DistributedSort.layer({ ...options, memory, node, nodes }), scratchFiles(run)),
+    layerOnNode: () => Layer.provide(DistributedSort.layer({ ...options, memory }), scratchFiles(run)),
     operation: (draws) =>
       Effect.gen(function*() {
         const [input, output] = [`input ${++jobs}`, `output ${jobs}`]

@@ -36,6 +36,7 @@ export const http: Workload = {
   name: "http",
   service: "store",
   isAlone: true, // its consensus has a network of its own
+  isOwnProgram: true,
   rareEvents: [...rareEvents, outvoted, removed],
   fits: ({ foundation }) => foundation !== "shared-log", // `synod node` has none
   draw: (run, use) =>

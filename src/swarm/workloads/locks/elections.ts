@@ -35,26 +35,25 @@ export const elections: Workload = {
   fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {
-      const isOmega = !run.allows("members") && run.draws.chance(0.4)
+      // only on a node does a detector follow the members
+      const isOmega = (run.configuration.isOnNode === true || !run.allows("members")) && run.draws.chance(0.4)
       const interval = run.draws.size(run.configuration.tempo / 3, run.configuration.tempo)
       const leaders = new Leaders(run)
       run.used(isOmega ? "election by a detector" : "election by terms")
       const byTerms = provideMerge(LeaderElection.layerConsensus(Office), Office.layer)
+      const layerOf = <E, R>(node: string, detector: () => Layer.Layer<FailureDetector.FailureDetector, E, R>) =>
+        provideMerge(
+          Layer.scopedDiscard(Effect.forkScoped(Effect.ignore(leaders.serve(node)))),
+          isOmega ? Layer.merge(Layer.provide(LeaderElection.layerOmega, detector()), Office.layer) : byTerms
+        )
       return use<LeaderElection.LeaderElection | Office>({
         layer: ({ node, nodes }) =>
-          provideMerge(
-            Layer.scopedDiscard(Effect.forkScoped(Effect.ignore(leaders.serve(node)))),
-            isOmega
-              ? Layer.merge(
-                Layer.provide(
-                  LeaderElection.layerOmega,
-                  // a node that joins again is not in its own list
-                  FailureDetector.layerAdaptive({ node, nodes: [...new Set([...nodes, node])].sort(), interval })
-                ),
-                Office.layer
-              )
-              : byTerms
+          // a node that joins again is not in its own list
+          layerOf(
+            node,
+            () => FailureDetector.layerAdaptive({ node, nodes: [...new Set([...nodes, node])].sort(), interval })
           ),
+        layerOnNode: ({ node }) => layerOf(node, () => FailureDetector.layerAdaptive({ interval })),
         clients: (at) =>
           callers(run, 1, (draws) =>
             at(
