@@ -166,7 +166,7 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   const shape = drawShape(draws, foundation)
   const main = drawWorkloads(draws, options.workloads ?? Parts.workloads, shape)
   const group = options.workloads ? [] : Parts.drawGroup(draws.fork("group"), shape, main)
-  const ofNode = draws.fork(OnNode.feature)
+  const ofNode = draws.fork("use of ClusterNode")
   const isOnNode = options.foundations === undefined && options.without?.includes(OnNode.feature) !== true &&
     OnNode.drawsNode(ofNode, shape, main)
   const added = newMachine.fits({ ...shape, isOnNode }) && ofNode.chance(0.4) ? [newMachine] : []

@@ -40,7 +40,7 @@ export class NodeTasks {
     yield* this.awaitCluster
     this.configure(deployment.members)
     deployment.hasNewMachine = true
-    run.count("node: a release adds a machine")
+    run.count(`node: a release adds a machine to ${deployment.members.length > 1 ? "several members" : "one member"}`)
     const isCareful = draws.chance(0.3)
     for (const node of draws.shuffled(deployment.members)) {
       const host = deployment.hostOf(node)

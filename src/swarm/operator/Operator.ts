@@ -39,7 +39,8 @@ export const rareEvents = [
   "foreign node stopped",
   "change without a live majority refused",
   "node: members changed",
-  "node: a release adds a machine",
+  "node: a release adds a machine to one member",
+  "node: a release adds a machine to several members",
   "node: a deploy waits for each node to be ready"
 ]
 
@@ -51,7 +52,7 @@ export class Operator {
   private readonly members: MemberTasks
   private readonly disks: DiskTasks
   private readonly nodes: NodeTasks
-  /** The number of tasks before the deploy of a new machine, if the run has one. */
+  /** The number of tasks before the deploy of a new machine. Infinite if no such deploy is to come. */
   private tasksBeforeMachine: number
 
   constructor(
@@ -95,6 +96,8 @@ export class Operator {
   /** Further tasks, after the clients have ended. No later command then hides what a task has left undone. */
   readonly workWhileIdle: Effect.Effect<void> = Effect.gen(this, function*() {
     const { allows, configuration: { tempo }, draws, used } = this.run
+    const deploy = this.addMachine() // other tasks may have taken all the time of the faults
+    if (deploy !== undefined) yield* deploy
     if (!allows("tasks while idle")) return
     used("tasks while idle")
     for (let left = draws.between(1, 3); left > 0; left--) {
@@ -106,13 +109,8 @@ export class Operator {
   /** Draws one of the tasks that are possible now. Those in which most features meet have the greatest weights. */
   private anyTask(): Effect.Effect<void> {
     const { context, deployment, disks, members, plans, run: { allows, configuration, draws, tell } } = this
-    // a member that loses its damaged disk while the machine begins could be the only one that has begun it
-    if (this.tasksBeforeMachine-- <= 0 && context.damaged === undefined) {
-      this.tasksBeforeMachine = Infinity
-      tell("the operator begins: new machine")
-      context.obstacle = "the deploy of a new machine has not ended"
-      return this.nodes.addMachine
-    }
+    const deploy = this.tasksBeforeMachine-- <= 0 ? this.addMachine() : undefined
+    if (deploy !== undefined) return deploy
     const size = deployment.members.length
     const hasSpareDisk = context.ground.losses(size) > 0
     const ofDisk = configuration.foundation === "shared-log" ? 1 : 3 // its nodes keep nothing
@@ -143,6 +141,16 @@ export class Operator {
     tell(`the operator begins: ${feature}`)
     this.context.obstacle = `the task "${feature}" has not ended`
     return task()
+  }
+
+  /** Returns the deploy of the new machine, if the run has one that is still to come and is possible now. */
+  private addMachine(): Effect.Effect<void> | undefined {
+    // a member that loses its damaged disk while the machine begins could be one of the few that have begun it
+    if (this.tasksBeforeMachine === Infinity || this.context.damaged !== undefined) return undefined
+    this.tasksBeforeMachine = Infinity
+    this.run.tell("the operator begins: new machine")
+    this.context.obstacle = "the deploy of a new machine has not ended"
+    return this.nodes.addMachine
   }
 
   private transfer(): Effect.Effect<void> {

@@ -8,7 +8,7 @@ import type { Network } from "../../../network/Network.js"
 import type { Storage } from "../../../storage/Storage.js"
 import { nodeLayer, problem } from "../../clusterNode.js"
 import type { Draws } from "../../Draws.js"
-import type { At, Run, Workload } from "../../Workload.js"
+import type { Run, Workload } from "../../Workload.js"
 import { callers } from "../callers.js"
 import { Fleet } from "./Fleet.js"
 
@@ -39,9 +39,6 @@ export const group = <S>(
         onNode === undefined
           ? layer(node, nodes)
           : provideMerge(onNode(), nodeLayer(run.configuration, { node, nodes, joins: false, cluster: name })))
-      // only such a node provides `ClusterNode`
-      const areReady = (at: At<S>) =>
-        fleet.require(at, "members are ready", () => problem as Effect.Effect<string | undefined>)
       const within = (draws: Draws, node: string, millis: number) =>
         Effect.map(Effect.timeoutOption(operation(draws, node), millis), (ended) =>
           Option.isSome(ended) ? undefined : "it still waits")
@@ -55,11 +52,13 @@ export const group = <S>(
               Effect.ignore(isImpatient ? within(draws, node, draws.size(1, tempo)) : operation(draws, node))
             )
           }),
-        settle: (at) =>
-          fleet.require(at, `${name} works after the faults`, (node) =>
-            within(run.draws, node, 60_000)).pipe(
-              (works) => onNode === undefined ? works : Effect.zipRight(works, areReady(at))
-            )
+        settle: (at) => {
+          const works = fleet.require(at, `${name} works after the faults`, (node) =>
+            within(run.draws, node, 60_000))
+          if (onNode === undefined) return works
+          const check = problem as Effect.Effect<string | undefined> // each of these nodes provides its `ClusterNode`
+          return Effect.zipRight(works, fleet.require(at, "members are ready", () => check))
+        }
       }))
     })
 })
