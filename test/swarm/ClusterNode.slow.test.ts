@@ -2,7 +2,6 @@
 import * as Effect from "effect/Effect"
 import { expect, it } from "vitest"
 import { isDrawnBy, runRange } from "../../src/swarm/run.js"
-import { elections } from "../../src/swarm/workloads/locks/elections.js"
 
 const seeds = Array.from({ length: 200 }, (_, i) => i + 1)
 
@@ -17,11 +16,14 @@ it("about a third of the seeds build their nodes on ClusterNode, with each algor
   }
 })
 
-/** It draws three nodes. After a change of the swarm, look for another among `drawing("new machine", "members")`. */
+/**
+ * It draws three nodes, of which one is down while another is removed, and then starts with the new list of members.
+ * After a change of the swarm, look for another seed among `drawing("new machine", "members", "kill")`.
+ */
 const seed = 49
 
 it("a run on ClusterNode changes its members, and begins a new machine during the faults", async () => {
-  const [outcome] = await Effect.runPromise(runRange({ from: seed, to: seed }, { workloads: [elections] }))
+  const [outcome] = await Effect.runPromise(runRange({ from: seed, to: seed }))
   expect(outcome!.violations).toEqual([])
   expect(outcome!.rareEvents.map(([event]) => event)).toEqual(expect.arrayContaining([
     "node: members changed",

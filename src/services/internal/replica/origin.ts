@@ -97,7 +97,8 @@ const firstOf = (configurations: Configurations = []): ReadonlyArray<NodeId> | u
 /**
  * A list contradicts the data unless it has all members of some configuration in them: the first one, the current one,
  * or one in between. If members may change (`known` is set), additional names only provide addresses, because the node
- * may have missed the change that adds them.
+ * may have missed the change that adds them. It may also have missed a removal, so the list of a node that `joins` may lack
+ * members. Such a list never decides a quorum.
  */
 const contradiction = (
   { node, nodes }: Started,
@@ -107,6 +108,8 @@ const contradiction = (
   if (origin === undefined && firstOf(known) === undefined) return undefined // the first members are unknown
   // the node joined later, so the list contains members to contact and need not be complete
   if (origin?.nodes.length === 0) return undefined
+  const joins = nodes.length > 0 && !nodes.includes(node)
+  if (joins && known !== undefined) return undefined
   const given = new Set([...nodes, node])
   const first = origin?.nodes ?? []
   const hasAll = (members: ReadonlyArray<NodeId>): boolean =>
