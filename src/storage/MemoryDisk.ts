@@ -129,6 +129,12 @@ export const make = (options: Options = {}): MemoryDisk => {
     [...disks.get(node)?.values() ?? []].flatMap(({ open }) => open === undefined ? [] : [open])
   return {
     storage: {
+      journals: (node, except) =>
+        Effect.sync(() =>
+          [...disks.get(node)?.keys() ?? []].flatMap((name) =>
+            name === undefined || except.includes(name) ? [] : [name]
+          )
+        ),
       limits: limitsOf(options),
       open: ({ cluster, journal, node }) =>
         Effect.map(

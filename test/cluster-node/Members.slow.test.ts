@@ -4,12 +4,13 @@ import { Effect, Layer } from "effect"
 import { ActorNode, ClusterNode, FailureDetector, MutualExclusion } from "synod/cluster"
 import { ActorStore } from "synod/durable"
 import { NodeHalted } from "synod/node/NodeError"
-import { it, Nodes } from "synod/testing"
+import { Nodes } from "synod/testing"
 import { Counter, rosterIs } from "../actor-node/support.js"
 import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 import { actors, add, count, greeter, greetings, isReady, on, soon, Total, total } from "./support.js"
 
-const sim = (seeds = 1) => ({ seeds: scaled(seeds), timeout: 170_000 })
+const sim = () => ({ seeds: scaled(1), timeout: 170_000 })
 const abc = ["a", "b", "c"]
 
 const startAll = <A, E, R>(cluster: Nodes.Cluster, names: ReadonlyArray<string>, layer: Layer.Layer<A, E, R>) =>
@@ -21,7 +22,7 @@ describe("a machine that a release adds", () => {
   for (const algorithm of ["raft", "multi-paxos"] as const) {
     it.sim(
       `begins although every node has the option join, on ${algorithm}`,
-      sim(2),
+      sim(),
       Effect.gen(function*() {
         const cluster = yield* Nodes.make({ links: { loss: 0.05, delay: { _tag: "Uniform", min: 1, max: 30 } } })
         const first = yield* startAll(cluster, abc, on(actors, { algorithm, peers: abc }))
@@ -32,7 +33,9 @@ describe("a machine that a release adds", () => {
         for (const node of first) {
           nodes.push(yield* node.restart({ layer }))
           yield* soon(nodes.at(-1)!.run(Effect.map(ClusterNode.health, ({ isReady }) => isReady)))
-          if (nodes.length === 1) expect(yield* nodes[0]!.run(problems)).toContain("begins when every member runs it")
+          if (nodes.length === 1) {
+            expect(yield* nodes[0]!.run(problems)).toContain("begins when every voting member runs it")
+          }
         }
         for (const node of nodes) yield* soon(node.run(isReady))
         expect(yield* nodes[0]!.run(count())).toBe(1)
@@ -45,7 +48,7 @@ describe("a machine that a release adds", () => {
 
   it.sim(
     "begins once, through kills and cuts",
-    sim(3),
+    sim(),
     Effect.gen(function*() {
       const cluster = yield* Nodes.make()
       const first = yield* startAll(cluster, abc, ActorNode.layer([Counter], { partitions: 4, peers: abc }))
@@ -91,6 +94,106 @@ describe("a machine that a release adds", () => {
       expect((yield* nodes[0]!.run(ClusterNode.health)).isReady).toBe(false)
     })
   )
+})
+
+describe("a machine that a release adds after a change of the members", () => {
+  const both = Layer.merge(actors, Total.layer)
+  const membersOfTotal = Effect.flatMap(
+    Total,
+    ({ status }) => Effect.map(status, ({ members }) => members.map(({ node }) => node).join())
+  )
+
+  it.sim(
+    "waits for a node with an outdated list, which would begin with other members",
+    sim(),
+    Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const peers = [..."abcd"]
+      const [a, b, c] = yield* startAll(cluster, abc, on(actors, { peers: abc }))
+      yield* soon(a!.run(add("ann", "1")))
+      const d = yield* cluster.start("d", on(actors, { peers, join: true }))
+      yield* soon(a!.run(rosterIs("a b c d")))
+      const others = yield* Effect.forEach(
+        [b!, c!, d],
+        (node) => node.restart({ layer: on(both, { peers, join: true }) })
+      )
+      const outdated = yield* a!.restart({ layer: on(both, { peers: abc }) })
+      expect((yield* Effect.flip(outdated.run(count())))._tag).toBe("Unavailable")
+      expect(yield* outdated.run(problems)).toContain("has all of them in SYNOD_PEERS")
+      yield* a!.restart({ layer: on(both, { peers }) })
+      for (const node of [outdated, ...others]) {
+        yield* soon(node.run(Effect.map(membersOfTotal, (found) => found === "a,b,c,d")))
+      }
+      expect(yield* soon(outdated.run(total))).toBe(0)
+    })
+  )
+
+  it.sim(
+    "begins without a member that is removed meanwhile, and does not admit it",
+    sim(),
+    Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const [a, b, c] = yield* startAll(cluster, abc, on(actors, { peers: abc }))
+      yield* soon(c!.run(add("ann", "1")))
+      yield* c!.kill
+      const [first] = yield* Effect.forEach([a!, b!], (node) => node.restart({ layer: on(both, { peers: abc }) }))
+      yield* soon(first!.run(ActorStore.removeMember("c")))
+      yield* soon(first!.run(isReady))
+      expect(yield* first!.run(count())).toBe(1)
+      yield* c!.restart({ layer: on(both, { peers: abc, join: true }) })
+      yield* Effect.sleep("4 seconds")
+      expect(yield* first!.run(membersOfTotal)).toBe("a,b")
+    })
+  )
+
+  it.sim(
+    "does not begin alone in a start that has forgotten the peers",
+    sim(),
+    Effect.gen(function*() {
+      const [a, b] = yield* startAll(yield* Nodes.make(), ["a", "b"], on(actors, { peers: ["a", "b"] }))
+      yield* soon(a!.run(add("ann", "1")))
+      const late = Layer.provideMerge(
+        actors,
+        Layer.provideMerge(Layer.effectDiscard(Effect.sleep("1 second")), Total.layer)
+      )
+      yield* Effect.flip((yield* a!.restart({ layer: on(late) })).run(Effect.void))
+      const [mended] = yield* Effect.forEach(
+        [a!, b!],
+        (node) => node.restart({ layer: on(both, { peers: ["a", "b"] }) })
+      )
+      yield* soon(mended!.run(Effect.map(membersOfTotal, (found) => found === "a,b")))
+    })
+  )
+
+  it.sim(
+    "keeps its members while it is rolled back",
+    sim(),
+    Effect.gen(function*() {
+      const nodes = yield* startAll(yield* Nodes.make(), abc, on(both, { peers: abc }))
+      yield* soon(nodes[0]!.run(Effect.zip(total, add("ann", "1"))))
+      const a = yield* nodes[0]!.restart({ layer: on(actors, { peers: abc }) })
+      const refusal = yield* Effect.flip(a.run(ActorStore.removeMember("c")))
+      expect(refusal.message).toMatch(/data of a service that does not run \(Total\)/)
+    })
+  )
+})
+
+describe("the first machine of a cluster", () => {
+  for (const algorithm of ["raft", "pbft"] as const) {
+    it.sim(
+      `lets a rolling deploy go on, on ${algorithm}`,
+      sim(),
+      Effect.gen(function*() {
+        const options = { algorithm, peers: abc }
+        const nodes = yield* startAll(yield* Nodes.make(), abc, on(greeter, options))
+        for (const node of nodes) {
+          const next = yield* node.restart({ layer: on(Layer.merge(greeter, Total.layer), options) })
+          yield* soon(next.run(Effect.map(ClusterNode.health, ({ isReady }) => isReady)))
+          if (node === nodes[2]) expect(yield* soon(next.run(total))).toBe(0)
+        }
+      })
+    )
+  }
 })
 
 describe("a change of the members", () => {

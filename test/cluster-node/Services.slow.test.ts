@@ -2,8 +2,9 @@
 import { describe, expect } from "@effect/vitest"
 import { Effect } from "effect"
 import { ClusterNode, FailureDetector, TwoPhaseCommit } from "synod/cluster"
-import { it, TestCluster } from "synod/testing"
+import { TestCluster } from "synod/testing"
 import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
 import { everything, isReady, on, soon, useEverything } from "./support.js"
 
 const sim = { seeds: scaled(1), timeout: 170_000 }

@@ -74,7 +74,8 @@ describe("the options of a node", () => {
 })
 
 describe("the health of a node", () => {
-  const healthy = () => Effect.succeed({ health: () => ({ isReady: true, isLive: true, problems: [] }) })
+  const healthy = () =>
+    Effect.succeed({ health: () => ({ isReady: true, isLive: true, problems: [] }), status: Effect.void as never })
 
   it.effect("is not ready while its application starts, and stays ready while a much later service does", () =>
     Effect.scoped(Effect.gen(function*() {
@@ -86,7 +87,8 @@ describe("the health of a node", () => {
           Effect.sync(() => (now += 1_000, during(services.health().isReady))),
           healthy
         )
-      expect(services.health().isReady).toBe(false)
+      now += 1_000
+      expect(services.health().problems).toEqual(["the node runs no service and no actor yet"])
       yield* attach("first", (isReady) => expect(isReady).toBe(false))
       expect(services.health().isReady).toBe(false)
       now += 1_000
@@ -104,7 +106,7 @@ describe("the health of a node", () => {
       const services = new Services(() => now, 1_000)
       const attach = (name: string, isReady: boolean, status: () => object) =>
         services.attach(
-          { name, data: "replicated" },
+          { name, machine: name, data: "replicated" },
           Effect.void,
           () =>
             Effect.succeed({
@@ -113,7 +115,7 @@ describe("the health of a node", () => {
             })
         )
       yield* attach("old", true, () => ({ term: 3, role: "leader" }))
-      yield* attach("new", false, () => ({ term: 0, role }))
+      yield* attach("new", false, () => ({ term: 0, applied: 0, members: [], role }))
       now += 500
       expect(services.health().isReady).toBe(false)
       now += 1_000

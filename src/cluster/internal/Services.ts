@@ -17,6 +17,8 @@ export interface Declaration {
   readonly name: string
   /** Where its data are. A backup holds only those of the `actor store`. */
   readonly data: ServiceReport["data"]
+  /** The name of its machine, if it is replicated. */
+  readonly machine?: string | undefined
   /** Set if it has read the list of members at its start. */
   readonly members?: { readonly kind: Needs["members"]; readonly list: ReadonlyArray<NodeId> } | undefined
 }
@@ -53,7 +55,9 @@ const settleMillis = 250
  */
 const startMillis = 60_000
 
-const ofNewMachine = "If this service is new, it begins when every member runs it, and has all members in SYNOD_PEERS"
+const ofNewMachine =
+  "This service is new. It begins when every voting member runs it, and has all of them in SYNOD_PEERS. " +
+  "Remove a member that is gone for good"
 
 interface Entry {
   service: Service
@@ -67,6 +71,10 @@ export class Services {
   private readonly entries = new Set<Entry>()
   private readonly createdAt: number
   private isSettled = false
+  /** Whether another member has data of a machine. Only a `ClusterNode` can tell. */
+  isKnownElsewhere: (machine: string) => boolean = () => false
+  /** Whether the node runs plain actors, which attach to no table. */
+  hasActors: () => boolean = () => false
 
   /** `patienceMillis` is more than the start of a replicated service takes in a cluster where all members run it. */
   constructor(private readonly now: () => number, private readonly patienceMillis = Infinity) {
@@ -88,7 +96,7 @@ export class Services {
       const entry: Entry = {
         service: { ...declaration, health: () => starting },
         startedAt: undefined,
-        isNeeded: this.now() - this.createdAt < startMillis
+        isNeeded: this.now() - this.createdAt < startMillis || !this.hasOldReplica
       }
       const detach = Effect.sync(() => void this.entries.delete(entry))
       yield* Effect.acquireRelease(Effect.sync(() => this.entries.add(entry)), () => detach)
@@ -108,7 +116,8 @@ export class Services {
   health(): Health {
     const entries = [...this.entries]
     const times = [this.createdAt, ...entries.map(({ startedAt = Infinity }) => startedAt)]
-    this.isSettled ||= times.every((time) => this.now() - time >= settleMillis)
+    const hasWork = entries.length > 0 || this.hasActors()
+    this.isSettled ||= hasWork && times.every((time) => this.now() - time >= settleMillis)
     const all = entries.map((entry) => this.shareOf(entry))
     const problems = all.flatMap(({ problems }, i) =>
       all.length === 1 ? problems : problems.map((text) => `${entries[i]!.service.name}: ${text}`)
@@ -116,7 +125,9 @@ export class Services {
     return {
       isReady: this.isSettled && all.every(({ isReady }) => isReady),
       isLive: all.every(({ isLive }) => isLive),
-      problems: this.isSettled || problems.length > 0 ? problems : ["the node is starting"]
+      problems: this.isSettled || problems.length > 0
+        ? problems
+        : [hasWork ? "the node is starting" : "the node runs no service and no actor yet"]
     }
   }
 
@@ -134,13 +145,23 @@ export class Services {
    * A release that adds a replicated service reaches the members one by one, and the service begins only when all have
    * it. If the first of them did not become ready, a rolling deploy would never go on to the next.
    */
-  private awaitsDeploy({ service, startedAt = Infinity }: Entry): boolean {
-    const statusOf = ({ status }: Service) => status && Effect.runSync(status)
-    const own = statusOf(service)
-    // a replica that restarts reports term 0 too
-    const isNew = own?.term === 0 && own.role !== "restarting"
-    return isNew && this.now() - startedAt > this.patienceMillis &&
-      this.all.some((other) => (statusOf(other)?.term ?? 0) > 0)
+  private awaitsDeploy({ service: { machine, status }, startedAt = Infinity }: Entry): boolean {
+    if (status === undefined || machine === undefined || this.now() - startedAt <= this.patienceMillis) return false
+    const { applied, members, node, role, term } = Effect.runSync(status)
+    // a replica that restarts has applied nothing either, and neither has one that waits for the data of the others
+    if (applied > 0 || role === "restarting" || this.isKnownElsewhere(machine)) return false
+    const others = members.filter((member) => member.node !== node)
+    const isMissingElsewhere = others.every(({ protocol }) => protocol !== undefined) &&
+      others.some(({ hasSameSchemas }) => hasSameSchemas === undefined)
+    return isMissingElsewhere ||
+      (term === 0 && this.all.some((other) => other.status && Effect.runSync(other.status).term > 0))
+  }
+
+  /** True if a replicated service has run for a while, so that the node's readiness already depends on its cluster. */
+  private get hasOldReplica(): boolean {
+    return [...this.entries].some(({ service, startedAt = Infinity }) =>
+      service.status !== undefined && this.now() - startedAt >= settleMillis
+    )
   }
 
   /** The names of the services that have data which a backup does not hold. */

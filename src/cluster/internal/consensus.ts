@@ -43,13 +43,13 @@ export const consensusOf = (
   limits: ReplicaLimits = {}
 ): Effect.Effect<Listing, InvalidSettings, Scope.Scope> =>
   Effect.gen(function*() {
-    const { network, plan, services, storage } = node
+    const { network, plan, storage } = node
     const joins = isJoining(plan)
     const nodes = listedIn(plan).filter((other) => !joins || other !== plan.id)
     const layer = algorithm({ ...limits, cluster: plan.cluster, node: plan.id, nodes, joins }, node)
     const base = Context.add(Context.make(Network, network), Storage, storage)
     const consensus = yield* built(Consensus, Layer.provide(layer, Layer.succeedContext(base)))
-    return { ...onOwnServices(consensus), obstacle: services.obstacle }
+    return onOwnServices(consensus)
   })
 
 /**

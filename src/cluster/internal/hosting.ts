@@ -6,7 +6,7 @@ import { HaltListener } from "../../node/internal/HaltListener.js"
 import type { ClusterNodeService, Health, Needs } from "../../services/internal/cluster-node/types.js"
 import { haltOf } from "../../services/internal/replica/status/obstacle.js"
 import { type Foundation, refusal } from "./foundation.js"
-import { Membership } from "./membership.js"
+import { configuredMembers, type Membership } from "./membership.js"
 
 export const hostOn = (node: Foundation, membership: Membership): ClusterNodeService["host"] => (needs, start) =>
   Effect.gen(function*() {
@@ -14,7 +14,7 @@ export const hostOn = (node: Foundation, membership: Membership): ClusterNodeSer
     const lack = plan.store._tag === "Postgres" ? lackOnPostgres(needs) : undefined
     if (lack !== undefined) return yield* refusal(lack)
     const hasList = needs.members !== "changing"
-    const list = hasList ? new Membership(node).present : membership.present
+    const list = hasList ? configuredMembers(plan) : membership.present
     let halt: string | undefined
     const health = (): Health => ({
       isReady: halt === undefined,

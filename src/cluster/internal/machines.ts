@@ -40,7 +40,7 @@ export const reporting = (node: Foundation, consensus: Listing, removal: Removal
       )
     )
     return services.attach(
-      { name: machine.name, data: plan.store._tag === "Postgres" ? "shared log" : "replicated" },
+      { name: machine.name, machine: machine.name, data: plan.store._tag === "Postgres" ? "shared log" : "replicated" },
       start,
       (replica) => watch(node, machine.name, replica)
     )

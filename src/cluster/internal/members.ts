@@ -6,6 +6,7 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import { isNodeId, type NodeId } from "../../core/NodeId.js"
 import * as Changes from "../../services/internal/replica/members/changes.js"
+import type { Listing } from "../../services/internal/replica/members/machines.js"
 import type { Removal } from "../../services/internal/replica/members/removal.js"
 import * as Durations from "../../time/Durations.js"
 
@@ -52,8 +53,7 @@ export interface Replicas {
   readonly machines: () => ReadonlyArray<Machine>
   /** Undefined if the members of the algorithm never change. */
   readonly removal: Removal | undefined
-  /** Returns why the members must not change now. */
-  readonly obstacle?: (() => string | undefined) | undefined
+  readonly obstacle?: Listing["obstacle"]
 }
 
 /** The node that an operator asks. */
@@ -82,7 +82,7 @@ export const list = (
       const known = unreplicated?.members() ?? []
       return known.map((member): Member => ({ ...member, role: "voter", isLeader: false, lag: null, differsIn: [] }))
     }
-    const all = yield* Effect.forEach(replicas.machines(), ([name, { read, status }]) =>
+    const all = yield* Effect.forEach(begun(replicas.machines()), ([name, { read, status }]) =>
       Effect.zipRight(
         Effect.ignore(read(() => undefined, { timeout: listMillis })),
         Effect.map(status, (found) => ({ ...found, name }))
@@ -115,13 +115,13 @@ type Changed = Effect.Effect<boolean, MemberChangeFailed>
 export const add = (target: Administration, node: string): Changed =>
   Effect.gen(function*() {
     if (node.trim() !== node) return yield* invalid("the name of a new member does not begin or end with a space")
-    const [id, { machines }] = [yield* idOf(node), yield* changeable(target)]
+    const [id, { machines }] = [yield* idOf(node), yield* changeable(target, "add")]
     return yield* inEach(machines(), (replica) => Effect.map(Changes.add(replica, id, true, {}), (existed) => !existed))
   })
 
 export const remove = (target: Administration, node: string, force: boolean): Changed =>
   Effect.gen(function*() {
-    const [id, { machines, removal }] = [yield* idOf(node), yield* changeable(target)]
+    const [id, { machines, removal }] = [yield* idOf(node), yield* changeable(target, "remove")]
     // a node that has left the first machine is told to stop, so that machine comes last
     const isChanged = yield* inEach(machines().toReversed(), (replica) => Changes.remove(replica, id, { force }))
     if (isChanged) yield* removal.announce(id)
@@ -132,7 +132,7 @@ export const remove = (target: Administration, node: string, force: boolean): Ch
 export const replace = (target: Administration, node: string, by: string): Changed =>
   Effect.gen(function*() {
     if (node === by) return yield* invalid(`${node} needs no change to replace itself: start it with an empty folder`)
-    const { machines } = yield* changeable(target)
+    const { machines } = yield* changeable(target, "remove")
     const names = (yield* list(target)).map((member) => member.node)
     if (!names.includes(node) && !names.includes(by)) {
       return yield* invalid(`${JSON.stringify(node)} is not among the members ${names.join(", ")}`)
@@ -161,7 +161,19 @@ const invalid = (detail: string) => Effect.fail(new MemberChangeFailed({ reason:
 const idOf = (node: string): Effect.Effect<NodeId, MemberChangeFailed> =>
   isNodeId(node) ? Effect.succeed(node) : invalid("the name of a node has 1 to 255 printable characters")
 
-const changeable = ({ node, replicas, unreplicated }: Administration) =>
+/**
+ * Leaves out the machines that wait to begin, unless all do. They have no leader that could change their members, and
+ * will take them from the others.
+ */
+const begun = (machines: ReadonlyArray<Machine>): ReadonlyArray<Machine> => {
+  const rest = machines.filter(([, { status }]) => {
+    const { applied, role, term } = Effect.runSync(status)
+    return term > 0 || applied > 0 || role === "restarting" || role === "stopped"
+  })
+  return rest.length > 0 ? rest : machines
+}
+
+const changeable = ({ node, replicas, unreplicated }: Administration, change: "add" | "remove") =>
   Effect.gen(function*() {
     if (replicas === undefined) {
       return yield* invalid(
@@ -171,8 +183,10 @@ const changeable = ({ node, replicas, unreplicated }: Administration) =>
     const { machines, removal } = replicas
     if (removal === undefined) return yield* invalid("only Raft and Multi-Paxos can change their members")
     if (removal() !== undefined) return yield* invalid(`${node} was removed from the cluster: ask a member`)
-    const detail = replicas.obstacle?.()
-    return detail === undefined ? { machines, removal } : yield* new MemberChangeFailed({ reason: "Refused", detail })
+    const detail = yield* replicas.obstacle?.(change) ?? Effect.succeed(undefined)
+    return detail === undefined
+      ? { machines: () => begun(machines()), removal }
+      : yield* new MemberChangeFailed({ reason: "Refused", detail })
   })
 
 const inEach = (

@@ -30,11 +30,13 @@ import {
   serveOperators
 } from "./foundation.js"
 import { hostOn } from "./hosting.js"
+import { type Journals, track } from "./journals.js"
 import { reporting } from "./machines.js"
 import type { Administration, Replicas } from "./members.js"
-import { coordinate, Membership } from "./membership.js"
+import { Membership } from "./membership.js"
 import type { Plan } from "./plan.js"
 import type { InvalidSettings, Settings } from "./settings.js"
+import { coordinate } from "./siblings.js"
 import { SimulatedNode } from "./simulated.js"
 
 type OwnNetwork = Layer.Layer<Network, InvalidSettings | NetworkListenError>
@@ -76,11 +78,13 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
 const start = (plan: Plan, options: Omit<Options<never, never, never>, "network">) =>
   Effect.gen(function*() {
     const foundation = yield* foundationOf(plan, options.lostAfter, yield* Network)
-    const node = options.storage === undefined
-      ? foundation
-      : { ...foundation, storage: yield* ownStorage(plan, options.storage) }
-    const membership = new Membership(node)
-    const { consensus, isShared, removal } = yield* replication(node, membership, options.replicas)
+    const journals = yield* track(
+      plan,
+      options.storage === undefined ? foundation.storage : yield* ownStorage(plan, options.storage)
+    )
+    const node = { ...foundation, storage: journals.storage }
+    const membership = new Membership(plan)
+    const { consensus, isShared, removal } = yield* replication(node, membership, journals, options.replicas)
     const actors = yield* built(
       ActorSystem.ActorSystem,
       ActorSystem.layer({
@@ -90,6 +94,7 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
         tracing: options.tracing
       })
     )
+    node.services.hasActors = () => Effect.runSync(actors.stats).spawned > 0
     yield* membership.follow((members) => Effect.sync(() => configure(actors, members)))
     yield* serveOperators(node, yield* administration(node, consensus, removal, membership))
     return Context.make(ClusterNode, {
@@ -112,12 +117,17 @@ const ownStorage = ({ store }: Plan, layer: Layer.Layer<Storage>) =>
     : built(Storage, layer)
 
 /** Starts the algorithm that the plan names, and keeps `membership` up to date. */
-const replication = (node: Foundation, membership: Membership, limits: ReplicaLimits | undefined) =>
+const replication = (node: Foundation, membership: Membership, journals: Journals, limits: ReplicaLimits | undefined) =>
   Effect.gen(function*() {
     const { plan, plan: { store } } = node
     if (store._tag !== "Postgres") {
-      const bare = yield* consensusOf(node, algorithmOf(plan), limits)
-      return { ...yield* coordinate(node, bare, membership), isShared: false }
+      const obstacle: Listing["obstacle"] = (change) =>
+        Effect.suspend(() => {
+          const fixed = node.services.obstacle()
+          return fixed === undefined && change === "remove" ? journals.obstacle : Effect.succeed(fixed)
+        })
+      const bare = { ...yield* consensusOf(node, algorithmOf(plan), limits), obstacle }
+      return { ...yield* coordinate(node, bare, membership, journals.hadData), isShared: false }
     }
     const { sharedLogOf } = yield* Effect.tryPromise({
       try: () => import("./postgres.js"),

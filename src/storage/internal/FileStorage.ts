@@ -149,8 +149,19 @@ const folderOf = async (files: FileSystem, folder: string, journal: string): Pro
     await files.mkdir(`${folder}/${name}`)
     if ((await files.readdir(folder)).includes(name)) return `${folder}/${name}`
   }
+  return `${folder}/${hashedName(journal)}`
+}
+
+const hashedName = (journal: string): string => {
   const hash = `+${createHash("sha256").update(journal).digest("hex").slice(0, 32)}`
-  return `${folder}/${name.slice(0, maxNameBytes - hash.length)}${hash}`
+  return `${folderName(journal).slice(0, maxNameBytes - hash.length)}${hash}`
+}
+
+/** The names are those of the folders, since a shortened one cannot be decoded. */
+const journalsIn = async (files: FileSystem, folder: string, except: ReadonlyArray<string>) => {
+  if (!files.exists(folder)) return []
+  const known = new Set(except.flatMap((journal) => [folderName(journal), hashedName(journal)]))
+  return (await files.readdir(folder)).filter((name) => name.startsWith(folderName("")) && !known.has(name))
 }
 
 const openError = (directory: string) => (error: unknown): OpenError =>
@@ -167,10 +178,17 @@ export const makeFile = (options: FileOptions, files: FileSystem): StorageServic
     ...limitsOf(options),
     segmentBytes: Math.min(Math.max(4096, options.segmentBytes ?? 16 * 1024 * 1024), readableBytes)
   }
+  const directoryOf = (node: OpenOptions["node"]) =>
+    typeof options.directory === "string" ? options.directory : options.directory(node)
   return {
     limits: bounds,
+    journals: (node, except) =>
+      Effect.tryPromise({
+        try: () => journalsIn(files, directoryOf(node), except),
+        catch: openError(directoryOf(node))
+      }),
     open: (whose) => {
-      const folder = typeof options.directory === "string" ? options.directory : options.directory(whose.node)
+      const folder = directoryOf(whose.node)
       const { journal } = whose
       const opened = async () =>
         openFolder(files, journal === undefined ? folder : await folderOf(files, folder, journal), bounds, whose)

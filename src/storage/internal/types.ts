@@ -147,6 +147,14 @@ export interface StorageService {
   readonly limits?: Limits | undefined
   /** Opens the journal of a node. When the scope closes, the journal is flushed and released. */
   readonly open: (options: OpenOptions) => Effect.Effect<Journal, OpenError, Scope.Scope>
+  /**
+   * Returns the names of a node's journals, apart from those in `except` and the one without a name.
+   *
+   * @internal
+   */
+  readonly journals?:
+    | ((node: NodeId, except: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<string>, OpenError>)
+    | undefined
 }
 
 /**

@@ -3,9 +3,10 @@ import * as Effect from "effect/Effect"
 import type { Declaration, Reporting } from "../../../cluster/internal/Services.js"
 import { healthOf } from "../hosts/health.js"
 import type { Node } from "../node.js"
+import { machineName } from "../stores/machine.js"
 import { replicasOf } from "../stores/replicas.js"
 
-export const declaration: Declaration = { name: "durable actors", data: "actor store" }
+export const declaration: Declaration = { name: "durable actors", data: "actor store", machine: machineName }
 
 export const reportingOf = (node: Node): Reporting => {
   const replicas = replicasOf(node.env.store)

@@ -124,7 +124,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const listeners = { divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
-      founding: yield* makeFounding<S, C, R, P>(settings.node, algorithm, host),
+      founding: yield* makeFounding<S, C, R, P>(settings.node, machine.name, algorithm, host),
       onBatch: (state) => {
         repair?.see()
         if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)

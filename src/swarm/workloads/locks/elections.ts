@@ -41,7 +41,7 @@ export const elections: Workload = {
       const leaders = new Leaders(run)
       run.used(isOmega ? "election by a detector" : "election by terms")
       const byTerms = provideMerge(LeaderElection.layerConsensus(Office), Office.layer)
-      const layerOf = <E, R>(node: string, detector: () => Layer.Layer<FailureDetector.FailureDetector, E, R>) =>
+      const layerOf = <E, R>(node: string, detector: () => Layer.Layer<FailureDetector.EventuallyPerfect, E, R>) =>
         provideMerge(
           Layer.scopedDiscard(Effect.forkScoped(Effect.ignore(leaders.serve(node)))),
           isOmega ? Layer.merge(Layer.provide(LeaderElection.layerOmega, detector()), Office.layer) : byTerms

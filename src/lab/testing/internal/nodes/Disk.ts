@@ -51,7 +51,12 @@ export class Disk {
         }))
       })
     const { control, decorated } = DiskFaults.make({ limits: this.memory.storage.limits, open }, { choice })
-    this.storage = { ...decorated, open: (options) => Effect.suspend(() => this.states.under(decorated).open(options)) }
+    const journals: StorageService["journals"] = (node, except) => this.memory.storage.journals!(node, except)
+    this.storage = {
+      ...decorated,
+      journals,
+      open: (options) => Effect.suspend(() => this.states.under(decorated).open(options))
+    }
     this.faults = control
   }
 

@@ -1,40 +1,52 @@
 /**
- * Begins a new machine in a cluster that already runs other machines.
+ * Decides with which members a machine of a `ClusterNode` begins.
  *
- * A node with `joins` never begins a cluster: nodes that have all lost their disks would otherwise start an empty one.
- * Operators therefore set it at every node. When a later release adds a machine, every replica of that machine is
- * blank and waits to be admitted, and no leader exists that could admit it.
- *
- * Another machine of the same node proves that the cluster exists, and names its voters. A blank replica becomes a
- * first member with those voters when it knows that none of them has data of the new machine:
+ * The list in the settings is right for a new cluster, but not for a machine that a later release adds. The members may
+ * have changed since, some nodes may have an outdated list, and nodes with `joins` never begin a cluster at all. Such a
+ * replica therefore starts blank, and waits. Another machine of its node names the voters, and the replica adopts them
+ * as its first members when it knows that none of them has data of the new machine:
  *
  * ```
- * each other voter --Hello(join | return)--> replica     all are blank, since only a blank replica greets
- * one other voter  --Hello(begin)----------> replica     that voter has already found this out
+ * each other voter --Hello(any)----> replica     all are blank, since only a blank replica greets
+ * one other voter  --Hello(begin)--> replica     that voter has found this out, and has adopted the same list
  * ```
- * The usual start of a new cluster follows (`protocols/replication/Admission`). Greetings repeat, so a lost one only
- * delays it. A voter that the others leave behind is admitted later, as one with a lost disk is.
+ * The usual start of a cluster follows (`protocols/replication/Admission`), with one more condition. Each replica
+ * declares its list of first members, and answers no other until every member of that list has declared the same one.
+ * Two groups with different lists can therefore not both begin, and a replica that has not begun may change its list.
+ *
+ * Greetings repeat, so a lost one only delays the start. A voter that the others leave behind is admitted later, as one
+ * with a lost disk is.
  *
  * @internal
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { createHash } from "node:crypto"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Protocol } from "../../../../core/Protocol.js"
+import { Network } from "../../../../network/Network.js"
 import type { Greeting } from "../../../../protocols/replication/Admission.js"
 import type { Remembering } from "../../../../protocols/replication/Origin.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
+import * as Declarations from "../history/declarations.js"
 import type { Host } from "../host.js"
+
+/** A replica, as the node around it sees it. */
+export interface Newcomer {
+  /** True once the replica has taken part in its cluster. It then needs no list any more. */
+  readonly hasBegun: () => boolean
+  /** Tells it the present voters of the node's cluster. */
+  readonly offer: (voters: ReadonlyArray<NodeId>) => void
+}
 
 /** What a replica learns from the other machines of its node. */
 export interface Siblings {
-  /**
-   * Calls `listener` about once a second while `isBlank` is true, with the voters of a machine in which this node
-   * votes. The voters were read after the previous call.
-   */
-  readonly onVoters: (isBlank: () => boolean, listener: (voters: ReadonlyArray<NodeId>) => void) => void
-  /** Whether a node may add itself to the cluster. */
+  /** True if the node had data before this start, so that a blank machine is a later addition. */
+  readonly isEstablished: boolean
+  /** Whether a node may add itself to this machine. */
   readonly mayJoin: (node: NodeId) => boolean
+  readonly register: (replica: Newcomer) => void
 }
 
 /** Only a `ClusterNode` provides it. Machines on a bare `Consensus` know nothing of each other. */
@@ -45,77 +57,117 @@ export class CurrentSiblings extends Context.Reference<CurrentSiblings>()("synod
 /** Returns undefined unless the replica has siblings, and its algorithm admits new members. */
 export const make = <S, C, R, P extends Replicating<S, C, R>>(
   node: NodeId,
+  machine: string,
   algorithm: Algorithm<P>,
   host: Host<P>
-): Effect.Effect<Founding<S, C, R, P> | undefined> =>
-  Effect.map(
-    CurrentSiblings,
-    (siblings) => algorithm.isAdministrable && siblings && new Founding(node, algorithm, host, siblings)
-  )
+): Effect.Effect<Founding<S, C, R, P> | undefined, never, Network | Scope.Scope> =>
+  Effect.gen(function*() {
+    const siblings = yield* CurrentSiblings
+    if (siblings === undefined || algorithm.isAdministrable !== true) return undefined
+    const lists = yield* Declarations.make(yield* Network, node, `synod/first members/${machine}`)
+    // This comes before the replica joins its channel. A peer with that channel and no list is no `ClusterNode`.
+    lists.declare([digestOf([])])
+    return new Founding(node, algorithm, host, siblings, lists)
+  })
 
-const isHello = (message: unknown): message is Extract<Greeting, { _tag: "Hello" }> =>
-  (message as Partial<Greeting>)._tag === "Hello" // each message is an object
+const digestOf = (nodes: ReadonlyArray<NodeId>): number =>
+  createHash("sha256").update(JSON.stringify(nodes.toSorted())).digest().readUIntBE(0, 6)
+
+const isGreeting = (message: unknown): message is Greeting => {
+  const { _tag } = message as Partial<Greeting> // each message is an object
+  return _tag === "Hello" || _tag === "Known"
+}
 
 export class Founding<S, C, R, P extends Replicating<S, C, R>> {
-  private voters: ReadonlyArray<NodeId> | undefined
-  /** The voters that have greeted since `voters` last changed. An earlier greeting says nothing about the present. */
+  /** The first members that this replica has stored. The list is empty while it waits to be admitted. */
+  private first: ReadonlyArray<NodeId> = []
+  private digest = digestOf([])
+  /** The voters that the node has offered, if they differ from `first`. */
+  private offered: { readonly voters: ReadonlyArray<NodeId>; readonly digest: number } | undefined
+  /** Those of them that have greeted since the offer. An earlier greeting says nothing about the present. */
   private readonly blank = new Set<NodeId>()
   /** The protocol recognizes this request by its identity. */
   private readonly request: P["request"] = { _tag: "ChangeMembership", id: "synod/founding", changes: [] }
 
   constructor(
     private readonly node: NodeId,
-    private readonly algorithm: Pick<Algorithm<P>, "leadership" | "progress" | "waiting">,
+    private readonly algorithm: Pick<Algorithm<P>, "leadership" | "waiting">,
     private readonly host: Host<P>,
-    private readonly siblings: Siblings
+    private readonly siblings: Siblings,
+    private readonly lists: Declarations.Declarations
   ) {
-    siblings.onVoters(() => this.isBlank(), (voters) => {
-      if (voters.join() !== this.voters?.join()) this.blank.clear()
-      this.voters = voters
-      this.beginIf(this.areAllBlank)
+    siblings.register({
+      hasBegun: () => host.protocolState() !== undefined && !this.isBlank(),
+      offer: (voters) => {
+        const digest = digestOf(voters)
+        if (digest !== this.offered?.digest) this.blank.clear()
+        this.offered = digest === this.digest ? undefined : { voters, digest }
+        this.adoptIf(this.areAllBlank)
+      }
     })
   }
 
   /** Sees each message before the protocol does. Returns true if the protocol must not get it. */
   received(from: NodeId, message: unknown): boolean {
-    if (!isHello(message)) return false
+    if (!isGreeting(message)) return false
+    if (message._tag === "Known") return message.isKnown && this.isBlank() && !this.agrees(from)
     if (message.wish === "join" && !this.siblings.mayJoin(message.node)) return true
     if (from !== message.node || !this.isBlank()) return false
-    if (this.voters?.includes(from) === true) {
+    const { offered } = this
+    if (offered?.voters.includes(from) === true) {
       this.blank.add(from)
-      this.beginIf(message.wish === "begin" || this.areAllBlank)
+      this.adoptIf(this.areAllBlank || (message.wish === "begin" && this.lists.of(from)?.[0] === offered.digest))
     }
-    // a replica that answered now could start to take part without knowing the members
-    return message.wish === "begin"
+    return message.wish === "begin" &&
+      !(this.first.includes(from) && this.first.every((member) => member === this.node || this.agrees(member)))
   }
 
-  /** Adds the step that starts a blank replica again, as a first member. */
+  /** Lets a later addition start blank, and adds the step that starts a blank replica again with the offered list. */
   protocol(inner: Protocol<Remembering<P>>): Protocol<Remembering<P>> {
+    const start: typeof inner.start = (self, durable, out) => {
+      this.first = durable.origin?.nodes ?? (self.nodes.includes(self.id) ? self.nodes : [])
+      this.digest = digestOf(this.first)
+      this.lists.declare([this.digest])
+      return inner.start(self, durable, out)
+    }
     return {
       ...inner,
+      start: (self, durable, out) => {
+        const isAddition = durable.origin === undefined && this.siblings.isEstablished
+        return start(isAddition ? { ...self, nodes: self.nodes.filter((id) => id !== self.id) } : self, durable, out)
+      },
       onRequest: (state, id, request, out) => {
         if (request !== this.request) return inner.onRequest?.(state, id, request, out) ?? state
         out.reply(id, { _tag: "Refused", refusal: "NotReady" }) // nobody reads it, but each request needs one
-        if (!this.isBlank(state)) return state
+        const { offered } = this
+        if (offered === undefined || !this.isBlank(state)) return state
+        this.offered = undefined
         // the states of Raft and Multi-Paxos contain their durable part
         const { durable } = state as unknown as { readonly durable: P["durable"] }
-        return inner.start({ id: this.node, nodes: this.voters! }, { origin: undefined, inner: durable }, out)
+        return start({ id: this.node, nodes: offered.voters }, { origin: undefined, inner: durable }, out)
       }
     }
   }
 
-  private get areAllBlank(): boolean {
-    return this.voters?.every((voter) => voter === this.node || this.blank.has(voter)) === true
+  /** Whether a node has the same first members. One that cannot declare them is trusted, as on a bare `Consensus`. */
+  private agrees(other: NodeId): boolean {
+    const declared = this.lists.of(other)?.[0]
+    if (declared !== undefined) return declared === this.digest
+    const peer = this.host.links()?.peer
+    return peer === undefined || peer(other)?.declaration !== undefined
   }
 
-  private beginIf(condition: boolean): void {
+  private get areAllBlank(): boolean {
+    return this.offered?.voters.every((voter) => voter === this.node || this.blank.has(voter)) === true
+  }
+
+  private adoptIf(condition: boolean): void {
     if (condition) this.host.request(this.request, () => {})
   }
 
-  /** True if the replica was started with `joins`, and has never been admitted. */
+  /** True if the replica has never taken part: it has not voted, and has no log. */
   private isBlank(state = this.host.protocolState()): boolean {
     const { algorithm } = this
-    return state !== undefined && algorithm.waiting?.(state)?._tag === "Admission" &&
-      algorithm.leadership(state).term === 0 && algorithm.progress(state).members.length === 0
+    return state !== undefined && algorithm.waiting?.(state) !== undefined && algorithm.leadership(state).term === 0
   }
 }

@@ -10,7 +10,7 @@ export interface Listing extends ConsensusService {
   readonly nodes?: ReadonlyArray<NodeId>
   readonly machines?: ReadonlyMap<string, Administered>
   /** Returns why the members must not change now. Only a `ClusterNode` knows such a reason. */
-  readonly obstacle?: () => string | undefined
+  readonly obstacle?: ((change: "add" | "remove") => Effect.Effect<string | undefined>) | undefined
 }
 
 export const listing = (
