@@ -113,8 +113,10 @@ export const layerOmega: Layer.Layer<LeaderElection, never, EventuallyPerfect> =
   Layer.effect(
     LeaderElection,
     Effect.map(EventuallyPerfect, ({ node, view, views }) => {
-      const leadership = ({ nodes, suspected }: View): Leadership => {
-        const leader = leaderOf(nodes, (other) => suspected.has(other) ? "suspected" : "trusted", node)
+      const leadership = ({ isRemoved, nodes, suspected }: View): Leadership => {
+        const leader = isRemoved
+          ? undefined
+          : leaderOf(nodes, (other) => suspected.has(other) ? "suspected" : "trusted", node)
         return { leader, isSelf: leader === node, term: undefined }
       }
       return make(node, Effect.map(view, leadership), Stream.map(views, leadership))

@@ -1,7 +1,7 @@
 /** The members of a `ClusterNode` are those of all its services, also when a release adds one. */
 import { describe, expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { ActorNode, ClusterNode, FailureDetector, MutualExclusion } from "synod/cluster"
+import { ActorNode, ClusterNode, FailureDetector, LeaderElection, MutualExclusion } from "synod/cluster"
 import { ActorStore } from "synod/durable"
 import { NodeHalted } from "synod/node/NodeError"
 import { Nodes } from "synod/testing"
@@ -45,6 +45,19 @@ describe("a machine that a release adds", () => {
       })
     )
   }
+
+  it.sim(
+    "says that the first machine of a cluster cannot begin with the option join, and begins without it",
+    sim(),
+    Effect.gen(function*() {
+      const nodes = yield* startAll(yield* Nodes.make(), abc, on(Total.layer, { peers: abc, join: true }))
+      yield* Effect.sleep("4 seconds")
+      expect(yield* nodes[0]!.run(problems)).toContain("start its members without SYNOD_JOIN")
+      for (const node of nodes) yield* node.restart({ layer: on(Total.layer, { peers: abc }) })
+      yield* soon(nodes[0]!.run(isReady))
+      expect(yield* nodes[0]!.run(count())).toBe(1)
+    })
+  )
 
   it.sim(
     "begins once, through kills and cuts",
@@ -226,6 +239,24 @@ describe("a change of the members", () => {
   )
 
   it.sim(
+    "ends the leadership of a removed node that still runs, also after its restart",
+    sim(),
+    Effect.gen(function*() {
+      const omega = Layer.provideMerge(LeaderElection.layerOmega, FailureDetector.layerAdaptive())
+      const leader = Effect.flatMap(LeaderElection.LeaderElection, ({ leader }) => leader)
+      const leads = (name: string) => is(Effect.map(leader, (found) => found.leader ?? "nobody"), name)
+      const [a, b] = yield* startAll(yield* Nodes.make(), abc, on(Layer.merge(actors, omega), { peers: abc }))
+      yield* soon(b!.run(Effect.zip(isReady, leads("a"))))
+      yield* b!.run(ActorStore.removeMember("a"))
+      yield* soon(b!.run(leads("b")))
+      yield* soon(a!.run(leads("nobody")))
+      expect(yield* a!.run(ClusterNode.members)).toEqual(["b", "c"])
+      yield* a!.restart()
+      yield* soon(a!.run(leads("nobody")))
+    })
+  )
+
+  it.sim(
     "is refused while a service with fixed members runs",
     sim(),
     Effect.gen(function*() {
@@ -239,10 +270,25 @@ describe("a change of the members", () => {
       const d = yield* cluster.start("d", on(fixed, { peers: [...abc, "d"], join: true }))
       const entered = yield* Effect.timeoutOption(d.run(MutualExclusion.withLock(() => Effect.void)), "6 seconds")
       expect(entered._tag).toBe("None") // a would not ask d for its consent
+      expect(yield* d.run(problems)).toContain("it does not run at a, b, c, or SYNOD_PEERS there is not a, b, c, d")
       yield* a!.run(Effect.zip(rosterIs("a b c"), MutualExclusion.withLock(() => Effect.void)))
     })
   )
 })
+
+it.sim(
+  "a member that has lost the disk of a mutual exclusion says how to go on, and the others say that they miss it",
+  sim(),
+  Effect.gen(function*() {
+    const cluster = yield* Nodes.make({ allowsDefect: (defect) => defect instanceof NodeHalted })
+    const [a, , c] = yield* startAll(cluster, abc, on(MutualExclusion.layerRicartAgrawala(), { peers: abc }))
+    yield* c!.run(MutualExclusion.withLock(() => Effect.void))
+    yield* soon(a!.run(isReady))
+    yield* c!.restart({ disk: "blank" })
+    yield* soon(c!.run(Effect.map(problems, (text) => expect(text).toContain("SYNOD_ACCEPT_DISK"))))
+    yield* soon(a!.run(Effect.map(problems, (text) => expect(text).toContain("it does not run at c"))))
+  })
+)
 
 describe("folders that each began alone", () => {
   const alone = Effect.gen(function*() {

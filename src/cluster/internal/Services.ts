@@ -178,6 +178,6 @@ export class Services {
   readonly obstacle = (): string | undefined => {
     const names = this.fixed.map(({ name }) => name)
     return names.length === 0 ? undefined : `the members of ${names.join(" and ")} can never change. Deploy the ` +
-      "application without that service first. A member that has lost its disk returns under its old name"
+      "application without that service first"
   }
 }

@@ -1,9 +1,11 @@
 /** Starts the services that talk to the other members directly: commit, mutual exclusion, detectors, sort and graphs. */
 import * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
+import * as NodeId from "../../core/NodeId.js"
 import { Network, type NetworkService } from "../../network/Network.js"
 import { HaltListener } from "../../node/internal/HaltListener.js"
 import type { ClusterNodeService, Health, Needs } from "../../services/internal/cluster-node/types.js"
+import * as Declarations from "../../services/internal/replica/history/declarations.js"
 import { haltOf } from "../../services/internal/replica/status/obstacle.js"
 import { type Foundation, refusal } from "./foundation.js"
 import { configuredMembers, type Membership } from "./membership.js"
@@ -16,18 +18,24 @@ export const hostOn = (node: Foundation, membership: Membership): ClusterNodeSer
     const hasList = needs.members !== "changing"
     const list = hasList ? configuredMembers(plan) : membership.present
     let halt: string | undefined
+    const mustAgree = needs.members === "agreed" || needs.members === "fixed"
+    const agreed = mustAgree ? yield* among(node, needs.name, list) : undefined
     const health = (): Health => ({
       isReady: halt === undefined,
       isLive: halt === undefined,
-      problems: halt !== undefined ? [halt] : hasList ? differences(needs, list, membership.present) : []
+      problems: halt !== undefined
+        ? [halt]
+        : [...hasList ? differences(needs, list, membership.present) : [], ...agreed?.problems() ?? []]
     })
-    const mustAgree = needs.members === "agreed" || needs.members === "fixed"
     return yield* services.attach(
       { name: needs.name, data: needs.needsDisk ? "own disk" : "none", members: { kind: needs.members, list } },
       // a node that is joining is not yet among the members that it knows
       start({ node: plan.id, nodes: [...new Set([...list, plan.id])], cluster: plan.cluster }).pipe(
-        Effect.provideService(Network, mustAgree ? among(network, list) : network),
-        Effect.provideService(HaltListener, (reason) => halt ??= haltOf(reason))
+        Effect.provideService(Network, agreed?.network ?? network),
+        Effect.provideService(HaltListener, (reason) => {
+          halt ??= haltOf(reason)
+          if (halt !== undefined) agreed?.withdraw()
+        })
       ),
       () => Effect.succeed({ health })
     )
@@ -59,10 +67,19 @@ const differences = (
  * Gives a service channels that only nodes with the same list of members share. With two lists, two nodes could each
  * get the consent of "all others" and hold one lock together. This way the service waits until the lists agree.
  */
-const among = (network: NetworkService, list: ReadonlyArray<string>): NetworkService => {
-  const digest = createHash("sha256").update(JSON.stringify(list)).digest("hex").slice(0, 12)
-  return {
-    ...network,
-    join: (options) => network.join({ ...options, channel: `${options.channel ?? "main"} ${digest}` })
-  }
-}
+const among = ({ network, plan }: Foundation, service: string, list: ReadonlyArray<NodeId.NodeId>) =>
+  Effect.gen(function*() {
+    const hash = createHash("sha256").update(JSON.stringify(list)).digest()
+    const [suffix, digest] = [hash.toString("hex", 0, 6), hash.readUIntBE(0, 6)]
+    const join: NetworkService["join"] = (options) =>
+      network.join({ ...options, channel: `${options.channel ?? "main"} ${suffix}` })
+    // the nodes also declare their lists, so that each can say whom it waits for
+    const lists = yield* Declarations.make(network, NodeId.make(plan.id), `synod/members of/${service}`)
+    const withdraw = () => lists.declare(undefined)
+    yield* Effect.acquireRelease(Effect.sync(() => lists.declare([digest])), () => Effect.sync(withdraw))
+    const problems = (): ReadonlyArray<string> => {
+      const absent = list.filter((other) => other !== plan.id && lists.of(other)?.[0] !== digest).join(", ")
+      return absent === "" ? [] : [`it does not run at ${absent}, or SYNOD_PEERS there is not ${list.join(", ")}`]
+    }
+    return { network: { ...network, join }, problems, withdraw }
+  })

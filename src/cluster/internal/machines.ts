@@ -47,6 +47,14 @@ export const reporting = (node: Foundation, consensus: Listing, removal: Removal
   }
 })
 
+const ofFirstMachine = "If the cluster has no replicated service yet, start its members without SYNOD_JOIN: " +
+  "a node that joins never begins a cluster"
+
+/** Whether any member has data of this machine, or this node has data of another. */
+const knowsCluster = ({ services }: Foundation, machine: string): boolean =>
+  services.isKnownElsewhere(machine) ||
+  services.all.some(({ status }) => status !== undefined && Effect.runSync(status).term > 0)
+
 /** Looks at a replica at intervals, because its health depends on how long a problem has lasted. */
 const watch = (node: Foundation, name: string, replica: Watched): Effect.Effect<Reporting, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -54,11 +62,13 @@ const watch = (node: Foundation, name: string, replica: Watched): Effect.Effect<
     const stopIfRivalled = yield* rivalCheck(node, name, replica)
     let servedAt = -Infinity
     const health = (): Health => {
-      const { problem, role } = Effect.runSync(replica.status)
+      const { problem, role, term } = Effect.runSync(replica.status)
       if (problem === undefined) servedAt = now()
       const isLive = role !== "stopped"
       const isReady = isLive && now() - servedAt <= patience * node.lostAfter
-      return { isReady, isLive, problems: problem === undefined ? [] : [problem] }
+      if (problem === undefined) return { isReady, isLive, problems: [] }
+      const hasNothingToJoin = isLive && term === 0 && isJoining(node.plan) && !knowsCluster(node, name)
+      return { isReady, isLive, problems: [hasNothingToJoin ? `${problem}. ${ofFirstMachine}` : problem] }
     }
     const look = Effect.zipRight(Effect.sync(health), stopIfRivalled)
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(look, node.lostAfter / 5))))

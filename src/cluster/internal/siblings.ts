@@ -65,15 +65,14 @@ export const coordinate = (
   Effect.gen(function*() {
     if (consensus.machines === undefined) return { consensus, removal: undefined } // the members of PBFT never change
     const status = Effect.sync(() => statusOfAll(node, begunIn(consensus)))
-    yield* repeatedly(
-      Effect.flatMap(
-        status,
-        ({ members }) => members.length === 0 ? Effect.void : membership.set(members.map((one) => one.node))
-      )
-    )
     const read: Administered["read"] = (f, options) =>
       Effect.suspend(() => begunIn(consensus)[0]?.replica.read(f, options) ?? Effect.never)
     const removal = yield* Removal.follow({ status, read }, node.network, "synod/node/removal")
+    yield* repeatedly(Effect.flatMap(status, ({ members, node: self }) => {
+      // a removed node does not receive the entry that removes it
+      const present = members.map((one) => one.node).filter((one) => one !== self || removal() === undefined)
+      return present.length === 0 ? Effect.void : membership.set(present)
+    }))
     const histories = new Map<string, Declarations.Declarations>()
     const hasData = (other: NodeId.NodeId, machine: string) => histories.get(machine)?.of(other) !== undefined
     const mayJoin = yield* admission(node, consensus, hasData)

@@ -59,6 +59,10 @@ export const detect = <P extends DetectorWords>(
     let view: View = { nodes, suspected: new Set() }
     const ask = (_tag: Request["_tag"], other: NodeId.NodeId) =>
       host.node?.unsafeRequest({ _tag, node: other }, () => {})
+    const publish = (next: View): void => {
+      view = next
+      for (const listener of listeners) Queue.unsafeOffer(listener, undefined)
+    }
     const see = (state: P["state"]): void => {
       const watched: Array<NodeId.NodeId> = []
       const suspected = new Set<NodeId.NodeId>()
@@ -73,8 +77,7 @@ export const detect = <P extends DetectorWords>(
         watched.length + 1 === view.nodes.length && watched.every((other) => view.nodes.includes(other)) &&
         suspected.size === view.suspected.size && [...suspected].every((other) => view.suspected.has(other))
       ) return
-      view = { nodes: [node, ...watched], suspected }
-      for (const listener of listeners) Queue.unsafeOffer(listener, undefined)
+      publish({ ...view, nodes: [node, ...watched], suspected })
     }
     const services = yield* Layer.build(Layer.merge(ActorSystem.layerLocal({ node }), Storage.layerMemory))
     host.node = yield* Node.make<P>({
@@ -120,7 +123,12 @@ export const detect = <P extends DetectorWords>(
         ),
       changes: Stream.mapConcat(Stream.mapAccum(views, new Set<NodeId.NodeId>(), edges), (events) => events),
       watch: (other) => want(other, true),
-      forget: (other) => want(other, false)
+      forget: (other) => want(other, false),
+      setRemoved: (isRemoved) =>
+        Effect.sync(() => {
+          if (isRemoved === (view.isRemoved ?? false)) return
+          publish({ nodes: view.nodes, suspected: view.suspected, ...isRemoved && { isRemoved } })
+        })
     }
   })
 
@@ -136,6 +144,7 @@ export const followMembers = (
         for (const other of members) if (!known.includes(other)) yield* detector.watch(other)
         for (const other of known) if (!members.includes(other)) yield* detector.forget(other)
         known = members
+        yield* detector.setRemoved?.(!members.includes(node.name)) ?? Effect.void
       })
     )
   })

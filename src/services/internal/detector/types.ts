@@ -14,6 +14,12 @@ import type { Event, Opinion } from "../../../protocols/failure-detector/Detecto
 export interface View {
   readonly nodes: ReadonlyArray<NodeId.NodeId>
   readonly suspected: ReadonlySet<NodeId.NodeId>
+  /**
+   * Set while this node knows that it was removed from its cluster. The members no longer watch it, so it must not lead.
+   *
+   * @internal
+   */
+  readonly isRemoved?: true
 }
 
 /**
@@ -43,6 +49,12 @@ export interface FailureDetectorService {
   readonly watch: (node: NodeId.NodeId) => Effect.Effect<void>
   /** Stops watching a node that has left permanently. */
   readonly forget: (node: NodeId.NodeId) => Effect.Effect<void>
+  /**
+   * Sets `View.isRemoved`.
+   *
+   * @internal
+   */
+  readonly setRemoved?: (isRemoved: boolean) => Effect.Effect<void>
 }
 
 /**
