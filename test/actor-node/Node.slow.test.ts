@@ -8,7 +8,7 @@ import { replicaProblemOf } from "synod/durable/internal/stores/replicas"
 import * as Nodes from "synod/lab/testing/Nodes"
 import { KeyValue, put } from "synod/services/KeyValue"
 import { simulated } from "../actor-store/support.js"
-import { scaled } from "../scale.js"
+import { inSoak, scaled } from "../scale.js"
 import { add, Counter, Hang, roster, rosterIs } from "./support.js"
 
 const nodeOf = (options: ActorNode.Options = {}) => ActorNode.layer([Counter], { partitions: 4, ...options })
@@ -225,7 +225,7 @@ describe("the members", () => {
       expect(yield* d.run(add())).toBe(2)
     })))
 
-  it.each([true, false])(
+  it.each([true, ...inSoak(false)])(
     "take the actors of a removed node that keeps running, leader: %s",
     (leads) =>
       simulated(Effect.gen(function*() {

@@ -5,7 +5,7 @@ import { identityIn } from "synod/durable/internal/stores/lineage"
 import { Nodes } from "synod/testing"
 import { describe, expect, it } from "vitest"
 import { Account, ask, Balance, database, Deposit, host, remote, tell, Transfer } from "../durable-actors/bank.js"
-import { seedsTo } from "../scale.js"
+import { seedsTo, sized } from "../scale.js"
 import { batch, put, whole } from "./conformance.js"
 import { simulated } from "./support.js"
 import { backup, backupUnderLoad, expectAllMoney, openAccounts, restore, traffic } from "./transfers.js"
@@ -194,7 +194,7 @@ describe.each(seedsTo(1))("law: under faults (seed %i)", (seed) => {
       always(Effect.map(anywhere(deposit("last")), () => count.answered++), 200),
       always(Effect.suspend(() => operate(anywhere, count)), 1_000)
     ], { concurrency: "unbounded" }))
-    yield* Effect.raceFirst(cluster.nemesis({ duration: "10 seconds" }), Fiber.join(clients))
+    yield* Effect.raceFirst(cluster.nemesis({ duration: sized("4 seconds", "10 seconds") }), Fiber.join(clients))
     yield* Fiber.interrupt(clients)
     return { all, anywhere, count }
   }

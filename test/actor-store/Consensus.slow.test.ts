@@ -10,6 +10,7 @@ import * as Pbft from "../../src/services/Pbft.js"
 import * as Raft from "../../src/services/Raft.js"
 import { Consensus, type Replica } from "../../src/services/ReplicatedStateMachine.js"
 import { SharedLog } from "../../src/services/SharedLog.js"
+import { isSoak } from "../scale.js"
 import { batch, claim, conformance, fullness, put, read, scanAll, whole } from "./conformance.js"
 import { at, simulated } from "./support.js"
 
@@ -44,7 +45,10 @@ const subjects: Record<string, readonly [typeof ActorStore.layerConsensusWith, (
   }, ["a", "b"]]
 }
 
-describe.each(Object.entries(subjects))("the store on %s", (_, [layerWith, makeAlgorithm, names]) => {
+const inGate = ["Raft, on disk", "a shared log"]
+const stores = Object.entries(subjects).filter(([name]) => isSoak || inGate.includes(name))
+
+describe.each(stores)("the store on %s", (_, [layerWith, makeAlgorithm, names]) => {
   conformance({
     open: (partitions) =>
       Effect.suspend(() => {

@@ -7,7 +7,7 @@ import { Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { Account, ask, Balance, onRaft } from "../durable-actors/bank.js"
 import { logInto, together } from "../durable-actors/stage.js"
-import { scaled } from "../scale.js"
+import { inSoak, scaled, sized } from "../scale.js"
 import { it } from "../simulated.js"
 
 const replicas = ["a", "b", "c"]
@@ -68,7 +68,7 @@ const faults = {
   "a slow link": ({ cluster, follower, other }) => cluster.slow([follower], [other], 400)
 }
 
-for (const [name, fault] of Object.entries(faults)) {
+for (const [name, fault] of Object.entries(faults).slice(0, sized(1, Infinity))) {
   story(`${name} expels no host, and the log rests again`, function*(stage) {
     yield* fault(stage)
     yield* Effect.delay(stage.cluster.heal, "6 seconds")
@@ -77,8 +77,8 @@ for (const [name, fault] of Object.entries(faults)) {
   })
 }
 
-for (const [victim, millis] of [["d", 3_200], ["follower", 3_200], ["leader", 4_200]]) {
-  for (const end of ["kill", "pause"]) {
+for (const [victim, millis] of [["d", 3_200], ...inSoak(["follower", 3_200]), ["leader", 4_200]]) {
+  for (const end of [...inSoak("kill"), "pause"]) {
     story(`a dead host is expelled in time: ${end} ${victim}`, function*(stage) {
       yield* stage[victim][end]
       yield* Effect.sleep(millis)
@@ -87,7 +87,8 @@ for (const [victim, millis] of [["d", 3_200], ["follower", 3_200], ["leader", 4_
   }
 }
 
-for (const [name, change] of [["lacks the channel", { channel: "other" }], ["never answers", { receive: () => {} }]]) {
+const deaf = [["lacks the channel", { channel: "other" }], ...inSoak(["never answers", { receive: () => {} }])]
+for (const [name, change] of deaf) {
   story(`the heartbeats take the log while a replica ${name}`, function*({ entriesIn, expelled }) {
     expect(yield* entriesIn("5 seconds")).toBeGreaterThan(25)
     expect(expelled()).toEqual([])
@@ -110,14 +111,14 @@ story("a renewal answers with all that was written before it", function*({ clust
     value: stored.encode({ _tag: "Member", id: "1~+:x", beat, isLeaving: true })
   })
   yield* cluster.slow([leader], [follower], 100, { oneWay: true })
-  for (let round = 1; round <= 10; round++) {
+  for (let round = 1; round <= sized(4, 10); round++) {
     yield* Effect.delay(write(leader, counter("#round", round)), 730)
     expect(notesIn(yield* write(follower, member(yield* Clock.currentTimeMillis))).get("#round")).toBe(round)
   }
 })
 
 story("after any faults, all hosts are members and the log rests", function*({ cluster, d, nodes, rests, tool }) {
-  yield* cluster.nemesis({ duration: "15 seconds", nodes: [...nodes, d] })
+  yield* cluster.nemesis({ duration: sized("6 seconds", "15 seconds"), nodes: [...nodes, d] })
   yield* Effect.delay(rests, "5 seconds")
   expect(Object.keys(yield* beatsAt(tool))).toHaveLength(4)
 })

@@ -3,6 +3,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { ActorCheck } from "synod/lab"
+import { sized } from "../scale.js"
 import { check, type Code, execute, get, gives, go, is, next, Refuse, tell, Toy, work } from "./toys.js"
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000]
@@ -23,7 +24,7 @@ describe("the advice leads to the bug", () => {
       Next: (_, at) => price(Math.floor((Date.now() - Number(at)) / day) === 14)
     }
   }
-  for (const [name, code] of Object.entries(cases)) {
+  for (const [name, code] of Object.entries(cases).slice(0, sized(1, Infinity))) {
     it(name, async () => {
       const { text } = await gives(check(code, { ...calm, clock: [someDay] }), "unknown", "`clock` does not reach")
       const clock = [someDay, ...Array.from(text.matchAll(/new Date\("(.*?)"\)/g), ([, date]) => new Date(date!))]

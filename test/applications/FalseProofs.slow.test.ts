@@ -4,6 +4,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Cron, Effect, Queue, Schedule, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
+import { inSoak, isSoak } from "../scale.js"
 import { check, type Code, ends, get, gives, go, is, next, pair, put, tell, Toy, work } from "./toys.js"
 
 const { choose, mayFail } = ActorCheck
@@ -123,13 +124,15 @@ describe("a clock that moves", () => {
     Go: () => String(Date.now() + day),
     Next: (_, end) => bad(Math.ceil((Number(end) - Date.now()) / minute) === 1)
   }
-  it("visits the window before a deadline", async () => {
-    await gives(check(lastMinute, { ...goAndNext, always, clock: "stored" }), "unknown")
-    await gives(check(lastMinute, { ...goAndNext, always, clock: [day, minute] }), "violated")
-  })
+  if (isSoak) {
+    it("visits the window before a deadline", async () => {
+      await gives(check(lastMinute, { ...goAndNext, always, clock: "stored" }), "unknown")
+      await gives(check(lastMinute, { ...goAndNext, always, clock: [day, minute] }), "violated")
+    })
+  }
   for (
     const [name, date, isBad] of [
-      ["a weekday", "2030-01-06", () => new Date().getUTCDay() === 0],
+      ...inSoak(["a weekday", "2030-01-06", () => new Date().getUTCDay() === 0] as const),
       ["a sale before its start", "2027-01-20", () => Math.abs(Date.now() - Date.parse("2027-01-20")) < day]
     ] as const
   ) {

@@ -76,16 +76,27 @@ const run = (options: Options) =>
     ...options
   }))
 
+/** These take seconds, and vary a case that each run has. */
+const variants = [
+  "meets the edge of a rate limit",
+  "lets the earlier writer arrive last",
+  "fires none before its date",
+  "a Ref that a stub names"
+]
+
 /** A pattern stands for `unknown` with such a reason. */
 const cases = (title: string, all: Record<string, readonly ["holds" | "violated" | RegExp, Options]>) =>
   describe(title, { concurrent: false, sequential: true }, () => {
-    it.each(Object.entries(all))("%s", async (_, [expected, options]) => {
-      // a read without a declared clock is named at once, and the search after each jump of the clock takes seconds
-      const isNamed = expected instanceof RegExp && expected.source.includes("reads the clock") && !options.clock
-      const { claims, text, unexplored } = await run(isNamed && !isSoak ? { ...options, maxClockJumps: 0 } : options)
-      expect(claims[0]!.verdict, text).toBe(typeof expected === "string" ? expected : "unknown")
-      if (typeof expected !== "string") expect(unexplored.join("\n"), text).toMatch(expected)
-    })
+    it.each(Object.entries(all).filter(([name]) => isSoak || !variants.includes(name)))(
+      "%s",
+      async (_, [expected, options]) => {
+        // a read without a declared clock is named at once, and the search after each jump of the clock takes seconds
+        const isNamed = expected instanceof RegExp && expected.source.includes("reads the clock") && !options.clock
+        const { claims, text, unexplored } = await run(isNamed && !isSoak ? { ...options, maxClockJumps: 0 } : options)
+        expect(claims[0]!.verdict, text).toBe(typeof expected === "string" ? expected : "unknown")
+        if (typeof expected !== "string") expect(unexplored.join("\n"), text).toMatch(expected)
+      }
+    )
   })
 
 const reads = /Probe\.Go.* reads the clock/

@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { ActorCheck } from "synod/lab"
 import { fromEnvironment, replayLine } from "synod/lab/testing/Vitest"
-import { scaled } from "../scale.js"
+import { isSoak, scaled } from "../scale.js"
 import { missingIn, realEnding, troubles } from "./endings.js"
 import { applicationOf, applicationOfPlan, endingOf, planOf } from "./generator.js"
 
@@ -74,39 +74,51 @@ const calm = { trouble: "none", way: 0 }
 const remind = (name, after) => ({ does: "remind", name, after, next: script(name, write()) })
 const request = { does: "request" }
 
-rare(
-  "the result of a job passes that of another",
-  "x y y! x!",
-  calm,
-  job("x", write()),
-  job("y", write())
-)
+if (isSoak) {
+  rare(
+    "the result of a job passes that of another",
+    "x y y! x!",
+    calm,
+    job("x", write()),
+    job("y", write())
+  )
+}
 rare("one failover repeats two handlers", "x y x y", { trouble: "isolation", way: 3 }, ...twoSends)
-rare("the request of a lost handler arrives after the next step", "x y x", { trouble: "kill", way: 2 }, ...twoSends)
+if (isSoak) {
+  rare("the request of a lost handler arrives after the next step", "x y x", { trouble: "kill", way: 2 }, ...twoSends)
+}
 rare(
   "a request arrives after its timeout",
   "x! x",
   { trouble: "slowness", way: 2 },
   job("x", { ...request, timeout: 4_000 })
 )
-rare("an attempt times out while its actor stays awake", "x x! x", {
-  trouble: "slowness",
-  way: 2,
-  onWake: script("wake"),
-  jobs: { attempts: 2, timeout: 4_000 }
-}, job("x", write()))
-rare("the request of a lost attempt arrives after the job is given up", "x! x", {
-  trouble: "kill",
-  way: 2,
-  jobs: { attempts: 1, hasOnGiveUp: true }
-}, job("x", request))
-rare(
-  "an attempt at a former host goes on after a call",
-  "x y x! x y",
-  { trouble: "isolation", way: 4 },
-  job("x", ask("a", "first"), write(), ask("b", "second"), write("y"))
-)
-rare("a reminder passes a shorter one of its step", "start y x", calm, remind("y", 200), write(), remind("x", 100))
+if (isSoak) {
+  rare("an attempt times out while its actor stays awake", "x x! x", {
+    trouble: "slowness",
+    way: 2,
+    onWake: script("wake"),
+    jobs: { attempts: 2, timeout: 4_000 }
+  }, job("x", write()))
+}
+if (isSoak) {
+  rare("the request of a lost attempt arrives after the job is given up", "x! x", {
+    trouble: "kill",
+    way: 2,
+    jobs: { attempts: 1, hasOnGiveUp: true }
+  }, job("x", request))
+}
+if (isSoak) {
+  rare(
+    "an attempt at a former host goes on after a call",
+    "x y x! x y",
+    { trouble: "isolation", way: 4 },
+    job("x", ask("a", "first"), write(), ask("b", "second"), write("y"))
+  )
+}
+if (isSoak) {
+  rare("a reminder passes a shorter one of its step", "start y x", calm, remind("y", 200), write(), remind("x", 100))
+}
 rare("each attempt of a job has its effect", "x x", calm, job("x", write(), { does: "fail" }))
 rare("a cancelled job has its effect and no result", "x", calm, { ...job("x", write()), name: "j" }, {
   ...send("y", { does: "cancelJob" }),

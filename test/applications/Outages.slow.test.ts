@@ -3,6 +3,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { ActorCheck } from "synod/lab"
+import { inSoak, isSoak } from "../scale.js"
 import { check, type Code, ends, gives, go, is, next, pair, put, tell, work } from "./toys.js"
 
 const { choose, mayFail } = ActorCheck
@@ -59,8 +60,15 @@ describe("the clock", () => {
       atEnd: is("a", "good")
     })
   it("jumps twice in a row", () => gives(after((millis) => millis > 17 * day && millis < 18 * day), "violated"))
-  it("jumps far", () => gives(after((millis) => millis > 99 * day), "violated"))
-  for (const [name, first] of [["at once", Effect.void], ["after a request", locks.get("lock")]] as const) {
+  if (isSoak) {
+    it("jumps far", () => gives(after((millis) => millis > 99 * day), "violated"))
+  }
+  for (
+    const [name, first] of [
+      ["at once", Effect.void] as const,
+      ...inSoak(["after a request", locks.get("lock")] as const)
+    ]
+  ) {
     pair(`moves between a reminder that is set ${name} and a later read`, "early", (hasBug) =>
       check({
         Go: (self) =>

@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { ActorCheck } from "synod/lab"
 import shop from "../../examples/shop/check.js"
 import { rules } from "../../src/lab/applications/internal/rules/rules.js"
-import { scaled } from "../scale.js"
+import { isSoak, scaled } from "../scale.js"
 import { applicationOf } from "./generator.js"
 import { check, gives, is, next, put, tell, Toy, work } from "./toys.js"
 import { applications, walkerOf } from "./walks.js"
@@ -16,10 +16,14 @@ const repeats = <R>(options: ActorCheck.Options<R>, walks: number, name = "") =>
 }
 
 describe("repeats random runs with two faults", () => {
-  it("the shop", () => repeats(shop, scaled(2, 10)))
-  for (const [name, options] of Object.entries(applications)) it(name, () => repeats(options, scaled(1, 4)))
+  it("the shop", () => repeats(shop, scaled(1, 10)))
+  // each counterexample of the other tests is repeated too, so a few applications stand for the rest
+  const inGate = ["crashes", "jobs that are given up", "time and chance", "subscribers"]
+  for (const [name, options] of Object.entries(applications)) {
+    if (isSoak || inGate.includes(name)) it(name, () => repeats(options, scaled(1, 4)))
+  }
   it("generated applications", () => {
-    for (let seed = 0; seed < scaled(4, 16); seed++) repeats(applicationOf(seed), 1, `application ${seed}`)
+    for (let seed = 0; seed < scaled(1, 16); seed++) repeats(applicationOf(seed), 1, `application ${seed}`)
   })
 })
 

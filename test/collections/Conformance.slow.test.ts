@@ -1,6 +1,7 @@
 import { Effect, Layer } from "effect"
 import { ActorStore, Network, Raft, Storage } from "synod"
 import { describe } from "vitest"
+import { sized } from "../scale.js"
 import { it } from "../simulated.js"
 import { conformance } from "./conformance.js"
 
@@ -18,6 +19,7 @@ const stores = {
   })
 }
 
-describe.each(Object.entries(stores))("collections and queries %s", (_, open) => {
+// The remote store is a client of a store on consensus, so it runs the code of both.
+describe.each(Object.entries(stores).slice(sized(-1, 0)))("collections and queries %s", (_, open) => {
   conformance((name, law) => it.sim(name, { seeds: 1 }, law), open)
 })

@@ -1,7 +1,7 @@
 import { Effect, Fiber, Random } from "effect"
 import { Nodes } from "synod/testing"
 import { expect } from "vitest"
-import { scaled } from "../scale.js"
+import { scaled, sized } from "../scale.js"
 import { it } from "../simulated.js"
 import { Account, ask, Balance, database, Deposit, host, onRaft, tell, Transfer } from "./bank.js"
 
@@ -19,7 +19,7 @@ const stores = {
     )
 }
 
-for (const [where, start] of Object.entries(stores)) {
+for (const [where, start] of Object.entries(stores).slice(0, sized(1, Infinity))) {
   it.sim(
     `a bank ${where} counts each deposit once, through all faults`,
     { seeds: scaled(1) },

@@ -7,6 +7,7 @@ import { brotliDecompressSync } from "node:zlib"
 import * as present from "synod"
 import { Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { isSoak } from "../scale.js"
 import { it } from "../simulated.js"
 import { database } from "./bank.js"
 import { keysOf, logInto, range, together } from "./stage.js"
@@ -144,6 +145,8 @@ for (const end of ["stop", "kill"]) {
       expect(yield* cluster.keys("dead_letters")).toEqual([])
     })
   )
+
+  if (!isSoak && end === "stop") continue
 
   it.sim(
     `a cluster that still has a host of 0.3.0 can go back with a ${end} of the others`,

@@ -215,11 +215,11 @@ const services: Record<string, Service> = {
   )
 }
 
-/** The last node of the first ending has no majority either. */
+/** In the first ending, the first node closes with a majority, and the last one without. */
 const endings = [
   { name: "one after the other", concurrency: 1, isCut: false },
-  { name: "together, without a majority", concurrency: 3, isCut: true },
   ...inSoak(
+    { name: "together, without a majority", concurrency: 3, isCut: true },
     { name: "together", concurrency: 3, isCut: false },
     { name: "one after the other, without a majority", concurrency: 1, isCut: true }
   )

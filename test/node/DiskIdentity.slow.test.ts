@@ -19,7 +19,7 @@ import * as Raft from "synod/services/Raft"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
-import { scaled } from "../scale.js"
+import { inSoak, scaled, sized } from "../scale.js"
 
 const abc = ["a", "b", "c"]
 
@@ -52,7 +52,7 @@ const tokenIn = (text: string) => /SYNOD_ACCEPT_DISK=(\w+)/.exec(text)![1]
 
 afterEach(() => void vi.unstubAllEnvs())
 
-describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks: %s", (_, algorithm) => {
+describe.each([["Raft", Raft.layer], ...inSoak(["Multi-Paxos", MultiPaxos.layer])])("disks: %s", (_, algorithm) => {
   /** Only a and b have "paid", and b has gone back to a copy from its running process. All are down. */
   function* slip(options = {}, allowsDefect?) {
     const world = yield* start(abc, storeOn(algorithm, options), allowsDefect)
@@ -70,7 +70,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks:
     return { ...world, latest }
   }
 
-  for (const options of [{}, { checkpointBytes: 1, snapshotEvery: 2 }]) {
+  for (const options of [...inSoak({}), { checkpointBytes: 1, snapshotEvery: 2 }]) {
     story(`an older copy waits for a distant witness, and votes again: ${JSON.stringify(options)}`, function*() {
       const { all, all: [a, b, c], cluster, log } = yield* slip(options)
       yield* cluster.setLinks(a, [b, c], { delay: { _tag: "Constant", millis: 700 } })
@@ -199,12 +199,12 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]])("disks:
   story("kills on lossy links accuse nobody", function*() {
     const { all, cluster, log } = yield* start(abc, storeOn(algorithm, { checkpointBytes: 300 }))
     yield* cluster.setLinks(all, all, { loss: 0.2, delay: { _tag: "Constant", millis: 10 } })
-    for (let i = 0; i < 60; i++) {
+    for (let i = 0; i < sized(21, 60); i++) {
       if (i % 10 === 0) yield* put(all[0], `${i}`)
       yield* all[i % 3].restart()
       yield* Effect.sleep(i * i % 97)
     }
-    expect(yield* each(all, get)).toEqual(["50", "50", "50"])
+    expect(yield* each(all, get)).toEqual(Array(3).fill(sized("20", "50")))
     expect(log()).not.toMatch(/older copy|is blank|another cluster/)
   })
 })

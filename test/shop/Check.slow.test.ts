@@ -4,6 +4,7 @@ import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import type { ActorCheck } from "synod/lab"
 import { gives } from "../applications/toys.js"
+import { isSoak } from "../scale.js"
 
 const pathOf = (file: string) => fileURLToPath(new URL(`../../${file}`, import.meta.url))
 const read = (file: string) => fs.readFileSync(pathOf(file), "utf8")
@@ -42,24 +43,30 @@ it("finds a refund that never comes, because a cancelled order ignores its payme
   }
 })
 
-it("finds a payment that crosses the expiry", async () => {
-  const check = await planted(
-    "expiry",
-    "switch (order.status)",
-    `switch (order.reason === "The time ran out." ? "paying" : order.status)`
-  )
-  await gives(check, "violated", "handles Expired", `"cancelled" → "paid"`)
-})
+if (isSoak) {
+  it("finds a payment that crosses the expiry", async () => {
+    const check = await planted(
+      "expiry",
+      "switch (order.status)",
+      `switch (order.reason === "The time ran out." ? "paying" : order.status)`
+    )
+    await gives(check, "violated", "handles Expired", `"cancelled" → "paid"`)
+  })
+}
 
-it("finds an order that releases the seat of another", async () => {
-  const check = await planted("release", "owner !== order", "owner === undefined")
-  await gives(check, "violated", /handles Taken[^]*handles Release.*\n.*removes taken/)
-})
+if (isSoak) {
+  it("finds an order that releases the seat of another", async () => {
+    const check = await planted("release", "owner !== order", "owner === undefined")
+    await gives(check, "violated", /handles Taken[^]*handles Release.*\n.*removes taken/)
+  })
+}
 
-it("finds a repeated webhook that counts as a late payment", async () => {
-  const check = await planted("webhook", `case "cancelled":`, `case "cancelled": case "paid":`)
-  await gives(check, "violated", `"paid" → "refunding"`)
-})
+if (isSoak) {
+  it("finds a repeated webhook that counts as a late payment", async () => {
+    const check = await planted("webhook", `case "cancelled":`, `case "cancelled": case "paid":`)
+    await gives(check, "violated", `"paid" → "refunding"`)
+  })
+}
 
 it("the check of the guide prints what its page shows, and holds after its repair", async () => {
   const block = (kind: string) => blockOf("docs/guide/checking.md", kind)

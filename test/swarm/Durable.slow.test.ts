@@ -8,7 +8,7 @@ const run = (from: number, to: number, trace = false) =>
 
 describe("the durable profile of the swarm", () => {
   it("finds no violation", { timeout: scaled(120_000) }, async () => {
-    const outcomes = await run(1, scaled(2, 10))
+    const outcomes = await run(1, scaled(1, 10))
     expect(outcomes.flatMap(({ seed, violations }) => violations.map((one) => ({ seed, ...one })))).toEqual([])
   })
 

@@ -6,6 +6,7 @@ import { raft } from "../../src/swarm/foundations/algorithms.js"
 import { runRange } from "../../src/swarm/run.js"
 import type { Foundation } from "../../src/swarm/Workload.js"
 import { store } from "../../src/swarm/workloads/store.js"
+import { isSoak } from "../scale.js"
 
 /** Raft whose clients propose each command twice. */
 const doubling: Foundation = {
@@ -29,12 +30,15 @@ const doubling: Foundation = {
 }
 
 describe("the swarm", () => {
-  it("gives the same run for a seed, with and without its story", async () => {
-    const run = (trace: boolean) => Effect.runPromise(runRange({ from: 3, to: 3 }, { trace }))
-    const [[plain], [told]] = [await run(false), await run(true)]
-    expect(told!.story.length).toBeGreaterThan(10)
-    expect({ ...told, story: [] }).toEqual(plain)
-  })
+  // Durable.slow.test.ts has this law with a shorter run
+  if (isSoak) {
+    it("gives the same run for a seed, with and without its story", async () => {
+      const run = (trace: boolean) => Effect.runPromise(runRange({ from: 3, to: 3 }, { trace }))
+      const [[plain], [told]] = [await run(false), await run(true)]
+      expect(told!.story.length).toBeGreaterThan(10)
+      expect({ ...told, story: [] }).toEqual(plain)
+    })
+  }
 
   it("reports a foundation that doubles commands", async () => {
     const parts = { foundations: [doubling], workloads: [store] }

@@ -55,7 +55,7 @@ const told = ({ property, traceLength, verdict }: Result): readonly [property: s
 ]
 
 /** Outside a soak, a larger row is searched only this far, and its undecided cells are left to the soak. */
-const firstStates = 600
+const firstStates = 200
 
 describe("every cell is as documented", () => {
   for (const subject of subjects) {
@@ -411,8 +411,8 @@ describe("one more fault, or one premise less, reverses a verdict", () => {
     ["raft", "a stable leader", "GST, none (3 nodes, 1 term)", "1 crash (3 nodes, 1 term)", 4]
   ]
   for (const [protocol, property, holds, violated, length] of flips) {
-    // Omega is built on the timeout detector, whose row with these bounds takes as long
-    if (!isSoak && protocol === "omega") continue
+    // the rows with these bounds take seconds, and the other pairs show the same of the table
+    if (!isSoak && /^GST, 1 crash|^1 crash, 1 restart$/.test(holds)) continue
     it(`${protocol}, ${property}: ${holds}, and ${violated}`, () => {
       const cell = (faults: string) => report(protocol, faults).results.find((one) => one.property === property)
       expect(cell(holds)?.verdict).toMatch(/^holds/)

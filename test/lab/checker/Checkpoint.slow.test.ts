@@ -10,6 +10,7 @@ import { load, save } from "synod/lab/checker/Checkpoint"
 import * as ActionModel from "synod/lab/model/ActionModel"
 import { build } from "synod/lab/model/Entry"
 import queue from "../../../examples/models/queue.js"
+import { sized } from "../../scale.js"
 
 /** What another process reads of a file. */
 const written = (checkpoint: Checkpoint): Checkpoint => deserialize(serialize(checkpoint)) as Checkpoint
@@ -38,7 +39,7 @@ describe("a search that continues from a checkpoint", () => {
     ["whole states", () => start(twoPhaseCommit(3), { exact: true })],
     ["nodes, with a lasso", () => startSystem({ ...queue, fairness: undefined }, { coverage: true })]
   ])("ends as one that never stopped: %s", (_, begin) => {
-    const { parts, steps, whole } = both(begin, 7)
+    const { parts, steps, whole } = both(begin, sized(Math.ceil(begin().run().distinctStates / 4), 7))
     expect(steps).toBeGreaterThan(2)
     expect(plain(parts)).toEqual(plain(whole))
   })

@@ -13,7 +13,7 @@ import { isSoak, sized } from "../../scale.js"
  * Maximum number of states without symmetry. Larger models are searched in both ways up to the depth that this limit
  * reaches.
  */
-const most = sized(1_500, 8_000)
+const most = sized(400, 8_000)
 
 /**
  * In this model, two votes of one term may wait for one write. A renaming does not keep their order, so 6 of 2,659

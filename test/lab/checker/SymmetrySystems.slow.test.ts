@@ -221,10 +221,12 @@ describe("symmetry of systems", () => {
     }
   })
 
-  it("Raft with three nodes and one election needs a sixth of the states", () => {
-    const { coveredStates, distinctStates } = checkSystem(raft({ nodes: 3, elections: 1 }), { symmetry: true })
-    expect(coveredStates! / distinctStates).toBeGreaterThan(5.9)
-  })
+  if (isSoak) {
+    it("Raft with three nodes and one election needs a sixth of the states", () => {
+      const { coveredStates, distinctStates } = checkSystem(raft({ nodes: 3, elections: 1 }), { symmetry: true })
+      expect(coveredStates! / distinctStates).toBeGreaterThan(5.9)
+    })
+  }
 })
 
 describe("models that symmetry refuses", () => {

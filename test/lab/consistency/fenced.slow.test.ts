@@ -86,9 +86,9 @@ describe("the check of fenced locks without a search agrees with the search", ()
   }
 
   it("the operations of a long history take one step each", () => {
-    const history = turns(sized(50_000, 500_000))
+    const history = turns(sized(10_000, 500_000))
     const result = check(lock, history)
-    expect(result).toMatchObject({ verdict: "consistent", steps: sized(100_000, 1_000_000) })
+    expect(result).toMatchObject({ verdict: "consistent", steps: sized(20_000, 1_000_000) })
   })
 
   it("reports the second holder if two hold the lock at once", () => {

@@ -165,12 +165,13 @@ const longHistory = (operations: number, clients: number, broken?: number): Hist
 const completions: Array<Event<KeyValueInput, Value>> = []
 
 describe("long histories", () => {
-  it("100,000 operations on one register take one step each, and a stale read is reported at its place", () => {
-    const good = longHistory(100_000, 8)
-    expect(check(keyValue(), good)).toMatchObject({ verdict: "consistent", steps: 100_000 })
-    const bad = longHistory(100_000, 8, 80_000)
+  it("many operations on one register take one step each, and a stale read is reported at its place", () => {
+    const [steps, stale] = sized([20_000, 16_000], [100_000, 80_000])
+    const good = longHistory(steps, 8)
+    expect(check(keyValue(), good)).toMatchObject({ verdict: "consistent", steps })
+    const bad = longHistory(steps, 8, stale)
     const result = check(keyValue(), bad)
-    expect(result).toMatchObject({ verdict: "inconsistent", blocked: 80_000, steps: 100_000 })
+    expect(result).toMatchObject({ verdict: "inconsistent", blocked: stale, steps })
   })
 })
 

@@ -40,7 +40,7 @@ describe("a hand-over before its release is in the log", () => {
     const model = lockHandOver({ clients: 2, rounds: 2, losses: 0, crashes: 0 })
     if (isSoak) return holds(check(model))
     // no smaller bounds have a second round, and the whole search takes ten seconds
-    const { end, properties } = check(model, { maxStates: 4_000 })
+    const { end, properties } = check(model, { maxStates: 1_500 })
     expect([end, properties.filter(({ verdict }) => verdict === "violated")]).toEqual(["states", []])
   })
 })

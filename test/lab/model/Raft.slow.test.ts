@@ -8,7 +8,7 @@ import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import type { SystemModel } from "synod/lab/model/SystemModel"
 import { asOne } from "../../catalogue/mutants/finding.js"
-import { isSoak, scaled, sized } from "../../scale.js"
+import { inSoak, isSoak, scaled, sized } from "../../scale.js"
 import { agree } from "./twin.js"
 
 const crash = { crashes: 1, restarts: 1 }
@@ -45,10 +45,12 @@ describe("Raft, the production code, to exhaustion", () => {
     if (isSoak) expect(statesOf(options)).toBe(states)
   })
 
-  it("three nodes, one election, a crash with restart, and in a soak one proposal: writes are delayed", () => {
-    expect(statesOf({ nodes: 3, elections: 1, voteLease: false, faults: crash, proposals: isSoak ? 1 : 0 }, true))
-      .toBeGreaterThan(isSoak ? 1_000_000 : 10_000)
-  })
+  if (isSoak) {
+    it("three nodes, one election, a crash with restart, and in a soak one proposal: writes are delayed", () => {
+      expect(statesOf({ nodes: 3, elections: 1, voteLease: false, faults: crash, proposals: isSoak ? 1 : 0 }, true))
+        .toBeGreaterThan(isSoak ? 1_000_000 : 10_000)
+    })
+  }
 
   it("three nodes, two elections, ordered channels: writes are atomic", () => {
     const options = { durability: "atomic", network: NetworkModel.ordered() } as const
@@ -56,7 +58,7 @@ describe("Raft, the production code, to exhaustion", () => {
   })
 
   it.each([
-    ["at once", {}],
+    ...inSoak(["at once", {}] as const),
     ["at any later time", { isImagedLater: true, elections: sized(1, 3) }]
   ])("a snapshot every entry whose image comes %s, a session's commands, a crash with restart", (_, images) => {
     const options = { nodes: 1, elections: sized(2, 3), faults: crash, commands: 2, tries: 2, snapshotEvery: 1 }
@@ -69,10 +71,12 @@ describe("Raft, the production code, to exhaustion", () => {
       .toBeGreaterThan(sized(1_000, 10_000))
   })
 
-  it("a search with symmetry covers as many states as one without", () => {
-    const options = { nodes: 2, elections: 1, faults: crash, proposals: sized(0, 1) }
-    expect(statesOf(options, true)).toBe(statesOf(options))
-  })
+  if (isSoak) {
+    it("a search with symmetry covers as many states as one without", () => {
+      const options = { nodes: 2, elections: 1, faults: crash, proposals: sized(0, 1) }
+      expect(statesOf(options, true)).toBe(statesOf(options))
+    })
+  }
 
   it("both searches agree if the plain one can be completed", () => {
     expect(agree(raft({ nodes: 2, elections: sized(1, 2) })).distinct).toBeGreaterThan(sized(20, 500))

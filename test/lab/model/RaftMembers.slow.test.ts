@@ -5,7 +5,7 @@ import { raftMembers, raftMembersEntry } from "synod/catalogue/checked/RaftMembe
 import { checkSystem } from "synod/lab/checker/Checker"
 import type { Values } from "synod/lab/model/Entry"
 import { asOne } from "../../catalogue/mutants/finding.js"
-import { sized } from "../../scale.js"
+import { inSoak, sized } from "../../scale.js"
 
 type Given = Parameters<typeof raftMembers>[0]
 
@@ -40,7 +40,7 @@ const statesOf = (values: Values, done: (nodes: Nodes) => boolean = changed) => 
 
 describe("Raft, the production code, while its members change, to exhaustion", () => {
   it.each<readonly [string, Values]>([
-    ["a newcomer is added, two elections", { ask: "add", elections: 2 }],
+    ...inSoak(["a newcomer is added, two elections", { ask: "add", elections: 2 }] as const),
     ["a newcomer replaces a voter, two elections", { elections: 2 }],
     ["a newcomer replaces a voter: writes are delayed", { durability: "delayed" }],
     ["two changes at once", { ask: "add-and-remove" }],
@@ -59,7 +59,7 @@ describe("Raft, the production code, while its members change, to exhaustion", (
       const sound = model({}, name)
       const claims = sound.properties.flatMap((one) => one.kind === "always" ? [one] : [])
       const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims)] }, {
-        maxStates: sized(1_000, 10_000)
+        maxStates: sized(200, 10_000)
       })
       expect(failure).toBeUndefined()
       expect(properties[0]?.verdict).not.toBe("violated")

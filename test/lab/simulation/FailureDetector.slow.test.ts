@@ -11,7 +11,7 @@ import type { Config } from "synod/protocols/failure-detector/Heartbeat"
 import * as Heartbeat from "synod/protocols/failure-detector/Heartbeat"
 import * as Patience from "synod/protocols/failure-detector/Patience"
 import { World } from "../../../benchmarks/suites/detector/World.js"
-import { scaled } from "../../scale.js"
+import { inSoak, scaled } from "../../scale.js"
 
 type Bug = keyof typeof bugs
 
@@ -31,7 +31,7 @@ describe("after the faults all nodes suspect the crashed ones and no others, and
     SWIM: (use) => use(FailureDetector.swim({ nodes: 5 }))
   }
   for (const [name, use] of Object.entries(scenarios)) {
-    for (const faults of ["crash", "network", "gray", "all"] as const) {
+    for (const faults of [...inSoak(...["crash", "network", "gray"] as const), "all"] as const) {
       it(`${name}, faults ${faults}`, () => {
         const { failures } = use((scenario) => Simulation.runSeeds(scenario, 1, seeds, { ...course, faults }))
         expect(failures.map(({ seed, violations }) => [seed, violations])).toEqual([])

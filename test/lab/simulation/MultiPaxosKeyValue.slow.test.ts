@@ -7,7 +7,7 @@ import { inSoak, isSoak, scaled } from "../../scale.js"
 const options = { duration: 6_000, calm: 6_000, faults: "all" } as const
 
 describe("Multi-Paxos in the simulator", () => {
-  it.each([{ nodes: 1 }, { nodes: 3 }, { nodes: 4, elect: 2 }, ...inSoak({ nodes: 5 }, { nodes: 5, elect: 4 })])(
+  it.each([{ nodes: 4, elect: 2 }, ...inSoak({ nodes: 1 }, { nodes: 3 }, { nodes: 5 }, { nodes: 5, elect: 4 })])(
     "all faults, $nodes nodes, electing quorums of $elect: every invariant holds after every step, every history is linearizable",
     (shape) => {
       const summary = Simulation.runSeeds(MultiPaxosKeyValue.make(shape), 1, scaled(1, 4), options)

@@ -85,7 +85,10 @@ const runClean = (seed: number, shape: PbftKeyValue.Shape) =>
   Simulation.run(PbftKeyValue.make(shape), { duration: 200, calm: 6_000, seed, faults: "none" })
 
 describe("planted bugs of PBFT", { timeout }, () => {
-  it.each(Object.entries(found))("%s violates the expected property", (bug, [seed, property, clean]) => {
+  // these two show only in long runs, and B6 also violates a property of progress
+  const planted = Object.entries(found).filter(([bug]) => isSoak || !bug.includes("patience"))
+
+  it.each(planted)("%s violates the expected property", (bug, [seed, property, clean]) => {
     assert.isTrue(bugs.some(({ name }) => name === bug))
     const { violations } = clean === undefined
       ? runWith(seed, { nodes: 4, bug })

@@ -36,7 +36,7 @@ describe("Raft in the simulator", () => {
     }
   )
 
-  it.each([1, 2, 3, ...inSoak(4, 5, 7)])(
+  it.each([3, ...inSoak(1, 2, 4, 5, 7)])(
     "all faults, %i nodes: every invariant holds after every step, every history is linearizable",
     (nodes) => {
       const summary = Simulation.runSeeds(RaftKeyValue.make({ nodes }), 1, scaled(1, 4), { ...options, faults: "all" })

@@ -8,7 +8,7 @@ import type { Scenario } from "../../../src/lab/simulation/Scenario.js"
 import * as Shrink from "../../../src/lab/simulation/Shrink.js"
 import * as Simulation from "../../../src/lab/simulation/Simulation.js"
 import { mutants } from "../../catalogue/mutants/raft.js"
-import { scaled, sized } from "../../scale.js"
+import { inSoak, isSoak, scaled, sized } from "../../scale.js"
 import { backups, heartbeat, register } from "./protocols.js"
 
 interface Small<P extends Vocabulary> {
@@ -63,7 +63,7 @@ describe("all runs with a limited number of choices", () => {
 
 describe("shrinking", () => {
   const ratios = <P extends Vocabulary>(small: Small<P>, least: number) =>
-    failing(small, scaled(5)).map(({ recording, violations }) => {
+    failing(small, scaled(2, 5)).map(({ recording, violations }) => {
       const shrunk = Shrink.shrink(small.scenario, recording)
       expect(shrunk.isLocalMinimum).toBe(true)
       expect(shrunk.property).toBe(violations[0]!.property)
@@ -75,7 +75,7 @@ describe("shrinking", () => {
     })
 
   it("reaches one and a half times the exhaustive minimum or less for planted bugs", () => {
-    for (const count of [1, 2, 3]) {
+    for (const count of [1, 2, ...inSoak(3)]) {
       const all = ratios(stale(count), minimum(stale(count), count)!)
       expect(Math.min(...all)).toBe(1)
       expect(median(all)).toBeLessThanOrEqual(1.5)
@@ -84,23 +84,26 @@ describe("shrinking", () => {
     expect(Math.max(...ratios(hasty, minimum(hasty, 1)!))).toBeLessThanOrEqual(1.5)
   })
 
-  it("reduces a planted bug of Raft to few choices and few kinds of faults, always to the same ones", () => {
-    const { found } = mutants.find(({ name }) => name === "R5-own-undurable")!
-    const scenario = RaftKeyValue.make({ nodes: found.nodes, bug: "R5-own-undurable" })
-    const { recording } = Simulation.run(scenario, { seed: found.seed, faults: "all", duration: 10_000, calm: 4_000 })
-    const shrunk = Shrink.shrink(scenario, recording, { maxRuns: sized(500, 1_500) })
-    expect(shrunk.property).toBe(found.property)
-    expect(shrunk.before.decisions).toBeGreaterThan(1_000)
-    expect(shrunk.after.decisions).toBeLessThan(20)
-    expect(shrunk.after.kinds).toBeLessThan(4)
-    const again = () => Shrink.shrink(scenario, recording, { maxRuns: scaled(4, 25) })
-    expect(again()).toEqual(again())
-  })
+  if (isSoak) {
+    it("reduces a planted bug of Raft to few choices and few kinds of faults, always to the same ones", () => {
+      const { found } = mutants.find(({ name }) => name === "R5-own-undurable")!
+      const scenario = RaftKeyValue.make({ nodes: found.nodes, bug: "R5-own-undurable" })
+      const { recording } = Simulation.run(scenario, { seed: found.seed, faults: "all", duration: 10_000, calm: 4_000 })
+      const shrunk = Shrink.shrink(scenario, recording, { maxRuns: sized(500, 1_500) })
+      expect(shrunk.property).toBe(found.property)
+      expect(shrunk.before.decisions).toBeGreaterThan(1_000)
+      expect(shrunk.after.decisions).toBeLessThan(20)
+      expect(shrunk.after.kinds).toBeLessThan(4)
+      const again = () => Shrink.shrink(scenario, recording, { maxRuns: scaled(4, 25) })
+      expect(again()).toEqual(again())
+    })
+  }
 
-  it("stops at its budget with its best result, which still fails", () => {
+  it("stops at its budget with its best result, which still fails and is always the same", () => {
     const [report] = failing(stale(3), 1)
     const shrunk = Shrink.shrink(stale(3).scenario, report!.recording, { maxRuns: 4 })
     expect([shrunk.runs, shrunk.isLocalMinimum]).toEqual([4, false])
+    expect(Shrink.shrink(stale(3).scenario, report!.recording, { maxRuns: 4 })).toEqual(shrunk)
     expect(Simulation.replay(stale(3).scenario, shrunk.recording).violations).toEqual(
       shrunk.recording.outcome.violations
     )

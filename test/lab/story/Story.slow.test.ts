@@ -5,6 +5,7 @@ import { Actor, ActorNode, ActorStore, DurableActor, DurableActors } from "../..
 import * as Deterministic from "../../../src/lab/testing/Deterministic.js"
 import * as Nodes from "../../../src/lab/testing/Nodes.js"
 import * as Systematic from "../../../src/lab/testing/Systematic.js"
+import { inSoak } from "../../scale.js"
 
 class Buy extends Actor.Request("Buy", { payload: { seat: Schema.Int }, success: Schema.String }) {}
 class Charge extends Actor.Message("Charge", { cents: Schema.Int }) {}
@@ -146,7 +147,7 @@ describe("the story of a failure", () => {
   }, 60_000)
 
   it("does not change the run", async () => {
-    for (const program of [shop, inMemory(Effect.all([tell("x", new Relay()), tell("y", new Break())]))]) {
+    for (const program of [...inSoak(shop), inMemory(Effect.all([tell("x", new Relay()), tell("y", new Break())]))]) {
       const hashOf = async (trace: boolean) =>
         (await Effect.runPromise(Deterministic.run<unknown, unknown>(program, { seed: 2, trace }))).hash
       expect(await hashOf(true)).toBe(await hashOf(false))

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Catalog from "synod/catalogue/Catalog"
 import { check } from "synod/lab/checker/Checker"
+import { inSoak } from "../../scale.js"
 
 /** Checks the protocol to exhaustion. Returns the number of states, and the claims that do not hold. */
 const checkActors = (parameters: { readonly [name: string]: number | string }) =>
@@ -15,7 +16,7 @@ const checkActors = (parameters: { readonly [name: string]: number | string }) =
 describe("durable actors, checked to exhaustion", () => {
   it.each([
     ["a crash and a lost message", { crashes: 1, drops: 1 }, 669],
-    ["a restart and a duplicate", { restarts: 1, duplicates: 1 }, 3_145],
+    ...inSoak(["a restart and a duplicate", { restarts: 1, duplicates: 1 }, 3_145] as const),
     ["a read at a former owner", { workload: "read", expulsions: 1 }, 3_898],
     ["sends through a crash", { workload: "sends", crashes: 1 }, 4_906],
     ["an orderly handover", { leaves: 1, delays: 1 }, 3_458],

@@ -80,7 +80,7 @@ describe("the monitor and its simple implementation", () => {
     for (const { found: { faults, plan, property: _, seed, ...options }, name, plant } of mutants) {
       if (options.drift !== undefined) continue // the simple implementation does not remember earlier leaders
       if (name.startsWith("R49") || name.startsWith("R50")) continue // about images, which neither of them reads
-      if (!isSoak && found > 8) break
+      if (!isSoak && found > 3) break
       // the simple implementation is slow in long runs, and the simulator's tests find each of these bugs
       const run = { seed, faults, duration: isSoak ? 8_000 : 3_000, ...(plan === undefined ? {} : { plan }) }
       const { fast, slow } = judge({ ...options, ...plant }, run)
@@ -90,7 +90,7 @@ describe("the monitor and its simple implementation", () => {
       assert.isAtMost(fast.at, slow.at, name)
       if (slow.at - fast.at <= 1 && slow.properties.includes(fast.violation.property)) same++
     }
-    assert.isAbove(found, 8)
+    assert.isAbove(found, sized(3, 8))
     assert.isAbove(same, found / 2)
   })
 })

@@ -88,16 +88,18 @@ describe("every claim holds in every state", () => {
       "while a member is replaced",
       { ...bounds, elections: 2, administration: operations.replace(3), start: [log, log, []] }
     ],
-    ["while a member is added, with snapshots and a crash", {
-      ...bounds,
-      nodes: 2,
-      voters: 1,
-      elections: 2,
-      administration: operations.add(2),
-      start: [log, []],
-      snapshotEvery: 1,
-      faults: { crashes: 1, restarts: 1 }
-    }]
+    ...inSoak(
+      ["while a member is added, with snapshots and a crash", {
+        ...bounds,
+        nodes: 2,
+        voters: 1,
+        elections: 2,
+        administration: operations.add(2),
+        start: [log, []],
+        snapshotEvery: 1,
+        faults: { crashes: 1, restarts: 1 }
+      }] as const
+    )
   ])("of Multi-Paxos, %s", (_, options) => check(multiPaxos(options), ({ applied, decided }) => applied < decided))
 
   it("of PBFT, after a restart of three replicas that have executed two batches, and of one that has none", () => {

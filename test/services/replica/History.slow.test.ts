@@ -17,6 +17,7 @@ import * as KeyValue from "synod/services/KeyValue"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import { inSoak } from "../../scale.js"
 import { going, id } from "../support.js"
 
 const abc = ["a", "b", "c"]
@@ -78,67 +79,70 @@ const stopped = (store: Store) => until(store, ({ role }) => role === "stopped")
 const hasVoters = (store: Store, count: number) =>
   until(store, ({ members }) => members.filter(({ role }) => role === "voter").length === count)
 
-describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("histories: %s", (_, algorithm) => {
-  it.scoped("a node that has run alone is not added with its data, and is added without them", () =>
-    going(Effect.gen(function*() {
-      const { start } = yield* world(algorithm)
-      const [a, b] = [yield* start("a", ["a"]), yield* start("b", ["b"])]
-      yield* Effect.all([a.put("x", "of a"), b.put("x", "of b")])
-      expect(yield* Effect.flip(add(a, "b"))).toMatchObject({ reason: "ForeignData", foreign: ["b"] })
-      yield* b.stop
-      const blank = yield* start("b", ["a"])
-      yield* add(a, "b")
-      expect(yield* blank.get("x")).toEqual(Option.some("of a"))
-    })))
-
-  it.scoped("a founder that lost its disk stops when it meets its cluster, keeps its data, and can join", () =>
-    going(Effect.gen(function*() {
-      const { logs, start } = yield* world(algorithm)
-      const [a, b, c] = [yield* start("a", ["a"]), yield* start("b", ["a"]), yield* start("c", ["a"])]
-      yield* a.put("x", "first")
-      for (const [i, node] of ["b", "c"].entries()) yield* Effect.zipRight(add(a, node), hasVoters(a, i + 2))
-      yield* Effect.all([hasVoters(b, 3), hasVoters(c, 3), Effect.sleep(1_000)])
-      expect(logs.join()).toContain("the cluster has grown")
-      yield* Effect.all([a.stop, b.stop, c.stop])
-      const second = yield* start("a", ["a"])
-      yield* second.put("x", "second")
-      const others = [yield* start("b", ["a"], b.data), yield* start("c", ["a"], c.data)]
-      expect((yield* stopped(second)).problem).toMatch(/began a cluster of its own.*--join/)
-      expect(yield* others[0]!.get("x")).toEqual(Option.some("first"))
-      yield* second.stop
-      const joined = yield* start("a", ["b", "c"])
-      expect(yield* joined.get("x")).toEqual(Option.some("first"))
-      yield* Effect.all([joined, ...others].map(({ stop }) => stop))
-      expect(yield* (yield* start("a", ["a"], second.data)).get("x")).toEqual(Option.some("second"))
-    })))
-
-  it.scoped.each([1, 2])(
-    "a member with the folder of a twin cluster stops, and the others serve: seed %i",
-    (seed) =>
+describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
+  "histories: %s",
+  (_, algorithm) => {
+    it.scoped("a node that has run alone is not added with its data, and is added without them", () =>
       going(Effect.gen(function*() {
-        const random = Prng.make(seed, "twins")
-        const { all, faults, start } = yield* world(algorithm, 100 * seed)
-        const twins = yield* all(abc)
-        for (let i = random.below(6); i >= 0; i--) yield* twins[0]!.put("x", "of the twin")
-        yield* Effect.all(twins.map(({ stop }) => stop))
-        const stores = yield* all(abc)
-        for (let i = random.below(6); i >= 0; i--) yield* stores[0]!.put("x", "right")
-        const slip = random.below(3)
-        yield* stores[slip]!.stop
-        yield* faults.setFaults({ loss: 0.1, duplication: 0.1, delay: { _tag: "Uniform", min: 0, max: 30 } })
-        const wrong = yield* start(abc[slip]!, abc, twins[slip]!.data)
-        expect((yield* stopped(wrong)).problem).toContain("belong to another cluster of the same name")
-        const right = stores[(slip + 1) % 3]!
-        expect(yield* right.get("x", { timeout: "20 seconds" })).toEqual(Option.some("right"))
-        expect((yield* right.replica.status).members.filter(({ isForeign }) => isForeign)).toMatchObject([
-          { node: abc[slip] }
-        ])
-        yield* wrong.stop
-        const blank = yield* start(abc[slip]!, abc)
-        expect(yield* blank.get("x", { timeout: "20 seconds" })).toEqual(Option.some("right"))
-      }))
-  )
-})
+        const { start } = yield* world(algorithm)
+        const [a, b] = [yield* start("a", ["a"]), yield* start("b", ["b"])]
+        yield* Effect.all([a.put("x", "of a"), b.put("x", "of b")])
+        expect(yield* Effect.flip(add(a, "b"))).toMatchObject({ reason: "ForeignData", foreign: ["b"] })
+        yield* b.stop
+        const blank = yield* start("b", ["a"])
+        yield* add(a, "b")
+        expect(yield* blank.get("x")).toEqual(Option.some("of a"))
+      })))
+
+    it.scoped("a founder that lost its disk stops when it meets its cluster, keeps its data, and can join", () =>
+      going(Effect.gen(function*() {
+        const { logs, start } = yield* world(algorithm)
+        const [a, b, c] = [yield* start("a", ["a"]), yield* start("b", ["a"]), yield* start("c", ["a"])]
+        yield* a.put("x", "first")
+        for (const [i, node] of ["b", "c"].entries()) yield* Effect.zipRight(add(a, node), hasVoters(a, i + 2))
+        yield* Effect.all([hasVoters(b, 3), hasVoters(c, 3), Effect.sleep(1_000)])
+        expect(logs.join()).toContain("the cluster has grown")
+        yield* Effect.all([a.stop, b.stop, c.stop])
+        const second = yield* start("a", ["a"])
+        yield* second.put("x", "second")
+        const others = [yield* start("b", ["a"], b.data), yield* start("c", ["a"], c.data)]
+        expect((yield* stopped(second)).problem).toMatch(/began a cluster of its own.*--join/)
+        expect(yield* others[0]!.get("x")).toEqual(Option.some("first"))
+        yield* second.stop
+        const joined = yield* start("a", ["b", "c"])
+        expect(yield* joined.get("x")).toEqual(Option.some("first"))
+        yield* Effect.all([joined, ...others].map(({ stop }) => stop))
+        expect(yield* (yield* start("a", ["a"], second.data)).get("x")).toEqual(Option.some("second"))
+      })))
+
+    it.scoped.each([1, ...inSoak(2)])(
+      "a member with the folder of a twin cluster stops, and the others serve: seed %i",
+      (seed) =>
+        going(Effect.gen(function*() {
+          const random = Prng.make(seed, "twins")
+          const { all, faults, start } = yield* world(algorithm, 100 * seed)
+          const twins = yield* all(abc)
+          for (let i = random.below(6); i >= 0; i--) yield* twins[0]!.put("x", "of the twin")
+          yield* Effect.all(twins.map(({ stop }) => stop))
+          const stores = yield* all(abc)
+          for (let i = random.below(6); i >= 0; i--) yield* stores[0]!.put("x", "right")
+          const slip = random.below(3)
+          yield* stores[slip]!.stop
+          yield* faults.setFaults({ loss: 0.1, duplication: 0.1, delay: { _tag: "Uniform", min: 0, max: 30 } })
+          const wrong = yield* start(abc[slip]!, abc, twins[slip]!.data)
+          expect((yield* stopped(wrong)).problem).toContain("belong to another cluster of the same name")
+          const right = stores[(slip + 1) % 3]!
+          expect(yield* right.get("x", { timeout: "20 seconds" })).toEqual(Option.some("right"))
+          expect((yield* right.replica.status).members.filter(({ isForeign }) => isForeign)).toMatchObject([
+            { node: abc[slip] }
+          ])
+          yield* wrong.stop
+          const blank = yield* start(abc[slip]!, abc)
+          expect(yield* blank.get("x", { timeout: "20 seconds" })).toEqual(Option.some("right"))
+        }))
+    )
+  }
+)
 
 it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
   "%s admits a blank member when too few of the first members remain to tell that its disk is new",

@@ -149,123 +149,126 @@ const goingOn = <A, E, R>(story: Effect.Effect<A, E, R>) => going(story, 50)
 const isPaged = (status: ReplicatedStateMachine.Status) =>
   status.rollbackObstacles?.some((obstacle) => obstacle.includes("pages")) === true
 
-describe.each(algorithms)("large images over %s", (name, algorithm) => {
-  it.scoped.each([
-    ["divided into pages", map, (state: PersistentMap<string>, key: number) => state.get(String(key)) ?? ""] as const,
-    ["written whole", list, (state: ReadonlyArray<string>, key: number) => state[key]!] as const
-  ])(
-    "law: after any crash, a state that is %s has every acknowledged command",
-    ([, machine, get]) =>
-      quiet(goingOn(Effect.gen(function*() {
-        let paged = 0
-        for (let seed = 1; seed <= scaled(1, 2); seed++) {
-          const choice = Choice.random(seed)
-          const { crash, start } = yield* host(algorithm)
-          const model = Array.from({ length: 300 }, () => "")
-          for (let life = 0; life < 5; life++) {
-            const replica = yield* start(machine as ReplicatedStateMachine.Machine<unknown, typeof put.Type, void>)
-            const found = yield* replica.read((state) => model.map((_, key) => get(state as never, key)))
-            assert.deepStrictEqual(found, model, `seed ${seed}, start ${life}`)
-            for (let left = choice.below(120, "commands"); left > 0; left--) {
-              const key = choice.below(300, "key")
-              const value = `${life} ${left} `.repeat(choice.below(30, "length"))
-              yield* replica.propose({ key, value })
-              model[key] = value
-              if (choice.below(8, "pause") === 7) yield* Effect.sleep(30)
-            }
-            if (isPaged(yield* replica.status)) paged++
-            yield* crash(choice)
-          }
-        }
-        assert.isAbove(paged, 3)
-      })))
-  )
-
-  // all algorithms share the code of the remaining tests
-  if (!isSoak && name !== "Raft") return
-
-  it.scoped("only the pages of the newest image remain, and the status shows the size of the state", () =>
-    quiet(goingOn(Effect.gen(function*() {
-      // PBFT makes an image at every checkpoint, and the others when enough has changed
-      const { last, start } = yield* host(algorithm, name === "PBFT" ? { snapshotEvery: 50 } : {})
-      const replica = yield* start(map)
-      for (let i = 0; i < 400; i++) {
-        yield* replica.propose({ key: i % 50, value: `${i} `.repeat(100) })
-        if (i % 20 === 0) yield* Effect.sleep(30)
-      }
-      yield* Effect.sleep(1_000)
-      const { pages, writtenBytes } = last.pages!.stats()
-      const { state } = (yield* replica.status).sizes!
-      assert.isAbove(writtenBytes, 60_000)
-      assert.isBelow(pages, 50)
-      assert.closeTo(state.bytes, 20_000, 1_500)
-    }))))
-
-  it.scoped("parts of a state that were removed from memory are read again when they are needed", () =>
-    quiet(goingOn(Effect.gen(function*() {
-      const { last, start } = yield* host(algorithm, { loadedStateBytes: 0 })
-      const replica = yield* start(map)
-      const valueOf = (key: number) => `${key} `.repeat(100)
-      for (let key = 0; key < 400; key++) yield* replica.propose({ key, value: valueOf(key) })
-      // the last image is made after all keys were written
-      for (let i = 0; i < 20; i++) {
-        yield* Effect.sleep(100)
-        yield* replica.propose({ key: 7, value: `${i} `.repeat(5_000) })
-      }
-      yield* Effect.sleep(1_000)
-      last.reads = 0
-      yield* replica.propose({ key: 7, value: "changed" })
-      assert.isAtMost(last.reads, 2) // if the last image has the last write, the pages of this key were unloaded too
-      const found = yield* replica.read((state) => Array.from({ length: 400 }, (_, key) => state.get(String(key))))
-      assert.deepStrictEqual(found, Array.from({ length: 400 }, (_, key) => key === 7 ? "changed" : valueOf(key)))
-      assert.isAbove(last.reads, 20)
-    }))))
-
-  // replicas of PBFT sign the layout of their states, which therefore cannot change
-  if (name !== "PBFT") {
-    it.scoped(
-      "an image that was written with another Schema is read, and so is a small one after it",
-      () =>
+describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
+  "large images over %s",
+  (name, algorithm) => {
+    it.scoped.each([
+      ["divided into pages", map, (state: PersistentMap<string>, key: number) => state.get(String(key)) ?? ""] as const,
+      ["written whole", list, (state: ReadonlyArray<string>, key: number) => state[key]!] as const
+    ])(
+      "law: after any crash, a state that is %s has every acknowledged command",
+      ([, machine, get]) =>
         quiet(goingOn(Effect.gen(function*() {
-          const { last, start } = yield* host(algorithm)
-          const before = yield* start(notes(Schema.Struct({ texts: Schema.Array(Schema.String) })))
-          for (let i = 0; i < 40; i++) yield* before.propose({ key: i, value: "x".repeat(1_000) })
-          yield* Effect.sleep(1_000)
-          assert.isTrue(isPaged(yield* before.status))
-          yield* Scope.close(last.scope!, Exit.void)
-          const count = Schema.optional(Schema.Int)
-          const after = yield* start(notes(Schema.Struct({ count, texts: Schema.Array(Schema.String) })))
-          assert.strictEqual(yield* after.read(({ texts }) => texts.join("").length), 40_000)
-          for (let i = 0; i < 80; i++) yield* after.propose({ key: i % 40, value: "x".repeat(i < 40 ? 900 : 1) })
-          for (let i = 0; isPaged(yield* after.status); i++) {
-            yield* after.propose({ key: i % 40, value: "x" })
-            yield* Effect.sleep(10)
+          let paged = 0
+          for (let seed = 1; seed <= scaled(1, 2); seed++) {
+            const choice = Choice.random(seed)
+            const { crash, start } = yield* host(algorithm)
+            const model = Array.from({ length: 300 }, () => "")
+            for (let life = 0; life < 5; life++) {
+              const replica = yield* start(machine as ReplicatedStateMachine.Machine<unknown, typeof put.Type, void>)
+              const found = yield* replica.read((state) => model.map((_, key) => get(state as never, key)))
+              assert.deepStrictEqual(found, model, `seed ${seed}, start ${life}`)
+              for (let left = choice.below(120, "commands"); left > 0; left--) {
+                const key = choice.below(300, "key")
+                const value = `${life} ${left} `.repeat(choice.below(30, "length"))
+                yield* replica.propose({ key, value })
+                model[key] = value
+                if (choice.below(8, "pause") === 7) yield* Effect.sleep(30)
+              }
+              if (isPaged(yield* replica.status)) paged++
+              yield* crash(choice)
+            }
           }
-          yield* Effect.sleep(1_000)
-          assert.isBelow(last.pages!.stats().pages, 2) // parts read at the start stay until memory is needed
-          yield* Scope.close(last.scope!, Exit.void)
-          const again = yield* start(notes(Schema.Struct({ count, texts: Schema.Array(Schema.String) })))
-          assert.strictEqual(yield* again.read(({ texts }) => texts.join("").length), 40)
+          assert.isAbove(paged, 3)
         })))
     )
-  }
 
-  it.scoped("a node whose pages are lost does not start, and says which", () =>
-    quiet(goingOn(Effect.gen(function*() {
-      const { disk, last, start } = yield* host(algorithm)
-      const replica = yield* start(map)
-      for (let i = 0; i < 40; i++) yield* replica.propose({ key: i, value: "x".repeat(1_000) })
-      yield* Effect.sleep(1_000)
-      yield* Scope.close(last.scope!, Exit.void)
-      yield* disk.storage.open({ node: own, cluster: "synod/map", journal: "map" }).pipe(
-        Effect.flatMap((journal) => Effect.flatMap(journal.pages!, (pages) => pages.retain([]))),
-        Effect.scoped
+    // all algorithms share the code of the remaining tests
+    if (!isSoak && name !== "Raft") return
+
+    it.scoped("only the pages of the newest image remain, and the status shows the size of the state", () =>
+      quiet(goingOn(Effect.gen(function*() {
+        // PBFT makes an image at every checkpoint, and the others when enough has changed
+        const { last, start } = yield* host(algorithm, name === "PBFT" ? { snapshotEvery: 50 } : {})
+        const replica = yield* start(map)
+        for (let i = 0; i < 400; i++) {
+          yield* replica.propose({ key: i % 50, value: `${i} `.repeat(100) })
+          if (i % 20 === 0) yield* Effect.sleep(30)
+        }
+        yield* Effect.sleep(1_000)
+        const { pages, writtenBytes } = last.pages!.stats()
+        const { state } = (yield* replica.status).sizes!
+        assert.isAbove(writtenBytes, 60_000)
+        assert.isBelow(pages, 50)
+        assert.closeTo(state.bytes, 20_000, 1_500)
+      }))))
+
+    it.scoped("parts of a state that were removed from memory are read again when they are needed", () =>
+      quiet(goingOn(Effect.gen(function*() {
+        const { last, start } = yield* host(algorithm, { loadedStateBytes: 0 })
+        const replica = yield* start(map)
+        const valueOf = (key: number) => `${key} `.repeat(100)
+        for (let key = 0; key < 400; key++) yield* replica.propose({ key, value: valueOf(key) })
+        // the last image is made after all keys were written
+        for (let i = 0; i < 20; i++) {
+          yield* Effect.sleep(100)
+          yield* replica.propose({ key: 7, value: `${i} `.repeat(5_000) })
+        }
+        yield* Effect.sleep(1_000)
+        last.reads = 0
+        yield* replica.propose({ key: 7, value: "changed" })
+        assert.isAtMost(last.reads, 2) // if the last image has the last write, the pages of this key were unloaded too
+        const found = yield* replica.read((state) => Array.from({ length: 400 }, (_, key) => state.get(String(key))))
+        assert.deepStrictEqual(found, Array.from({ length: 400 }, (_, key) => key === 7 ? "changed" : valueOf(key)))
+        assert.isAbove(last.reads, 20)
+      }))))
+
+    // replicas of PBFT sign the layout of their states, which therefore cannot change
+    if (name !== "PBFT") {
+      it.scoped(
+        "an image that was written with another Schema is read, and so is a small one after it",
+        () =>
+          quiet(goingOn(Effect.gen(function*() {
+            const { last, start } = yield* host(algorithm)
+            const before = yield* start(notes(Schema.Struct({ texts: Schema.Array(Schema.String) })))
+            for (let i = 0; i < 40; i++) yield* before.propose({ key: i, value: "x".repeat(1_000) })
+            yield* Effect.sleep(1_000)
+            assert.isTrue(isPaged(yield* before.status))
+            yield* Scope.close(last.scope!, Exit.void)
+            const count = Schema.optional(Schema.Int)
+            const after = yield* start(notes(Schema.Struct({ count, texts: Schema.Array(Schema.String) })))
+            assert.strictEqual(yield* after.read(({ texts }) => texts.join("").length), 40_000)
+            for (let i = 0; i < 80; i++) yield* after.propose({ key: i % 40, value: "x".repeat(i < 40 ? 900 : 1) })
+            for (let i = 0; isPaged(yield* after.status); i++) {
+              yield* after.propose({ key: i % 40, value: "x" })
+              yield* Effect.sleep(10)
+            }
+            yield* Effect.sleep(1_000)
+            assert.isBelow(last.pages!.stats().pages, 2) // parts read at the start stay until memory is needed
+            yield* Scope.close(last.scope!, Exit.void)
+            const again = yield* start(notes(Schema.Struct({ count, texts: Schema.Array(Schema.String) })))
+            assert.strictEqual(yield* again.read(({ texts }) => texts.join("").length), 40)
+          })))
       )
-      const error = yield* Effect.flip(start(map))
-      assert.strictEqual(error._tag, "RecoveryFailed")
-      assert.match(error.message, /page \w{32} is lost/)
-    }))))
-})
+    }
+
+    it.scoped("a node whose pages are lost does not start, and says which", () =>
+      quiet(goingOn(Effect.gen(function*() {
+        const { disk, last, start } = yield* host(algorithm)
+        const replica = yield* start(map)
+        for (let i = 0; i < 40; i++) yield* replica.propose({ key: i, value: "x".repeat(1_000) })
+        yield* Effect.sleep(1_000)
+        yield* Scope.close(last.scope!, Exit.void)
+        yield* disk.storage.open({ node: own, cluster: "synod/map", journal: "map" }).pipe(
+          Effect.flatMap((journal) => Effect.flatMap(journal.pages!, (pages) => pages.retain([]))),
+          Effect.scoped
+        )
+        const error = yield* Effect.flip(start(map))
+        assert.strictEqual(error._tag, "RecoveryFailed")
+        assert.match(error.message, /page \w{32} is lost/)
+      }))))
+  }
+)
 
 describe("the members that read pages", () => {
   const members = ["a", "b"].map((node) => ({ node: NodeId.make(node) }))

@@ -91,7 +91,7 @@ const releasesOf = ([before, after, make, convert]: typeof edits[string]) => {
 
 const kinds = ["Raft", "Multi-Paxos", "a shared log"] as const
 
-describe.each(kinds)("a migration on %s", (kind) => {
+describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migration on %s", (kind) => {
   // the kinds share the edits, and a soak runs every pair
   const cases = Object.keys(edits).map((name, seed) => ({ name, seed }))
   it.scoped.each(cases.filter(({ seed }) => isSoak || kinds[seed] === kind))(
@@ -125,9 +125,6 @@ describe.each(kinds)("a migration on %s", (kind) => {
         50
       ))
   )
-
-  // outside a soak, Raft stands for Multi-Paxos in the remaining tests
-  if (!isSoak && kind === "Multi-Paxos") return
 
   it.scoped("runs at the same position at every member, and a new member gets its result", () =>
     quiet(going(

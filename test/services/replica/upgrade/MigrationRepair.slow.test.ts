@@ -108,9 +108,9 @@ const pricesOf = (all: Items) => [all.size, ...new Set([...all].map(([, { price 
 describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("over %s", (_, algorithm) => {
   const moments = ["before the upgrade", "at the migration", "while it misses the migration", "afterwards"] as const
 
-  const own = algorithm === Raft.layer ? [1, 2] : [0, 3]
+  const own = algorithm === Raft.layer ? [1] : [2]
   const roles = algorithm === Raft.layer ? ["leader", "follower"] : ["follower", "leader"]
-  // outside a soak, each moment runs with one role over one of the algorithms
+  // outside a soak, each algorithm runs one of the two moments at which the migration meets the damage
   const cases = moments.flatMap((moment, i) =>
     (isSoak ? roles : own.includes(i) ? [roles[i % 2]!] : []).map((role) => ({ moment, role }))
   )

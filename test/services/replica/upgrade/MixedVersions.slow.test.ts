@@ -2,7 +2,7 @@
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Choice from "synod/core/Choice"
-import { scaled } from "../../../scale.js"
+import { inSoak, isSoak, scaled } from "../../../scale.js"
 import { it } from "../../../simulated.js"
 import * as Crashing from "../../crashing.js"
 import { story } from "./mixedVersions.js"
@@ -11,15 +11,17 @@ import { deposit, earlier, later } from "./upgrades.js"
 
 describe("replicas in mixed versions, while nodes crash, are upgraded and rolled back", () => {
   it.sim("over Raft keep each acknowledged command", { seeds: scaled(1, 2), timeout: scaled(300_000) }, story("Raft"))
-  it.sim(
-    "over Multi-Paxos keep each acknowledged command",
-    { seeds: scaled(1, 2), timeout: scaled(300_000) },
-    story("Multi-Paxos")
-  )
+  if (isSoak) {
+    it.sim(
+      "over Multi-Paxos keep each acknowledged command",
+      { seeds: scaled(1, 2), timeout: scaled(300_000) },
+      story("Multi-Paxos")
+    )
+  }
 })
 
 describe("a node that starts with other Schemas and immediately writes a checkpoint", () => {
-  for (const algorithm of ["Raft", "Multi-Paxos"] as const) {
+  for (const algorithm of [...inSoak("Raft" as const), "Multi-Paxos"] as const) {
     it.sim(
       `over ${algorithm} reads its data at the next start`,
       { seeds: scaled(1, 2) },

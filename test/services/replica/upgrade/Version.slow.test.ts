@@ -13,24 +13,30 @@ const second: Code = { version: 2 }
 
 const versionOf = (replica: Replica) => Effect.map(replica.status, ({ version }) => version)
 
-describe.each([...names, "a shared log"] as const)("a machine over %s with a new version", (name) => {
-  it.scoped("is in force when all nodes know it, and the status names the nodes that do not", () =>
-    quiet(going(
-      Effect.gen(function*() {
-        const { replica, start, stop } = yield* cluster(name, [second, first, second])
-        assert.deepStrictEqual(yield* replica("a").propose(5), { total: 5, version: 1 })
-        yield* Effect.sleep("5 seconds")
-        assert.deepStrictEqual((yield* replica("a").status).versionChange, { version: 2, waitsFor: [NodeId.make("b")] })
-        assert.deepStrictEqual(yield* replica("b").propose(5), { total: 10, version: 1 })
-        yield* stop("b")
-        yield* start("b", second)
-        yield* until(Effect.map(versionOf(replica("b")), (version) => version === 2))
-        assert.deepStrictEqual(yield* replica("a").propose(5), { total: 20, version: 2 })
-        assert.isUndefined((yield* replica("a").status).versionChange)
-      }),
-      50
-    )))
-})
+describe.each([...names.slice(0, sized(1, names.length)), "a shared log"] as const)(
+  "a machine over %s with a new version",
+  (name) => {
+    it.scoped("is in force when all nodes know it, and the status names the nodes that do not", () =>
+      quiet(going(
+        Effect.gen(function*() {
+          const { replica, start, stop } = yield* cluster(name, [second, first, second])
+          assert.deepStrictEqual(yield* replica("a").propose(5), { total: 5, version: 1 })
+          yield* Effect.sleep("5 seconds")
+          assert.deepStrictEqual((yield* replica("a").status).versionChange, {
+            version: 2,
+            waitsFor: [NodeId.make("b")]
+          })
+          assert.deepStrictEqual(yield* replica("b").propose(5), { total: 10, version: 1 })
+          yield* stop("b")
+          yield* start("b", second)
+          yield* until(Effect.map(versionOf(replica("b")), (version) => version === 2))
+          assert.deepStrictEqual(yield* replica("a").propose(5), { total: 20, version: 2 })
+          assert.isUndefined((yield* replica("a").status).versionChange)
+        }),
+        50
+      )))
+  }
+)
 
 describe.each(names.slice(0, sized(1, names.length)))("a machine over %s with a new version", (name) => {
   it.scoped("leads to equal states in a rolling upgrade under load, with snapshots and a crash", () =>
