@@ -53,6 +53,9 @@ const hexOf = (fill: () => Uint8Array): string | null => {
   }
 }
 
+/** The time at which the clock was last seen to stand still. */
+let stoppedAt: number | undefined
+
 /**
  * Runs once for a Schema with defaults, so that a default such as `() => new Date()` is seen to change. The wait is
  * limited, because a test may stop the clock.
@@ -61,7 +64,9 @@ const awaitNextMillisecond = (): void => {
   // oxlint-disable-next-line no-restricted-properties -- the clock that a default would read
   const time = () => Date.now()
   const start = time()
-  for (let i = 0; i < 100_000 && time() === start; i++);
+  if (start === stoppedAt) return
+  for (let i = 0; i < 100_000; i++) if (time() !== start) return
+  stoppedAt = start
 }
 
 export const defaultsOf = (root: AST.AST): Defaults => {

@@ -37,6 +37,12 @@ const semaphore = "the Semaphore in"
 
 const libraryTexts = new Set<string>()
 
+/**
+ * Functions of libraries that lead to no variable. The names that a function can see never change, so later checks need
+ * not ask the inspector about them, which is slow.
+ */
+const leaves = new WeakSet<object>()
+
 interface Path {
   /** The last variable of the user on the way to a value. */
   readonly name: string
@@ -221,7 +227,7 @@ export class Variables {
   /** A library makes many closures with one text. A long text is enough to know them again. */
   private isOfUser(f: unknown): boolean {
     const source = sourceOf(f)
-    if (typeof f !== "function" || libraryTexts.has(source)) return false
+    if (typeof f !== "function" || leaves.has(f) || libraryTexts.has(source)) return false
     const { file } = this.lookAtFunction(f)
     const isOfUser = file !== undefined && !isIgnored(file) && !isLibrary(file)
     if (!isOfUser && source.length > 40) libraryTexts.add(source)
@@ -322,6 +328,7 @@ export class Variables {
   }
 
   private visitFunction(f: object, path: Path): void {
+    if (leaves.has(f)) return
     const { file, slots } = this.lookAtFunction(f)
     if (file === undefined || slots.has("[[TargetFunction]]")) {
       return slots.forEach((part, slot) => slot === "[[Scopes]]" || this.reach(part, path))
@@ -332,8 +339,10 @@ export class Variables {
     else if (hidesThis(source) && !isOwnFile(file)) this.visitHiddenObject(source, path)
     const words = new Set(source.match(/[\p{ID_Continue}$]+/gu))
     const variables = variablesOf(slots, isOfUser)
-    for (const word of new Set(source.match(/(?<![\p{ID_Continue}$]|[\w)\]]\.)[\p{ID_Continue}$]+/gu))) {
-      if (!(word in variables)) continue
+    const named = [...new Set(source.match(/(?<![\p{ID_Continue}$]|[\w)\]]\.)[\p{ID_Continue}$]+/gu))]
+      .filter((word) => word in variables)
+    if (!isOfUser && named.length === 0 && !hidesThis(source)) leaves.add(f)
+    for (const word of named) {
       const own = isOfUser ? { name: `\`${word}\` (${shortPath(file)})`, words } : path
       this.reach(variables[word], own)
       if (isOfUser && mayAssign(source, word)) this.watch(own, () => [variablesOf(this.look(f, /Scopes/).slots)[word]])
