@@ -7,7 +7,7 @@ import { brotliDecompressSync } from "node:zlib"
 import * as present from "synod"
 import { Nodes } from "synod/testing"
 import { expect } from "vitest"
-import { isSoak } from "../scale.js"
+import { inSoak } from "../scale.js"
 import { it } from "../simulated.js"
 import { database } from "./bank.js"
 import { keysOf, logInto, range, together } from "./stage.js"
@@ -131,7 +131,7 @@ const payThrough = ({ at, deploy, isOpen, sum }, changes) =>
     }
   })
 
-for (const end of ["stop", "kill"]) {
+for (const end of ["stop", ...inSoak("kill")]) {
   it.sim(
     `a cluster of 0.3.0 is upgraded with a ${end} of one host after the other, and each payment counts once`,
     { seeds: 1 },
@@ -145,9 +145,9 @@ for (const end of ["stop", "kill"]) {
       expect(yield* cluster.keys("dead_letters")).toEqual([])
     })
   )
+}
 
-  if (!isSoak && end === "stop") continue
-
+for (const end of [...inSoak("stop"), "kill"]) {
   it.sim(
     `a cluster that still has a host of 0.3.0 can go back with a ${end} of the others`,
     { seeds: 1 },

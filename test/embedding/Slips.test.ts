@@ -27,6 +27,7 @@ import { Consensus, machine } from "synod/services/ReplicatedStateMachine"
 import * as SharedLog from "synod/services/SharedLog"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
+import { isSoak, sized } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { going, settle } from "../virtualTime.js"
 
@@ -149,7 +150,7 @@ describe("a second machine of one name is refused with the remedy", () => {
       Layer.sync(SharedLog.SharedLog, () => MemoryLog.make().connect("a"))
     )
   }
-  for (const [name, algorithm] of Object.entries(algorithms)) {
+  for (const [name, algorithm] of Object.entries(algorithms).slice(0, sized(1, Infinity))) {
     it.effect(`on ${name}, until the first one has stopped`, () =>
       Effect.gen(function*() {
         const { replicate } = yield* Consensus
@@ -178,6 +179,8 @@ describe("a second machine of one name is refused with the remedy", () => {
     "actors": ActorSystem.layer(alone)
   }
   for (const [name, service] of Object.entries(ours)) {
+    // one name of a machine and one of a channel stand for the others
+    if (!isSoak && name !== "locks" && name !== "two-phase-commit") continue
     it.effect(`beside Synod's own ${name}, whichever starts first`, () =>
       Effect.gen(function*() {
         const own = Effect.flatMap(Consensus, ({ replicate }) => replicate(totalNamed(name)))

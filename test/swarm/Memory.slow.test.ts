@@ -28,9 +28,9 @@ it("the connections of killed servers do not outlive their runs", async () => {
     ...http,
     draw: (run, use) => Effect.tap(http.draw(run, use), () => runs.push(new WeakRef(run)))
   }
-  for (let seed = 1; runs.length < sized(2, 8); seed++) {
+  for (let seed = 1; runs.length < sized(4, 8); seed++) {
     await Effect.runPromise(runRange({ from: seed, to: seed }, { workloads: [workload] }))
   }
   // a collection need not free everything
-  expect(await countSurvivors(runs)).toBeLessThan(sized(2, 4))
+  expect(await countSurvivors(runs)).toBeLessThan(4)
 }, 600_000)

@@ -46,9 +46,9 @@ describe("Raft, the production code, to exhaustion", () => {
   })
 
   if (isSoak) {
-    it("three nodes, one election, a crash with restart, and in a soak one proposal: writes are delayed", () => {
-      expect(statesOf({ nodes: 3, elections: 1, voteLease: false, faults: crash, proposals: isSoak ? 1 : 0 }, true))
-        .toBeGreaterThan(isSoak ? 1_000_000 : 10_000)
+    it("three nodes, one election, a crash with restart, one proposal: writes are delayed", () => {
+      expect(statesOf({ nodes: 3, elections: 1, voteLease: false, faults: crash, proposals: 1 }, true))
+        .toBeGreaterThan(1_000_000)
     })
   }
 
@@ -57,7 +57,7 @@ describe("Raft, the production code, to exhaustion", () => {
     expect(statesOf({ nodes: 3, elections: 2, voteLease: false, ...options })).toBeGreaterThan(10_000)
   })
 
-  it.each([
+  it.each<readonly [string, Partial<Options>]>([
     ...inSoak(["at once", {}] as const),
     ["at any later time", { isImagedLater: true, elections: sized(1, 3) }]
   ])("a snapshot every entry whose image comes %s, a session's commands, a crash with restart", (_, images) => {
@@ -73,7 +73,7 @@ describe("Raft, the production code, to exhaustion", () => {
 
   if (isSoak) {
     it("a search with symmetry covers as many states as one without", () => {
-      const options = { nodes: 2, elections: 1, faults: crash, proposals: sized(0, 1) }
+      const options = { nodes: 2, elections: 1, faults: crash, proposals: 1 }
       expect(statesOf(options, true)).toBe(statesOf(options))
     })
   }

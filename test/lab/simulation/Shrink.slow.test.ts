@@ -8,7 +8,7 @@ import type { Scenario } from "../../../src/lab/simulation/Scenario.js"
 import * as Shrink from "../../../src/lab/simulation/Shrink.js"
 import * as Simulation from "../../../src/lab/simulation/Simulation.js"
 import { mutants } from "../../catalogue/mutants/raft.js"
-import { inSoak, isSoak, scaled, sized } from "../../scale.js"
+import { inSoak, isSoak, scaled } from "../../scale.js"
 import { backups, heartbeat, register } from "./protocols.js"
 
 interface Small<P extends Vocabulary> {
@@ -89,12 +89,12 @@ describe("shrinking", () => {
       const { found } = mutants.find(({ name }) => name === "R5-own-undurable")!
       const scenario = RaftKeyValue.make({ nodes: found.nodes, bug: "R5-own-undurable" })
       const { recording } = Simulation.run(scenario, { seed: found.seed, faults: "all", duration: 10_000, calm: 4_000 })
-      const shrunk = Shrink.shrink(scenario, recording, { maxRuns: sized(500, 1_500) })
+      const shrunk = Shrink.shrink(scenario, recording, { maxRuns: 1_500 })
       expect(shrunk.property).toBe(found.property)
       expect(shrunk.before.decisions).toBeGreaterThan(1_000)
       expect(shrunk.after.decisions).toBeLessThan(20)
       expect(shrunk.after.kinds).toBeLessThan(4)
-      const again = () => Shrink.shrink(scenario, recording, { maxRuns: scaled(4, 25) })
+      const again = () => Shrink.shrink(scenario, recording, { maxRuns: scaled(25) })
       expect(again()).toEqual(again())
     })
   }

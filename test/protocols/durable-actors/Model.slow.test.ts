@@ -14,7 +14,7 @@ const checkActors = (parameters: { readonly [name: string]: number | string }) =
   })!
 
 describe("durable actors, checked to exhaustion", () => {
-  it.each([
+  it.each<readonly [string, Readonly<Record<string, string | number>>, number]>([
     ["a crash and a lost message", { crashes: 1, drops: 1 }, 669],
     ...inSoak(["a restart and a duplicate", { restarts: 1, duplicates: 1 }, 3_145] as const),
     ["a read at a former owner", { workload: "read", expulsions: 1 }, 3_898],

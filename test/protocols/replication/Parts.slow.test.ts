@@ -88,7 +88,7 @@ describe("every claim holds in every state", () => {
       "while a member is replaced",
       { ...bounds, elections: 2, administration: operations.replace(3), start: [log, log, []] }
     ],
-    ...inSoak(
+    ...inSoak<readonly [string, Options]>(
       ["while a member is added, with snapshots and a crash", {
         ...bounds,
         nodes: 2,
@@ -98,7 +98,7 @@ describe("every claim holds in every state", () => {
         start: [log, []],
         snapshotEvery: 1,
         faults: { crashes: 1, restarts: 1 }
-      }] as const
+      }]
     )
   ])("of Multi-Paxos, %s", (_, options) => check(multiPaxos(options), ({ applied, decided }) => applied < decided))
 

@@ -22,32 +22,29 @@ const text = (initial: string) =>
     apply: (all, more) => [all + more, undefined]
   })
 
-describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "PBFT", "a shared log"] as const)(
-  "an edited initial state on %s",
-  (kind) => {
-    it.scoped("does not change what was acknowledged before a crash", () =>
-      quiet(going(Effect.gen(function*() {
-        const { crash, start } = yield* foundation(kind, ["a"])
-        assert.strictEqual(yield* (yield* start("a", counter(100))).propose(1), 101)
-        for (const initial of [0, 7]) {
-          yield* crash("a")
-          assert.strictEqual(yield* (yield* start("a", counter(initial))).read((sum) => sum), 101)
-        }
-      }))))
-
-    it.scoped("is kept or refused if it is too large for a record", () =>
-      quiet(going(Effect.gen(function*() {
-        const { crash, start } = yield* foundation(kind, ["a"])
-        const [first, edited] = ["x", "y"].map((letter) => letter.repeat(40_000))
-        yield* (yield* start("a", text(first!))).propose("!")
+describe.each(["Raft", "Multi-Paxos", "PBFT", "a shared log"] as const)("an edited initial state on %s", (kind) => {
+  it.scoped("does not change what was acknowledged before a crash", () =>
+    quiet(going(Effect.gen(function*() {
+      const { crash, start } = yield* foundation(kind, ["a"])
+      assert.strictEqual(yield* (yield* start("a", counter(100))).propose(1), 101)
+      for (const initial of [0, 7]) {
         yield* crash("a")
-        const found = yield* Effect.either(Effect.flatMap(start("a", text(edited!)), (a) => a.read((all) => all)))
-        if (found._tag === "Right") assert.isTrue(found.right === `${first}!`)
-        else assert.include(String(found.left), "another `initial`")
-        assert.isTrue((yield* (yield* start("a", text(first!))).read((all) => all)) === `${first}!`)
-      }))))
-  }
-)
+        assert.strictEqual(yield* (yield* start("a", counter(initial))).read((sum) => sum), 101)
+      }
+    }))))
+
+  it.scoped("is kept or refused if it is too large for a record", () =>
+    quiet(going(Effect.gen(function*() {
+      const { crash, start } = yield* foundation(kind, ["a"])
+      const [first, edited] = ["x", "y"].map((letter) => letter.repeat(40_000))
+      yield* (yield* start("a", text(first!))).propose("!")
+      yield* crash("a")
+      const found = yield* Effect.either(Effect.flatMap(start("a", text(edited!)), (a) => a.read((all) => all)))
+      if (found._tag === "Right") assert.isTrue(found.right === `${first}!`)
+      else assert.include(String(found.left), "another `initial`")
+      assert.isTrue((yield* (yield* start("a", text(first!))).read((all) => all)) === `${first}!`)
+    }))))
+})
 
 describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as const)("releases on %s", (kind) => {
   it.scoped("a blank member with another initial state gets the state of the cluster", () =>
