@@ -27,7 +27,7 @@ describe("the trace of a simulated run", () => {
   it("has the same result as the run, and its messages begin and end in the right steps", () => {
     const kinds = new Set<string>()
     const fates = new Set<string>()
-    for (let seed = 1; seed <= scaled(1, 3); seed++) {
+    for (let seed = 1; seed <= scaled(3); seed++) {
       const { recording, traceHash } = Simulation.run(raft, { ...options, seed })
       const { report, trace } = SimulationTrace.make(raft, recording, { steps: 100_000 })
       expect(report.traceHash).toBe(traceHash)
