@@ -284,6 +284,8 @@ it.sim(
     const [a, , c] = yield* startAll(cluster, abc, on(MutualExclusion.layerRicartAgrawala(), { peers: abc }))
     yield* c!.run(MutualExclusion.withLock(() => Effect.void))
     yield* soon(a!.run(isReady))
+    yield* c!.kill
+    yield* soon(a!.run(Effect.map(problems, (text) => expect(text).toBe("it cannot reach c"))))
     yield* c!.restart({ disk: "blank" })
     yield* soon(c!.run(Effect.map(problems, (text) => expect(text).toContain("SYNOD_ACCEPT_DISK"))))
     yield* soon(a!.run(Effect.map(problems, (text) => expect(text).toContain("it does not run at c"))))

@@ -57,7 +57,7 @@ export const choosePlan = (options: Settings, hasOwnNetwork = false): Effect.Eff
       ? planOf(options, yield* variables, { freshName: yield* freshName, hasOwnNetwork })
       : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers })
     if (plan instanceof InvalidSettings) return yield* plan
-    yield* Effect.logInfo(`synod: ${sentenceOf(plan, simulated === undefined ? resolve : () => "the simulation")}`)
+    yield* Effect.logInfo(`synod: ${sentenceOf(plan, simulated === undefined ? resolve : () => "the test's memory")}`)
     return plan
   })
 

@@ -71,15 +71,24 @@ const among = ({ network, plan }: Foundation, service: string, list: ReadonlyArr
   Effect.gen(function*() {
     const hash = createHash("sha256").update(JSON.stringify(list)).digest()
     const [suffix, digest] = [hash.toString("hex", 0, 6), hash.readUIntBE(0, 6)]
+    let isConnected: (other: NodeId.NodeId) => boolean = () => true
     const join: NetworkService["join"] = (options) =>
-      network.join({ ...options, channel: `${options.channel ?? "main"} ${suffix}` })
+      Effect.tap(
+        network.join({ ...options, channel: `${options.channel ?? "main"} ${suffix}` }),
+        (endpoint) => Effect.sync(() => void (isConnected = (other) => endpoint.reachable(other)))
+      )
     // the nodes also declare their lists, so that each can say whom it waits for
     const lists = yield* Declarations.make(network, NodeId.make(plan.id), `synod/members of/${service}`)
     const withdraw = () => lists.declare(undefined)
     yield* Effect.acquireRelease(Effect.sync(() => lists.declare([digest])), () => Effect.sync(withdraw))
     const problems = (): ReadonlyArray<string> => {
-      const absent = list.filter((other) => other !== plan.id && lists.of(other)?.[0] !== digest).join(", ")
-      return absent === "" ? [] : [`it does not run at ${absent}, or SYNOD_PEERS there is not ${list.join(", ")}`]
+      const others = list.filter((other) => other !== plan.id)
+      const absent = others.filter((other) => lists.of(other)?.[0] !== digest)
+      const silent = others.filter((other) => !absent.includes(other) && !isConnected(other))
+      return [
+        absent.length > 0 && `it does not run at ${absent.join(", ")}, or SYNOD_PEERS there is not ${list.join(", ")}`,
+        silent.length > 0 && `it cannot reach ${silent.join(", ")}`
+      ].filter((problem) => problem !== false)
     }
     return { network: { ...network, join }, problems, withdraw }
   })

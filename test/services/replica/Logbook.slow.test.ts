@@ -95,7 +95,7 @@ describe("what a replica logs", () => {
       const { of, start } = yield* cluster
       const store = yield* start("a", abc)
       yield* Effect.sleep("4 seconds")
-      const needs = "the cluster is new, and begins when 2 other members have answered"
+      const needs = "it has no data yet, and begins when 2 other members have answered"
       const first = `waiting for b (not connected), c (not connected): ${needs}`
       expect((yield* store.replica.status).problem).toBe(first)
       yield* start("b", abc)
@@ -157,8 +157,8 @@ describe("what a replica logs", () => {
       expect(of("a").at(-1)).toBe(
         "WARN a: cannot serve: waiting until the leader of c admits this node: this node has a new disk, and they run already. " +
           "A new member needs --join (the option `joins`; SYNOD_JOIN=true for an ActorNode); " +
-          "if this lasts, compare the lists of nodes that the members were started with. " +
-          "If most members have lost their disks, recover from a survivor: see Lost majority in the manual"
+          "if this lasts, look for overloaded members, and compare the lists of nodes that they were started with. " +
+          "Only if most members have lost their disks, see \"Recover from a lost majority\" in the runbook"
       )
     })))
 

@@ -59,7 +59,7 @@ export const obstacleOf = (
   const names = (ids: ReadonlyArray<NodeId>) => ids.map(name).join(", ")
   if (waiting?._tag === "Members") {
     const count = waiting.needed === 1 ? "one other member has" : `${waiting.needed} other members have`
-    return `waiting for ${names(waiting.silent)}: the cluster is new, and begins when ${count} answered`
+    return `waiting for ${names(waiting.silent)}: it has no data yet, and begins when ${count} answered`
   }
   if (waiting?._tag === "Admission") {
     const hint = waiting.isMember ? `: this node has a new disk, and they run already. ${ofNewMember}; ${compare}` : ""
@@ -79,8 +79,8 @@ export const obstacleOf = (
 
 const ofNewMember = `A new member needs ${joinSetting}`
 
-const compare = "if this lasts, compare the lists of nodes that the members were started with. " +
-  "If most members have lost their disks, recover from a survivor: see Lost majority in the manual"
+const compare = "if this lasts, look for overloaded members, and compare the lists of nodes that they were " +
+  "started with. Only if most members have lost their disks, see \"Recover from a lost majority\" in the runbook"
 
 /** Returns why a node has stopped without a request, if it did: for example, its disk is full. */
 export const haltOf = (reason: Reason): string | undefined => {
