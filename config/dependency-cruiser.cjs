@@ -160,7 +160,7 @@ const shared = {
   ],
   "services/internal/cluster-node/": ["cluster/", "durable/"],
   "services/internal/shared-log/postgres/errors": ["cluster/internal/postgres"],
-  "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/"],
+  "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/", "swarm/Deployment"],
   "cluster/internal/(?!simulated)": ["durable/", "swarm/", "cli/internal/actors/"],
   "durable/internal/(actor-node/|stores/archive/)": ["swarm/", "cli/internal/actors/"],
   "durable/internal/journal/": ["lab/"],

@@ -22,11 +22,11 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { omissionOf, sealObstacle } from "./internal/admin/omitted.js"
 import { ActorArchiveError } from "./internal/stores/archive/error.js"
 import { backupOf, exportOf } from "./internal/stores/archive/export.js"
 import * as Files from "./internal/stores/archive/files.js"
 import { importInto } from "./internal/stores/archive/import.js"
+import { omissionOf, sealObstacle } from "./internal/stores/archive/omitted.js"
 import * as Seals from "./internal/stores/archive/seal.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"

@@ -17,6 +17,7 @@ import { Draws } from "./Draws.js"
 import { durable } from "./durable/profile.js"
 import { maxDrift } from "./foundations/algorithms.js"
 import { leaks } from "./leaks.js"
+import * as NodeChecks from "./nodeChecks.js"
 import { Observations, type Violation } from "./Observations.js"
 import { Operator, rareEvents as ofOperator } from "./operator/Operator.js"
 import { retire } from "./operator/TaskContext.js"
@@ -285,8 +286,8 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
       yield* run.eventually("a member leads", leadership(deployment))
       if (configuration.isOnNode) {
-        yield* run.eventually("members are ready", OnNode.readiness(deployment))
-        yield* run.eventually("nodes agree on the members", OnNode.agreement(deployment))
+        yield* run.eventually("members are ready", NodeChecks.readiness(deployment))
+        yield* run.eventually("nodes agree on the members", NodeChecks.agreement(deployment))
       }
       yield* irregularly(run, "replicas are equal", equality(deployment))
       for (const node of deployment.members) {

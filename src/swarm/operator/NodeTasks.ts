@@ -1,7 +1,7 @@
 /** What the operator does only in a run on `ClusterNode.layer`: it edits the settings, and deploys a new machine. */
 import * as Effect from "effect/Effect"
-import { atMember, unreadiness } from "../clusterNode.js"
 import { health } from "../convergence.js"
+import { atMember, unreadiness } from "../nodeChecks.js"
 import type { TaskContext } from "./TaskContext.js"
 
 export class NodeTasks {

@@ -3,9 +3,9 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
-import { omissionOf } from "../../../durable/internal/admin/omitted.js"
 import { ActorArchiveError } from "../../../durable/internal/stores/archive/error.js"
 import { clusterKey, Decoder, decoding, omittedKey } from "../../../durable/internal/stores/archive/format.js"
+import { omissionOf } from "../../../durable/internal/stores/archive/omitted.js"
 import { status } from "../../Output.js"
 
 export interface Summary {

@@ -11,9 +11,9 @@ import * as ActorArchive from "../../ActorArchive.js"
 import { type OperationRefused, type QueryRefused, type Refused, type StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
+import { sealObstacle } from "../stores/archive/omitted.js"
 import { ActorStore, type ActorStoreError } from "../stores/types.js"
 import { download } from "./download.js"
-import { sealObstacle } from "./omitted.js"
 import { makeScrape } from "./scrape.js"
 
 type Problem =
