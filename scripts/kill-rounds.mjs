@@ -149,7 +149,8 @@ const until = async (what, look) => {
       }
     }
     if (performance.now() - started > 90_000) throw new Error(`timed out after 90 s while waiting for ${what}`)
-    await sleep(5)
+    // each look is a request, so the members are not asked more often than a client asks them
+    await sleep(Math.max(5, think))
   }
 }
 

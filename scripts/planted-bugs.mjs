@@ -7,7 +7,7 @@
 // --renew  searches these bugs again, or the named ones, and saves their seeds
 import { build } from "esbuild"
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { join, relative } from "node:path"
+import { basename, join, relative } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { parseArgs } from "node:util"
@@ -33,10 +33,13 @@ if (!/^\d+\.\.\d+$/.test(values.seeds)) throw new RangeError("--seeds takes a ra
 const savedFile = join(root, "scripts", "planted-bugs", "seeds.json")
 const saved = JSON.parse(readFileSync(savedFile, "utf8"))
 
+/** Other files do not pass through this process, which makes the build much faster. */
+const withBugs = new RegExp(`(${bugs.map(({ file }) => basename(file, ".ts")).join("|")})\\.ts$`)
+
 const plant = {
   name: "plant",
   setup: (bundler) =>
-    bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+    bundler.onLoad({ filter: withBugs }, ({ path }) => {
       const own = bugs.filter(({ file }) => file === relative(root, path).replaceAll("\\", "/"))
       return { loader: "ts", contents: own.reduce(planted, readFileSync(path, "utf8")) }
     })

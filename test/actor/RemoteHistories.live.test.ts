@@ -82,7 +82,7 @@ it.scopedLive("law 52: a scenario has the same history in one system, over memor
           const expected = await run(history(script, [local, local]))
           for (const pair of pairs) expect(await run(history(script, pair))).toEqual(expected)
         }),
-        { numRuns: scaled(15, 40) }
+        { numRuns: scaled(6, 40) }
       )
     )
   }).pipe(Logger.withMinimumLogLevel(LogLevel.None)))

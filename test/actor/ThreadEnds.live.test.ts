@@ -10,6 +10,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as NodeId from "synod/core/NodeId"
+import { inSoak } from "../scale.js"
 import { local } from "./instances.js"
 import { Add, counter, memory, sent, type System, system, told, Total } from "./remoteSupport.js"
 import { onThread, spawnThread } from "./threadSupport.js"
@@ -63,7 +64,7 @@ it.scopedLive.each([false, true])(
 const threadOn = (parent: System) =>
   Effect.map(Effect.provideService(spawnThread, ActorSystem.ActorSystem, parent), (thread) => thread.system)
 
-it.scopedLive.each([200, 201, 255])(
+it.scopedLive.each([...inSoak(200, 201), 255])(
   "nodes whose names have %i characters reach the actors on their threads",
   (length) =>
     Effect.gen(function*() {

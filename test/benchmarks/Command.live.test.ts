@@ -1,12 +1,14 @@
 /** The command `synod bench`. */
-import { afterAll, assert, describe, it } from "@effect/vitest"
+import { afterAll, assert, describe, expect, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
+import { main, type Options } from "../../benchmarks/main.js"
 import { buildFirst, refusal, synod } from "../cli/support.js"
+import { isSoak } from "../scale.js"
 
 buildFirst()
 
@@ -14,22 +16,54 @@ const root = fileURLToPath(new URL("../..", import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), "synod-bench-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
+const misuse = (words: string, options: Partial<Options>, expected: string) => ({
+  args: words.split(" "),
+  options,
+  expected
+})
+
+const ownSizes = "headline has its own peers and sizes"
+const misuses = [
+  misuse("--list --rewrite", { list: true, rewrite: true }, "--list measures nothing"),
+  misuse(
+    "log --against nobody",
+    { suites: ["log"], against: ["nobody"] },
+    "--against nobody: these suites know no peer. `synod bench --list` shows"
+  ),
+  misuse("log --case nothing", { suites: ["log"], cases: ["nothing"] }, "--case nothing"),
+  misuse("headline log", { suites: ["headline", "log"] }, ownSizes),
+  misuse("headline --operations 10", { suites: ["headline"], operations: 10 }, ownSizes),
+  misuse(
+    "pages --resume --quick",
+    { suites: ["pages"], resume: true, quick: true },
+    "--resume completes the stored results"
+  ),
+  misuse("log --rewrite", { suites: ["log"], rewrite: true }, "--rewrite measures nothing"),
+  // this also finds a name in questions.ts that the suites do not have
+  misuse(
+    "headline --case nothing",
+    { suites: ["headline"], cases: ["nothing"] },
+    "--case nothing: no group of these suites; there are 1,000 ids"
+  )
+]
+
 describe.sequential("synod bench", () => {
-  it.each([
-    [["nosuch"], "no suite nosuch; there are actor, durable, gateway, tcp, log, replicated"],
-    [["--list", "--rewrite"], "--list measures nothing"],
-    [["log", "--against", "nobody"], "--against nobody: these suites know no peer. `synod bench --list` shows"],
-    [["log", "--case", "nothing"], "--case nothing"],
-    [["headline", "log"], "headline has its own peers and sizes"],
-    [["headline", "--operations", "10"], "headline has its own peers and sizes"],
-    [["pages", "--resume", "--quick"], "--resume completes the stored results"],
-    [["log", "--rewrite"], "--rewrite measures nothing"],
-    // this also finds a name in questions.ts that the suites do not have
-    [["headline", "--case", "nothing"], "--case nothing: no group of these suites; there are 1,000 ids"],
-    [["--rounds", "0"], "--rounds must be an integer from 1 to 1000000000, got \"0\""],
-    [["--operations", "0"], "--operations must be an integer from 1 to 1000000000, got \"0\""]
-  ])("%j is bad usage", async (args, expected) => {
+  it.each(
+    [
+      ...isSoak ? misuses.map(({ args, expected }) => [args, expected] as const) : [],
+      [["nosuch"], "no suite nosuch; there are actor, durable, gateway, tcp, log, replicated"],
+      [["--rounds", "0"], "--rounds must be an integer from 1 to 1000000000, got \"0\""],
+      [["--operations", "0"], "--operations must be an integer from 1 to 1000000000, got \"0\""]
+    ] as const
+  )("%j is bad usage", async (args, expected) => {
     assert.include(refusal(await synod(["bench", ...args])), expected)
+  })
+
+  // each process would load all suites and their peers
+  it.each(misuses)("the options of $args are refused", async ({ expected, options }) => {
+    const write = async () => assert.fail("a file was written")
+    const given = { suites: [], against: [], cases: [], quick: false, json: false, write, ...options }
+    await expect(main(given)).rejects.toMatchObject({ name: "UnknownName", message: expect.stringContaining(expected) })
   })
 
   it("lists every suite with its cases, also those on request", async () => {

@@ -19,6 +19,7 @@ import { frameWriter, onFrames } from "../../benchmarks/suites/replicated/frames
 import { closedLoop } from "../../benchmarks/suites/replicated/workload.js"
 import { entry, firstIndex, hand, plainLength, readPlain, writePlain } from "../../benchmarks/suites/tcp/Entry.js"
 import * as Codec from "../../src/network/Codec.js"
+import { isSoak } from "../scale.js"
 
 const { big, bursts, flood, forkJoin, pingPong, ring } = Workloads
 const workloads = { pingPong, flood, bursts, ring, forkJoin, big }
@@ -40,7 +41,7 @@ const toolkits: { readonly [name: string]: () => Promise<Toolkit<never, never>> 
 }
 
 describe("actor workloads give the same result on every toolkit, round after round", () => {
-  for (const [name, toolkit] of Object.entries(toolkits)) {
+  for (const [name, toolkit] of Object.entries(toolkits).filter(([name]) => isSoak || name.startsWith("ours"))) {
     it.each(Object.keys(workloads) as ReadonlyArray<keyof typeof workloads>)(`${name}: %s`, async (workload) => {
       const { expected, start } = workloads[workload]
       for (const style of [renewed, kept]) {

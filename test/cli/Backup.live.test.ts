@@ -9,6 +9,7 @@ import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import type { KeyValueService } from "synod/services/KeyValue"
+import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster, temporaryFolder } from "./cluster.js"
 import { call, refusal } from "./support.js"
@@ -36,7 +37,7 @@ const contentOf = (store: KeyValueService) =>
   Effect.map(store.list("", { limit: 10_000 }), ({ entries, revision }) => ({ entries, revision }))
 
 describe("a backup", () => {
-  for (const store of ["memory", "disk"] as const) {
+  for (const store of ["disk", ...inSoak("memory" as const)] as const) {
     it.scopedLive(
       `of a store in ${store} is taken under load, and a new cluster begins with it`,
       () =>

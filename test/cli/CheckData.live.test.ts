@@ -6,6 +6,7 @@ import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { closeSync, cpSync, openSync, readdirSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
+import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { makeCluster, temporaryFolder } from "./cluster.js"
 import { call, refusal } from "./support.js"
@@ -20,7 +21,7 @@ const contentOf = (folder: string): ReadonlyArray<string> =>
   })
 
 describe("synod admin check", () => {
-  for (const algorithm of ["raft", "multi-paxos"] as const) {
+  for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
     it.scopedLive(
       `says what data of ${algorithm} hold, also while the member runs, and changes nothing`,
       () =>

@@ -5,6 +5,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster, temporaryFolder } from "./cluster.js"
 import { call } from "./support.js"
@@ -79,7 +80,7 @@ describe.concurrent("the identity of a cluster", () => {
       assert.include(yield* (yield* start("c", { data })).outvoted, "a, b were not restored from a backup")
     })))
 
-  for (const algorithm of ["raft", "multi-paxos"] as const) {
+  for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
     it.scopedLive(`${algorithm}: a member without data joins a restored cluster, and belongs to it afterwards`, () =>
       quiet(Effect.gen(function*() {
         const { tuesday } = yield* backups
@@ -127,7 +128,7 @@ describe.concurrent("the identity of a cluster", () => {
     quiet(Effect.gen(function*() {
       const { lease, monday } = yield* backups
       let last = lease
-      for (const algorithm of ["raft", "multi-paxos", "raft"] as const) {
+      for (const algorithm of ["raft", "multi-paxos", ...inSoak("raft" as const)] as const) {
         const { start } = yield* restored("ab", { a: monday, b: monday }, algorithm)
         const [a, b] = yield* Effect.forEach("ab", (id) => start(id), together)
         const granted = (yield* b!.store.leases.grant("1 minute")).lease

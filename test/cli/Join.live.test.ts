@@ -11,6 +11,7 @@ import { freePort } from "../../benchmarks/harness/Ports.js"
 import * as NodeId from "../../src/core/NodeId.js"
 import { complete } from "../../src/server/config.js"
 import { make, type Member } from "../../src/server/member.js"
+import { inSoak } from "../scale.js"
 
 /** Repeats the question until the answer is yes, or until the time limit of the test. */
 const eventually = <E>(holds: Effect.Effect<boolean, E>) =>
@@ -24,7 +25,7 @@ const votersOf = ({ store }: Member) =>
     ({ members }) => members.filter(({ role }) => role === "voter").map(({ node }) => node).toSorted().join("")
   )
 
-describe.each(["raft", "multi-paxos"])("members of %s that join one by one", (algorithm) => {
+describe.each(["raft", ...inSoak("multi-paxos")])("members of %s that join one by one", (algorithm) => {
   it.scopedLive(
     "need the address of one member, and remain a cluster after the first members have left and after a restart",
     () =>

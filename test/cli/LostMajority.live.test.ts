@@ -5,6 +5,7 @@ import { cpSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { ignored, Reader } from "synod/cli/internal/admin/backupReader"
 import type { Entry } from "synod/protocols/key-value/Entries"
+import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster } from "./cluster.js"
 
@@ -24,7 +25,10 @@ const reachesJournal = (folder: string, text: string) =>
       .some((name) => name.endsWith(".log") && readFileSync(join(folder, name)).includes(text))
   )).pipe(Effect.timeoutOption("20 seconds"), Effect.map(Option.isSome))
 
-const kinds = [["raft", "memory"], ["raft", "disk"], ["multi-paxos", "memory"], ["multi-paxos", "disk"]] as const
+const kinds = [
+  ["raft", "memory"] as const,
+  ...inSoak(...[["raft", "disk"], ["multi-paxos", "memory"], ["multi-paxos", "disk"]] as const)
+]
 
 for (const [seed, [algorithm, store]] of kinds.entries()) {
   it.scopedLive(`the survivor of a crash keeps all writes: ${algorithm}, ${store}`, () =>

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { freePort } from "../../benchmarks/harness/Ports.js"
+import { inSoak } from "../scale.js"
 import { buildFirst, main } from "./support.js"
 
 buildFirst()
@@ -47,7 +48,7 @@ const put = async (url: string | undefined, value: string): Promise<number | und
   url === undefined ? undefined : (await fetch(`${url}/kv/x`, { method: "PUT", body: value })).status
 
 describe("a member that is restarted", () => {
-  for (const algorithm of ["multi-paxos", "raft"]) {
+  for (const algorithm of ["multi-paxos", ...inSoak("raft")]) {
     it(`with only itself in --peers, it acknowledges nothing without the others: ${algorithm}`, async () => {
       const ids = ["a", "b", "c"]
       const addresses = await Promise.all(ids.map(async (id) => `${id}=127.0.0.1:${await freePort()}`))

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster } from "./cluster.js"
 
@@ -54,7 +55,7 @@ const check = ({ store }: Member) =>
   )
 
 describe("law: a member with damaged files sets them aside, and gets the data of the others", () => {
-  it.scopedLive.each([["memory", "raft"], ["disk", "multi-paxos"]] as const)(
+  it.scopedLive.each([["disk", "multi-paxos"] as const, ...inSoak(["memory", "raft"] as const)])(
     "a store in %s, with %s",
     ([store, algorithm]) =>
       quiet(Effect.gen(function*() {
@@ -107,7 +108,7 @@ describe("without a good copy", () => {
       assert.strictEqual((yield* Effect.promise(() => fetch(`${a!.url}/health`))).status, 503)
     })))
 
-  it.scopedLive.each(["memory", "disk"] as const)(
+  it.scopedLive.each(["memory", ...inSoak("disk" as const)] as const)(
     "the only member refuses to start, and keeps its files: %s",
     (store) =>
       quiet(Effect.gen(function*() {

@@ -5,6 +5,7 @@ import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { afterAll } from "vitest"
+import { inSoak } from "../scale.js"
 import { buildFirst, call, main, refusal, run, synod } from "./support.js"
 
 buildFirst()
@@ -179,7 +180,7 @@ const interrupting = `
   })`
 
 describe.sequential("a long run that is interrupted", () => {
-  it.each([["1"], ["2"]])(
+  it.each([...inSoak(["1"]), ["2"]])(
     "reports the seeds that were run, with %s workers, and exits with status 1",
     async (workers) => {
       const args = ["simulate", "raft", "--seeds", "1..1000000", "--duration", "1 second", "--calm", "1 second"]

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import { eventually, makeCluster } from "../cli/cluster.js"
+import { inSoak } from "../scale.js"
 
 const ask = (method: string, url: string) =>
   Effect.promise(async () => (await fetch(url, { method, headers: { connection: "close" } })).json())
@@ -17,7 +18,7 @@ const three = (algorithm: "raft" | "multi-paxos") =>
     return members.map(({ url }) => url) as [string, string, string]
   })
 
-for (const algorithm of ["raft", "multi-paxos"] as const) {
+for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
   it.scopedLive(`${algorithm}: a transfer answers with the new leader`, () =>
     Effect.gen(function*() {
       const [a] = yield* three(algorithm)

@@ -9,6 +9,7 @@ import { freePort } from "../../benchmarks/harness/Ports.js"
 import { algorithms, complete } from "../../src/server/config.js"
 import * as Server from "../../src/server/http/server.js"
 import { make } from "../../src/server/member.js"
+import { sized } from "../scale.js"
 
 const ids = ["a", "b", "c"] as const
 const maxValueBytes = 1_048_576
@@ -62,7 +63,7 @@ const cluster = (algorithm: typeof algorithms[number]) =>
       })
   })
 
-describe.each(algorithms)("synod node over %s", (algorithm) => {
+describe.each(sized(["raft"] as const, algorithms))("synod node over %s", (algorithm) => {
   it.scopedLive(
     "accepts the largest value on every route, and names the limit when it refuses a larger value or a full store",
     () =>

@@ -18,6 +18,7 @@ import { SharedLog } from "synod/services/SharedLog"
 import type { Server } from "../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
 import { address, clientOf, kinds } from "../network/postgresClient.js"
+import { sized } from "../scale.js"
 import { quiet } from "./support.js"
 
 const often = Schedule.spaced(10)
@@ -112,7 +113,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
 
   const steps = ["prepare", "commit", "abort"] as const
   it.scopedLive.each([
-    ...kinds.flatMap((kind) => steps.map((step) => [step, "cancel", kind] as const)),
+    ...sized(kinds.slice(0, 1), kinds).flatMap((kind) => steps.map((step) => [step, "cancel", kind] as const)),
     ["commit", "terminate", "own"] as const,
     ["abort", "terminate", "own"] as const
   ])(

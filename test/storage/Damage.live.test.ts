@@ -6,6 +6,7 @@ import * as fs from "node:fs"
 import { type FileSystem, nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import { markBytes } from "../../src/storage/internal/Format.js"
 import type { AppendError } from "../../src/storage/StorageError.js"
+import { inSoak } from "../scale.js"
 import { fileStorage, life, recovered, show, temporary, text } from "./support.js"
 
 /** The last frame does not fit into the sector in which it begins. The frames before it do. */
@@ -86,7 +87,7 @@ const judge = (directory: string, files: ReadonlyMap<string, Uint8Array>, where:
 
 describe("damage", () => {
   for (
-    const [end, isCut] of [["closed", false], ["killed", false], ["power", true]] as const
+    const [end, isCut] of [...inSoak(["closed", false] as const), ["killed", false], ["power", true]] as const
   ) {
     it.scoped(
       `a flipped byte anywhere in a segment is detected${isCut ? ", or removes at most the last frame" : ""}: ${end}`,

@@ -5,7 +5,7 @@ import { execFileSync, spawn } from "node:child_process"
 import * as fs from "node:fs"
 import process from "node:process"
 import * as Prng from "../../src/core/Prng.js"
-import { scaled } from "../scale.js"
+import { scaled, sized } from "../scale.js"
 import { fileStorage, life, recovered, temporary, text, writeProgram } from "./support.js"
 
 /** Appends forever, prints each number after it is acknowledged, and creates checkpoints regularly. */
@@ -180,7 +180,7 @@ describe("real processes", () => {
           (_, i) =>
             Effect.gen(function*() {
               let held = 0
-              for (let life = 0; life < 4; life++) {
+              for (let life = 0; life < sized(2, 4); life++) {
                 held += yield* Effect.promise(() => fight(`${folder}/fighter.js`, directory, 10 + 7 * i + life))
               }
               return held

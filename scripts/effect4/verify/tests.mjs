@@ -35,9 +35,13 @@ const isIn = (file, name) => file.startsWith(`${name}/`) || file.startsWith(`${n
 /** Whether a test needs real servers, or the built packages. */
 export const isLive = (file) => /\.(live|alone)\.test\.ts$/.test(file)
 
+/** The live tests of these parts run in the gate, because their drivers or their layers differ between the editions. */
+const liveInGate = "actor-node cluster-node collections edition gateway postgres".split(" ")
+
 /**
  * Returns the paths of the test files. The slow tier searches the same protocols in both editions, so only a soak
- * runs it, apart from the files that are named above or are about the edition.
+ * runs it, apart from the files that are named above or are about the edition. Only a soak runs the live tests
+ * outside `liveInGate`.
  */
 export const testFiles = (isSoak) => {
   const all = readdirSync(join(staged, "test"), { recursive: true })
@@ -46,9 +50,11 @@ export const testFiles = (isSoak) => {
   const named = Object.entries(nevertheless)
     .flatMap(([folder, names]) => names.split(" ").map((name) => `${folder}/${name}.test.ts`))
   const absent = named.find((file) => !all.includes(file)) ??
-    excluded.find((name) => !all.some((file) => isIn(file, name)))
+    [...excluded, ...liveInGate].find((name) => !all.some((file) => isIn(file, name)))
   if (absent !== undefined) throw new Error(`scripts/effect4/verify/tests.mjs names ${absent}, which does not exist`)
   const others = all.filter((file) => !excluded.some((name) => isIn(file, name)))
     .filter((file) => isSoak || !file.includes(".slow.") || isIn(file, "edition"))
-  return [...named, ...others].map((file) => `test/${file}`)
+  return [...named, ...others]
+    .filter((file) => isSoak || !isLive(file) || liveInGate.some((name) => isIn(file, name)))
+    .map((file) => `test/${file}`)
 }

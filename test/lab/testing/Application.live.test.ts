@@ -46,7 +46,7 @@ const application = (here: System, there: System) =>
 describe("a box office with buyers on another node", () => {
   it.sim(
     "sells each seat once on virtual time, although the network loses, repeats, delays and reorders messages",
-    { seeds: scaled(20, 100), timeout: scaled(300_000) },
+    { seeds: scaled(5, 100), timeout: scaled(300_000) },
     Effect.gen(function*() {
       const seed = yield* Random.nextIntBetween(0, 1_000_000)
       const { decorated } = yield* FaultInjection.make(yield* memory(), {

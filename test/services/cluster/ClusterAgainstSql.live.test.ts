@@ -7,6 +7,7 @@ import * as ClusterStorage from "synod/services/ClusterStorage"
 import * as Raft from "synod/services/Raft"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
+import { inSoak } from "../../scale.js"
 import { client } from "../shared-log/postgres.js"
 import { memoryGrounds, quiet } from "../support.js"
 import { execute, generate } from "./clusterWorkload.js"
@@ -20,7 +21,9 @@ beforeAll(async () => {
 
 afterAll(() => server?.stop())
 
-for (const [seed, sizes] of [[1, [0, 100, 3_000]], [2, [10, 10, 10, 10, 30_000, 600_000]]] as const) {
+const plans = [...inSoak([1, [0, 100, 3_000]] as const), [2, [10, 10, 10, 10, 30_000, 600_000]] as const]
+
+for (const [seed, sizes] of plans) {
   it.scopedLive.skipIf(!isInstalled)(
     `law: ClusterStorage gives the results and the effects of the SQL storage (seed ${seed})`,
     () =>

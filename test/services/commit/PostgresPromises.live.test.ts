@@ -16,6 +16,7 @@ import * as Storage from "synod/storage/Storage"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { clientOf, kinds } from "../../network/postgresClient.js"
+import { inSoak } from "../../scale.js"
 import { quiet } from "../support.js"
 
 const txOf = (number: number) => `a:1:${number}` as TxId
@@ -67,7 +68,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
     return { admin, blocked, state }
   })
 
-  const pools = kinds.flatMap((kind) => [1, 2, 5].map((max) => ({ kind, max })))
+  const pools = kinds.flatMap((kind) => [2, ...inSoak(1, 5)].map((max) => ({ kind, max })))
   it.scopedLive.each(pools)(
     "law: more transactions on one row than a pool of $max holds all end ($kind connections)",
     ({ kind, max }) =>

@@ -15,7 +15,7 @@ import type { OutcomeUnknown, Status, Unavailable } from "synod/services/Replica
 import * as Storage from "synod/storage/Storage"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
-import { isSoak } from "../../scale.js"
+import { inSoak, isSoak } from "../../scale.js"
 import { linkedCluster } from "../shared-log/cluster.js"
 import { etcdServer, isInstalled as isEtcdInstalled } from "../shared-log/etcdServer.js"
 import { postgres } from "../shared-log/postgres.js"
@@ -133,6 +133,7 @@ describe.sequential.each(algorithms)("KeyValue over %s: conformance", (_, algori
     else it.scopedLive(law, () => quiet(run(8)), timeout)
   }
 
+  if (!isSoak && algorithm !== Raft.layer) return
   it.scoped(
     "on a network with every fault the history is linearizable, and an operation that was Unavailable had no effect",
     () =>
@@ -205,7 +206,7 @@ describe.skipIf(!isInstalled)("KeyValue over a shared log in PostgreSQL: conform
   )
 })
 
-describe.skipIf(!isEtcdInstalled)("KeyValue over a shared log in etcd: conformance", () => {
+describe.skipIf(!isEtcdInstalled).each(inSoak("etcd"))("KeyValue over a shared log in %s: conformance", () => {
   it.scopedLive(
     "a linearizable history through crashes of a node and of the server, a cut connection, a pause and a restart",
     () =>

@@ -4,10 +4,11 @@ import * as fs from "node:fs"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import { inSoak } from "../../scale.js"
 import { temporary } from "../../storage/support.js"
 import { cluster, memoryGrounds, quiet } from "../support.js"
 
-it.scopedLive.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
+it.scopedLive.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
   "an idle member replaces its damaged journal, and starts from the new one: %s",
   ([, algorithm]) =>
     quiet(Effect.gen(function*() {

@@ -14,6 +14,7 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import { inSoak } from "../../scale.js"
 import { quiet } from "../support.js"
 
 /** Counts its commands, and takes 5 ms for each. */
@@ -34,9 +35,9 @@ const length = 200
 
 it.scopedLive.each(
   [
-    ["Raft", Raft.layer(options)],
-    ["Multi-Paxos", MultiPaxos.layer(options)]
-  ] as const
+    ["Raft", Raft.layer(options)] as const,
+    ...inSoak(["Multi-Paxos", MultiPaxos.layer(options)] as const)
+  ]
 )(
   "a node of %s applies a long log besides other work, and a stop waits until it has",
   ([, algorithm]) =>

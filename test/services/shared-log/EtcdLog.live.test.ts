@@ -18,6 +18,7 @@ import { SharedLog } from "synod/services/SharedLog"
 import type { LogError } from "synod/services/SharedLogError"
 import { loopback } from "../../network/certificates.js"
 import { freePort } from "../../network/support.js"
+import { inSoak, sized } from "../../scale.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"
 import { laws, readAll } from "./laws.js"
 import { everyPhase } from "./phases.js"
@@ -108,7 +109,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
   })
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
-  for (const grpc of [true, false]) {
+  for (const grpc of [true, ...inSoak(false)]) {
     laws(
       grpc ? "etcd" : "etcd's gateway",
       (law, test) =>
@@ -234,7 +235,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(yield* Effect.flip(alone.append([bytes("2")]))).toMatchObject({ _tag: "LogOutcomeUnknown" })
     }))
 
-  for (const grpc of [true, false]) {
+  for (const grpc of [...inSoak(true), false]) {
     const prefix = grpc ? "gRPC" : "the gateway"
     it.scopedLive(`a connection to ${prefix} that breaks in any phase loses nothing, and writes nothing twice`, () =>
       Effect.suspend(() =>
@@ -268,7 +269,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
         return Effect.repeat(Effect.sleep(5), { until: () => confirmed.length > before + 20 })
       })
       const killer = Effect.gen(function*() {
-        for (let round = 0; round < 2; round++) {
+        for (let round = 0; round < sized(1, 2); round++) {
           yield* progress
           yield* kill
           yield* start

@@ -11,6 +11,7 @@ import * as Http from "node:http"
 import * as Net from "node:net"
 import * as EtcdLog from "synod/services/EtcdLog"
 import { type Log, SharedLog } from "synod/services/SharedLog"
+import { inSoak } from "../../scale.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"
 import { readAll } from "./laws.js"
 
@@ -56,7 +57,7 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
   const enqueue = (log: string, millis: number) =>
     etcd.ask("/v3/kv/put", { key: base64(`synod/${log}/turns/crashed`), value: base64(String(millis)) })
 
-  it.scopedLive.each([true, false])(
+  it.scopedLive.each([true, ...inSoak(false)])(
     "law: distant clients append while a near one does (gRPC: %s)",
     (grpc) =>
       Effect.gen(function*() {

@@ -20,6 +20,7 @@ import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { address, clientOf, kinds } from "../../network/postgresClient.js"
 import { a, b, serviceOf, text } from "../../network/support.js"
+import { inSoak } from "../../scale.js"
 import { quiet } from "../support.js"
 
 const bytes = (...numbers: ReadonlyArray<number>) => numbers.map((number) => new Uint8Array([number]))
@@ -57,7 +58,10 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
     })
 
   const causes = ["a standby", "a refused login", "a database that only reads"] as const
-  it.scopedLive.each([...causes.map((cause) => ({ cause, kind: kinds[0] })), { cause: causes[0], kind: kinds[1] }])(
+  it.scopedLive.each([
+    ...causes.map((cause) => ({ cause, kind: kinds[0] })),
+    ...inSoak({ cause: causes[0], kind: kinds[1] })
+  ])(
     "law: log, news, network and participant continue after $cause ($kind connections)",
     ({ cause, kind }) =>
       quiet(Effect.gen(function*() {

@@ -13,6 +13,7 @@ import type { KindName } from "../../../src/protocols/sort/Kinds.js"
 import * as Datasets from "../../../src/services/Datasets.js"
 import type { Options } from "../../../src/services/DistributedSort.js"
 import { DistributedSort } from "../../../src/services/DistributedSort.js"
+import { inSoak } from "../../scale.js"
 
 const random = Prng.make(11)
 const doubles = Float64Array.from(
@@ -48,7 +49,7 @@ const start = (count: number, options: Pick<Options, "datasets"> & Partial<Optio
 const over = Effect.provide(Network.layerMemory())
 
 describe("DistributedSort", () => {
-  for (const count of [1, 2, 3]) {
+  for (const count of [1, ...inSoak(2), 3]) {
     for (const algorithm of ["sample", "merge"] as const) {
       it.scopedLive(`${algorithm} over ${count} nodes sorts the input`, () =>
         Effect.gen(function*() {

@@ -8,6 +8,7 @@ import * as Network from "../../../src/network/Network.js"
 import * as Datasets from "../../../src/services/Datasets.js"
 import type { Job } from "../../../src/services/DistributedSort.js"
 import { DistributedSort } from "../../../src/services/DistributedSort.js"
+import { inSoak } from "../../scale.js"
 
 /** Sorts over nodes that have `memory` bytes each. */
 const sort = (input: Uint8Array, memory: number, job: Pick<Job, "algorithm" | "kind">) =>
@@ -34,7 +35,7 @@ const inputs: { readonly [order: string]: Float64Array } = {
 
 describe("sorting with less memory than elements", () => {
   // with 53 kB for each node one merge is enough, and 4 kB need several merges in succession
-  for (const memory of [53_000, 4_400]) {
+  for (const memory of [...inSoak(53_000), 4_400]) {
     for (const [order, input] of Object.entries(inputs)) {
       it.live(`numbers ${order}, with ${memory} bytes a node`, () =>
         Effect.map(

@@ -20,6 +20,7 @@ import * as Raft from "synod/services/Raft"
 import type { ReplicaOptions } from "synod/services/ReplicaOptions"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import { inSoak } from "../../../scale.js"
 import { temporary } from "../../../storage/support.js"
 import type { Algorithm } from "../../support.js"
 import { id, limited, quiet } from "../../support.js"
@@ -122,7 +123,7 @@ describe("a new member of a cluster of one", () => {
 
   const all = (map: DiskMap.DiskMap) => [...map.entries()].map(([key, value]) => [key, value.length])
 
-  it.scopedLive.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
+  it.scopedLive.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
     "receives rows that are longer than a message, over %s",
     ([, algorithm]) =>
       quiet(Effect.gen(function*() {

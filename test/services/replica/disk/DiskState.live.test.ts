@@ -24,6 +24,7 @@ import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
 import type { CatchUp } from "synod/services/ReplicaStatus"
 import * as Storage from "synod/storage/Storage"
+import { inSoak, sized } from "../../../scale.js"
 import { cluster, id, memoryGrounds, names, quiet } from "../../support.js"
 
 const folder = Effect.acquireRelease(
@@ -61,7 +62,7 @@ describe("law: a store on disk gives the same answers as one in memory", () => {
       const memory = yield* alone(path.join(directory, "memory"), KeyValue.layer)
       const units = ["", "a", "b", "a/", "\u0000", "\u00e9", "\ud83d\ude00", "\uffee", "\ud800", "\u4e2d"]
       const key = () => units[choice.below(units.length, "unit")]! + units[choice.below(units.length, "unit")]!
-      for (let i = 0; i < 200; i++) {
+      for (let i = 0; i < sized(120, 200); i++) {
         const [name, value, kind] = [key(), String(i), choice.below(8, "kind")]
         const answers = yield* Effect.forEach([disk, memory], (store): Effect.Effect<unknown, unknown> =>
           kind < 3
@@ -139,7 +140,7 @@ describe("law: a store on disk gives the same answers as one in memory", () => {
     })))
 })
 
-describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
+describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
   "states on disk over %s",
   (_, algorithm) => {
     it.scopedLive("a node that lacks the log receives the state of another one, and continues from it after a restart", () =>
@@ -180,7 +181,7 @@ const onDisk = (directory: string) =>
   )
 
 describe("a copy of a state on disk", () => {
-  it.scopedLive.each(["the new member", "the connection"])(
+  it.scopedLive.each(["the new member", ...inSoak("the connection")])(
     "starts again after an interruption: %s is lost",
     (lost) =>
       quiet(Effect.gen(function*() {

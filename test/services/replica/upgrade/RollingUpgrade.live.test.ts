@@ -9,6 +9,7 @@ import * as os from "node:os"
 import * as path from "node:path"
 import * as Storage from "synod/storage/Storage"
 import { freePort, tcp } from "../../../network/support.js"
+import { inSoak } from "../../../scale.js"
 import { id, quiet } from "../../support.js"
 import { changeOneByOne, cluster } from "./upgrades.js"
 
@@ -17,7 +18,7 @@ const folder = Effect.acquireRelease(
   (directory) => Effect.sync(() => fs.rmSync(directory, { recursive: true, force: true }))
 )
 
-describe.each(["Raft", "Multi-Paxos"] as const)(
+describe.each(["Raft", ...inSoak("Multi-Paxos" as const)] as const)(
   "replicas over %s and TCP that are upgraded one by one",
   (algorithm) => {
     it.scopedLive("understand each other at each step, and when they are rolled back", () =>
