@@ -2,6 +2,7 @@ import { availableParallelism } from "node:os"
 import { setFlagsFromString } from "node:v8"
 import { defineConfig } from "vitest/config"
 import { compiledFiles, compiledSource } from "./test/compiled.js"
+import { lateOptimization } from "./test/flags.js"
 import { LongestFirst } from "./test/longestFirst.js"
 import { scaled } from "./test/scale.js"
 
@@ -14,16 +15,8 @@ const plainEffect4 = ["test/**/*.e4.*"]
 /** vitest would leave one processor free, which on two doubles the time. */
 const processors = availableParallelism()
 
-/**
- * Most functions of a test run too briefly to repay their optimization, which took a fifth of the processor time.
- * Searches allocate fast. Worker threads have the flags of this process, and forks get them as arguments.
- */
-const flags = [
-  // later versions of V8 do not have this flag
-  ...process.versions.node.startsWith("20.") ? ["--interrupt-budget=1000000"] : [],
-  "--min-semi-space-size=64",
-  "--max-semi-space-size=64"
-]
+/** Searches allocate fast. Worker threads have the flags of this process, and forks get them as arguments. */
+const flags = [...lateOptimization, "--min-semi-space-size=64", "--max-semi-space-size=64"]
 for (const flag of flags) setFlagsFromString(flag)
 
 // Node.js would read these certificates at the start of each process, and the tests reach only the loopback interface

@@ -104,7 +104,9 @@ const memberAt = (i, peers, ...more) => ({
 const members = [0, 1, 2].map((i) => memberAt(i, peersOf(3)))
 
 const start = (member) => {
-  const child = spawn(process.execPath, [member.program, ...member.args], { stdio: ["ignore", "pipe", "pipe"] })
+  const child = spawn(process.execPath, [...process.execArgv, member.program, ...member.args], {
+    stdio: ["ignore", "pipe", "pipe"]
+  })
   child.stdout.pipe(log, { end: false })
   child.stderr.pipe(log, { end: false })
   member.child = child

@@ -5,6 +5,7 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
+import { childFlags } from "./flags.js"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const built = fs.mkdtempSync(`${root}/build/examples-`)
@@ -44,7 +45,7 @@ const promised = (file: string): string => {
 describe("examples", () => {
   for (const file of files) {
     it(`${file} prints what it promises`, async () => {
-      const { stdout } = await run(process.execPath, [`${built}/${file.slice(0, -3)}.js`], { cwd: root })
+      const { stdout } = await run(process.execPath, [...childFlags, `${built}/${file.slice(0, -3)}.js`], { cwd: root })
       expect(stdout).toBe(promised(file))
     })
   }

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
+import { childFlags } from "../flags.js"
 import { isSoak, scaled } from "../scale.js"
 import type { Settings } from "./bank.fixture.js"
 
@@ -35,7 +36,7 @@ const story = async (postgres?: number) => {
   let lifetimes = 0
   const launch = (node: string) => {
     const settings = { node, lifetime: ++lifetimes, peers, directory: join(folder, node), postgres }
-    const child = fork(join(folder, "main.js"), [JSON.stringify(settings)], { execArgv: [] })
+    const child = fork(join(folder, "main.js"), [JSON.stringify(settings)], { execArgv: childFlags })
     const one = { child, count: 0, hasEnded: false, latest: {} as Report }
     child.on("message", (report: Report) => {
       Object.assign(one.latest, report)

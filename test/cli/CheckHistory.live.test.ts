@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { buildFirst, call, main, refusal, run, synod } from "./support.js"
+import { buildFirst, built, call, refusal, run, synod } from "./support.js"
 
 buildFirst()
 
@@ -146,7 +146,7 @@ describe.sequential("the exit status of synod check-history", () => {
     const command = `printf '%s' "$2" | "$0" "$1" check-history`
     const entry = "{:process 0, :type :invoke, :f :write, :value 1} {:process 0, :type :ok, :f :write, :value 1}"
     for (const given of ["- --format jepsen-edn --model register", "--format jepsen-edn - --model register"]) {
-      const ended = await run("sh", ["-c", `${command} ${given}`, process.execPath, main, entry])
+      const ended = await run("sh", ["-c", `${command} ${given}`, process.execPath, built, entry])
       assert.deepStrictEqual([ended.status, ended.stderr], [0, ""])
       assert.match(ended.stdout, /^-: consistent, 1 operations/)
     }

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { buildFirst, main, run } from "./support.js"
+import { buildFirst, built, run } from "./support.js"
 
 buildFirst()
 const folder = mkdtempSync(join(tmpdir(), "endings-"))
@@ -17,7 +17,7 @@ beforeAll(() => {
 
 /** Runs a line of bash in which `synod` is the command and `$edges` a file of edges. */
 const shell = (line: string) =>
-  run("bash", ["-c", `synod() { "${process.execPath}" "${main}" "$@"; }; edges="${edges}"; cd "${folder}"; ${line}`])
+  run("bash", ["-c", `synod() { "${process.execPath}" "${built}" "$@"; }; edges="${edges}"; cd "${folder}"; ${line}`])
 
 describe.sequential("a command whose environment fails", () => {
   it("ends without a message if the reader of its output closes the pipe", async () => {
@@ -37,7 +37,7 @@ describe.sequential("a command whose environment fails", () => {
   it("reports in one line that the thread of a node has ended", async () => {
     const dying =
       "import { isMainThread } from 'node:worker_threads'; if (!isMainThread) throw new Error('out of luck')"
-    const started = ["--import", `data:text/javascript,${encodeURIComponent(dying)}`, main]
+    const started = ["--import", `data:text/javascript,${encodeURIComponent(dying)}`, built]
     const job = ["graph", "wcc", "--edges", edges, "--nodes", "2", "--network", "workers"]
     const { status, stderr } = await run(process.execPath, [...started, ...job])
     assert.deepStrictEqual([status, stderr], [1, "synod: the thread of a node has ended: out of luck\n"])

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import process from "node:process"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { inSoak } from "../scale.js"
-import { buildFirst, main } from "./support.js"
+import { buildFirst, built } from "./support.js"
 
 buildFirst()
 
@@ -25,7 +25,7 @@ const start = (
 ): Promise<{ url?: string; said: string; stop: () => Promise<void> }> =>
   new Promise((resolve) => {
     const args = Object.entries(options).flatMap(([name, value]) => [`--${name}`, value])
-    const child = spawn(process.execPath, [main, "node", ...args], { stdio: ["ignore", "ignore", "pipe"] })
+    const child = spawn(process.execPath, [built, "node", ...args], { stdio: ["ignore", "ignore", "pipe"] })
     running.add(child)
     const ended = new Promise<void>((resolve) => child.on("close", () => resolve()))
     const stop = () => {

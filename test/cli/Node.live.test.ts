@@ -16,7 +16,7 @@ import { basename, join } from "node:path"
 import process from "node:process"
 import { generateKeys } from "synod/services/Pbft"
 import { freePort } from "../../benchmarks/harness/Ports.js"
-import { buildFirst, call, main, refusal, run, synod } from "./support.js"
+import { buildFirst, built, call, refusal, run, synod } from "./support.js"
 
 buildFirst()
 
@@ -56,7 +56,7 @@ const withNode = async (
   body: (url: string) => Promise<void>,
   limit = ""
 ): Promise<{ readonly code: number | null; readonly stderr: string; readonly stdout: string }> => {
-  const command = ["-c", `${limit} exec "$0" "$@"`, process.execPath, main, ...args]
+  const command = ["-c", `${limit} exec "$0" "$@"`, process.execPath, built, ...args]
   const child = spawn("sh", command, { stdio: ["ignore", "pipe", "pipe"] })
   let stdout = ""
   let stderr = ""
@@ -237,7 +237,7 @@ describe.sequential("synod node", () => {
     assert.strictEqual(readFileSync(file, "utf8"), "not a folder")
     // a file size limit of 64 KiB simulates a disk without room for a segment
     const args = (await alone("full")).map((arg) => `'${arg}'`).join(" ")
-    const ended = await run("sh", ["-c", `trap '' XFSZ; ulimit -f 64; exec '${process.execPath}' '${main}' ${args}`])
+    const ended = await run("sh", ["-c", `trap '' XFSZ; ulimit -f 64; exec '${process.execPath}' '${built}' ${args}`])
     assert.strictEqual(ended.status, 2)
     assert.strictEqual(ended.stdout, "")
     assert.match(ended.stderr.trimEnd().split("\n").at(-1)!, /^synod: --data: .*full.* failed: .*EFBIG/)

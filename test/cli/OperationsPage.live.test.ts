@@ -7,6 +7,7 @@ import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { freePort } from "../../benchmarks/harness/Ports.js"
+import { childFlags } from "../flags.js"
 import { temporaryFolder } from "./cluster.js"
 import { buildFirst, built } from "./support.js"
 
@@ -50,7 +51,7 @@ it.scopedLive("the commands of the page create, operate and restore a cluster", 
       .replace(/\b[78][12]0\d\b/g, (port) => String(ports.get(port)))
       // the machine may be busy
       .replace(`"tokensFile"`, `"electionTimeoutMillis": 3000, "heartbeatMillis": 500, "tokensFile"`)
-    const prelude = `set -e\ncd ${folder}\nsynod() { ${process.execPath} ${built} "$@"; }\n`
+    const prelude = `set -e\ncd ${folder}\nsynod() { ${process.execPath} ${childFlags.join(" ")} ${built} "$@"; }\n`
     const metrics = `curl -sS --cacert ca.pem -H "authorization: Bearer $SYNOD_TOKEN" ` +
       `https://127.0.0.1:${ports.get("8104")}/metrics > metrics\n`
     const log = join(folder, "log")

@@ -6,7 +6,7 @@ import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { afterAll } from "vitest"
 import { inSoak } from "../scale.js"
-import { buildFirst, call, main, refusal, run, synod } from "./support.js"
+import { buildFirst, built, call, refusal, run, synod } from "./support.js"
 
 buildFirst()
 
@@ -83,9 +83,9 @@ describe.sequential("a planted bug, from the seed to the test", () => {
       writeFileSync(
         join(tests, "vitest.config.mjs"),
         `export default { resolve: { alias: [
-          { find: /^synod\\/(.*)$/, replacement: ${JSON.stringify(join(root, "src"))} + "/$1.ts" },
+          { find: /^synod\\/(.*)$/, replacement: ${JSON.stringify(join(root, "build/src"))} + "/$1.js" },
           { find: "vitest", replacement: ${JSON.stringify(join(root, "node_modules/vitest/dist/index.js"))} }
-        ] } }`
+        ] }, test: { server: { deps: { external: [/build.src/] } } } }`
       )
       const ended = await run(process.execPath, [vitest, "run", "--root", tests, "--reporter", "json"])
       const { testResults } = JSON.parse(ended.stdout)
@@ -184,7 +184,7 @@ describe.sequential("a long run that is interrupted", () => {
     "reports the seeds that were run, with %s workers, and exits with status 1",
     async (workers) => {
       const args = ["simulate", "raft", "--seeds", "1..1000000", "--duration", "1 second", "--calm", "1 second"]
-      const started = ["--import", `data:text/javascript,${encodeURIComponent(interrupting)}`, main]
+      const started = ["--import", `data:text/javascript,${encodeURIComponent(interrupting)}`, built]
       const { status, stdout } = await run(process.execPath, [...started, ...args, "--workers", workers, "--json"])
       const report = JSON.parse(stdout)
       assert.strictEqual(status, 1)

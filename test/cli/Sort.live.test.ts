@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { buildFirst, call, main, refusal, run } from "./support.js"
+import { buildFirst, built, call, refusal, run } from "./support.js"
 
 buildFirst()
 const folder = mkdtempSync(join(tmpdir(), "sort-"))
@@ -74,7 +74,7 @@ describe.sequential("synod sort of a text", () => {
 
   it("reads standard input, and writes only the result to standard output", async () => {
     const command =
-      `printf '3\\n1\\n2\\n' | "${process.execPath}" "${main}" sort --type int64 --input - --output - --json`
+      `printf '3\\n1\\n2\\n' | "${process.execPath}" "${built}" sort --type int64 --input - --output - --json`
     const { stderr, stdout } = await run("bash", ["-c", command])
     assert.strictEqual(stdout, "1\n2\n3\n")
     assert.deepInclude(JSON.parse(stderr), { format: "text", elements: 3 })
@@ -128,7 +128,7 @@ describe.sequential("synod sort of elements", () => {
       `sort --type float64 --memory 1M --input "${file}" --output "${file}" --temporary-directory "${temporary}"`
     const { status, stderr } = await run("bash", [
       "-c",
-      `"${process.execPath}" "${main}" ${args} & 
+      `"${process.execPath}" "${built}" ${args} & 
       until [ -n "$(ls "${temporary}")" ]; do sleep 0.05; done; kill -TERM $!; wait $!`
     ])
     assert.strictEqual(status, 1)

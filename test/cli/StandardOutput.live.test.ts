@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { buildFirst, main, run, synod } from "./support.js"
+import { buildFirst, built, run, synod } from "./support.js"
 
 buildFirst()
 
@@ -24,7 +24,7 @@ describe("a result on standard output", () => {
     await synod(["simulate", "raft", "--bug", "R32-minority-elects", "--seeds", "1..1", "--tapes", folder])
     const [tape] = readdirSync(folder)
     const command = `"$0" "$1" shrink --runs 3 - < "$2" | "$0" "$1" replay --json -`
-    const { stdout } = await run("sh", ["-c", command, process.execPath, main, join(folder, tape!)])
+    const { stdout } = await run("sh", ["-c", command, process.execPath, built, join(folder, tape!)])
     assert.isAbove(JSON.parse(stdout).violations.length, 0)
     assert.deepStrictEqual(readdirSync(folder), [tape])
   })

@@ -3,6 +3,7 @@ import { afterAll, assert, describe, it } from "@effect/vitest"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { sized } from "../scale.js"
 import { buildFirst, call, refusal, synod } from "./support.js"
 
 buildFirst()
@@ -94,14 +95,15 @@ describe.sequential("synod check-history", () => {
 
 describe.sequential("synod simulate --workers", () => {
   it("gives the same hash and the same counts with several threads", async () => {
+    const seeds = sized(3, 7)
     const run = async (workers: string) => {
-      const ended = await synod(["simulate", "raft", "--seeds", "1..7", "--workers", workers, "--json"])
+      const ended = await synod(["simulate", "raft", "--seeds", `1..${seeds}`, "--workers", workers, "--json"])
       const { cpuMillis: _cpu, eventsPerCpuSecond: _rate, ...report } = JSON.parse(ended.stdout)
       return { status: ended.status, report }
     }
     const alone = await run("1")
     assert.strictEqual(alone.status, 0)
-    assert.strictEqual(alone.report.seeds, 7)
-    assert.deepStrictEqual(await run("3"), alone)
+    assert.strictEqual(alone.report.seeds, seeds)
+    assert.deepStrictEqual(await run(sized("2", "3")), alone)
   })
 })

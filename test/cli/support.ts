@@ -3,9 +3,10 @@ import { beforeAll, vi } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
+import { childFlags } from "../flags.js"
 
 /** The command as a user of the checkout starts it; it builds when src is newer. SYNOD_MAIN names another build. */
-export const main = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../scripts/synod.mjs", import.meta.url))
+const main = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../scripts/synod.mjs", import.meta.url))
 
 /** The compiled command. `main` checks at each start whether it is up to date. */
 export const built = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url))
@@ -23,7 +24,7 @@ interface RunOptions {
 
 /** Runs `synod` to its end. Needs `buildFirst`. */
 export const synod = (args: ReadonlyArray<string>, options: RunOptions = {}): Promise<Ended> =>
-  run(process.execPath, [built, ...args], options)
+  run(process.execPath, [...childFlags, built, ...args], options)
 
 /**
  * Runs the command as a function of this process, which costs a fraction of a start. Run one command at a time.

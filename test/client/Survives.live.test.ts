@@ -16,7 +16,8 @@ import { fencedLock, type LockInput } from "synod/lab/consistency/Locks"
 import type { KeyValueInput, Value } from "synod/lab/consistency/Specification"
 import { freePorts } from "../../benchmarks/harness/Ports.js"
 import { eventually, temporaryFolder } from "../cli/cluster.js"
-import { buildFirst, main } from "../cli/support.js"
+import { buildFirst, built } from "../cli/support.js"
+import { childFlags } from "../flags.js"
 
 buildFirst()
 
@@ -26,7 +27,7 @@ const ids = ["a", "b", "c"]
 const member = (folder: string, id: string, peers: string, http: number) => {
   const args = ["node", "--id", id, "--listen", peers.split(",").find((one) => one.startsWith(id))!.slice(2)]
   const more = ["--peers", peers, "--http", `127.0.0.1:${http}`, "--data", join(folder, id)]
-  const run = () => spawn(process.execPath, [main, ...args, ...more], { stdio: "ignore" })
+  const run = () => spawn(process.execPath, [...childFlags, built, ...args, ...more], { stdio: "ignore" })
   let child = run()
   const url = `http://127.0.0.1:${http}`
   return {

@@ -8,7 +8,8 @@ import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { freePort } from "../../benchmarks/harness/Ports.js"
-import { buildFirst, main, run } from "../cli/support.js"
+import { buildFirst, built, run } from "../cli/support.js"
+import { childFlags } from "../flags.js"
 import { unpackNode } from "./support.js"
 
 buildFirst()
@@ -27,7 +28,7 @@ const alone = async () => {
 }
 
 describe.sequential("a data folder", () => {
-  it.each([["7ab07b2", "this version", earlier, main], ["this version", "7ab07b2", main, earlier]])(
+  it.each([["7ab07b2", "this version", earlier, built], ["this version", "7ab07b2", built, earlier]])(
     "that %s holds is refused by %s",
     async (_, __, holder, other) => {
       const { args, status: statusOf } = await alone()
@@ -37,7 +38,7 @@ describe.sequential("a data folder", () => {
         const { status, stderr } = await run(process.execPath, [other, ...(await alone()).args])
         assert.strictEqual(status, 2)
         assert.include(stderr, `is held by process ${member.pid}`)
-        if (holder !== main) return
+        if (holder !== built) return
         const told = await (await fetch(statusOf)).json()
         assert.deepInclude(told, {
           rollbackObstacles: [],
@@ -69,7 +70,20 @@ describe.sequential("three members of 7ab07b2", () => {
     )
     const { status, stderr, stdout: report } = await run(
       process.execPath,
-      [script, "--with", earlier, "--rounds", "6", "--think", "20", "--limit", "30000", "--config", config],
+      [
+        ...childFlags,
+        script,
+        "--with",
+        earlier,
+        "--rounds",
+        "6",
+        "--think",
+        "20",
+        "--limit",
+        "30000",
+        "--config",
+        config
+      ],
       { timeout: 170_000 }
     )
     assert.strictEqual(status, 0, `${report}${stderr}`)
