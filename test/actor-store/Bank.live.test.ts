@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
 import { childFlags } from "../flags.js"
-import { isSoak, scaled } from "../scale.js"
+import { inSoak, isSoak, scaled } from "../scale.js"
 import type { Settings } from "./bank.fixture.js"
 
 const root = fileURLToPath(new URL("../../", import.meta.url))
@@ -123,7 +123,7 @@ describe("a bank on three processes keeps each cent", { concurrent: false }, () 
 
   it("on Raft", () => story())
 
-  it.skipIf(binaries() === undefined)("on PostgreSQL", async () => {
+  it.skipIf(binaries() === undefined).each(inSoak("PostgreSQL"))("on %s", async () => {
     const server = await start()
     onTestFinished(server.stop)
     await story(server.port)

@@ -8,7 +8,7 @@ import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { main, type Options } from "../../benchmarks/main.js"
 import { buildFirst, refusal, synod } from "../cli/support.js"
-import { isSoak } from "../scale.js"
+import { inSoak, isSoak } from "../scale.js"
 
 buildFirst()
 
@@ -106,12 +106,12 @@ describe.sequential("synod bench", () => {
     assert.match(stderr, /node v\d+.*\n.*fdatasyncMillis/)
   })
 
-  it("says that a peer is not installed, and measures the rest", async () => {
+  it.each(inSoak("erlang"))("says that the peer %s is not installed, and measures the rest", async (peer) => {
     const args = [
       "bench",
       "actor",
       "--against",
-      "erlang",
+      peer,
       "--case",
       "idle memory",
       "--quick",
