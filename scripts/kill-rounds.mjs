@@ -104,9 +104,7 @@ const memberAt = (i, peers, ...more) => ({
 const members = [0, 1, 2].map((i) => memberAt(i, peersOf(3)))
 
 const start = (member) => {
-  const child = spawn(process.execPath, [...process.execArgv, member.program, ...member.args], {
-    stdio: ["ignore", "pipe", "pipe"]
-  })
+  const child = spawn(process.execPath, [member.program, ...member.args], { stdio: ["ignore", "pipe", "pipe"] })
   child.stdout.pipe(log, { end: false })
   child.stderr.pipe(log, { end: false })
   member.child = child
@@ -151,8 +149,7 @@ const until = async (what, look) => {
       }
     }
     if (performance.now() - started > 90_000) throw new Error(`timed out after 90 s while waiting for ${what}`)
-    // each look is a request, so the members are not asked more often than a client asks them
-    await sleep(Math.max(5, think))
+    await sleep(5)
   }
 }
 

@@ -5,7 +5,6 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { childFlags } from "../flags.js"
 import { isSoak } from "../scale.js"
 import { buildFirst, run } from "./support.js"
 
@@ -22,7 +21,7 @@ describe.sequential("three processes under SIGKILL", () => {
       const data = join(folder, "rounds")
       const { status, stderr, stdout: report } = await run(
         process.execPath,
-        [...childFlags, script, "--rounds", "3", "--seed", "4", "--think", "20", "--limit", "30000", "--folder", data]
+        [script, "--rounds", "3", "--seed", "4", "--think", "20", "--limit", "30000", "--folder", data]
       )
       assert.strictEqual(status, 0, `${report}${stderr}`)
       const seen = JSON.parse(report)
@@ -45,7 +44,7 @@ describe.sequential("three processes under SIGKILL", () => {
     )
     const { status, stderr, stdout: report } = await run(
       process.execPath,
-      [...childFlags, script, "--members", "--rounds", "0", "--think", "20", "--config", config, "--folder", data],
+      [script, "--members", "--rounds", "0", "--think", "20", "--config", config, "--folder", data],
       { timeout: 170_000 }
     )
     assert.strictEqual(status, 0, `${report}${stderr}`)
