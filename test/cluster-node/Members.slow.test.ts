@@ -1,7 +1,7 @@
 /** The members of a `ClusterNode` are those of all its services, also when a release adds one. */
 import { describe, expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { ActorNode, ClusterNode, FailureDetector, LeaderElection, MutualExclusion } from "synod/cluster"
+import { ActorNode, ClusterNode, FailureDetector, KeyValue, LeaderElection, MutualExclusion } from "synod/cluster"
 import { ActorStore } from "synod/durable"
 import { NodeHalted } from "synod/node/NodeError"
 import { Nodes } from "synod/testing"
@@ -189,6 +189,85 @@ describe("a machine that a release adds after a change of the members", () => {
       expect(refusal.message).toMatch(/data of a service that does not run \(Total\)/)
     })
   )
+
+  it.sim(
+    "stops a rollout that replaces the disks while it is rolled back",
+    sim(),
+    Effect.gen(function*() {
+      const nodes = yield* startAll(yield* Nodes.make(), abc, on(both, { peers: abc }))
+      yield* soon(nodes[0]!.run(isReady))
+      const layer = on(actors, { peers: abc, join: true })
+      for (const node of nodes) yield* node.restart({ layer })
+      yield* nodes[0]!.restart({ disk: "blank", layer })
+      yield* Effect.sleep("5 seconds")
+      const health = yield* nodes[0]!.run(ClusterNode.health)
+      expect(health).toMatchObject({ isReady: false, problems: [expect.stringContaining("cannot get a copy")] })
+    })
+  )
+
+  it.sim(
+    "neither begins alone nor admits a removed node, if it starts long before the older machine",
+    sim(),
+    Effect.gen(function*() {
+      const four = [...abc, "d"]
+      const nodes = yield* startAll(yield* Nodes.make(), four, on(KeyValue.layer, { peers: four }))
+      yield* soon(nodes[0]!.run(isReady))
+      const migration = Layer.provideMerge(Layer.effectDiscard(Effect.sleep("5 seconds")), Total.layer)
+      const app = Layer.provideMerge(KeyValue.layer, migration)
+      yield* nodes[0]!.restart({ layer: on(app) })
+      yield* nodes[0]!.restart({ layer: on(Layer.merge(KeyValue.layer, actors), { peers: four }) })
+      const withActors = on(Layer.merge(KeyValue.layer, actors), { peers: four })
+      for (const node of nodes.slice(1)) yield* node.restart({ layer: withActors })
+      yield* soon(nodes[0]!.run(ActorStore.removeMember("d")))
+      const layer = on(Layer.provideMerge(actors, app), { peers: four, join: true })
+      for (const node of nodes) {
+        yield* node.restart({ layer })
+        yield* Effect.sleep("6 seconds")
+      }
+      expect(yield* soon(nodes[1]!.run(count()))).toBe(1)
+      expect(yield* nodes[0]!.run(ClusterNode.members)).toEqual(abc)
+    })
+  )
+
+  it.sim(
+    "lets a rolling deploy bring it back",
+    sim(),
+    Effect.gen(function*() {
+      const five = [..."abcde"]
+      const release = (app: typeof both | typeof actors) => ({ layer: on(app, { peers: five }) })
+      const nodes = yield* startAll(yield* Nodes.make(), five, release(both).layer)
+      yield* soon(nodes[0]!.run(isReady))
+      yield* nodes[0]!.run(count(7))
+      for (const app of [actors, both]) {
+        for (const node of nodes) {
+          yield* node.restart(release(app))
+          yield* soon(node.run(Effect.map(ClusterNode.health, ({ isReady }) => expect(isReady).toBe(true))))
+        }
+      }
+      expect(yield* soon(nodes[0]!.run(total))).toBe(7)
+    })
+  )
+
+  it.sim(
+    "keeps them also if a node is asked that has joined since, and never had its data",
+    sim(),
+    Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const nodes = yield* startAll(cluster, abc, on(both, { peers: abc }))
+      yield* soon(nodes[0]!.run(Effect.zip(total, add("ann", "1"))))
+      yield* nodes[0]!.run(count(7))
+      const grown = { peers: [...abc, "d"], join: true }
+      const d = yield* cluster.start("d", on(actors, grown))
+      yield* soon(d.run(rosterIs("a b c d")))
+      const refusal = Effect.map(Effect.flip(d.run(ActorStore.removeMember("c"))), ({ message }) => message)
+      expect(yield* refusal).toContain("a runs a service that this node lacks")
+      for (const node of nodes) yield* node.restart({ layer: on(actors, grown) })
+      expect(yield* refusal).toContain("has data of a service that does not run")
+      for (const node of [...nodes, d]) yield* node.restart({ layer: on(both, grown) })
+      expect(yield* soon(d.run(total))).toBe(7)
+      expect(yield* soon(d.run(ActorStore.removeMember("c")))).toBe(true)
+    })
+  )
 })
 
 describe("the first machine of a cluster", () => {
@@ -289,6 +368,31 @@ it.sim(
     yield* c!.restart({ disk: "blank" })
     yield* soon(c!.run(Effect.map(problems, (text) => expect(text).toContain("SYNOD_ACCEPT_DISK"))))
     yield* soon(a!.run(Effect.map(problems, (text) => expect(text).toContain("it does not run at c"))))
+  })
+)
+
+it.sim(
+  "a rollout that replaces each disk as soon as the previous node is ready keeps the majority",
+  sim(),
+  Effect.gen(function*() {
+    const nodes = yield* startAll(yield* Nodes.make(), abc, on(Total.layer, { peers: abc }))
+    yield* soon(nodes[0]!.run(isReady))
+    yield* nodes[0]!.run(count(5))
+    for (const node of nodes) {
+      yield* node.restart({ disk: "blank", layer: on(Total.layer, { peers: abc, join: true }) })
+      while (!(yield* node.run(ClusterNode.health)).isReady) yield* Effect.sleep(10)
+    }
+    expect(yield* nodes[0]!.run(count())).toBe(6)
+  })
+)
+
+it.sim(
+  "a new cluster names the one member that it still waits for",
+  sim(),
+  Effect.gen(function*() {
+    const [a] = yield* startAll(yield* Nodes.make(), [..."abcd"], on(Total.layer, { peers: [..."abcde"] }))
+    yield* Effect.sleep("2 seconds")
+    expect(yield* a!.run(problems)).toMatch(/^waiting for e \(not connected\): .* when 4 other members/)
   })
 )
 

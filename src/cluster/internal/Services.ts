@@ -59,6 +59,8 @@ const ofNewMachine =
   "This service is new. It begins when every voting member runs it, and has all of them in SYNOD_PEERS. " +
   "Remove a member that is gone for good"
 
+const ofReturningMachine = "Some members run a release without this service. It serves when enough of them have it"
+
 interface Entry {
   service: Service
   /** When its start ended. */
@@ -67,12 +69,32 @@ interface Entry {
   isNeeded: boolean
 }
 
+/**
+ * A learner can serve calls, but does not count for the majority. If it were ready, a rollout that replaces disks would
+ * go on to the next member, and could leave too few voters.
+ */
+const whileVoting = (service: Service): Health => {
+  const health = service.health()
+  if (!health.isReady || service.status === undefined) return health
+  const { members, node } = Effect.runSync(service.status)
+  return members.some((member) => member.node === node && member.role === "learner")
+    ? { ...health, isReady: false, problems: [...health.problems, "this node does not vote until it has caught up"] }
+    : health
+}
+
 export class Services {
   private readonly entries = new Set<Entry>()
   private readonly createdAt: number
   private isSettled = false
   /** Whether another member has data of a machine. Only a `ClusterNode` can tell. */
   isKnownElsewhere: (machine: string) => boolean = () => false
+  /** Whether some member is connected, and runs a release without this service. */
+  isMissingElsewhere: (service: Declaration) => boolean = () => false
+  /** Why the node must not become ready yet. It is no longer asked once the node has been ready. */
+  delay: () => string | undefined = () => undefined
+  wasReady = false
+  /** The problems of the node that belong to no running service. */
+  problems: ReadonlyArray<string> = []
   /** Whether the node runs plain actors, which attach to no table. */
   hasActors: () => boolean = () => false
 
@@ -119,11 +141,14 @@ export class Services {
     const hasWork = entries.length > 0 || this.hasActors()
     this.isSettled ||= hasWork && times.every((time) => this.now() - time >= settleMillis)
     const all = entries.map((entry) => this.shareOf(entry))
+    const delay = this.wasReady ? undefined : this.delay()
     const problems = all.flatMap(({ problems }, i) =>
       all.length === 1 ? problems : problems.map((text) => `${entries[i]!.service.name}: ${text}`)
-    )
+    ).concat(this.problems, delay ?? [])
+    const isReady = this.isSettled && delay === undefined && all.every(({ isReady }) => isReady)
+    this.wasReady ||= isReady
     return {
-      isReady: this.isSettled && all.every(({ isReady }) => isReady),
+      isReady,
       isLive: all.every(({ isLive }) => isLive),
       problems: this.isSettled || problems.length > 0
         ? problems
@@ -133,28 +158,30 @@ export class Services {
 
   /** What the health of one service means for that of the node. */
   private shareOf(entry: Entry): Health {
-    const health = entry.service.health()
+    const health = whileVoting(entry.service)
     entry.isNeeded ||= health.isReady
     if (health.isReady || !health.isLive) return health
-    return this.awaitsDeploy(entry)
-      ? { ...health, isReady: true, problems: [...health.problems, ofNewMachine] }
-      : { ...health, isReady: !entry.isNeeded }
+    const excuse = this.awaitedDeploy(entry)
+    return excuse === undefined
+      ? { ...health, isReady: !entry.isNeeded }
+      : { ...health, isReady: true, problems: [...health.problems, excuse] }
   }
 
   /**
    * A release that adds a replicated service reaches the members one by one, and the service begins only when all have
-   * it. If the first of them did not become ready, a rolling deploy would never go on to the next.
+   * it. If the first of them did not become ready, a rolling deploy would never go on to the next. Returns a sentence
+   * for the operator if the service waits for such a deploy.
    */
-  private awaitsDeploy({ service: { machine, status }, startedAt = Infinity }: Entry): boolean {
-    if (status === undefined || machine === undefined || this.now() - startedAt <= this.patienceMillis) return false
-    const { applied, members, node, role, term } = Effect.runSync(status)
-    // a replica that restarts has applied nothing either, and neither has one that waits for the data of the others
-    if (applied > 0 || role === "restarting" || this.isKnownElsewhere(machine)) return false
-    const others = members.filter((member) => member.node !== node)
-    const isMissingElsewhere = others.every(({ protocol }) => protocol !== undefined) &&
-      others.some(({ hasSameSchemas }) => hasSameSchemas === undefined)
-    return isMissingElsewhere ||
-      (term === 0 && this.all.some((other) => other.status && Effect.runSync(other.status).term > 0))
+  private awaitedDeploy({ service, startedAt = Infinity }: Entry): string | undefined {
+    const { machine, status } = service
+    if (status === undefined || machine === undefined || this.now() - startedAt <= this.patienceMillis) return undefined
+    const { applied, role, term } = Effect.runSync(status)
+    if (role === "restarting") return undefined
+    // a service that has data somewhere returns after a rollback, or has lost its majority
+    const hasData = applied > 0 || this.isKnownElsewhere(machine)
+    if (this.isMissingElsewhere(service)) return hasData ? ofReturningMachine : ofNewMachine
+    const hasSibling = this.all.some((other) => other.status && Effect.runSync(other.status).term > 0)
+    return !hasData && term === 0 && hasSibling ? ofNewMachine : undefined
   }
 
   /** True if a replicated service has run for a while, so that the node's readiness already depends on its cluster. */

@@ -3,34 +3,48 @@ import * as Effect from "effect/Effect"
 import * as NodeId from "../../core/NodeId.js"
 import type { StorageService } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
+import { listedIn } from "./consensus.js"
+import { refusal } from "./foundation.js"
 import type { Plan } from "./plan.js"
+import type { InvalidSettings } from "./settings.js"
 
 export interface Journals {
   /** The storage of the node. It notes which journals are open. */
   readonly storage: StorageService
-  /** Whether the folder had a journal when the node started. */
+  /** Whether the folder had the journal of a service when the node started. */
   readonly hadData: boolean
-  /** Why no member may be removed now, if a service has data here and does not run. */
-  readonly obstacle: Effect.Effect<string | undefined>
+  /** The journals in the folder that no service has open. */
+  readonly idle: Effect.Effect<ReadonlyArray<string>, OpenError>
 }
 
-export const track = ({ id }: Plan, storage: StorageService): Effect.Effect<Journals, OpenError> => {
-  const open = new Set<string>()
-  const closed = Effect.suspend(() => storage.journals?.(NodeId.make(id), [...open]) ?? Effect.succeed([]))
-  const noted = (name: string) =>
-    Effect.acquireRelease(Effect.sync(() => open.add(name)), () => Effect.sync(() => open.delete(name)))
-  return Effect.map(closed, (found) => ({
-    storage: { ...storage, open: (options) => Effect.tap(storage.open(options), () => noted(options.journal ?? "")) },
-    hadData: found.length > 0,
-    obstacle: Effect.match(closed, { onFailure: ({ message }) => message, onSuccess: ofIdleServices })
-  }))
-}
+/**
+ * An empty journal that marks a folder as that of a cluster. Each machine remembers its members too, but a new machine
+ * has none, and in a start without peers it would begin alone.
+ */
+const marker = "synod-cluster"
 
-/** A machine that does not run misses the change. When a release brings it back, its members may all be gone. */
-const ofIdleServices = (journals: ReadonlyArray<string>): string | undefined =>
-  journals.length === 0 ?
-    undefined :
-    `the folder of this node has data of a service that does not run (${
-      journals.slice(0, 5).join(", ")
-    }), which would miss the removal and could lose its majority. Run the release that has this service. If it is gone ` +
-    "for good, move its journal out of the data folder of each node"
+export const track = (plan: Plan, storage: StorageService): Effect.Effect<Journals, InvalidSettings | OpenError> =>
+  Effect.gen(function*() {
+    const node = NodeId.make(plan.id)
+    const without = (names: ReadonlyArray<string>) => storage.journals?.(node, names) ?? Effect.succeed([])
+    const open = new Set([marker])
+    const idle = Effect.suspend(() => without([...open]))
+    const found = yield* idle
+    const isMarked = (yield* without([])).length > found.length
+    if (isMarked && found.length > 0 && plan.store._tag === "Single") {
+      return yield* refusal(
+        `the folder ${plan.store.data} belongs to a cluster: name its members in SYNOD_PEERS. If this node is the ` +
+          "last member, name it alone"
+      )
+    }
+    if (!isMarked && storage.journals !== undefined && listedIn(plan).length > 1) {
+      yield* Effect.scoped(storage.open({ node, cluster: plan.cluster, journal: marker }))
+    }
+    const noted = (name: string) =>
+      Effect.acquireRelease(Effect.sync(() => open.add(name)), () => Effect.sync(() => open.delete(name)))
+    return {
+      storage: { ...storage, open: (options) => Effect.tap(storage.open(options), () => noted(options.journal ?? "")) },
+      hadData: found.length > 0,
+      idle
+    }
+  })

@@ -122,6 +122,9 @@ export const add = (target: Administration, node: string): Changed =>
 export const remove = (target: Administration, node: string, force: boolean): Changed =>
   Effect.gen(function*() {
     const [id, { machines, removal }] = [yield* idOf(node), yield* changeable(target, "remove")]
+    // other members may know of an obstacle, and are certain to be connected only after a read
+    yield* inEach(machines().slice(0, 1), () => Effect.succeed(false))
+    yield* changeable(target, "remove")
     // a node that has left the first machine is told to stop, so that machine comes last
     const isChanged = yield* inEach(machines().toReversed(), (replica) => Changes.remove(replica, id, { force }))
     if (isChanged) yield* removal.announce(id)

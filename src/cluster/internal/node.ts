@@ -121,13 +121,8 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
   Effect.gen(function*() {
     const { plan, plan: { store } } = node
     if (store._tag !== "Postgres") {
-      const obstacle: Listing["obstacle"] = (change) =>
-        Effect.suspend(() => {
-          const fixed = node.services.obstacle()
-          return fixed === undefined && change === "remove" ? journals.obstacle : Effect.succeed(fixed)
-        })
-      const bare = { ...yield* consensusOf(node, algorithmOf(plan), limits), obstacle }
-      return { ...yield* coordinate(node, bare, membership, journals.hadData), isShared: false }
+      const bare = yield* consensusOf(node, algorithmOf(plan), limits)
+      return { ...yield* coordinate(node, bare, membership, journals), isShared: false }
     }
     const { sharedLogOf } = yield* Effect.tryPromise({
       try: () => import("./postgres.js"),

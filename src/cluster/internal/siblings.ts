@@ -13,6 +13,8 @@ import * as Removal from "../../services/internal/replica/members/removal.js"
 import type { Status } from "../../services/ReplicatedStateMachine.js"
 import { isJoining } from "./consensus.js"
 import type { Foundation } from "./foundation.js"
+import { type Inventory, takeInventory } from "./inventory.js"
+import type { Journals } from "./journals.js"
 import { configuredMembers, type Membership } from "./membership.js"
 
 type Voters = ReadonlyArray<NodeId.NodeId>
@@ -55,14 +57,15 @@ const statusOfAll = ({ plan }: Foundation, begun: ReadonlyArray<Begun>): Status 
   return { node: NodeId.make(plan.id), ...begun[0]?.status ?? none, members: [...new Map(all).values()] }
 }
 
-/** Returns the algorithm with these additions. `isEstablished` says that the node had data before this start. */
+/** Returns the algorithm with these additions. */
 export const coordinate = (
   node: Foundation,
   consensus: Listing,
   membership: Membership,
-  isEstablished: boolean
+  journals: Journals
 ): Effect.Effect<{ readonly consensus: Listing; readonly removal: Removal.Removal | undefined }, never, Scope.Scope> =>
   Effect.gen(function*() {
+    const inventory = yield* takeInventory(node, journals, membership)
     if (consensus.machines === undefined) return { consensus, removal: undefined } // the members of PBFT never change
     const status = Effect.sync(() => statusOfAll(node, begunIn(consensus)))
     const read: Administered["read"] = (f, options) =>
@@ -75,7 +78,7 @@ export const coordinate = (
     }))
     const histories = new Map<string, Declarations.Declarations>()
     const hasData = (other: NodeId.NodeId, machine: string) => histories.get(machine)?.of(other) !== undefined
-    const mayJoin = yield* admission(node, consensus, hasData)
+    const mayJoin = yield* admission(node, consensus, inventory, hasData)
     node.services.isKnownElsewhere = (machine) =>
       membership.present.some((other) => other !== node.plan.id && hasData(other, machine))
     const replicate: Listing["replicate"] = (machine) =>
@@ -83,7 +86,7 @@ export const coordinate = (
         const { name } = machine
         let newcomer: Newcomer | undefined
         const siblings: Siblings = {
-          isEstablished,
+          isEstablished: journals.hadData,
           mayJoin: (other) => mayJoin(other, name),
           register: (one) => newcomer = one
         }
@@ -93,7 +96,12 @@ export const coordinate = (
         yield* Effect.forkScoped(Effect.interruptible(offerVoters(node, consensus, newcomer!)))
         return replica
       })
-    return { consensus: { ...consensus, replicate }, removal }
+    const obstacle: Listing["obstacle"] = (change) =>
+      Effect.suspend(() => {
+        const fixed = node.services.obstacle()
+        return fixed === undefined && change === "remove" ? inventory.obstacle : Effect.succeed(fixed)
+      })
+    return { consensus: { ...consensus, replicate, obstacle }, removal }
   })
 
 /** Tells a blank machine the voters of the node's cluster, until it has begun. */
@@ -133,6 +141,7 @@ const votersOf = (machine: Administered): Effect.Effect<Voters | undefined> =>
 const admission = (
   { services }: Foundation,
   consensus: Listing,
+  { hasIdleJournal }: Inventory,
   hasData: (other: NodeId.NodeId, machine: string) => boolean
 ): Effect.Effect<(other: NodeId.NodeId, machine: string) => boolean, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -153,7 +162,7 @@ const admission = (
       const siblings = begun.filter(({ name }) => name !== machine)
       const isIn = ({ status }: Begun) => status.members.some(({ node }) => node === other)
       const isFixedOut = services.fixed.some(({ members }) => members?.list.includes(other) === false)
-      if (!isFixedOut && (siblings.length === 0 || begun.some(isIn))) return true
+      if (!isFixedOut && (begun.some(isIn) || (siblings.length === 0 && !hasIdleJournal(other)))) return true
       const request = asking.get(other) ?? { first: round, last: round }
       asking.set(other, Object.assign(request, { last: round }))
       // a removed node has the data of the older machines, but is as blank in a new one as any node that joins
@@ -161,6 +170,8 @@ const admission = (
         ? services.obstacle()
         : siblings.some(({ name }) => hasData(other, name))
         ? "it was removed. Add it with `synod actors add-member`, or start it with an empty folder"
+        : hasIdleJournal(other)
+        ? "its folder has data of services that do not run yet. If that lasts, start it with an empty folder"
         : undefined
       if (refusal !== undefined) request.refusal = refusal
       // it may still be opening the machines whose data would show that

@@ -1,7 +1,8 @@
 /** The name of a machine is that of its journal and its channel, so a node can run only one machine of each name. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import { SpawnError } from "../../../actor/ActorError.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import { RecoveryFailed } from "../../../node/NodeError.js"
 import type { ConsensusService } from "../../ReplicatedStateMachine.js"
 
 const advice = "Give yours another name: Synod's own machines are named \"key-value\", \"locks\", \"actor-store\", " +
@@ -18,7 +19,9 @@ export const withUniqueNames = (node: NodeId, consensus: ConsensusService): Cons
           const { name } = machine
           if (names.has(name)) {
             const detail = `it already runs a state machine named ${JSON.stringify(name)}. ${advice}`
-            return Effect.fail(new RecoveryFailed({ node, detail, isHalted: true }))
+            return Effect.fail(
+              new SpawnError({ path: node, reason: "NameTaken", cause: Cause.fail(new Error(detail)) })
+            )
           }
           let isOwn = true
           const free = Effect.sync(() => {

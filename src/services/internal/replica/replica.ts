@@ -84,6 +84,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const skip = yield* makeSkip(host, (entry) => client.order(entry))
     const readiness = new Readiness(algorithm.isAdministrable === true, skip)
     const gate = new DropGate(settings.node, algorithm.layout, host)
+    const founding = yield* makeFounding<S, C, R, P>(settings.node, machine.name, algorithm, host)
     const statusSource = new StatusSource(
       settings,
       algorithm,
@@ -98,7 +99,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       }),
       () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) ?? gate.problem }),
       readiness,
-      yield* RemovalNotice
+      yield* RemovalNotice,
+      (waiting) => founding?.waiting(waiting) ?? waiting
     )
     const status = (): Status => explained(statusSource.status(), host, separation)
     const [runtime, named] = [yield* Effect.runtime<never>(), { node: settings.node, machine: machine.name }]
@@ -124,7 +126,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const listeners = { divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
-      founding: yield* makeFounding<S, C, R, P>(settings.node, machine.name, algorithm, host),
+      founding,
       onBatch: (state) => {
         repair?.see()
         if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)

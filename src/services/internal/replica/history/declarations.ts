@@ -28,13 +28,14 @@ export interface Declarations {
   readonly of: (node: NodeId) => History | undefined
   /** Whether that node has declared another history than this one. */
   readonly isApart: (node: NodeId) => boolean
+  readonly isConnected: (node: NodeId) => boolean
 }
 
 class Channel {
   users = 0
   readonly own = new Map<string, History>()
   private joined: Scope.CloseableScope | undefined
-  private endpoint: Pick<Endpoint<never>, "peer"> | undefined
+  endpoint: Pick<Endpoint<never>, "peer" | "reachable"> | undefined
   private readonly heard = new Map<NodeId, { readonly text: string; readonly all: ReadonlyMap<string, History> }>()
   private readonly lock = Effect.unsafeMakeSemaphore(1)
 
@@ -95,6 +96,7 @@ export const make = (
         fork(channel.update)
       },
       of: (other: NodeId) => channel.of(other, machine),
+      isConnected: (other: NodeId) => channel.endpoint?.reachable(other) === true,
       isApart: (other: NodeId) => areApart(channel.own.get(machine) ?? [], channel.of(other, machine) ?? [])
     }
   }).pipe(Effect.uninterruptible)

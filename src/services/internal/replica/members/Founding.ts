@@ -31,6 +31,7 @@ import type { Remembering } from "../../../../protocols/replication/Origin.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
 import * as Declarations from "../history/declarations.js"
 import type { Host } from "../host.js"
+import type { Waiting } from "../status/obstacle.js"
 
 /** A replica, as the node around it sees it. */
 export interface Newcomer {
@@ -147,6 +148,13 @@ export class Founding<S, C, R, P extends Replicating<S, C, R>> {
         return start({ id: this.node, nodes: offered.voters }, { origin: undefined, inner: durable }, out)
       }
     }
+  }
+
+  /** Corrects what the protocol waits for: a part of the first members is not enough here. */
+  waiting(found: Waiting | undefined): Waiting | undefined {
+    if (found?._tag !== "Members") return found
+    const silent = this.first.filter((member) => member !== this.node && !this.agrees(member))
+    return silent.length === 0 ? found : { _tag: "Members", needed: this.first.length - 1, silent }
   }
 
   /** Whether a node has the same first members. One that cannot declare them is trusted, as on a bare `Consensus`. */

@@ -8,7 +8,7 @@ import type { Status } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Settings } from "../algorithm.js"
 import type { Host } from "../host.js"
 import { introduced } from "../upgrade/status.js"
-import { type Halt, obstacleOf, whileConnected } from "./obstacle.js"
+import { type Halt, obstacleOf, type Waiting, whileConnected } from "./obstacle.js"
 import type { Readiness } from "./Readiness.js"
 
 /** The parts of a status that only a running node has. */
@@ -29,7 +29,8 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
     private readonly details: (state: P["state"]) => Details,
     private readonly repair: () => Pick<Status, "problem" | "repair">,
     private readonly readiness: Pick<Readiness, "problem">,
-    private readonly removal: () => string | undefined
+    private readonly removal: () => string | undefined,
+    private readonly corrected: (waiting: Waiting | undefined) => Waiting | undefined
   ) {}
 
   /** The leadership that a client may rely on. */
@@ -42,7 +43,7 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
     const state = host.protocolState()
     const links = host.links()
     const known = this.relied(this.known(state))
-    const waiting = state === undefined ? undefined : algorithm.waiting?.(state)
+    const waiting = state === undefined ? undefined : this.corrected(algorithm.waiting?.(state))
     const { problem, repair } = this.repair()
     const detailed = state === undefined ? undefined : details(state)
     return {
