@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { descriptionLines, missingVoters, overviewLines } from "synod/cli/internal/actors/views"
+import { descriptionLines, missingMembers, overviewLines } from "synod/cli/internal/actors/views"
 import { ActorNode, ActorStore } from "synod/durable"
 import { describe, expect } from "vitest"
 import { call, message, puppet, range, story, work } from "../durable-actors/stage.js"
@@ -61,8 +61,9 @@ describe("an operator", () => {
       peers,
       (name) => cluster.start(name, ActorNode.layer([Shop], { partitions: 1, peers }))
     )
-    const missing = Effect.map(a.run(ActorStore.members), (members) => missingVoters({ members }))
     yield* a.run(call(Shop, "x", "pass"))
+    const overview = yield* operatorAt(a).overview()
+    const missing = Effect.map(a.run(ActorStore.members), (members) => missingMembers({ members }, overview))
     expect(yield* missing).toEqual([])
     yield* c.stop
     expect(yield* Effect.delay(missing, 5_000)).toEqual([expect.stringMatching(/voter c .* 2 of 3 are, .* needs 2/)])

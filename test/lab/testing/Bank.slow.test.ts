@@ -2,7 +2,6 @@ import { Effect, Layer, Schema } from "effect"
 import { Raft, ReplicatedStateMachine } from "synod"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
-import { scaled } from "../../scale.js"
 
 class Bank extends ReplicatedStateMachine.Tag<Bank>()("Bank", {
   command: Schema.Int,
@@ -27,4 +26,4 @@ const program = Effect.gen(function*() {
     expect([ann + bob, paid <= bob && bob <= 45]).toEqual([100, true])
   }
 })
-it.sim("the bank keeps its money, and each confirmed payment counts once", { seeds: scaled(2, 5) }, program)
+it.sim("the bank keeps its money, and each confirmed payment counts once", { seeds: 5 }, program)
