@@ -82,7 +82,7 @@ export const list = (
       const known = unreplicated?.members() ?? []
       return known.map((member): Member => ({ ...member, role: "voter", isLeader: false, lag: null, differsIn: [] }))
     }
-    const all = yield* Effect.forEach(begun(replicas.machines()), ([name, { read, status }]) =>
+    const all = yield* Effect.forEach(yield* begun(replicas, listMillis), ([name, { read, status }]) =>
       Effect.zipRight(
         Effect.ignore(read(() => undefined, { timeout: listMillis })),
         Effect.map(status, (found) => ({ ...found, name }))
@@ -116,17 +116,17 @@ export const add = (target: Administration, node: string): Changed =>
   Effect.gen(function*() {
     if (node.trim() !== node) return yield* invalid("the name of a new member does not begin or end with a space")
     const [id, { machines }] = [yield* idOf(node), yield* changeable(target, "add")]
-    return yield* inEach(machines(), (replica) => Effect.map(Changes.add(replica, id, true, {}), (existed) => !existed))
+    return yield* inEach(machines, (replica) => Effect.map(Changes.add(replica, id, true, {}), (existed) => !existed))
   })
 
 export const remove = (target: Administration, node: string, force: boolean): Changed =>
   Effect.gen(function*() {
     const [id, { machines, removal }] = [yield* idOf(node), yield* changeable(target, "remove")]
     // other members may know of an obstacle, and are certain to be connected only after a read
-    yield* inEach(machines().slice(0, 1), () => Effect.succeed(false))
+    yield* inEach(machines.slice(0, 1), () => Effect.succeed(false))
     yield* changeable(target, "remove")
     // a node that has left the first machine is told to stop, so that machine comes last
-    const isChanged = yield* inEach(machines().toReversed(), (replica) => Changes.remove(replica, id, { force }))
+    const isChanged = yield* inEach(machines.toReversed(), (replica) => Changes.remove(replica, id, { force }))
     if (isChanged) yield* removal.announce(id)
     return isChanged
   })
@@ -141,7 +141,7 @@ export const replace = (target: Administration, node: string, by: string): Chang
       return yield* invalid(`${JSON.stringify(node)} is not among the members ${names.join(", ")}`)
     }
     const isAdded = yield* add(target, by)
-    const roles = Effect.forEach(machines(), ([, replica]) => Changes.roleIn(replica, by))
+    const roles = Effect.forEach(machines, ([, replica]) => Changes.roleIn(replica, by))
     for (let waited = 0; (yield* roles).some((role) => role !== "voter"); waited += lookMillis) {
       if (waited >= catchUpMillis) {
         const detail =
@@ -165,16 +165,25 @@ const idOf = (node: string): Effect.Effect<NodeId, MemberChangeFailed> =>
   isNodeId(node) ? Effect.succeed(node) : invalid("the name of a node has 1 to 255 printable characters")
 
 /**
- * Leaves out the machines that wait to begin, unless all do. They have no leader that could change their members, and
- * will take them from the others.
+ * Leaves out the machines of a `ClusterNode` that wait to begin, unless all do. They have no leader that could change
+ * their members, and will take them from the others. One that only elects its first leader gets `timeout` to do so.
  */
-const begun = (machines: ReadonlyArray<Machine>): ReadonlyArray<Machine> => {
-  const rest = machines.filter(([, { status }]) => {
-    const { applied, role, term } = Effect.runSync(status)
-    return term > 0 || applied > 0 || role === "restarting" || role === "stopped"
+const begun = ({ machines, obstacle }: Replicas, timeout: number): Effect.Effect<ReadonlyArray<Machine>> =>
+  Effect.gen(function*() {
+    const all = machines()
+    if (obstacle === undefined) return all // on a bare `Consensus` no machine learns from another
+    const rest = yield* Effect.filter(
+      all,
+      ([, { read, status }]) =>
+        Effect.flatMap(status, ({ applied, members, node: self, role, term }) => {
+          if (term > 0 || applied > 0 || role === "restarting" || role === "stopped") return Effect.succeed(true)
+          const isMember = members.some(({ node }) => node === self)
+          return isMember ? Effect.isSuccess(read(() => undefined, { timeout })) : Effect.succeed(false)
+        }),
+      { concurrency: "unbounded" }
+    )
+    return rest.length > 0 ? rest : all
   })
-  return rest.length > 0 ? rest : machines
-}
 
 const changeable = ({ node, replicas, unreplicated }: Administration, change: "add" | "remove") =>
   Effect.gen(function*() {
@@ -183,12 +192,12 @@ const changeable = ({ node, replicas, unreplicated }: Administration, change: "a
         unreplicated?.advice ?? `${node} has no replica: ask a member. Hosts on PostgreSQL come and go without a change`
       )
     }
-    const { machines, removal } = replicas
+    const { removal } = replicas
     if (removal === undefined) return yield* invalid("only Raft and Multi-Paxos can change their members")
     if (removal() !== undefined) return yield* invalid(`${node} was removed from the cluster: ask a member`)
     const detail = yield* replicas.obstacle?.(change) ?? Effect.succeed(undefined)
     return detail === undefined
-      ? { machines: () => begun(machines()), removal }
+      ? { machines: yield* begun(replicas, busyMillis), removal }
       : yield* new MemberChangeFailed({ reason: "Refused", detail })
   })
 
