@@ -51,7 +51,7 @@ import { join } from "./internal/commit/onePhase.js"
 import { settleOrphans } from "./internal/commit/orphans.js"
 import { checkOwners } from "./internal/commit/owner.js"
 import { start as startPaxosCommit } from "./internal/commit/paxosCommitNode.js"
-import { make } from "./internal/commit/service.js"
+import { make, outcomeOfHeld } from "./internal/commit/service.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
 export * from "./AtomicCommit.js"
@@ -278,7 +278,7 @@ const serve = (
     yield* checkOwners(node.settings)
     const service = make(node, yield* join(node))
     yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
-    yield* Effect.forkScoped(node.participants.attend(service.outcome, node.settle === undefined))
+    yield* Effect.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.settle === undefined))
     yield* Effect.forkScoped(settleOrphans(node, service.outcome))
     yield* Effect.forkScoped(node.participants.watch)
     return service

@@ -100,6 +100,23 @@ const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService
     )
   })
 
+/**
+ * Returns the outcome of a transaction that a store of several nodes still holds. If its coordinator does not answer,
+ * the log decides, as it does for a participant that has waited too long. The log cannot have forgotten a commit, since
+ * it does so only after each store has carried that out.
+ */
+export const outcomeOfHeld =
+  ({ decider }: CommitNode, { outcome }: TwoPhaseCommitService): TwoPhaseCommitService["outcome"] => (tx) =>
+    Effect.catchAll(outcome(tx), (error) => {
+      if (decider === undefined) return error
+      const decided = Effect.gen(function*() {
+        if (!(yield* decider.decides(tx))) return yield* error
+        const { decision } = yield* decider.propose({ transaction: tx, decision: "abort", participants: [] })
+        return decision === "commit" ? said.committed : said.aborted
+      })
+      return Effect.timeoutFail(decided, { duration: askTimeout, onTimeout: () => error })
+    })
+
 /** Asks the coordinator of a transaction, and repeats a question that was lost. */
 const statusOf = (node: CommitNode, tx: TxId): Effect.Effect<Status, CoordinatorUnavailable> =>
   Effect.zipRight(node.compared, insist(node, { _tag: "Ask", transaction: tx })).pipe(
