@@ -7,7 +7,7 @@ import * as FiberRef from "./effect/FiberRef.js"
 
 const keys = new Set<string>([Tracer.ParentSpan.key, References.CurrentLogSpans.key, References.TracerSpanLinks.key])
 
-const ofTransaction = /^effect\/sql\/(SqlClient\/Transaction(Connection|Semaphore)\/|CurrentTransactionService$)/
+const ofTransaction = /^effect\/sql\/.*Transaction(Connection|Semaphore|Service)/
 
 export const addService = ({ key }: { readonly key: string }): void => void keys.add(key)
 

@@ -84,9 +84,6 @@ export const iterate = <A, E, R>(
     options.while(state) ? Base.flatMap(options.body(state), (next) => iterate(next, options)) : Base.succeed(state)
   )
 
-export const exists = <A, E, R>(all: Iterable<A>, test: (a: A) => Plain<boolean, E, R>): Plain<boolean, E, R> =>
-  Base.map(Base.findFirst(all, test), (found) => found._tag === "Some")
-
 // ---- failures
 
 export const dieMessage = (message: string): Plain<never> => Base.die(new Error(message))

@@ -53,12 +53,12 @@ const stayMillis = 10_000
 export class Dialer<S extends Session> {
   /** Calls that have met a limit take turns. A gateway admits as many by default. */
   readonly turns = Effect.unsafeMakeSemaphore(64)
-  private current: S | undefined
-  private opening: Deferred.Deferred<S, Setback> | undefined
-  private attempts = 0
-  private failures = 0
-  private staysUntil = 0
-  private needsFreshToken = false
+  #current: S | undefined
+  #opening: Deferred.Deferred<S, Setback> | undefined
+  #attempts = 0
+  #failures = 0
+  #staysUntil = 0
+  #needsFreshToken = false
 
   constructor(
     private readonly gateways: Gateways,
@@ -68,44 +68,44 @@ export class Dialer<S extends Session> {
 
   /** If it fails with `Unauthenticated`, a fresh token has been refused too. */
   readonly session: Effect.Effect<S, Setback> = Effect.suspend(() =>
-    this.current?.isOpen() && !this.gateways.isClosed()
-      ? Effect.succeed(this.current)
-      : Effect.flatten(Effect.uninterruptible(Effect.flatMap(Deferred.make<S, Setback>(), (one) => this.join(one))))
+    this.#current?.isOpen() && !this.gateways.isClosed()
+      ? Effect.succeed(this.#current)
+      : Effect.flatten(Effect.uninterruptible(Effect.flatMap(Deferred.make<S, Setback>(), (one) => this.#join(one))))
   )
 
   /** Leaves a session if another gateway or a fresh token could avoid its setback. */
   learn(session: Session, setback: Setback): Effect.Effect<void> {
     if (!session.isOpen()) return Effect.void
-    this.needsFreshToken ||= isUnauthenticated(setback)
+    this.#needsFreshToken ||= isUnauthenticated(setback)
     const { now, urls } = this.gateways
-    if (isFull(setback) && urls.length > 1 && now() >= this.staysUntil) {
-      this.staysUntil = now() + stayMillis
+    if (isFull(setback) && urls.length > 1 && now() >= this.#staysUntil) {
+      this.#staysUntil = now() + stayMillis
       return session.retire
     }
     const isSuspect = isOtherRelease(setback) || setback._tag === "Lost" || setback._tag === "OutcomeUnknown" ||
       setback._tag === "Refused" && ["Unreachable", "Unsupported"].includes(setback.reason)
-    return isSuspect || this.needsFreshToken ? session.retire : Effect.void
+    return isSuspect || this.#needsFreshToken ? session.retire : Effect.void
   }
 
-  readonly close = Effect.suspend(() => this.opening ? Deferred.fail(this.opening, closed) : Effect.succeed(false))
+  readonly close = Effect.suspend(() => this.#opening ? Deferred.fail(this.#opening, closed) : Effect.succeed(false))
 
   /** Returns the wait for the attempt that is under way, which outlives the caller that has started it. */
-  private join(opening: Deferred.Deferred<S, Setback>): Effect.Effect<Effect.Effect<S, Setback>> {
+  #join(opening: Deferred.Deferred<S, Setback>): Effect.Effect<Effect.Effect<S, Setback>> {
     if (this.gateways.isClosed()) return Effect.succeed(Effect.fail(closed))
-    if (this.current?.isOpen()) return Effect.succeed(Effect.succeed(this.current))
-    if (this.opening !== undefined) return Effect.succeed(Deferred.await(this.opening))
-    this.opening = opening
-    if (this.failures === 0) this.report("Connecting")
+    if (this.#current?.isOpen()) return Effect.succeed(Effect.succeed(this.#current))
+    if (this.#opening !== undefined) return Effect.succeed(Deferred.await(this.#opening))
+    this.#opening = opening
+    if (this.#failures === 0) this.report("Connecting")
     const { scope, urls } = this.gateways
-    const rounds = Math.floor(this.failures / urls.length)
-    const attempt = this.dial(urls[this.attempts++ % urls.length]!, rounds > 0 ? 15_000 : 5_000)
+    const rounds = Math.floor(this.#failures / urls.length)
+    const attempt = this.#dial(urls[this.#attempts++ % urls.length]!, rounds > 0 ? 15_000 : 5_000)
     return Effect.zipRight(rounds > 0 ? backOff(Math.min(rounds - 1, 4)) : Effect.void, attempt).pipe(
       Effect.exit,
       Effect.flatMap((exit) => {
-        this.opening = undefined
-        this.current = exit._tag === "Success" ? exit.value : undefined
-        this.failures = this.current ? 0 : this.failures + 1
-        this.report(this.current ? "Connected" : "Disconnected")
+        this.#opening = undefined
+        this.#current = exit._tag === "Success" ? exit.value : undefined
+        this.#failures = this.#current ? 0 : this.#failures + 1
+        this.report(this.#current ? "Connected" : "Disconnected")
         return Deferred.done(opening, exit)
       }),
       Effect.interruptible,
@@ -115,12 +115,12 @@ export class Dialer<S extends Session> {
     )
   }
 
-  private dial(url: string, duration: number): Effect.Effect<S, Setback> {
-    const refresh = this.needsFreshToken
-    this.needsFreshToken = false
+  #dial(url: string, duration: number): Effect.Effect<S, Setback> {
+    const refresh = this.#needsFreshToken
+    this.#needsFreshToken = false
     const open = (isFresh: boolean) => Effect.flatMap(this.gateways.token(isFresh), (token) => this.open(url, token))
     // `authenticate` may throw for an old token
-    const isStale = (one: Setback) => isUnauthenticated(one) || one._tag === "Refused" && this.failures % 8 === 0
+    const isStale = (one: Setback) => isUnauthenticated(one) || one._tag === "Refused" && this.#failures % 8 === 0
     return Effect.flatten(Effect.timeoutFail(
       Effect.exit(Effect.catchAll(open(refresh), (one) => !refresh && isStale(one) ? open(true) : Effect.fail(one))),
       { duration, onTimeout: () => lost(`the token or the answer of ${url} has not come in time`) }
