@@ -75,7 +75,10 @@ describe("the options of a node", () => {
 
 describe("the health of a node", () => {
   const healthy = () =>
-    Effect.succeed({ health: () => ({ isReady: true, isLive: true, problems: [] }), status: Effect.void as never })
+    Effect.succeed({
+      health: () => ({ isReady: true, isLive: true, problems: [] }),
+      status: Effect.succeed({ members: [] }) as never
+    })
 
   it.effect("is not ready while its application starts, and stays ready while a much later service does", () =>
     Effect.scoped(Effect.gen(function*() {
@@ -114,7 +117,7 @@ describe("the health of a node", () => {
               status: Effect.sync(status) as never
             })
         )
-      yield* attach("old", true, () => ({ term: 3, role: "leader" }))
+      yield* attach("old", true, () => ({ term: 3, role: "leader", members: [] }))
       yield* attach("new", false, () => ({ term: 0, applied: 0, members: [], role }))
       now += 500
       expect(services.health().isReady).toBe(false)

@@ -9,6 +9,7 @@ import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { buildFirst, built, run } from "../cli/support.js"
+import { childFlags } from "../flags.js"
 import { unpackNode } from "./support.js"
 
 buildFirst()
