@@ -8,6 +8,8 @@ import { Recording } from "./support.js"
 
 class Accounts extends Context.Tag("Accounts")<Accounts, TransactionalStore.TransactionalStore>() {}
 
+const layers = { layerPaxosCommit: TwoPhaseCommit.layerPaxosCommit, layerReplicated: TwoPhaseCommit.layerReplicated }
+
 const peers = ["a", "b", "c"]
 
 for (
@@ -15,8 +17,7 @@ for (
 ) {
   const commit = Layer.unwrapEffect(Effect.map(
     Accounts,
-    (accounts) =>
-      TwoPhaseCommit[name]({ participants: [accounts, TwoPhaseCommit.shared(new Recording("store"), order)] })
+    (accounts) => layers[name]({ participants: [accounts, TwoPhaseCommit.shared(new Recording("store"), order)] })
   ))
   const app = commit.pipe(
     Layer.provideMerge(Layer.scoped(Accounts, TransactionalStore.makeReplicated({ name: "accounts" }))),

@@ -92,7 +92,7 @@ export class Connection implements Session {
       yield* Effect.forkIn(this.#run(yield* this.sockets.make(this.url)), this.sockets.scope)
       yield* this.#opened.await
       const welcome = yield* this.#rpc.client.Hello(token === undefined ? {} : { token })
-      if (isLimit(welcome)) yield* Effect.forEach([...this.sockets.retired], (one) => one.vacate)
+      if (isLimit(welcome)) yield* Effect.forEach([...this.sockets.retired], (one) => one.#vacate)
       if (welcome._tag !== "Welcome") return yield* Effect.fail(welcome)
       if (this.#state !== "Opening") return yield* Effect.fail(lost(this.#fate))
       this.user = welcome.user
@@ -131,7 +131,9 @@ export class Connection implements Session {
     if (this.#streams > 0) retired.add(this)
     report("Disconnected")
     if (this.#streams === 0) return this.#vacate
-    return retired.size > maxRetired ? [...retired].reduce((a, b) => b.streams < a.streams ? b : a).vacate : Effect.void
+    return retired.size > maxRetired
+      ? [...retired].reduce((a, b) => b.#streams < a.#streams ? b : a).#vacate
+      : Effect.void
   })
 
   get #streams(): number {
