@@ -129,8 +129,12 @@ describe("a node without durable actors", () => {
     const a = await startReady(MutualExclusion.layerRicartAgrawala(), { id: "a", peers })
     expect((await a.synod("members")).stdout).toMatch(/\nb +\w+ +no +no +-\n.*SYNOD_PEERS alone names its members.*\n$/)
     expect(refusal(await a.synod("add-member", "c"))).toContain("SYNOD_PEERS")
-    expect(await a.synod("status")).toMatchObject({ status: 1, stderr: expect.stringMatching(/member b is not conn/) })
-    await startReady(Layer.empty, { id: "b", peers })
+    expect(await a.synod("status")).toMatchObject({
+      status: 1,
+      stdout: expect.stringContaining("member b is not connected"),
+      stderr: expect.stringContaining("it does not run at b")
+    })
+    await startReady(MutualExclusion.layerRicartAgrawala(), { id: "b", peers })
     await soon(() => a.synod("status")).toMatchObject({ status: 0 })
   })
 })
