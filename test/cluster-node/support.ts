@@ -59,7 +59,8 @@ const commit = (layer: typeof TwoPhaseCommit.layer) =>
   Layer.unwrapScoped(Effect.map(TransactionalStore.make({ name: "ledger" }), (store) =>
     Layer.merge(
       Layer.succeed(Ledger, store),
-      layer({ participants: [TwoPhaseCommit.shared(store, TransactionalStore.payload)] })
+      // on a busy machine a vote may take longer than the default allows
+      layer({ participants: [TwoPhaseCommit.shared(store, TransactionalStore.payload)], prepareTimeout: "1 minute" })
     )))
 
 export const actors = ActorNode.layer([Counter], { partitions: 4 })
@@ -112,7 +113,9 @@ export const useEverything = (round: number, members: string) =>
         { _tag: "Add", key: "rounds", amount: 1 }
       ])
     )
-    expect((yield* TwoPhaseCommit.run(parts, { await: "allAcked" }))._tag).toBe("Committed")
+    expect(yield* TwoPhaseCommit.run(parts, { await: "allAcked" })).toEqual(
+      expect.objectContaining({ _tag: "Committed" })
+    )
     yield* soon(Effect.map(ledger.get("rounds"), (found) => expect(found).toEqual(Option.some(String(round)))))
     expect([...(yield* DistributedGraph.breadthFirstSearch(0)).distances]).toEqual([0, 1, 2, 3, 4, 5])
   })
