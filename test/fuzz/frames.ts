@@ -56,7 +56,7 @@ const listen = (chunks: Iterable<Uint8Array>, isGreeted: boolean): Verdict => {
     isPaused: false,
     isOpen: true
   }
-  const ledger = { received: 0, refuse: () => {} }
+  const ledger = { received: 0, refuse: () => {}, unknownChannel: () => {} }
   const host = {
     deliveries: undefined,
     inboxes: new Map([["m", inbox]]),
