@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -17,7 +18,7 @@ import { Dispatcher, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
 import { vi } from "vitest"
-import { listen, pass, settle } from "./instances.js"
+import { listen, pass as passOnTestClock, settle } from "./instances.js"
 
 const poison = vi.hoisted(() => {
   const later = setImmediate
@@ -61,6 +62,11 @@ class Ended extends Actor.Message("Ended", { reason: Schema.String }) {}
 class Get extends Actor.Request("Get", { success: Schema.Number, failure: Schema.String }) {}
 class Never extends Actor.Request("Never", { success: Schema.Number }) {}
 type Words = Say | Fall | Tick | Ended | Get | Never
+
+/** The scenario runs on another clock: see `onPlainClock`. */
+let testClock: Clock.Clock
+
+const pass: typeof passOnTestClock = (duration) => Effect.withClock(passOnTestClock(duration), testClock)
 
 /** A scenario with every feature that uses time. Its output depends only on the Effect Clock. */
 const scenario = Effect.gen(function*() {
@@ -187,6 +193,23 @@ const ownTurns: Turns = {
   maxMillis: 10
 }
 
+/**
+ * Runs on the time of the TestClock, through a clock that is not recognized as one. On a TestClock a stop also sets a
+ * real timer, because a test that waits for it cannot move the time.
+ */
+const onPlainClock = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+  Effect.clockWith((clock) => {
+    testClock = clock
+    return Effect.withClock(effect, {
+      [Clock.ClockTypeId]: Clock.ClockTypeId,
+      currentTimeMillis: clock.currentTimeMillis,
+      currentTimeNanos: clock.currentTimeNanos,
+      unsafeCurrentTimeMillis: () => clock.unsafeCurrentTimeMillis(),
+      unsafeCurrentTimeNanos: () => clock.unsafeCurrentTimeNanos(),
+      sleep: (duration) => clock.sleep(duration)
+    })
+  })
+
 const run = (turns?: Turns) =>
   Effect.gen(function*() {
     poison.calls.length = 0
@@ -196,7 +219,8 @@ const run = (turns?: Turns) =>
         turns === undefined
           ? ActorSystem.layerLocal()
           : Layer.provide(ActorSystem.layerLocal(), Layer.succeed(Dispatcher, turns))
-      )
+      ),
+      onPlainClock
     )
     const calls = [...new Set(poison.calls)].toSorted()
     return { seen, ours: calls.filter((call) => call.includes(" from src/")), calls }
