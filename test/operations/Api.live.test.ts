@@ -216,14 +216,17 @@ describe("the API for operators", () => {
   }, 40_000)
 
   it("answers a change that is in flight when it stops", async () => {
-    let onCommit = () => {}
     const { close, send } = await served({ tokens }, (store) => ({
       ...store,
-      commit: (...given) => (onCommit(), Effect.delay(store.commit(...given), 50))
+      commit: (...given) => {
+        // only the second request has a key; the node also commits by itself, possibly before that request arrives
+        if (given[0].some(({ writes }) => writes.some(({ table }) => table === "keys"))) void close()
+        return Effect.delay(store.commit(...given), 50)
+      }
     }))
     await send("/api/ask", deposit(1))
-    onCommit = close
-    expect((await send("/api/ask", deposit(1))).body.json).toBe("2")
+    expect((await send("/api/ask", { ...deposit(1), key: "in flight" })).body.json).toBe("2")
+    await soon(() => send("/healthz").then(() => "open", () => "closed")).toBe("closed")
   })
 
   it("describes its routes", async () => {
