@@ -156,11 +156,12 @@ describe("the key of a job's call", () => {
     expect([yield* keys("keys"), yield* keys("expiry")]).toEqual([[], []])
   })
 
-  story("expires during an endless attempt", function*({ host, keys }) {
-    const Shop = shopOf(Schedule.recurs(0), () => Effect.never)
-    const a = yield* host("a", [Shop, Bank], slow)
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("30 hours"))
-    expect(yield* keys("keys")).toEqual([])
+  story("expires during an endless attempt, unless it is among the first 256", function*({ host, keys }) {
+    const more = Effect.forEach(Array(270).keys(), (i) => call(Bank, "x", `note ${i}`), { concurrency: 90 })
+    const Shop = shopOf(Schedule.recurs(0), () => Effect.zipRight(more, Effect.never))
+    const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
+    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("50 hours"))
+    expect(yield* keys("keys")).toHaveLength(256)
   })
 })
 

@@ -167,8 +167,8 @@ describe("a retry without force pays once", () => {
       yield* move(short)
       yield* Effect.sleep(40_000)
       expect([yield* retry, yield* outcome]).toEqual([true, [["5"], []]])
-      yield* Effect.sleep(70_000)
-      expect(yield* stage.keys("keys")).toEqual([])
+      yield* Effect.sleep(170_000)
+      expect(yield* stage.keys("keys")).toHaveLength(words === "job" ? 1 : 0) // that of a job lasts for a day
     }, { crashes: true })
 
     for (const moves of [false, true]) {
@@ -180,7 +180,7 @@ describe("a retry without force pays once", () => {
         const result = yield* Effect.delay(outcome, 15_000)
         expect(result).toMatchObject(held)
         yield* run(DurableActors.resend(result[1][0].key, { force: true }))
-        expect(yield* outcome).toEqual([["5", "5"], []])
+        expect(yield* outcome).toEqual([words === "job" ? ["5"] : ["5", "5"], []])
         expect(String(yield* stage.keys("counters"))).not.toContain("~retry/")
       }, { crashes: true })
     }

@@ -22,7 +22,7 @@ const pairOf = <V>({ from, to }: Pick<Pending<V>, "from" | "to">): string => `${
 export const lastSend = <V>(owned: Owned<V>, from: string, to: string): number | undefined =>
   owned.last.get(pairOf({ from, to }))
 
-const outboxKey = (partition: number, sequence: number): string => `${partition}/${sequence}`
+export const outboxKey = (partition: number, sequence: number): string => `${partition}/${sequence}`
 
 /** Counts a send as unanswered. */
 const track = <V>(owned: Owned<V>, { call, sequence }: Outgoing<V>, next = owned.next): Owned<V> =>

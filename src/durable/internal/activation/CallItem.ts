@@ -3,6 +3,7 @@ import type * as Cause from "effect/Cause"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { textOf } from "../errors.js"
 import { callIdOf, type Delivery, type Epoch } from "../partition/Epoch.js"
+import { workIn } from "../rows/origins.js"
 import type * as records from "../rows/records.js"
 import type { Draft } from "../step/Draft.js"
 import type { Identity } from "../step/Origin.js"
@@ -31,6 +32,10 @@ export class CallItem extends Item implements Arrival, WaitingCall {
 
   identity(): Identity {
     return this.key?.identity() ?? { name: callIdOf(this.delivery.call) }
+  }
+
+  work(): records.Work | undefined {
+    return workIn(this.body.origin)
   }
 
   override begin(draft: Draft, decoded?: Tagged): void {

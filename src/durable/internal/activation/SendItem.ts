@@ -1,9 +1,11 @@
 /** A message of another actor. It stays in the outbox of that actor until it has been handled, and comes again if declined. */
+import { outboxKey } from "../../../protocols/durable-actors/Owner.js"
+import { sourceOf } from "../../../protocols/durable-actors/Types.js"
 import { outOfTurn } from "../partition/Declines.js"
 import { callIdOf, type Delivery, type Epoch } from "../partition/Epoch.js"
-import { senderIn } from "../rows/origins.js"
+import { isResult, senderIn } from "../rows/origins.js"
 import type * as records from "../rows/records.js"
-import { actorKey } from "../rows/rowKeys.js"
+import { actorKey, ordered, reminderPrefix } from "../rows/rowKeys.js"
 import { backoffAfter } from "../runtime/backoff.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import type { Identity } from "../step/Origin.js"
@@ -32,6 +34,12 @@ export class SendItem extends Item implements Arrival {
   /** A dead letter that is sent again keeps its first identity, so that the calls of its handler keep their keys. */
   identity(): Identity {
     return { name: this.body.origin ?? callIdOf(this.delivery.call) }
+  }
+
+  work(): records.Work {
+    const { body: { origin, type }, delivery: { call: { partition, sequence, session } }, epoch } = this
+    const reminders = isResult(origin) ? reminderPrefix(type) + ordered(epoch.env.time.now()) : undefined
+    return { partition: sourceOf(session), send: outboxKey(partition, sequence), reminders }
   }
 
   /** How often it has been postponed at this owner. */

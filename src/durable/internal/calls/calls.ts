@@ -198,7 +198,7 @@ export const call = (
         isDerived: given === undefined,
         layout: type.layoutOf(tag),
         stable: given === undefined ? derived?.stable : undefined,
-        minLifetime: given === undefined ? origin?.minKeyLifetime : undefined
+        minLifetime: isOwn ? undefined : origin?.minKeyLifetime
       }
     const span = settings.tracing ? Spans.realSpan(Fibers.spanOf(fiber)) : undefined
     const trace = span && Spans.toTrace(span)

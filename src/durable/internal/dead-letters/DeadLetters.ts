@@ -121,14 +121,19 @@ export class DeadLetters implements Feature {
     retries.of(epoch).sweep()
   }
 
-  /** The keys of a retry may expire while it waits for its actor, or between two of its attempts. */
+  /**
+   * The keys of a retry may expire while it waits for its actor, or between two of its attempts. So may those of a tell, which
+   * has no row that would retain them.
+   */
   admit(actor: Actor, item: MailboxItem): Admission | undefined {
     const { epoch } = actor
     const note = retryOf(epoch, item)
-    if (note === undefined) return undefined
     // `usedKeys` is bounded, and may have forgotten the message while it waited
-    usedKeys.of(epoch).add(note.origin, note.trustedUntil)
-    if (note.isForced || epoch.env.time.now() <= note.trustedUntil) return undefined
+    if (note !== undefined) usedKeys.of(epoch).add(note.origin, note.trustedUntil)
+    const trustedUntil = item.source === "tell" && item.usedKeys !== undefined
+      ? usedKeys.of(epoch).get(originOfLetter(epoch, item))
+      : note?.trustedUntil
+    if (trustedUntil === undefined || note?.isForced === true || epoch.env.time.now() <= trustedUntil) return undefined
     item.giveUp(actor, `its retry was stopped, because ${expiryDetail(item.message!.tag, false)}`)
     return taken
   }

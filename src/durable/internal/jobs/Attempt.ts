@@ -7,7 +7,8 @@ import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { type Gate, surrounded } from "../../../edition/Surroundings.js"
 import { briefOf, type Refused, textOf } from "../errors.js"
 import type { Send } from "../partition/Epoch.js"
-import type { Value } from "../rows/records.js"
+import { jobNotePrefix } from "../rows/jobNotes.js"
+import type { Value, Work } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
@@ -50,6 +51,10 @@ export class Attempt implements RunningJob {
     this.since = job.epoch.env.tasks.now()
     this.isByContent = callsByContent(job)
     this.origin = new Origin(job.epoch, job.actorKey, () => ({ name: job.row.key }), undefined, this)
+  }
+
+  work(): Work {
+    return { partition: this.job.epoch.partition, job: jobNotePrefix + this.job.row.key }
   }
 
   contentOf(type: ActorType, message: Value): string | undefined {

@@ -19,10 +19,10 @@ import * as records from "../rows/records.js"
 import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { noteRepeatedKey } from "../step/journal.js"
-import { type Identity, jobKeyLifetimeMillis } from "../step/Origin.js"
+import type { Identity } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
 import { digestOf, isSameMessage } from "./digest.js"
-import { expiryValueOf, isAwaitedByJob } from "./keysOfJobs.js"
+import { expiryValueOf, Retention } from "./Retention.js"
 
 /** The right to execute a message with a key. Others with that key wait until it is released. */
 export interface Reservation {
@@ -117,6 +117,7 @@ export class KeyTable {
         epoch.step({ writes: [removal("expiry", key), ...writes], onCommitted })
       })
     epoch.dueWatchers.expiry = { add: (key) => (key > endOfTimes ? this.byAge : this.byTime).add(key) }
+    const retention = new Retention(epoch)
     const common = { table: "expiry", group: "keys" } satisfies Partial<Timeline>
     this.byAge = expiry.open(epoch, {
       ...common,
@@ -129,13 +130,16 @@ export class KeyTable {
         const hash = key.slice(secondDigits)
         const [terms] = value.length === 0 ? [] : readable(() => records.expiryTermsRow.decode(value))
         if (terms === undefined) return expire(key, hash, onEnd)
-        const present = () => records.expiryTermsRow.encode({ ...terms, keyLifetime })
+        const until = (second: number, next: records.ExpiryTerms) => (row: Uint8Array) =>
+          postponementOf(key, row, second, records.expiryTermsRow.encode({ ...next, keyLifetime }))
         if (terms.keyLifetime > keyLifetime) {
           const second = secondIn(key) + Math.ceil((terms.keyLifetime - keyLifetime) / 1_000)
-          return expire(key, hash, onEnd, (row) => postponementOf(key, row, second, present()))
+          return expire(key, hash, onEnd, until(second, terms))
         }
-        const renew = (row: Uint8Array) => this.renewalOf(hash, row, jobKeyLifetimeMillis, present())
-        isAwaitedByJob(epoch, terms.job, (isAwaited) => expire(key, hash, onEnd, isAwaited ? renew : undefined))
+        retention.review(
+          terms,
+          (next) => expire(key, hash, onEnd, next && until(this.secondOf(next.minLifetime), next))
+        )
       }
     })
     this.byTime = expiry.open(epoch, {

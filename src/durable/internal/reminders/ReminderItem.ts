@@ -7,7 +7,7 @@ import { type Actor, type Admission, refuse, taken, waitFor } from "../activatio
 import { briefOf, textOf } from "../errors.js"
 import { removal } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
-import { identityOfReminder, reminderNames, timeOfReminder } from "../rows/rowKeys.js"
+import { identityOfReminder, ordered, prefixOfReminder, reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import type { Draft, PartOwner } from "../step/Draft.js"
 import { migrated } from "../step/messages.js"
 import type { Identity } from "../step/Origin.js"
@@ -69,6 +69,11 @@ export class ReminderItem extends Item {
 
   identity(): Identity {
     return { name: identityOfReminder(this.due.key) }
+  }
+
+  work(partition: number): records.Work {
+    const { key } = this.due
+    return { partition, reminders: prefixOfReminder(key) + ordered(timeOfReminder(key)) }
   }
 
   /** A reminder fires only if its name still leads to its row. */

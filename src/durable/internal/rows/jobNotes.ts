@@ -12,10 +12,6 @@ export const mayBeCancelled = (
   present: { isIntact(name: string): boolean }
 ): boolean => name !== undefined && (tripwire === undefined || !present.isIntact(tripwire))
 
-/** Returns the row of `counters` with the note of the job that has made a call, if its automatic key comes from its content. */
-export const noteOfCall = (keyText: string): string | undefined =>
-  /\/\d+\.\d+=[\w-]*$/.test(keyText) ? jobNotePrefix + keyText.slice(0, keyText.indexOf("/")) : undefined
-
 /** True if the messages of a type have been migrated since a job has called. The same call may now have another content and key. */
 export const isMigrated = (
   types: ReadonlyMap<string, { readonly type: { readonly manifest: Manifest } }>,

@@ -3,13 +3,21 @@
  * and which a dead letter keeps. Since 0.5.0 its beginning also says where the message comes from. Earlier releases pass that
  * on without knowing it, and none of their own origins begins in this way.
  */
+import { Buffer } from "node:buffer"
+import * as records from "./records.js"
 import { hashed } from "./rowKeys.js"
 
 /** `sender` is the key of an actor, and `unique` a name that its partition has never used. */
 export const originOfSend = (sender: string, unique: string): string => `%s${sender}/${unique}`
 
-/** A call has its identity from its key, so its origin only names the actor whose handler or job has made it. */
-export const originOfCall = (sender: string): string => originOfSend(sender, "")
+/** A call has its identity from its key. Its origin names the actor that has made it, and the stored work that has caused it. */
+export const originOfCall = (sender: string, work?: records.Work): string =>
+  originOfSend(sender, work === undefined ? "" : `!${Buffer.from(records.work.encode(work)).toString("base64url")}`)
+
+export const workIn = (origin: string | undefined): records.Work | undefined => {
+  const text = origin?.startsWith("%s") === true ? /\/!([\w-]+)$/.exec(origin)?.[1] : undefined
+  return text === undefined ? undefined : records.work.decode(Buffer.from(text, "base64url"))
+}
 
 /** Returns the key of the actor that has sent a message, if its origin names one. */
 export const senderIn = (origin: string | undefined): string | undefined =>

@@ -381,10 +381,18 @@ export const namedKeyRow = layoutOf(Struct({ layout: Text, tag: Text, digest: Te
 export const expiryRow = layoutOf(Text)
 
 /**
- * The value of a later row of `expiry` is empty, unless a handler or a job has made the call. It then has the `keyLifetime` for
- * which the row was written, and leads to the note of the job.
+ * Where the stored work is that has caused a call: the note of a `job`, the row of a `send`, or a row of `reminders` from this key
+ * on. The result of a job has the last two, because it becomes a reminder if its handler crashes.
  */
-const ExpiryTerms = Struct({ keyLifetime: Num, job: UndefinedOr(Struct({ partition: Num, key: Text })) })
+const Work = Struct({ partition: Num, job: optional(Text), send: optional(Text), reminders: optional(Text) })
+export type Work = typeof Work.Type
+export const work = layoutOf(Work, 2)
+
+/**
+ * The value of a later row of `expiry` is empty, unless a handler or a job has made the call. It then has the `keyLifetime` for
+ * which the row was written, and the lifetime that the caller relies on. See `keys/Retention.ts` for the rest.
+ */
+const ExpiryTerms = Struct({ keyLifetime: Num, minLifetime: Num, work: UndefinedOr(Work), wasAbsent: Flag })
 export type ExpiryTerms = typeof ExpiryTerms.Type
 export const expiryTermsRow = layoutOf(ExpiryTerms, 2)
 

@@ -110,6 +110,7 @@ export class Attempts {
     const origin = draft.origin = new Origin(epoch, key, () => identity ??= draft.input.identity(), {
       scope,
       actor: waiters,
+      input: draft.input,
       minKeyLifetime: this.minKeyLifetimeOf(draft)
     })
     return surrounded(origin.enter(handler), {

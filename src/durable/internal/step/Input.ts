@@ -35,4 +35,6 @@ export interface Input {
   usedKeys?: { readonly minLifetime: number }
   /** Returns a name that is the same for all attempts at all owners. The keys of the handler's calls are made from it. */
   identity(): Identity
+  /** Returns where the item, or the work that has caused it, is stored. The keys of the handler's calls last while it is there. */
+  work?(partition: number): records.Work | undefined
 }

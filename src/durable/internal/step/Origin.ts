@@ -17,7 +17,7 @@ import * as Requests from "../../../edition/Requests.js"
 import type { Refused } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { originOfCall } from "../rows/origins.js"
-import type { Outcome, Value } from "../rows/records.js"
+import type { Outcome, Value, Work } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
@@ -49,6 +49,9 @@ const maxUnused = 1_000
 
 export const jobKeyLifetimeMillis = 86_400_000
 
+/** A key keeps at most a year of its lifetime when `keyLifetime` is lowered, which may have been infinite. */
+export const maxKeptLifetime = 365 * 86_400_000
+
 /** The name of a message or a job. 0.3.0 knows only `name`, which depends on the bytes of a message with a key. */
 export interface Identity {
   readonly name: string
@@ -77,10 +80,12 @@ export interface RunningStep {
   readonly actor: Blocker
   /** The time for which the keys of its calls must last, whatever `keyLifetime` is. */
   readonly minKeyLifetime: number | undefined
+  readonly input: { work?(partition: number): Work | undefined }
 }
 
 /** What an origin knows of its job. */
 export interface RunningJob {
+  work(): Work
   /** Returns a name of the content of a message, or undefined if the job gets its keys by position. */
   contentOf(type: ActorType, message: Value): string | undefined
   /** Waits until a call may leave. */
@@ -142,9 +147,10 @@ export class Origin {
   isLastKeyReused = false
   /** Its first read of other actors that is no call, as a clause such as `reads the index customer of Order`. */
   outsideRead: string | undefined = undefined
-  /** True if a call has had a key of the application, to which `minKeyLifetime` does not apply. */
+  /** True if a call has had a key of the application. */
   hasOwnKeys = false
   private usedKeys = 0
+  private origin: string | undefined = undefined
   private fiber: AnyFiber | undefined = undefined
   private series: Map<string, Series> | undefined = undefined
   private readonly unanswered: Array<DerivedKey> = []
@@ -158,13 +164,11 @@ export class Origin {
     private readonly job?: RunningJob
   ) {}
 
-  /** The attempts of a job may outlast `keyLifetime`. */
+  /** The attempts of a job may outlast `keyLifetime`, and the host of the called actor may have a shorter one. */
   get minKeyLifetime(): number | undefined {
-    return !this.epoch.isUpgraded
-      ? undefined
-      : this.step === undefined
-      ? jobKeyLifetimeMillis
-      : this.step.minKeyLifetime
+    const { epoch: { env: { settings }, isUpgraded }, step } = this
+    const needed = step === undefined ? jobKeyLifetimeMillis : step.minKeyLifetime ?? 0
+    return isUpgraded ? Math.max(needed, Math.min(settings.keyLifetime, maxKeptLifetime)) : undefined
   }
 
   /** True if one of its calls has had an effect, or may have had one. */
@@ -174,7 +178,10 @@ export class Origin {
 
   /** The field by which a call names its actor. An owner of 0.3.0 would derive the keys of further calls from it. */
   get ofCalls(): string | undefined {
-    return this.epoch.isUpgraded ? originOfCall(this.actorKey) : undefined
+    const { actorKey, epoch, job, step } = this
+    return epoch.isUpgraded
+      ? this.origin ??= originOfCall(actorKey, (job ?? step?.input)?.work?.(epoch.partition))
+      : undefined
   }
 
   /** Notes the fiber of the handler itself. */

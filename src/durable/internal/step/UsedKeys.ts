@@ -8,6 +8,7 @@ import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
 import type { Input } from "./Input.js"
+import { maxKeptLifetime } from "./Origin.js"
 
 const maxMessages = 10_000
 
@@ -15,9 +16,6 @@ const maxMessages = 10_000
 const trusted = 0.9
 
 const stampPattern = /\/(?:keys(-?\d+)-)?/
-
-/** A key keeps at most a year of its lifetime when `keyLifetime` is lowered, which may have been infinite. */
-export const maxKeptLifetime = 365 * 86_400_000
 
 /** Returns the time until which a key that is made now can be trusted, whatever `keyLifetime` is later. */
 export const trustOfNewKey = ({ settings, time }: Environment, minLifetime = 0): number =>
@@ -53,6 +51,10 @@ class UsedKeys {
   private readonly times = new Map<string, number>()
 
   constructor(private readonly env: Environment) {}
+
+  get(origin: string): number | undefined {
+    return this.times.get(origin)
+  }
 
   /** The earliest time counts. A later attempt can have an earlier one, if `keyLifetime` was lowered. */
   add(origin: string, time: number | undefined): void {
