@@ -28,9 +28,12 @@ const shopOf = (world, options = {}) => {
 for (const start of ["send", "reminder", "result"]) {
   story(`a ${start} that waits in a paused actor`, function*({ host, keys }) {
     const world = { isDown: true }
-    const Shop = shopOf(world)
-    const options = start === "send" ? { keyLifetime: 10_000 } : slow
-    const lifetimes = Effect.sleep(start === "send" ? 35_000 : "50 hours")
+    const Shop = shopOf(
+      world,
+      start === "reminder" ? { supervision: Supervision.restart({ backoff: Schedule.spaced(200) }) } : {}
+    )
+    const options = start === "result" ? slow : { keyLifetime: 10_000 }
+    const lifetimes = Effect.sleep(start === "result" ? "50 hours" : 35_000)
     const a = yield* host("a", [Shop], options)
     yield* a.run(post(Shop, "x", `${start} pay key`))
     while ((yield* a.run(notes(Shop, "bank"))).length === 0) yield* Effect.sleep(10)

@@ -13,7 +13,7 @@ import { ordered, prefixOfReminder } from "../rows/rowKeys.js"
 import { jobKeyLifetimeMillis, maxKeptLifetime } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
 
-/** A job that runs for ever makes calls for ever. So while it is active, it retains only this many keys in a partition. */
+/** A job that runs forever makes calls forever. So while it is active, it retains only this many keys in a partition. */
 const maxKeysOfActiveJob = 256
 /** A reminder that is this late is held back, and does not merely wait for its turn. */
 const overdueMillis = 60_000

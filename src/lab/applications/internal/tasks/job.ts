@@ -107,6 +107,7 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     if (hasEnded) sandbox.pauses++
   }
   const origin = new Origin(epoch, attempted.actorKey, () => ({ name: "" }), undefined, {
+    work: () => ({ partition: 0 }),
     contentOf: (type, message) => contentOf(type, message, undefined),
     gate: (callee, deadline) => earlierSteps(epoch, { from: attempted.actorKey, callee, deadline, needsNoCommit: true })
   })
