@@ -42,6 +42,7 @@ import type { Codec } from "../network/Codec.js"
 import * as SchemaChange from "../network/SchemaChange.js"
 import type { OpenError } from "../storage/StorageError.js"
 import {
+  filtersBetween,
   findingsBetween,
   hasRunIn,
   refusalsIn,
@@ -130,6 +131,9 @@ export interface Difference extends SchemaChange.Difference {
  *
  * `rollback` (since 0.5.0) is present if you can go back only under conditions. Each difference names one.
  *
+ * `conditions` (since 0.5.0) names each filter of your own. Its code cannot be compared, so the verdict holds only if it
+ * accepts the same values in both releases.
+ *
  * @since 0.2.0
  * @category models
  */
@@ -139,12 +143,14 @@ export type Verdict =
     readonly later: Differences
     readonly warnings?: Differences
     readonly rollback?: Differences
+    readonly conditions?: Differences
   }
   | {
     readonly _tag: "Stop"
     readonly differences: Differences
     readonly warnings?: Differences
     readonly rollback?: Differences
+    readonly conditions?: Differences
   }
   | { readonly _tag: "Unsafe"; readonly differences: Differences; readonly warnings?: Differences }
 
@@ -266,7 +272,11 @@ export const check = <S, C, R, S2, C2, R2>(
   if (unsafe.length > 0) return { _tag: "Unsafe", differences: unsafe, ...warned }
   const mixed = changes.flatMap((change) => change.mixed)
   const rollback = conditionsOfRollback(old, next)
-  const notes = { ...warned, ...rollback.length > 0 && { rollback } }
+  // they are no warnings, because tests fail on those, and a filter that has not changed would fail them forever
+  const conditions = parts.flatMap((part) =>
+    inPart(part, filtersBetween(old[part], (part === "state" ? stageFor(old, next) : next)[part]))
+  )
+  const notes = { ...warned, ...rollback.length > 0 && { rollback }, ...conditions.length > 0 && { conditions } }
   if (mixed.length > 0) return { _tag: "Stop", differences: mixed, ...notes }
   return { _tag: "Rolling", later: changes.flatMap((change) => change.later), ...notes }
 }

@@ -1,6 +1,7 @@
 /** Compares two releases of a type by their descriptions. It uses the translations that the hosts use. */
 import { describeSide } from "../../../codec/description/description.js"
 import { type Edition, editionDifferences } from "../../../codec/description/editions.js"
+import { uncomparedFilters } from "../../../codec/description/ownFilters.js"
 import { bare } from "../../../codec/description/typeNames.js"
 import { differenceOf, isUnsafe } from "../../../codec/translation/differences.js"
 import { adviceOn, isUndeclared, namesIn } from "../../../codec/translation/edits.js"
@@ -23,7 +24,6 @@ import {
 } from "../schemas/manifests.js"
 import { moveAdvice, movedTags } from "../schemas/roles.js"
 import { gapAdvice, keyAdvice, refusesKeys } from "../schemas/rowChanges.js"
-import { ownFiltersIn } from "./ownFilters.js"
 
 /**
  * - `Safe`: you can deploy the release, and go back. That also holds for the messages that wait in the store. The
@@ -106,14 +106,8 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
     } else if (one.change !== "widened") add("Safe", one, differenceOf(one).message)
   }
   if (forward.some(isUnsafe)) return
-  const hadFilters = ownFiltersIn(sideOf(before, part)!.node).length > 0
-  for (const path of hadFilters ? ownFiltersIn(sideOf(after, part)!.node) : []) {
-    note(
-      "Safe",
-      (prefix + namesIn(path).join(".")).replace(/\.$/, ""),
-      `${part}: ${path || "The value"} has a filter whose code cannot be compared. The deploy is safe only if that ` +
-        "filter accepts the same values in both releases. If you have changed it, give it a new `identifier` annotation."
-    )
+  for (const { message, path } of uncomparedFilters(sideOf(before, part)!.node, sideOf(after, part)!.node)) {
+    note("Safe", (prefix + namesIn(path).join(".")).replace(/\.$/, ""), `${part}: ${message}`)
   }
   const isUnion = bare(sideOf(after, part)!.node).base.shape.kind === "union"
   for (const one of findingsBetween(after, before, part)) {

@@ -138,6 +138,27 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
   const first = account(Union(Deposit, Withdraw), Total)
   const sorted = account(Union(Bonus, Deposit, Withdraw), Total)
 
+  const below = (limit: number) => Int.pipe(Schema.filter((n) => n < limit))
+  for (
+    const [what, release, isKilled] of [
+      ["a snapshot", (limit: number) => account(Deposit, Struct({ total: below(limit) })), false],
+      ["a replayed state", (limit: number) => account(Deposit, Struct({ total: below(limit) })), true],
+      ["a command", (limit: number) => account(TaggedStruct("Deposit", { amount: below(limit) }), Total), true]
+    ] as const
+  ) {
+    it.scoped(`keeps ${what} that the changed code of a filter rejects`, () =>
+      going(Effect.gen(function*() {
+        const [start, { change, kill }] = [yield* disk(algorithm), mortal()]
+        const deposit = proposing({ _tag: "Deposit", amount: 50 })
+        yield* start(release(100), (replica) => Effect.zipLeft(deposit(replica), isKilled ? kill : Effect.void), change)
+        const outcome = yield* Effect.catchAll(start(release(10), total), ({ _tag }) => Effect.succeed(_tag))
+        assert.deepStrictEqual([outcome, yield* start(release(100), total)], [
+          what === "a command" ? "RecoveryFailed" : 50,
+          50
+        ])
+      })))
+  }
+
   it.scoped("keeps its commands when one is added and the list is sorted", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithm)

@@ -228,6 +228,16 @@ describe("MachineChange: a verdict", () => {
     assert.strictEqual(warned(by(String.pipe(Schema.pattern(/^a/))), by(String)), "")
   })
 
+  it("names each filter whose code it cannot compare, without a warning that no edit could end", () => {
+    const below = (limit: number) => Struct({ n: Int.pipe(Schema.filter((n) => n < limit)), other: Schema.Positive })
+    for (const part of ["command", "result", "state"]) {
+      const verdict = MachineChange.check(machine({ [part]: below(100) }), machine({ [part]: below(10) }))
+      assert(verdict._tag === "Rolling" && verdict.warnings === undefined)
+      assert.deepStrictEqual(verdict.conditions?.map((one) => [one.part, one.path]), [[part, "n"]])
+      assert.match(verdict.conditions![0]!.message, /only if.*same values.*`identifier`/)
+    }
+  })
+
   it("sees an edit that a node takes for going back, in a chain of descriptions", () => {
     const chain = (...releases: ReadonlyArray<ReturnType<typeof machine>>) =>
       releases.reduce<string | undefined>(

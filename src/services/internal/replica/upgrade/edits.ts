@@ -6,6 +6,7 @@
 import * as Either from "effect/Either"
 import { keyTestOf } from "../../../../codec/conformance/narrowing.js"
 import type { Description } from "../../../../codec/description/description.js"
+import { uncomparedFilters } from "../../../../codec/description/ownFilters.js"
 import { placesIn } from "../../../../codec/description/places.js"
 import { bare } from "../../../../codec/description/typeNames.js"
 import { declaring, editedSideOf, editsOf, readEdited, undeclaring } from "../../../../codec/translation/declared.js"
@@ -43,6 +44,13 @@ const relationOf = <A>(before: Stored, after: Codec<A> | Stored) =>
 
 export const findingsBetween = <A>(before: Stored, after: Codec<A> | Stored): ReadonlyArray<Finding> =>
   findingsOf(relationOf(before, after))
+
+export const filtersBetween = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
+  uncomparedFilters(sideOf(before).node, sideOf(after).node).map((one) => ({
+    ...one,
+    before: "a filter",
+    after: "a filter"
+  }))
 
 /** Whether a codec needs its `renamed` to read what was written under a description. */
 export const isRenaming = <A>(written: string, codec: Codec<A>): boolean =>

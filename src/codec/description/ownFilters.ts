@@ -1,0 +1,30 @@
+/** Finds the filters of an application. A description has only their names, so an edit of their code goes unnoticed. */
+import { placesIn } from "./places.js"
+import type { Described } from "./shape.js"
+import { bare } from "./typeNames.js"
+
+/** The names that say all about a filter: patterns, templates, limits, and the other filters of Effect. */
+const comparable = [
+  / \/.*\/[a-z]*$|^`.*`$|^(\w+:[-+.\de]+,?)+$/s,
+  /(^| & )(object|Date|validDate(FromSelf)?|finite|nonNaN|JsonNumber)$/i,
+  /(^| & )((less|greater)Than|between|(non)?(positive|negative))\w*(BigInt|BigDecimal|Date|Duration)[^&|]*$/i
+]
+
+/** Returns the paths of the parts that have such a filter. */
+const ownFiltersIn = (root: Described): ReadonlyArray<string> =>
+  placesIn(root)
+    .filter(({ node }) =>
+      bare(node).rules.some((rule) => "name" in rule && !comparable.some((one) => one.test(rule.name)))
+    )
+    .map(({ path }) => path)
+
+/** Returns the filters that may have changed between two releases, each with the condition for a deploy. */
+export const uncomparedFilters = (
+  before: Described,
+  after: Described
+): ReadonlyArray<{ readonly path: string; readonly message: string }> =>
+  ownFiltersIn(before).length === 0 ? [] : ownFiltersIn(after).map((path) => ({
+    path,
+    message: `${path || "The value"} has a filter whose code cannot be compared. The deploy is safe only if that ` +
+      "filter accepts the same values in both releases. If you have changed it, give it a new `identifier` annotation."
+  }))
