@@ -2,7 +2,7 @@
 import { Effect, Fiber, Schema } from "effect"
 import { Actor, DurableActors } from "synod"
 import { expect } from "vitest"
-import { story, together } from "../durable-actors/stage.js"
+import { deadLetters, outcomeOf, story, together } from "../durable-actors/stage.js"
 import { cart, change, ids, Int, optional, refusalOf, Text, under, visit } from "./cart.js"
 
 /** `pay` lets each account send 10 to the next one. */
@@ -142,4 +142,67 @@ story("a release that returns after a rollback must read what was stored meanwhi
   yield* visit(stage, old.type, (_, self) => self.remind("pay", { after: "1 day" }, old.credit))
   expect(yield* refusalOf(stage, required.type)).toMatch(/reminder Credit for Cart "ann".*memo/)
   yield* under(stage, old.type, DurableActors.ready)
+})
+
+/** Lets hosts of the old release try to pay. They must have been refused, and no money may be missing at `next`. */
+function* expectBarred(hosts, next) {
+  yield* together(hosts, (host) => Effect.zipRight(host.resume, host.run(outcomeOf(old.pay))))
+  yield* Effect.sleep(5_000)
+  for (const host of hosts) {
+    yield* host.run(outcomeOf(old.pay))
+    expect(yield* host.run(outcomeOf(DurableActors.ready))).toBe("IncompatibleActor")
+    expect(yield* host.run(DurableActors.health)).toMatchObject({ isLive: false, problems: [/was silent/].map(like) })
+    yield* host.stop
+  }
+  expect(yield* next.run(Effect.all([required.total, deadLetters]))).toEqual([whole, []])
+}
+const like = (pattern) => expect.stringMatching(pattern)
+
+for (const delay of [0, 10_000]) {
+  story(`frozen hosts that continue ${delay} ms after a release in conflict has started are refused`, function*(stage) {
+    const hosts = yield* together(["a", "b"], (name) => stage.host(name, [old.type]))
+    yield* hosts[0].run(old.total)
+    yield* together(hosts, (host) => host.pause)
+    const next = yield* stage.host("c", [required.type])
+    yield* Effect.sleep(delay)
+    yield* expectBarred(hosts, next)
+  })
+}
+
+story("a frozen host is refused also if the store no longer lists it, and it has missed two deploys", function*(stage) {
+  const a = yield* stage.host("a", [old.type])
+  yield* a.pause
+  yield* under(stage, bank({ memo: optional(Text) }).type, Effect.sleep(10_000))
+  yield* expectBarred([a], yield* stage.host("c", [required.type]))
+})
+
+story("a frozen host continues after a compatible deploy, and after one that was taken back", function*(stage) {
+  const a = yield* stage.host("a", [old.type])
+  for (const releases of [[bank({ memo: optional(Text) })], [required, old]]) {
+    yield* a.pause
+    for (const { type } of releases) yield* under(stage, type, Effect.sleep(5_000))
+    yield* a.resume
+    expect(yield* a.run(Effect.zipRight(old.pay, old.total))).toBe(whole)
+  }
+})
+
+const muted = new Set()
+
+story("what a host without heartbeats stores during an admission counts too", function*(stage) {
+  muted.clear()
+  const a = yield* stage.host("a", [old.type])
+  yield* a.run(old.total)
+  muted.add("a")
+  const refusal = yield* Effect.fork(refusalOf(stage, required.type))
+  yield* Effect.sleep(4_000)
+  yield* a.run(change(old.type, "ann", (_, self) => self.remind("pay", { after: "1 day" }, old.credit)))
+  expect(yield* Fiber.join(refusal)).toMatch(/reminder Credit for Cart "ann"/)
+  muted.clear()
+  expect(yield* a.run(Effect.zipRight(old.pay, old.total))).toBe(whole)
+}, {
+  wrap: (store) => {
+    const coordinate = (...given) =>
+      Effect.suspend(() => muted.has(store.node) ? Effect.delay(coordinate(...given), 100) : store.coordinate(...given))
+    return { ...store, coordinate }
+  }
 })

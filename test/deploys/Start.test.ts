@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { Actor, DurableActor } from "synod"
+import { Actor, ActorStore, DurableActor } from "synod"
 import { expect } from "vitest"
 import { ask } from "../durable-actors/bank.js"
 import { outcomeOf, story } from "../durable-actors/stage.js"
@@ -487,4 +487,17 @@ story("the advice for unrelated fields comes first if the last release lacked th
   yield* visit(stage, named("credit"), { credit: 500 })
   yield* under(stage, cart({ n: Int }, { n: 0 }), Effect.void)
   expect(yield* refusalOf(stage, named("balance"))).toMatch(/If they are unrelated.*If balance is the new name/)
+})
+
+story("a start keeps its progress when calls of the store fail", function*(stage) {
+  for (const type of [plain, gift]) {
+    expect(yield* Effect.timeout(visit(stage, type), "1 minute")).toEqual({ status: "open" })
+  }
+}, {
+  wrap: (store) => {
+    let calls = 0
+    const lossy = (call) => (...given) =>
+      Effect.suspend(() => ++calls % 5 === 0 ? new ActorStore.ActorStoreError({ detail: "lost" }) : call(...given))
+    return { ...store, coordinate: lossy(store.coordinate), get: lossy(store.get), scan: lossy(store.scan) }
+  }
 })

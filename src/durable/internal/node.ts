@@ -19,8 +19,10 @@ import * as Durations from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
 import { Hosting } from "./activation/Hosting.js"
 import { Caller } from "./calls/Caller.js"
-import { recordSurvival, register } from "./deploys/admission.js"
+import { Bars } from "./deploys/Bars.js"
 import { isForeignRequest } from "./deploys/Conversions.js"
+import { register } from "./deploys/register.js"
+import { recordSurvival } from "./deploys/starts.js"
 import { type IncompatibleActor, Refused } from "./errors.js"
 import { type Features, featuresOf } from "./features.js"
 import { Driver, type Listener, lostAfterRounds } from "./hosts/Driver.js"
@@ -105,6 +107,9 @@ class Parts implements Node, Listener {
   readonly refusal: Node["refusal"]
   /** Whether the Schemas are in the store. Until then the protocol does not run. */
   isStarted = false
+  private readonly bars: Bars
+  private refusedWith: IncompatibleActor | undefined = undefined
+  private readonly refused = Effect.unsafeMakeLatch()
   private isSettled = false
   private beatAt = 0
   private sweptAt = 0
@@ -121,11 +126,14 @@ class Parts implements Node, Listener {
           () => ({ figures: this.figures(), callSeconds: this.caller.durations.snapshot() })
         )
     )
-    const verdict = Deferred.await(readiness)
+    this.bars = new Bars(env.types)
+    const verdict = Effect.suspend(() =>
+      this.refusedWith === undefined ? Deferred.await(readiness) : Effect.fail(this.refusedWith)
+    )
     let witnesses: ReadonlyArray<AnyFiber> = []
     const survivors = () => witnesses.filter((fiber) => Fibers.poll(fiber)?._tag !== "Failure")
     this.refusal = {
-      error: Effect.catchAll(Effect.zipRight(verdict, Effect.never), Effect.succeed),
+      error: Effect.map(this.refused.await, () => this.refusedWith!),
       isCaught: () => survivors().length > 0
     }
     this.ready = Callers.returning(
@@ -275,8 +283,8 @@ class Parts implements Node, Listener {
 
   /** Records the Schemas, and then begins the rounds. */
   start(isHost: boolean): void {
-    const { driver, reads, releases, tasks } = this.env
-    const admitted = Effect.catchTag(register(this.env, isHost), "IncompatibleActor", Effect.succeed)
+    const { driver, reads, releases } = this.env
+    const admitted = Effect.catchTag(register(this.env, this.bars, isHost), "IncompatibleActor", Effect.succeed)
     reads.insist({ isOpen: true }, admitted, (problem) => {
       if (problem === undefined) {
         this.isStarted = true
@@ -287,15 +295,33 @@ class Parts implements Node, Listener {
         }
         return driver.start()
       }
-      this.caller.problem = new Refused({ reason: "Unsupported", detail: problem.message })
-      this.caller.expire()
-      Deferred.unsafeDone(this.readiness, Exit.fail(problem))
-      tasks.run(Effect.logError(`durable actors: ${problem.message}`))
+      this.refuse(problem)
     })
   }
 
+  private refuse(problem: IncompatibleActor): void {
+    this.refusedWith = problem
+    this.caller.problem = new Refused({ reason: "Unsupported", detail: problem.message })
+    this.caller.expire()
+    Deferred.unsafeDone(this.readiness, Exit.fail(problem))
+    this.refused.unsafeOpen()
+    this.env.tasks.run(Effect.logError(`durable actors: ${problem.message}`))
+  }
+
+  /** Call it before the protocol gets a view, so that a barred host loads none of the partitions that it finds there. */
+  leaveIfBarred(): void {
+    const { driver, membership, tasks } = this.env
+    const problem = this.refusedWith === undefined ? this.bars.refusalIn(membership.notes) : undefined
+    if (problem === undefined) return
+    for (const partition of driver.state.routes.keys()) driver.abort(partition)
+    driver.leave()
+    this.refuse(problem)
+    const ending = tasks.run(this.stop(true, problem.message))
+    if (ending !== undefined) tasks.abandon(ending)
+  }
+
   /** Hands the partitions over, and waits for the attempts of jobs and the calls of this node, all within a deadline. */
-  stop(isHost: boolean): Effect.Effect<void> {
+  stop(isHost: boolean, detail = "the node has stopped"): Effect.Effect<void> {
     return Effect.gen(this, function*() {
       const { caller, env: { driver, settings, tasks }, hosting } = this
       if (this.isStarted && !tasks.isStopped) {
@@ -306,7 +332,7 @@ class Parts implements Node, Listener {
         const race = tasks.run(Effect.race(Effect.asVoid(orderly), deadline))
         yield* Fibers.exitOf(race!)
       }
-      yield* this.end("the node has stopped")
+      yield* this.end(detail)
     })
   }
 
@@ -405,7 +431,10 @@ export const make = (
     const releases = new Releases({ formats, reads, tasks, types })
     const time = new TimeOfDay(tasks, store.node, settings.lostAfter, controls)
     const membership = new Membership(tasks, time, store.node, {
-      onHosts: (hosts) => releases.observe(hosts),
+      onHosts: (hosts): void => {
+        if (isHost) parts.leaveIfBarred()
+        releases.observe(hosts)
+      },
       isStale: (key) => isForeignRequest(types, key)
     })
     const capacity = new Capacity(store, tasks, settings.lostAfter)

@@ -19,7 +19,7 @@ import type { Finding } from "../../../codec/translation/relation.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
 import * as Durations from "../../../time/Durations.js"
 import { IncompatibleActor } from "../errors.js"
-import { type Host, hostsIn } from "../hosts/Membership.js"
+import { type Host, hostsIn, notesIn } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Manifest } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -37,8 +37,8 @@ import {
 } from "../schemas/manifests.js"
 import { hasSameJobs, moveAdvice, movedTags, type Variant } from "../schemas/roles.js"
 import type { ActorStoreError } from "../stores/types.js"
-
-type Failure = ActorStoreError | IncompatibleActor
+import { barOf } from "./Bars.js"
+import type { Failure } from "./refusals.js"
 
 /** How often a start looks at the heartbeats within `lostAfter`. */
 const looks = 10
@@ -97,6 +97,8 @@ interface Conflict {
 }
 
 export class Senders {
+  /** Whether a watch has ended early, because another host runs this release. */
+  hasMetOwn = false
   private readonly conflicts = new Map<string, Conflict>()
 
   constructor(private readonly env: Environment, private readonly type: ActorType) {}
@@ -165,9 +167,12 @@ export class Senders {
     function*() {
       const { env: { releases, store }, type } = this
       const found: Array<readonly [Host, Variant]> = []
-      for (const host of hostsIn(yield* store.coordinate([], []))) {
+      const view = yield* store.coordinate([], [])
+      const notes = notesIn(view)
+      for (const host of hostsIn(view, notes)) {
         const variant = (yield* releases.read([host]))[0]?.get(type.name)
-        if (variant !== undefined) found.push([host, variant])
+        // a barred host has a few heartbeats when it wakes, which do not show that its release may run
+        if (variant !== undefined && !(this.isOwn(variant) && notes.has(barOf(variant)))) found.push([host, variant])
       }
       return found
     }
@@ -193,7 +198,7 @@ export class Senders {
         const hosts = yield* this.hosts
         refusal = undefined
         for (const [{ id }, other] of hosts.filter(([{ beat, id }]) => beats.get(id) !== beat)) {
-          if (this.isOwn(other)) return
+          if (this.isOwn(other)) return void (this.hasMetOwn = true)
           refusal = (yield* refusalOf(nodeOf(id), other)) ?? refusal
         }
         if (refusal !== undefined && !hosts.some(([, other]) => this.isOwn(other))) break

@@ -45,10 +45,16 @@ const hasLines = ({ chain }: Pick<ActorType, "chain">): boolean =>
   chain.some((one) => one.parts.some(([name]) => Object.keys(editsOf(one, name)).length > 0))
 
 export class Formats {
-  private readonly known = new Map<string, Format>()
-  private readonly manifests = new Map<string, Manifest>()
+  constructor(
+    private readonly store: ActorStoreService,
+    private readonly known = new Map<string, Format>(),
+    private readonly manifests = new Map<string, Manifest>()
+  ) {}
 
-  constructor(private readonly store: ActorStoreService) {}
+  /** Returns the same formats with another access to the store. Both share what they have read. */
+  on(store: ActorStoreService): Formats {
+    return new Formats(store, this.known, this.manifests)
+  }
 
   /** Returns the rows of `schemas` below a prefix, by the rest of their keys. */
   private rows<A>(

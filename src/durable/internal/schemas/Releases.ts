@@ -39,10 +39,12 @@ export class Releases {
   /** The other releases that run, and whether all their hosts are leaving. That of a host of 0.3.0 has no name. */
   private running = new Map<string, boolean>()
   private readonly lost = new Map<string, number>()
-  /** A release is undefined while it is read. */
-  private readonly known = new Map<string, Release | undefined>([["", undefined]])
 
-  constructor(private readonly env: Dependencies) {
+  constructor(
+    private readonly env: Dependencies,
+    /** A release is undefined while it is read. */
+    private readonly known = new Map<string, Release | undefined>([["", undefined]])
+  ) {
     const types = [...env.types.values()].map(({ type }) => [type.name, type.chain.map(nameOf)] as const)
     types.sort(([a], [b]) => a < b ? -1 : 1)
     const jobs = types.map(([name]) => [name, env.types.get(name)!.type.jobs] as const)
@@ -54,8 +56,13 @@ export class Releases {
     ]
   }
 
+  /** Returns a copy that reads through other formats. Both share what they have read. */
+  on(formats: Formats): Releases {
+    return new Releases({ ...this.env, formats }, this.known)
+  }
+
   /** Reads the releases of hosts. It leaves out those of 0.3.0, and one whose row the store has lost. */
-  read(hosts: ReadonlyArray<Host>): Effect.Effect<ReadonlyArray<Release>, ActorStoreError> {
+  read(hosts: ReadonlyArray<Pick<Host, "id">>): Effect.Effect<ReadonlyArray<Release>, ActorStoreError> {
     const names = new Set(hosts.map(({ id }) => releaseOf(id)).filter((name) => name !== ""))
     return Effect.map(
       Effect.forEach(names, (name) => this.fetch(name)),
