@@ -1,4 +1,4 @@
-import { Effect, Fiber, Option, Schema, Scope, Stream } from "effect"
+import { Clock, Effect, Fiber, Option, Schema, Scope, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { makeFeeds } from "synod/gateway/internal/feeds/Feeds"
 import { incrementalReader, viewReader } from "synod/gateway/internal/feeds/readers"
@@ -73,3 +73,21 @@ story("a view with apply stays current if it reads another actor only after an e
   yield* Effect.sleep(35_000)
   expect(seen.flat().at(-1).json).toBe("7")
 })
+
+const clocks = {
+  Clock: () => Effect.map(Clock.currentTimeMillis, (now) => Actor.reply(Math.floor(now), 0)),
+  Date: () => Actor.reply(Math.floor(Date.now()), 0)
+}
+
+for (const [name, handler] of Object.entries(clocks)) {
+  story(`a view that reads the ${name} is reported and polled`, function*(stage) {
+    const Board = DurableActor.make("Board", { ...numeric, messages: [Get] }).on({ Get: handler })
+    const host = yield* stage.host("a", [Board])
+    const feeds = yield* host.run(Scope.extend(makeFeeds({}), yield* Effect.scope))
+    const feed = yield* feeds.open({ type: Board, id: "x" })
+    const { next } = viewReader(feed, { request: new Get(), key: "", encode: String })
+    const [[first], [second]] = [yield* next(), yield* Effect.timeout(next(), 5_000)]
+    expect(second.json - first.json).toBeGreaterThanOrEqual(3_000)
+    expect(stage.logged(/is polled .* reads the time/)).toHaveLength(1)
+  })
+}

@@ -380,3 +380,13 @@ describe("what stands between a page and its gateway", () => {
     })
   }
 })
+
+story("a view in a list that a browser has repeated does not show the messages after it", function*(stage) {
+  const { client } = yield* start(stage, "HTTP")
+  yield* edit(client, 0, { key: "has run" })
+  // to the gateway, a list with a key that has been executed looks like a copy
+  const calls = range(12).map((n) =>
+    n === 3 ? outcomeOf(edits(client)) : n === 4 ? edit(client, 0, { key: "has run" }) : edit(client, n, { millis: 20 })
+  )
+  expect((yield* inTurn(12, 1, (n) => calls[n])).slice(2, 6)).toEqual([2, "Unreachable", 0, 5])
+})

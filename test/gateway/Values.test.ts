@@ -91,27 +91,31 @@ story("odd texts come out as they went in", function*(stage) {
   expect(JSON.stringify(yield* events())).toBe(JSON.stringify([{ number: 1, event: value }]))
 })
 
-story("an event without any JSON is reported and left out, and watchers get a fresh view", function*(stage) {
-  const live = DurableActor.make("Ratio", {
-    messages: [Scale, Size],
-    state: Schema.Int,
-    events: Schema.Unknown,
-    initial: () => 0
-  })
-    .on((self) => ({
-      Scale: (count, { by }) => (self.publish(by / by), count + 1),
-      Size: (count) => Actor.reply(count, count)
-    }))
-  const apply = { Size: (count) => count + 1 }
-  const exposed = DurableActor.expose(live, { messages: [Scale], views: [Size], events: true, apply })
-  const { page } = yield* begin(stage, { exposed, live })
-  const client = yield* page({ url: "g1" })
-  const early = yield* collect(client.events(exposed, "x"))
-  const counts = yield* collect(client.watch(exposed, "x", new Size()))
-  for (const by of [0, 1, 0, 0, 1, 0]) yield* Effect.delay(client.tell(exposed, "x", new Scale({ by })), 500)
-  const late = yield* collect((yield* page({ url: "g2" })).events(exposed, "x", { after: 0 }))
-  yield* Effect.sleep(1_000)
-  for (const seen of [early, late]) expect(seen.map(({ number }) => number)).toEqual([2, 5])
-  expect(counts).toEqual([0, 1, 2, 3, 4, 5, 6])
-  expect(stage.logged(/leaves out the event 1 of Ratio "x"/)).toHaveLength(2)
-})
+story(
+  "an event without any JSON ends its readers with the place to continue, and watchers get a fresh view",
+  function*(stage) {
+    const live = DurableActor.make("Ratio", {
+      messages: [Scale, Size],
+      state: Schema.Int,
+      events: Schema.Unknown,
+      initial: () => 0
+    })
+      .on((self) => ({
+        Scale: (count, { by }) => (self.publish(by / by), count + 1),
+        Size: (count) => Actor.reply(count, count)
+      }))
+    const apply = { Size: (count) => count + 1 }
+    const exposed = DurableActor.expose(live, { messages: [Scale], views: [Size], events: true, apply })
+    const { page } = yield* begin(stage, { exposed, live })
+    const client = yield* page({ url: "g1" })
+    const early = yield* collect(client.events(exposed, "x"))
+    const counts = yield* collect(client.watch(exposed, "x", new Size()))
+    for (const by of [0, 1, 0, 0, 1, 0]) yield* Effect.delay(client.tell(exposed, "x", new Scale({ by })), 500)
+    const late = yield* collect((yield* page({ url: "g2" })).events(exposed, "x", { after: 1 }))
+    yield* Effect.sleep(1_000)
+    expect(early).toMatchObject([{ _tag: "EventsLost", after: 0, first: 2 }])
+    expect(late).toMatchObject([{ number: 2 }, { _tag: "EventsLost", after: 2, first: 5 }])
+    expect(counts).toEqual([0, 1, 2, 3, 4, 5, 6])
+    expect(stage.logged(/leaves out the event 1 of Ratio "x"/)).toHaveLength(1)
+  }
+)

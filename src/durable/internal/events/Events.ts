@@ -80,16 +80,17 @@ export class Events implements Feature {
   }
 
   /** No step of an actor tells of a change outside of it, so a view that has looked there is polled. */
-  private afterView({ actor: { key, type }, input, origin }: Draft): void {
+  private afterView({ actor: { key, type }, input, origin, readsTime }: Draft): void {
     const callee = origin?.keys[0]?.callee
-    const reason = origin?.outsideRead ?? (callee && `calls an actor of ${callee.type.name}`)
+    const reason = origin?.outsideRead ?? (callee && `calls an actor of ${callee.type.name}`) ??
+      (readsTime ? "reads the time" : undefined)
     if (reason === undefined || this.subscribers.get(key)?.refreshLater() !== true) return
     const view = `${input.message!.tag} of ${type.name}`
     if (this.polledViews.has(view)) return
     this.polledViews.add(view)
     this.host.env.tasks.log(
       `the view ${view} is polled every ${refreshMillis / 1_000} s while it is watched, because it ${reason}. ` +
-        "To show changes at once, send them to its actor"
+        "To show changes at once, send them to its actor, or set a reminder"
     )
   }
 

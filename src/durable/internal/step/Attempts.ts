@@ -16,6 +16,7 @@ import * as records from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Code, Handlers } from "../types.js"
 import { type Detached, detached } from "./asyncContext.js"
+import { onClockRead, readsDate } from "./clockReads.js"
 import { commit, commitAtOnce, endHandling, type Handled, load, open, type Stepper } from "./commit.js"
 import type { Draft } from "./Draft.js"
 import { type Blocker, CurrentOrigin, type Identity, jobKeyLifetimeMillis, Origin, StartedIn } from "./Origin.js"
@@ -64,6 +65,7 @@ export class Attempts {
       this.handlers ??= typeof code.handlers === "function" ? code.handlers(selfOf(actor, this)) : code.handlers
       const handler = this.handlers[message._tag]
       if (typeof handler !== "function") throw new TypeError(`there is no handler for ${message._tag}`)
+      if (input.call?.body.isView === true) draft.readsTime = readsDate(handler)
       input.begin(draft, message)
       this.draft = draft
       if (typeof code.handlers === "function") around = detached(draft.owner = {})
@@ -113,7 +115,8 @@ export class Attempts {
       input: draft.input,
       minKeyLifetime: this.minKeyLifetimeOf(draft)
     })
-    return surrounded(origin.enter(handler), {
+    const isView = draft.input.call?.body.isView === true
+    return surrounded(origin.enter(isView ? onClockRead(handler, () => draft.readsTime = true) : handler), {
       services: [[CurrentOrigin, origin], [StartedIn, origin], [Scope.Scope, scope]],
       around,
       gate: this.gate

@@ -70,6 +70,8 @@ export class Draft {
   isErased = false
   /** True if the step only turns its message into a dead letter. */
   isDeadLetter = false
+  /** True if the step is that of a view whose handler reads the time. */
+  readsTime = false
   /** The context of the handler's calls. Only a handler that returns an Effect has one. */
   origin: Origin | undefined = undefined
   /** Stands for this step in promises and timers. */

@@ -37,6 +37,12 @@ interface Call {
 
 const behind = lost("an earlier call of this client to the actor has not ended in time")
 
+const maxQueued = 10_000
+const crowded: Setback = {
+  _tag: "Refused",
+  reason: "Overloaded",
+  detail: `${maxQueued} calls already wait for the actor`
+}
 const overtaken = lost("the answer was lost, and the view may now show later calls of this client")
 
 /** The gateway's share of the time that is left. The rest is for its refusal to arrive, or for another gateway. */
@@ -79,6 +85,7 @@ class Attempts {
   /** The verdict waits until the attempts have stopped, so that none leaves after it. */
   run(): Effect.Effect<string, unknown> {
     const { ready, timeout } = this.given
+    if (this.#turn.lane.length > maxQueued) return this.#recover(0, crowded, false)
     const end = Effect.map(Effect.timeoutOption(this.dialer.closed, timeout), ({ _tag }) =>
       Effect.suspend(() => {
         if (_tag === "Some") this.#last = closed
@@ -163,7 +170,7 @@ class Attempts {
     if (setback._tag !== "Lost" && setback._tag !== "OutcomeUnknown") this.#doubts--
     const mayPass = isPassing(setback) || isUnauthenticated(setback) || isOutOfTurn(setback)
     this.#mayBeCopy = "mayBeCopy" in setback || this.#mayBeCopy && mayPass
-    if (this.#turn.isFollowed && setback._tag === "Lost") {
+    if (this.#turn.isFollowed && (setback._tag === "Lost" || "mayBeCopy" in setback)) {
       this.dialer.learn(session, setback)
       return this.#recover(failures, overtaken, false)
     }

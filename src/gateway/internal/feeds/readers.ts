@@ -1,6 +1,6 @@
 /** The three ways to read a feed. A reader takes its next updates only when its client has room for them. */
 import * as Effect from "effect/Effect"
-import type { EventsLost, Refused } from "../../../durable/internal/errors.js"
+import { EventsLost, type Refused } from "../../../durable/internal/errors.js"
 import type { Revision } from "../../../durable/internal/rows/records.js"
 import type { Feed, ViewError } from "./Feed.js"
 import { type Events, lastOf, type Update, type Watched } from "./types.js"
@@ -15,20 +15,30 @@ export interface Reader<E, U = Update> {
   readonly poll: () => ReadonlyArray<U> | undefined
 }
 
+/** An event that has no JSON is missing in the feed. A reader must not take the rest for all, so it fails at that gap. */
 export const eventReader = (feed: Feed, after: number | undefined): Reader<EventsLost | Refused, Events> => {
   let position = after
   const advance = (updates: ReadonlyArray<Events>) => {
-    if (updates.length > 0) position = lastOf(updates.at(-1)!)
-    return updates
+    const gap = updates.findIndex((one, i) => i > 0 && one.after > lastOf(updates[i - 1]!))
+    const whole = gap < 0 ? updates : updates.slice(0, gap)
+    if (whole.length > 0) position = lastOf(whole.at(-1)!)
+    return whole
   }
+  const lossBefore = ([first]: ReadonlyArray<Events>) =>
+    first !== undefined && first.after > position!
+      ? new EventsLost({ after: position!, first: first.after + 1, last: lastOf(first) })
+      : undefined
   return {
     next: () =>
       position === undefined
         ? Effect.map(feed.page(undefined), ({ update }) => advance([update]))
-        : Effect.map(feed.eventsAfter(position), advance),
+        : Effect.flatMap(feed.eventsAfter(position), (updates) => {
+          const loss = lossBefore(updates)
+          return loss === undefined ? Effect.succeed(advance(updates)) : Effect.fail(loss)
+        }),
     poll: () => {
       const known = position === undefined ? undefined : feed.knownAfter(position)
-      return known && advance(known)
+      return known === undefined || lossBefore(known) !== undefined ? undefined : advance(known)
     }
   }
 }
@@ -66,23 +76,21 @@ export const incrementalReader = (feed: Feed, watched: Watched): Reader<ViewErro
       return isKnown ? [] : [view]
     })
   const isExplained = () => generation === feed.revision?.generation
-  /** Returns undefined if an event was left out. The next update is then a view. */
-  const gapless = (updates: ReadonlyArray<Events> | undefined) => {
+  const follow = (updates: ReadonlyArray<Events> | undefined) => {
     for (const update of updates ?? []) {
       sent = undefined
       feed.recheck(watched)
-      if (update.after !== position) return events = undefined
       position = lastOf(update)
     }
     return updates
   }
   const onSuccess = (updates: ReadonlyArray<Events>) =>
-    isExplained() && gapless(updates) ? Effect.succeed(updates) : restart()
+    isExplained() && follow(updates) ? Effect.succeed(updates) : restart()
   return {
     next: () =>
       events !== undefined && isExplained()
         ? Effect.matchEffect(events.next(), { onSuccess, onFailure: restart })
         : restart(),
-    poll: () => isExplained() ? gapless(events?.poll()) : undefined
+    poll: () => isExplained() ? follow(events?.poll()) : undefined
   }
 }

@@ -56,7 +56,14 @@ export const bundle = Effect.fnUntraced(
       const tag = kind === "calls" ? "Call" : "tag" in Object(payload) ? "Watch" : "Events"
       const fault = faultOf(tag, payload)
       if (fault === undefined) {
-        requests.start(session, { _tag: "Request", id, tag, payload, follows: id > 0 ? id - 1 : undefined })
+        const nextKey = tag === "Call" ? list.slice(id + 1).find((one) => typeof one?.key === "string")?.key : undefined
+        requests.start(session, {
+          _tag: "Request",
+          id,
+          tag,
+          payload: { ...payload, nextKey },
+          follows: id > 0 ? id - 1 : undefined
+        })
       } else requests.refuse(id, tag, fault)
     }
     hasStarted = true

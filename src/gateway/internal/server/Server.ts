@@ -42,6 +42,8 @@ const mayHaveRun: Failure = { _tag: "OutcomeUnknown", reason: "Unsupported" }
 const mayBeCopy = ({ upload }: Session, { order }: Payload<"Call">): boolean =>
   upload !== undefined && order !== undefined
 
+type ListedCall = Payload<"Call"> & { readonly nextKey?: string | undefined }
+
 const sourceOf = ({ event, type }: Exposed, id: string): Source => ({ type, id, encodeEvent: event?.encode })
 
 const declared = ({ failure }: ExposedMessage, value: unknown): Effect.Effect<never, Failure> =>
@@ -167,7 +169,10 @@ export class Gateway {
         ),
         () =>
           codecs.isView
-            ? this.read(sourceOf(exposed, id), codecs, message, call.timeout)
+            ? Effect.zipLeft(
+              this.read(sourceOf(exposed, id), codecs, message, call.timeout),
+              this.requireInTurn(session, exposed, call)
+            )
             : this.execute(exposed, codecs, message, { ...call, user, age: this.now() - begun })
       ))
   }
@@ -191,6 +196,20 @@ export class Gateway {
             ? denial
             : { _tag: "Refused", reason: "Unreachable", detail: "the actor cannot be reached" }
       }))
+    })
+  }
+
+  /**
+   * A view in a list has the key of the message that follows it. If that key is used, the list is a copy whose original has
+   * run, and the view shows too much.
+   */
+  private requireInTurn({ user }: Session, { type }: Exposed, call: ListedCall): Effect.Effect<void, Failure> {
+    const { id, nextKey, timeout = maxCallMillis } = call
+    if (nextKey === undefined) return Effect.void
+    const target = calls.targetOf(this.node, type, id)
+    return Effect.matchEffect(isKeyUsed(target, user.id, nextKey, Math.min(timeout, maxCallMillis)), {
+      onSuccess: (isUsed) => isUsed ? Effect.fail(mayHaveRun) : Effect.void,
+      onFailure: ({ reason }) => reason === "Unsupported" ? Effect.void : Effect.fail(lateView)
     })
   }
 
