@@ -76,7 +76,8 @@ story("a view with apply stays current if it reads another actor only after an e
 
 const clocks = {
   Clock: () => Effect.map(Clock.currentTimeMillis, (now) => Actor.reply(Math.floor(now), 0)),
-  Date: () => Actor.reply(Math.floor(Date.now()), 0)
+  // oxlint-disable-next-line house/no-wall-clock -- the simulation replaces it
+  Date: () => Actor.reply(Number(new Date()), 0)
 }
 
 for (const [name, handler] of Object.entries(clocks)) {

@@ -113,6 +113,7 @@ export class Attempts {
       scope,
       actor: waiters,
       input: draft.input,
+      ticket: this.actor.memory.ticket,
       minKeyLifetime: this.minKeyLifetimeOf(draft)
     })
     const isView = draft.input.call?.body.isView === true

@@ -26,11 +26,12 @@ import { earlierSteps } from "./gate.js"
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
 Requests.addService(CurrentOrigin)
 
-/** Tells the running step, if there is one, that it reads stored data of other actors. */
+/** Call it before a read of the stored data of actors. A running step notes it, and first waits for its actor's earlier steps. */
 export const noteOutsideRead = (what: string): Effect.Effect<void> =>
-  Effect.map(Effect.serviceOption(CurrentOrigin), (origin) => {
-    if (Option.isSome(origin)) origin.value.outsideRead ??= what
-  })
+  Effect.flatMap(
+    Effect.serviceOption(CurrentOrigin),
+    (origin) => Option.isSome(origin) ? origin.value.beforeRead(what) : Effect.void
+  )
 
 /** The step that has started a fiber. An actor that the step spawns keeps it, so that `self` refuses that actor later. */
 export class StartedIn extends Context.Tag("synod/DurableActors/StartedIn")<StartedIn, Origin>() {}
@@ -80,6 +81,8 @@ export interface RunningStep {
   readonly actor: Blocker
   /** The time for which the keys of its calls must last, whatever `keyLifetime` is. */
   readonly minKeyLifetime: number | undefined
+  /** That of the actor's last step. */
+  readonly ticket: number
   readonly input: { work?(partition: number): Work | undefined }
 }
 
@@ -190,6 +193,14 @@ export class Origin {
       this.fiber = fiber
       return handler
     })
+  }
+
+  /** An actor does not wait for its commits, so the store may still lack the very state that its handler has been given. */
+  beforeRead(what: string): Effect.Effect<void> {
+    const { epoch, isEnded, step } = this
+    this.outsideRead ??= what
+    const isBehind = step !== undefined && !isEnded && epoch.committed < step.ticket
+    return isBehind && epoch.env.controls === undefined ? epoch.commit({}) : Effect.void
   }
 
   /** Whether a call would wait for the step that makes it. */
