@@ -30,7 +30,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import { configured } from "../network/internal/config.js"
 import { Network } from "../network/Network.js"
@@ -43,7 +43,9 @@ import { withUniqueNames } from "./internal/replica/names.js"
 import { replicate } from "./internal/replica/replica.js"
 import { stillInUse } from "./internal/replica/upgrade/edits.js"
 import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
+import { Announcements } from "./internal/shared-log/Announcements.js"
 import { Entries } from "./internal/shared-log/entries.js"
+import { Growth } from "./internal/shared-log/Growth.js"
 import { importInto } from "./internal/shared-log/import.js"
 import { logShelf, savingAfter } from "./internal/shared-log/keptStates.js"
 import type { Contact } from "./internal/shared-log/link.js"
@@ -51,7 +53,7 @@ import { keepName } from "./internal/shared-log/name.js"
 import { logNetwork } from "./internal/shared-log/network.js"
 import { findRunning } from "./internal/shared-log/peers.js"
 import { programsOf } from "./internal/shared-log/programs.js"
-import { hasFurtherFields, Receipts } from "./internal/shared-log/Receipts.js"
+import { Receipts } from "./internal/shared-log/Receipts.js"
 import { logId, sharedLog } from "./internal/shared-log/replica.js"
 import { Schemas } from "./internal/shared-log/schemas.js"
 import { SnapshotHold } from "./internal/shared-log/SnapshotHold.js"
@@ -176,24 +178,26 @@ const start = <S, C, R>(
   Effect.gen(function*() {
     const written = new SchemaReader(machine)
     const service = yield* SharedLog
-    const { entries, logs } = yield* open(service, settings, machine, written)
+    const { entries, logs, schemas } = yield* open(service, settings, machine, written)
     yield* assertUnused(logs.notes, settings, written)
-    const hold = new SnapshotHold(settings.node, logs.commands, entries, written)
+    const openPart = (part: string) => Effect.suspend(() => service.open(nameOf(settings.cluster, machine.name, part)))
+    // this log opens at its first use, and must stay open for the snapshots of the stop
+    const lasting = yield* Effect.acquireRelease(Scope.make(), (scope, exit) => Scope.close(scope, exit))
+    const announcements = new Announcements(Scope.extend(openPart("announcements"), lasting), schemas)
+    const hold = new SnapshotHold(settings.node, logs.commands, entries, written, announcements)
     yield* assertReplayable(logs.commands, entries, hold, settings, written)
-    const isNarrower = (text: string) => machine.isInitialFixed !== true && hasFurtherFields(written.text, text)
-    const receipts = new Receipts(logs.commands, entries, isNarrower)
+    const shelf = logShelf(service.engine, openPart("kept"))
+    const commands = savingAfter(logs.commands, written.kept.save(shelf))
+    const receipts = new Receipts(commands, entries, written, hold, announcements)
+    yield* Effect.addFinalizer(() => receipts.finish)
     const contact: Contact = {
       problem: undefined,
       members: () => [settings.node],
       declarations: Effect.succeed([]),
+      growth: new Growth(commands, written, hold, settings.snapshotEvery),
       hold,
       receipts
     }
-    const shelf = logShelf(
-      service.engine,
-      Effect.suspend(() => service.open(nameOf(settings.cluster, machine.name, "kept")))
-    )
-    const commands = savingAfter(logs.commands, written.kept.save(shelf))
     const appendBytes = logs.commands.limits.appendBytes - entryOverhead
     const sizes = {
       snapshotEvery: settings.snapshotEvery,
@@ -207,8 +211,7 @@ const start = <S, C, R>(
       (capacity) => ({ ...sharedLog(sizes, written, contact, capacity), shelf })
     ).pipe(
       Effect.provideService(Network, logNetwork({ ...logs, commands }, entries, contact, replaced)),
-      Effect.provideService(Storage, Context.get(storage, Storage)),
-      Effect.tap(() => Effect.addFinalizer(() => Effect.sync(() => receipts.onStop())))
+      Effect.provideService(Storage, Context.get(storage, Storage))
     )
   })
 
@@ -311,7 +314,7 @@ const logsOf = <S, C, R>(
         refuse({ reason: "Configuration", detail }, (head, covered) => head > 0 && covered === undefined)
     }
     const schemas = yield* persistently(Schemas.make(yield* log("schemas"), written, admit), timeout)
-    return { logs, entries: new Entries(machine.name, written, schemas) }
+    return { logs, schemas, entries: new Entries(machine.name, written, schemas) }
   })
 }
 

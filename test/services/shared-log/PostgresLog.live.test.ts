@@ -23,6 +23,7 @@ import type { Engine } from "./laws.js"
 import { laws } from "./laws.js"
 import { everyPhase } from "./phases.js"
 import { client, postgres } from "./postgres.js"
+import { startDuringSave } from "./rollout.js"
 
 const isInstalled = binaries() !== undefined
 let server: Server
@@ -159,3 +160,11 @@ it.skipIf(!isInstalled)("examples/move.ts moves a machine from Raft to PostgreSQ
   const { stdout } = await promisify(execFile)(process.execPath, ["scripts/example.mjs", "move", url])
   expect(stdout).toBe("embedded: 7\non the shared log: 12\n")
 })
+
+it.scopedLive.skipIf(!isInstalled)(
+  "a late snapshot of an earlier release erases no field",
+  () =>
+    quiet(Effect.gen(function*() {
+      expect(yield* startDuringSave(yield* engine.connect)).toEqual([[7], [7]])
+    }))
+)

@@ -13,7 +13,9 @@ import * as Option from "effect/Option"
 import { schemasIn } from "../replica/divergence/messages.js"
 import { heldSnapshots } from "../replica/upgrade/edits.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
+import type { Announcements } from "./Announcements.js"
 import type { Entries } from "./entries.js"
+import { forEachPage } from "./replay.js"
 import type { Log } from "./types.js"
 
 const reviewMillis = 5_000
@@ -32,7 +34,8 @@ export class SnapshotHold<S, C, R> {
     private readonly node: string,
     private readonly log: Log,
     private readonly entries: Entries<S, C, R>,
-    private readonly written: SchemaReader<S, C, R>
+    private readonly written: SchemaReader<S, C, R>,
+    private readonly announcements: Announcements
   ) {}
 
   accept(position: number): void {
@@ -40,12 +43,21 @@ export class SnapshotHold<S, C, R> {
     this.settle(position)
   }
 
-  /** Returns whether the node may save a snapshot while nodes with these declarations run. Their receipts may still come. */
-  allowsSave(declarations: ReadonlyArray<string>): Effect.Effect<boolean> {
-    const { isAccepted, written } = this
-    this.isAccepted = false
+  /**
+   * Returns whether the node may save a snapshot at a position. The permission never expires, because of the invariant in
+   * `Receipts`. The declarations of the running nodes only spare them an announcement, which would make them load the snapshot.
+   */
+  allowsSave(position: number, declarations: ReadonlyArray<string>) {
+    const { announcements, entries, isAccepted, log, written } = this
     const isLater = (text: string) => written.lostInReplay(text).length > 0 && written.predates(text)
-    return Effect.map(this.isHeld, (isHeld) => !isHeld && (isAccepted || !declarations.map(schemasIn).some(isLater)))
+    return Effect.gen(this, function*() {
+      if (!written.mayDrop) return true
+      if ((yield* this.isHeld) || (!isAccepted && declarations.map(schemasIn).some(isLater))) return false
+      yield* announcements.add(position)
+      yield* forEachPage(log, position, yield* log.head, (page) => entries.noteOthers(page))
+      this.isAccepted = false
+      return !(yield* this.isHeld)
+    }).pipe(Effect.catchTag("LogCompacted", () => Effect.succeed(false))) // there is a later snapshot
   }
 
   private settle(position: number): void {

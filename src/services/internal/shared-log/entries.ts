@@ -84,6 +84,13 @@ export class Entries<S, C, R> {
     })
   }
 
+  /** Brings `lastCommands` up to date with entries that the node does not execute yet. */
+  noteOthers(entries: ReadonlyArray<Entry>) {
+    const isOther = ({ data, position }: Entry) =>
+      this.read(position, () => schemasIn(new Reader(data))) !== this.schemas.own
+    return this.decodeAll(entries.filter(isOther))
+  }
+
   /** Returns the text of the Schemas under which an entry was written, if it stands for commands after a position. */
   writerOf(entry: Entry, after: number) {
     return Effect.flatMap(this.decodeAll([entry]), ([written]) => {

@@ -19,6 +19,7 @@ import { LogUnavailable } from "../../SharedLogError.js"
 import type { Batch } from "../replica/batch.js"
 import { directAppendOf } from "./directAppend.js"
 import type { Entries } from "./entries.js"
+import type { Growth } from "./Growth.js"
 import { isImport } from "./import.js"
 import { keepCampaigning } from "./leadership.js"
 import type { Receipts } from "./Receipts.js"
@@ -70,7 +71,8 @@ export interface Contact {
   members: () => ReadonlyArray<NodeId>
   /** Finds out what the other running nodes declare. */
   declarations: Effect.Effect<ReadonlyArray<string>>
-  readonly receipts: Pick<Receipts<never, never, never>, "cover" | "onSave">
+  readonly receipts: Pick<Receipts<never, never, never>, "cover" | "isNarrower" | "onLoad">
+  readonly growth: Pick<Growth<never, never, never>, "onAppended" | "onEntry" | "onSnapshot" | "refusal" | "watch">
   readonly hold: Pick<SnapshotHold<never, never, never>, "allowsSave" | "problem" | "watch">
 }
 
@@ -135,7 +137,7 @@ export const link = <S, C, R>(
             if (request.after === 0 && found[0] !== undefined && isImport(found[0])) return imported(log, ticket)
             const operations = found.filter((entry) => !isImport(entry))
             return Effect.map(
-              Effect.tap(entries.decodeAll(operations), () => contact.receipts.cover(onNews)),
+              Effect.tap(entries.decodeAll(operations), () => contact.receipts.cover(request.after, onNews)),
               (decoded): Received<C> => ({ _tag: "Page", ticket, after: request.after, entries: decoded, through })
             )
           })
@@ -151,6 +153,7 @@ export const link = <S, C, R>(
     )
     yield* Effect.forkScoped(keepCampaigning(log, node, leads))
     yield* Effect.forkScoped(contact.hold.watch)
+    yield* Effect.forkScoped(contact.growth.watch(contact.declarations, contact.receipts.isNarrower))
 
     /** The last refusal of each kind of request. The status alone would hide that only snapshots are refused. */
     const refusals = new Map<Requested<Batch<C>>["_tag"], string>()
@@ -169,6 +172,7 @@ export const link = <S, C, R>(
         contact.problem = undefined
         refusals.delete(request._tag)
         reading.succeeded(request)
+        noteAnswer(contact, exit.value)
         receive(exit.value)
       } else if (!Cause.isInterruptedOnly(exit.cause)) {
         const error = Option.getOrElse(Cause.failureOption(exit.cause), () => halted(Cause.squash(exit.cause)))
@@ -181,7 +185,7 @@ export const link = <S, C, R>(
     const append = directAppendOf(log)
     return (message) => {
       if (!isRequest(message)) return
-      const obstacle = reading.obstacleTo(message)
+      const obstacle = reading.obstacleTo(message) ?? (message._tag === "Append" ? contact.growth.refusal : undefined)
       if (obstacle !== undefined) return void run(Effect.sync(() => receive(failed(contact, message, obstacle))))
       if (message._tag !== "Append" || append === undefined) {
         return void run(Effect.map(Effect.exit(execute(message)), (exit) => answer(message, exit)))
@@ -218,14 +222,22 @@ const saving = <S, C, R>(log: Log, entries: Entries<S, C, R>, contact: Contact) 
   let saved = 0
   return ({ compactTo, data, index }: Extract<Requested<unknown>, { readonly _tag: "Save" }>) =>
     Effect.gen(function*() {
-      contact.receipts.onSave()
       // a failure would count as a lost connection, and calls that wait for this snapshot would wait forever
-      if (!(yield* contact.hold.allowsSave(yield* contact.declarations))) return
+      if (!(yield* contact.hold.allowsSave(index, yield* contact.declarations))) return
       const through = Math.max(compactTo, saved < index ? saved : 0)
       yield* log.snapshot.save(entries.snapshot(index, data, log.limits.pieceBytes))
       saved = Math.max(saved, index)
       if (through > 0) yield* log.compact(through)
     })
+}
+
+const noteAnswer = <C>({ growth, receipts }: Contact, answer: Received<C>): void => {
+  if (answer._tag === "Appended") growth.onAppended(answer)
+  else if (answer._tag === "Page") answer.entries.forEach(({ position }) => growth.onEntry(position))
+  else if (answer._tag === "Loaded") {
+    growth.onSnapshot(answer.snapshot?.index ?? 0)
+    receipts.onLoad()
+  }
 }
 
 const appendedOf = (ticket: Ticket) => ({ positions, previous }: Appended): Received<never> => ({

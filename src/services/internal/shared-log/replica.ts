@@ -64,7 +64,8 @@ export const sharedLog = <S, C, R>(
       commitIndex: known,
       members: contact.members().map((node) => ({ node, role: "voter" as const })),
       peers: [],
-      ...(contact.hold.problem !== undefined && { snapshotProblem: contact.hold.problem })
+      ...(contact.hold.problem !== undefined &&
+        { snapshotProblem: contact.growth.refusal?.detail ?? contact.hold.problem })
     }),
     hasNodeList: false,
     waiting: ({ isConnected }) =>

@@ -105,6 +105,16 @@ export class SchemaReader<S, C, R> implements Layout {
     return unsaved
   }
 
+  /** Asks for a snapshot, for which no call waits. */
+  requestSnapshot(): void {
+    this.unsaved ??= { reason: "Entries", index: 0 }
+  }
+
+  /** Whether a shared log has met this release after that of a text. */
+  cameAfter(text: string): boolean {
+    return this.order.lastIndexOf(text) < this.order.lastIndexOf(this.text)
+  }
+
   noteConversion(text: string): void {
     if (isConverted(parse(text).command, this.machine.command)) this.converted(0)
   }
@@ -173,7 +183,7 @@ export class SchemaReader<S, C, R> implements Layout {
   }
 
   /** Signed bytes never change, and the states of Synod's own machines and those on disk have no fields that a release drops. */
-  private get mayDrop(): boolean {
+  get mayDrop(): boolean {
     return !this.isSigned && this.machine.isInitialFixed !== true
   }
 
@@ -218,7 +228,7 @@ export class SchemaReader<S, C, R> implements Layout {
    * The machine that the protocol runs. It begins with the initial state that the data have recorded. `images` is set
    * if snapshots may be in pages.
    */
-  executor(size: StateSize, images?: PagedImages): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
+  executor(size?: StateSize, images?: PagedImages): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
     const { initial, isSigned, machine } = this
     // signed images are equal at all replicas: they have one layout, and no history
     const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
