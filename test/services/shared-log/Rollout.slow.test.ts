@@ -18,7 +18,10 @@ const problemOf = ({ replica }: Node) =>
 
 /** A save takes long, and may arrive after the end of its node. */
 const saving = <E>(save: Effect.Effect<void, E>) =>
-  Effect.flatMap(Effect.forkDaemon(Effect.zipRight(pause(600), save)), Fiber.join)
+  Effect.flatMap(
+    Effect.forkDaemon(Effect.zipRight(Effect.flatMap(below(2), (isSlow) => pause(isSlow ? 2_500 : 300)), save)),
+    Fiber.join
+  )
 
 /** Nodes of both releases start, propose, read, stop and are killed, also during a stop. Returns the credits that they showed. */
 const explore = (storesValues: boolean) =>
@@ -29,7 +32,15 @@ const explore = (storesValues: boolean) =>
     const live = (release: typeof earlier) =>
       Effect.gen(function*() {
         const name = `n${++count}`
-        const node = yield* start(engine.connect(name), name, release, { saving, snapshotEvery: 2 })
+        // A snapshot of the later release would repair a loss. So the worst kill comes just before it saves what it has shown.
+        const isDoomed = release === later && (yield* below(4)) > 0
+        const node = yield* start(engine.connect(name), name, release, {
+          snapshotEvery: 2,
+          saving: (save) =>
+            saving(
+              Effect.zipRight(Effect.suspend(() => isDoomed && shown.size > 0 ? engine.cut(name) : Effect.void), save)
+            )
+        })
         const proposes = release === earlier || (yield* below(3)) === 0
         const call = Effect.gen(function*() {
           if (proposes) yield* node.replica.propose(storesValues ? ++count : 0)
@@ -43,13 +54,17 @@ const explore = (storesValues: boolean) =>
         yield* Effect.all([node.stop, kill], { concurrency: 2 })
         yield* Fiber.interrupt(calls)
       })
-    yield* (yield* start(engine.connect("first"), "first", earlier)).stop
+    // without a first snapshot, the later release converts no state, and serves before its own snapshot
+    const first = yield* start(engine.connect("first"), "first", earlier, (yield* below(3)) === 0 ? {} : { saving })
+    yield* first.replica.propose(storesValues ? ++count : 0)
+    const stopping = yield* Effect.fork(first.stop)
     yield* Effect.forEach(
-      [earlier, earlier, earlier, later, later],
-      (release) => Effect.zipRight(pause(release === earlier ? 1_000 : 2_000), Effect.ignore(live(release))),
+      [later, earlier, earlier, later, earlier],
+      (release, i) => Effect.zipRight(pause(300), Effect.delay(Effect.ignore(live(release)), 300 * i)),
       { concurrency: "unbounded" }
     )
-    yield* Effect.sleep("1 second")
+    yield* Fiber.join(stopping)
+    yield* Effect.sleep("3 seconds")
     return { engine, shown }
   })
 
@@ -86,7 +101,7 @@ it.sim(
 
 it.sim(
   "every value that was shown outlasts any starts, saves, stops and kills",
-  { seeds: scaled(8, 20) },
+  { seeds: scaled(12) },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { engine, shown } = yield* explore(true)
     assert.includeMembers([...yield* (yield* start(engine.connect("z"), "z", later)).credits], [...shown])

@@ -35,7 +35,7 @@ export const later = cart(
 interface Options {
   readonly snapshotEvery?: number
   /** Wraps each save of the state. */
-  readonly saving?: <E>(save: Effect.Effect<void, E>) => Effect.Effect<void, E>
+  readonly saving?: <E>(save: Effect.Effect<void, E>, position: number) => Effect.Effect<void, E>
 }
 
 export const start = (
@@ -49,7 +49,10 @@ export const start = (
     const open: SharedLogService["open"] = (name) =>
       Effect.map(service.open(name), (log) =>
         name.includes("commands")
-          ? { ...log, snapshot: { ...log.snapshot, save: (snapshot) => saving(log.snapshot.save(snapshot)) } }
+          ? {
+            ...log,
+            snapshot: { ...log.snapshot, save: (snapshot) => saving(log.snapshot.save(snapshot), snapshot.position) }
+          }
           : log)
     const layer = LogConsensus.layer({ node, cluster: "rollout", snapshotEvery, timeout: "20 seconds" })
     const replica = yield* Layer.build(Layer.provide(layer, Layer.succeed(SharedLog, { ...service, open }))).pipe(
@@ -63,15 +66,20 @@ export const start = (
 /** The later release starts while a snapshot of the earlier one is on its way. Returns its credits before and after it arrives. */
 export const startDuringSave = (service: SharedLogService) =>
   Effect.gen(function*() {
-    const first = yield* start(service, "first", earlier)
-    yield* Effect.zipRight(first.replica.propose(0), first.stop)
+    let last = 0
     const pending: Array<Effect.Effect<void>> = []
     const a = yield* start(service, "a", earlier, {
-      saving: (save) => Effect.sync(() => void pending.push(Effect.orDie(save)))
+      saving: (save, position) =>
+        Effect.sync(() => {
+          pending.push(Effect.orDie(save))
+          last = position
+        })
     })
     yield* a.replica.propose(7)
     yield* a.stop
-    const before = yield* (yield* start(service, "b", later)).credits
+    // further snapshots of this node never arrive, as if it were killed first
+    const b = yield* start(service, "b", later, { saving: (save, position) => position > last ? Effect.void : save })
+    const before = yield* b.credits
     yield* Effect.all(pending)
     return [before, yield* (yield* start(service, "c", later)).credits]
   })
