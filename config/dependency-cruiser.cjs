@@ -106,6 +106,7 @@ const features = {
   services: {
     replica: [],
     "cluster-node": [],
+    timelines: [],
     "key-value": ["replica"],
     lock: ["replica"],
     commit: ["replica"],
@@ -193,6 +194,7 @@ const shared = {
     "cli/internal/admin/",
     "lab/testing/internal/(states/|Globals)"
   ],
+  "services/internal/timelines/": ["cluster/", "durable/internal/hosts/"],
   "services/internal/cluster-node/": ["cluster/", "durable/"],
   "services/internal/shared-log/postgres/(errors|service)": ["cluster/internal/postgres"],
   "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/", "swarm/Deployment"],

@@ -18,13 +18,16 @@ export interface Timeline {
   /** It is equal only for the physical copies of one store. The numbers of different stores say nothing of each other. */
   readonly store: string
   readonly number: number
+  /** When the server was started, in microseconds. Only this tells a copy of its files from the original. */
+  readonly started: number
 }
 
 /**
- * The system identifier, which `initdb` chooses and only a physical copy shares, and the timeline. The name of a WAL file
- * begins with the timeline in hexadecimal. A standby cannot evaluate this.
+ * The system identifier, which `initdb` chooses and only a physical copy shares, the timeline, and the time of the start.
+ * The name of a WAL file begins with the timeline in hexadecimal. A standby cannot evaluate this.
  */
-const label = "((pg_control_system()).system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8))"
+const label = `((pg_control_system()).system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8)
+  || '/' || (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint)`
 
 const lookup = `SELECT standby, current_database()::text AS database,
   CASE WHEN NOT standby THEN ${label} END AS label FROM ${server}`
@@ -32,7 +35,7 @@ const lookup = `SELECT standby, current_database()::text AS database,
 /** An expression with the value of an integer, which fails on a primary whose label is not the expected one. */
 export const ifOnTimeline = (integer: string, expected: string): string =>
   `CASE WHEN pg_is_in_recovery() THEN ${integer}::int WHEN ${label} = ${expected}::text THEN ${integer}::int
-    ELSE ('Synod has noticed a new timeline: ' || ${label})::int END`
+    ELSE ('Synod has noticed a new timeline or a restart: ' || ${label})::int END`
 
 /** The server lacks a function, does not support it, or denies it to this role. */
 const cannotTell = (error: SqlError): boolean => /^(42|0A|55000|XX000)/.test(codeOf(error) ?? "")
@@ -95,9 +98,9 @@ export class TimelineWatch {
   private expectedIn(rows: Rows): Expected {
     const row = onlyRow(rows)
     const found = text(row, "label")
-    const [system, hex = ""] = found.split("/")
+    const [system, hex = "", started] = found.split("/")
     const place = JSON.stringify([system, text(row, "database"), this.schema])
     const store = createHash("sha256").update(place).digest("hex").slice(0, 16)
-    return { label: found, timeline: { store, number: Number.parseInt(hex, 16) } }
+    return { label: found, timeline: { store, number: Number.parseInt(hex, 16), started: Number(started) } }
   }
 }

@@ -56,6 +56,8 @@ import { logId, sharedLog } from "./internal/shared-log/replica.js"
 import { Schemas } from "./internal/shared-log/schemas.js"
 import { SnapshotHold } from "./internal/shared-log/SnapshotHold.js"
 import type { Log } from "./internal/shared-log/types.js"
+import { LogGuard } from "./internal/timelines/LogGuard.js"
+import { unguarded } from "./internal/timelines/servers.js"
 import type { ReplicaOptions } from "./ReplicaOptions.js"
 import { decide } from "./ReplicaOptions.js"
 import type { Machine, Replica, StartError } from "./ReplicatedStateMachine.js"
@@ -115,8 +117,8 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
   return Layer.scoped(
     Consensus,
     Effect.gen(function*() {
-      const context = yield* Effect.context<ActorSystem.ActorSystem | SharedLog>()
-      const service = yield* SharedLog
+      const service = yield* guarded(yield* SharedLog, settings)
+      const context = yield* Effect.context<ActorSystem.ActorSystem>()
       yield* checkOwner(service, settings, options.application)
       const replaced = yield* claim(service, settings)
       return withUniqueNames(settings.node, {
@@ -124,7 +126,8 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
         replicate: (machine) =>
           Effect.mapInputContext(
             start(settings, machine, replaced),
-            (scope: Context.Context<Scope.Scope>) => Context.merge(context, scope)
+            // the context of the machine may have the log without its guard
+            (scope: Context.Context<Scope.Scope>) => Context.add(Context.merge(context, scope), SharedLog, service)
           )
       })
     })
@@ -366,6 +369,17 @@ const persistently = <A, E extends { readonly _tag: string }, R>(
     ),
     while: ({ _tag }) => _tag === "LogUnavailable" || _tag === "LogOutcomeUnknown"
   }))
+
+/** Keeps the machines off a former primary of PostgreSQL. */
+const guarded = (
+  service: SharedLogService,
+  { node, timeout }: Settings
+): Effect.Effect<SharedLogService, LogError, Scope.Scope> => {
+  const server = unguarded.get(service)
+  if (server === undefined) return Effect.succeed(service)
+  const guard = new LogGuard(node, server, false)
+  return Effect.as(persistently(guard.startAlone(), timeout), guard.guarding(service))
+}
 
 /** The first application that was written counts, also if several start at the same time. */
 const checkOwner = (

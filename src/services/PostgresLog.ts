@@ -43,6 +43,7 @@ import { failure, startFailure } from "./internal/shared-log/postgres/errors.js"
 import { logsOf, schemaOf } from "./internal/shared-log/postgres/service.js"
 import type { Tables } from "./internal/shared-log/postgres/tables.js"
 import { prepare, tablesOf } from "./internal/shared-log/postgres/tables.js"
+import { unguarded } from "./internal/timelines/servers.js"
 import { SharedLog } from "./SharedLog.js"
 import type { LogError } from "./SharedLogError.js"
 
@@ -92,7 +93,13 @@ export interface Options {
  * @category layers
  */
 export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, PgClient> =>
-  Layer.scoped(SharedLog, Effect.map(logsOf(options), ({ service }) => service))
+  Layer.scoped(
+    SharedLog,
+    Effect.map(logsOf(options), ({ server, service }) => {
+      unguarded.set(service, server)
+      return service
+    })
+  )
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

@@ -1,11 +1,12 @@
 /** A standby is promoted, and some nodes on the shared log still reach the former primary. */
 import { expect, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
-import { LogGuard } from "synod/cluster/internal/timelines/LogGuard"
 import * as Network from "synod/network/Network"
+import { LogGuard } from "synod/services/internal/timelines/LogGuard"
 import { going, id, quiet } from "../services/support.js"
 
-const serverOn = (number) => ({ own: { store: "bank", number }, notes: new Map() })
+let starts = 0
+const serverOn = (number) => ({ own: { store: "bank", number, started: ++starts }, notes: new Map() })
 
 /** Starts a and b on the first timeline. `uses` says which server a node reaches, and an append returns its timeline. */
 const story = (name, body) =>
@@ -24,7 +25,7 @@ const story = (name, body) =>
             reset: "RESET"
           })
           const members = () => [id("a"), id("b")]
-          yield* Scope.extend(guard.start({ network, lostAfter: 2_500, members, refresh: Effect.void }), scope)
+          yield* Scope.extend(guard.start({ network, lostAfter: 2_500, members, refresh: Effect.succeed([]) }), scope)
           const bare = { append: (millis) => Effect.as(Effect.sleep(millis), uses[node].own.number) }
           const log = yield* guard.guarding({ engine: "PostgreSQL", open: () => Effect.succeed(bare) })
             .open(JSON.stringify(["synod", "sum", "commands"]))
@@ -52,13 +53,19 @@ story("a failover stops the former primary, also after a restart", function*({ a
   expect(yield* later(again)).toEqual([2])
 })
 
-story("a node that starts on a copy serves only when the others have ended", function*({ a, b, start }) {
-  const c = yield* start("c", serverOn(2))
-  expect(yield* c.append()).toMatch(/another server/)
-  expect(yield* later(a, b, c)).toEqual([1, 1, expect.stringMatching(/another server/)])
-  yield* Effect.all([a.stop, b.stop])
-  expect(yield* later(c)).toEqual([2])
-})
+for (const timeline of [1, 2]) {
+  story(`a copy on timeline ${timeline} is refused until its notes are deleted`, function*({ a, b, former, start }) {
+    const copy = { ...serverOn(timeline), notes: new Map(former.notes) }
+    const c = yield* start("c", copy)
+    expect(yield* c.append()).toMatch(/another server/)
+    expect(yield* later(a, b, c)).toEqual([1, 1, expect.stringMatching(/another server/)])
+    yield* Effect.all([a.stop, b.stop, c.stop])
+    const again = yield* start("c", copy)
+    expect(yield* later(again)).toEqual([expect.stringMatching(/another server.*RESET/)])
+    copy.notes.clear()
+    expect(yield* later(again)).toEqual([timeline])
+  })
+}
 
 story("of two standbys with the same timeline, only one is served", function*({ a, b, uses }) {
   Object.assign(uses, { a: serverOn(2), b: serverOn(2) })

@@ -1,10 +1,10 @@
 /** A standby is promoted, and some hosts still reach the former primary. */
 import { Effect } from "effect"
 import { DurableActors, NodeId } from "synod"
-import { isReplaced } from "synod/cluster/internal/timelines/Guard"
 import { recover } from "synod/durable/internal/stores/archive/recover"
 import { makeMemory } from "synod/durable/internal/stores/memory"
 import { ActorStoreError } from "synod/durable/internal/stores/types"
+import { isReplaced } from "synod/services/internal/timelines/Guard"
 import { describe, expect, it } from "vitest"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "./bank.js"
 import { outcomeOf, range, story, together } from "./stage.js"
@@ -16,9 +16,12 @@ const atEach = (node, request) =>
 const balances = (node) => atEach(node, new Balance())
 const withdrawAll = (node) => atEach(node, new Transfer({ to: "shop", amount: 100 }))
 
+let starts = 0
+
 /** A store in memory that keeps its writes, from which `promote` makes a copy on the next timeline. */
 const serverOf = (timeline, writes = []) =>
   Effect.gen(function*() {
+    let started = ++starts
     const memory = yield* makeMemory({ node: NodeId.make("store"), network: {}, partitions: 4 })
     for (const [method, given] of writes) yield* memory[method](...given)
     const logged = (method) => (...given) =>
@@ -26,7 +29,10 @@ const serverOf = (timeline, writes = []) =>
     return {
       ...memory,
       commit: logged("commit"),
-      coordinate: (...given) => Effect.map(logged("coordinate")(...given), (view) => ({ ...view, timeline })),
+      coordinate: (...given) =>
+        Effect.map(logged("coordinate")(...given), (view) => ({ ...view, timeline: { ...timeline, started } })),
+      restart: () => started = ++starts,
+      copy: (store = timeline.store) => serverOf({ ...timeline, store }, [...writes]),
       promote: (store = timeline.store) => serverOf({ store, number: timeline.number + 1 }, [...writes])
     }
   })
@@ -34,6 +40,7 @@ const serverOf = (timeline, writes = []) =>
 /** Runs a story on the hosts a and b, in which each account has 100. `uses` says which server a node reaches. */
 const withBank = (name, body) => {
   const uses = {}
+  const services = {}
   const wrap = (store) => {
     const call = (method) => (...given) =>
       Effect.delay(
@@ -43,7 +50,12 @@ const withBank = (name, body) => {
         2
       )
     const methods = Object.fromEntries(["commit", "coordinate", "get", "scan"].map((method) => [method, call(method)]))
-    return { ...store, ...methods, timelineOf: (view) => view.timeline }
+    return {
+      ...store,
+      ...methods,
+      services: services[store.node] = { rivalry: () => undefined },
+      timelineOf: (view) => view.timeline
+    }
   }
   story(name, function*(stage) {
     const former = uses.a = uses.b = uses.c = yield* serverOf({ store: "bank", number: 1 })
@@ -51,7 +63,7 @@ const withBank = (name, body) => {
     const [a, b] = yield* Effect.forEach(["a", "b"], start)
     yield* a.run(together(ids, (id) => tell(Account, id, new Deposit({ amount: 100 }))))
     expect(yield* Effect.delay(balances(b), 1_000)).toEqual(all(100))
-    yield* Effect.timeout(Effect.gen(() => body({ ...stage, a, b, former, uses })), 90_000)
+    yield* Effect.timeout(Effect.gen(() => body({ ...stage, a, b, former, services, uses })), 90_000)
   }, { wrap, seeds: 2 })
 }
 
@@ -82,7 +94,7 @@ describe("after a promotion", () => {
     for (const _ of range(12)) {
       expect(yield* Effect.delay(Effect.forEach([a, c], balances), 1_000)).toEqual([all(100), all("Unreachable")])
     }
-    const problems = [expect.stringMatching(/timeline 1.*timeline 2.*a copy.*SYNOD_SECRET.*stop the former primary/)]
+    const problems = [expect.stringMatching(/another server.*timeline 2.*a copy.*SYNOD_SECRET.*synod actors recover/)]
     expect(yield* c.run(DurableActors.health)).toEqual({ ...stopped, problems })
     yield* Effect.all([c.kill, b.kill, a.kill])
     yield* a.restart()
@@ -95,7 +107,7 @@ describe("after a promotion", () => {
     "the other hosts end": ({ a, b }) => Effect.all([a.kill, b.kill])
   }
   for (const [way, take] of Object.entries(waysForward)) {
-    withBank(`a host that starts on the new primary serves when ${way}`, function*(stage) {
+    withBank(`a host that starts on the new primary serves if ${way} soon`, function*(stage) {
       stage.uses.c = yield* stage.former.promote()
       const c = yield* stage.host("c", [Account])
       expect(yield* Effect.delay(balances(c), 2_000)).toEqual(all("Unreachable"))
@@ -103,6 +115,32 @@ describe("after a promotion", () => {
       expect(yield* Effect.delay(withdrawAll(c), 7_000)).toEqual(all(0))
     })
   }
+
+  withBank(
+    "hosts that move late lift the refusal of the new primary for good",
+    function*({ a, b, former, host, uses }) {
+      uses.c = yield* former.promote()
+      const c = yield* host("c", [Account])
+      expect(yield* Effect.delay(balances(c), 7_000)).toEqual(all("Unreachable"))
+      uses.a = uses.b = uses.c
+      expect(yield* Effect.delay(withdrawAll(c), 3_000)).toEqual(all(0))
+      yield* Effect.all([a.kill, b.kill, c.kill])
+      uses.c = yield* uses.c.promote()
+      yield* c.restart()
+      expect(yield* balances(c)).toEqual(all(0))
+    }
+  )
+
+  withBank(
+    "actors stay on the server that the state machines have chosen",
+    function*({ a, b, former, services, uses }) {
+      uses.a = yield* former.promote()
+      uses.b = yield* former.promote()
+      yield* Effect.sleep(1_000)
+      services.a.serverProblem = () => "the machines have made way"
+      expect(yield* Effect.delay(Effect.forEach([a, b], withdrawAll), 7_000)).toEqual([all("Unreachable"), all(0)])
+    }
+  )
 
   withBank("a former primary that returns does not displace the new one", function*({ a, b, former, host, uses }) {
     uses.a = uses.b = undefined
@@ -130,6 +168,10 @@ describe("after a promotion", () => {
     const outcomes = yield* Effect.delay(Effect.forEach([a, b], withdrawAll), 6_000)
     expect(outcomes.toSorted()).toEqual([all(0), all("Unreachable")])
     expect(yield* Effect.delay(Effect.forEach([a, b], balances), 12_000)).toEqual(outcomes)
+    const loser = outcomes[0][0] === 0 ? b : a
+    yield* Effect.all([a.kill, b.kill])
+    yield* loser.restart()
+    expect(yield* Effect.delay(withdrawAll(loser), 6_000)).toEqual(all("Unreachable"))
   })
 
   withBank("hosts that move together or start later refuse nothing", function*({ former, host, logged, uses }) {
@@ -175,4 +217,39 @@ describe("after a promotion", () => {
     uses.b = yield* former.promote("copy")
     expect(yield* Effect.delay(balances(a), 6_000)).toEqual(all(100))
   })
+})
+
+const copies = {
+  "a promoted copy": (server) => server.promote(),
+  "a copy of the files": (server) => server.copy(),
+  "a restored dump": (server) => server.copy("dump")
+}
+for (const [kind, copyOf] of Object.entries(copies)) {
+  withBank(`${kind} stays refused through all restarts, until recover`, function*({ a, b, former, host, uses }) {
+    uses.c = yield* copyOf(former)
+    const c = yield* host("c", [Account])
+    expect(yield* withdrawAll(c)).not.toContain(0)
+    expect(yield* Effect.delay(withdrawAll(a), 6_000)).toEqual(all(0))
+    yield* Effect.all([a.kill, b.kill, c.kill])
+    uses.c.restart()
+    yield* c.restart()
+    expect(yield* Effect.delay(withdrawAll(c), 7_000)).toEqual(all("Unreachable"))
+    yield* c.kill
+    yield* recover(uses.c)
+    yield* c.restart()
+    expect(yield* balances(c)).toEqual(all(100))
+  })
+}
+
+withBank("a server that restarts is no rival of itself", function*({ a, former, host, logged, uses }) {
+  uses.a = uses.b = undefined
+  former.restart()
+  const c = yield* host("c", [Account])
+  for (const node of ["a", "b", "c"]) {
+    yield* Effect.sleep(1_300)
+    uses[node] = former
+    former.restart()
+  }
+  expect([yield* withdrawAll(c), yield* Effect.delay(balances(a), 6_000)]).toEqual([all(0), all(0)])
+  expect(logged(/timeline/)).toEqual([])
 })

@@ -1,13 +1,15 @@
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import { Context, Effect, Layer, Schedule } from "effect"
+import { Context, Effect, Layer, Logger, Schedule } from "effect"
 import { Client } from "pg"
-import { ClusterNode } from "synod/cluster"
+import { ActorNode, ClusterNode } from "synod/cluster"
 import { ActorStore } from "synod/durable/ActorStore"
 import * as DurableActors from "synod/durable/DurableActors"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import * as Network from "synod/network/Network"
 import { layerClient } from "synod/postgres/connect"
 import { logsOf } from "synod/services/internal/shared-log/postgres/service"
+import * as LogConsensus from "synod/services/LogConsensus"
+import * as PostgresLog from "synod/services/PostgresLog"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import { count, on, Total, total } from "../cluster-node/support.js"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "../durable-actors/bank.js"
@@ -29,6 +31,9 @@ const storeOf = (node: string, port: number, schema: string) =>
     { host: "127.0.0.1", port, database: "postgres", username: "bank" },
     { node, schema, partitions: 4 }
   )
+
+const serverOf = (options: Parameters<typeof start>[0]) =>
+  Effect.acquireRelease(Effect.promise(() => start(options)), (one) => Effect.sync(one.stop))
 
 describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concurrent: false }, () => {
   let former: Server
@@ -132,9 +137,63 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       move(b.name)
       yield* until(a.run(ClusterNode.health), ({ problems }) => problems.some((one) => one.includes("former primary")))
       expect(yield* b.run(count(-100))).toBe(0)
-      yield* until(query(former, "SELECT FROM sums.piece WHERE log = 0"), (rows) => rows.length === 1)
+      yield* until(
+        query(former, "SELECT FROM sums.piece WHERE log = 0 AND data LIKE '#timeline/%'"),
+        (rows) => rows.length === 1
+      )
       move(a.name)
       expect(yield* a.run(total)).toBe(0)
+    })))
+
+  for (const [schema, ids] of [["alone", ["a"]], ["cluster", ["a", "b"]]] as const) {
+    it.scopedLive(`refuses a copy whose host has the name of a running one: ${schema}`, () => {
+      const lines: Array<string> = []
+      const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+      return Effect.gen(function*() {
+        const hostOf = (id: string, { port }: Server) => {
+          const postgresUrl = `postgres://bank@127.0.0.1:${port}/postgres`
+          const settings = { id, postgresUrl, postgresSchema: schema, listen: "127.0.0.1:0", lostAfter: 5_000 }
+          const options = { partitions: 4, timeout: 60_000 }
+          return Layer.build<never, unknown, DurableActors.DurableActors>(
+            schema === "alone"
+              ? ActorNode.layer([Account], { ...settings, ...options })
+              : on(ActorNode.layer([Account], options), settings)
+          )
+        }
+        const [original] = yield* Effect.forEach(ids, (id) => hostOf(id, former))
+        yield* Effect.provide(tell(Account, "ann", new Deposit({ amount: 100 })), original!)
+        const copy = yield* serverOf({ copyOf: former })
+        const drill = yield* hostOf("a", copy)
+        const withdraw = ask(Account, "ann", new Transfer({ to: "shop", amount: 100 }), { timeout: 5_000 })
+        expect(yield* Effect.isSuccess(Effect.provide(withdraw, drill))).toBe(false)
+        yield* until(query(copy, `SELECT FROM ${schema}.members WHERE key LIKE '#rival/%'`), (rows) => rows.length > 0)
+        expect(yield* Effect.provide(ask(Account, "ann", new Balance()), original!)).toBe(100)
+        expect(lines.filter((line) => line.includes("two running processes"))).toEqual([])
+      }).pipe(Effect.provide(logger))
+    })
+  }
+
+  it.scopedLive("keeps a node without a network from returning to a former primary", () =>
+    quiet(Effect.gen(function*() {
+      const nodeOf = (node: string, port: number, timeout: number) =>
+        Layer.build(Total.layer.pipe(
+          Layer.provide(LogConsensus.layer({ node, cluster: "bank", timeout })),
+          Layer.provide(PostgresLog.layerConnect({ host: "127.0.0.1", port, database: "postgres", username: "bank" }))
+        ))
+      const name = yield* address(former.port)
+      const run = Effect.provide(yield* nodeOf("a", name.port, 60_000))
+      const moveTo = ({ port }: Server) => (name.leadTo(port), name.cut())
+      yield* run(count(100))
+      const promoted = yield* serverOf({ standbyOf: former })
+      yield* query(promoted, "SELECT pg_promote()")
+      moveTo(promoted)
+      expect(yield* run(count(-100))).toBe(0)
+      moveTo(former)
+      yield* until(query(former, "SELECT FROM synod.piece WHERE log = 0"), (rows) => rows.length === 1)
+      const late = Effect.flatMap(nodeOf("b", former.port, 1_000), (node) => Effect.provide(total, node))
+      expect((yield* Effect.flip(late)).message).toContain("former primary")
+      moveTo(promoted)
+      expect(yield* run(total)).toBe(0)
     })))
 
   it.scopedLive("is not needed where the role may not read it", () =>

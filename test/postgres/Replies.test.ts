@@ -5,7 +5,7 @@ import { callsOf } from "synod/durable/internal/stores/postgres/store"
 import { TimelineWatch } from "synod/postgres/timeline"
 import { integer } from "../../src/postgres/columns.js"
 
-const timeline = [{ database: "bank", label: "7/00000001" }]
+const timeline = [{ database: "bank", label: "7/00000001/5" }]
 const storeWith = (rows) =>
   callsOf({ run: (statement) => Effect.succeed(`${statement}`.includes("AS label") ? timeline : rows) }, {
     partitions: 2,

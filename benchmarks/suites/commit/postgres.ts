@@ -91,6 +91,8 @@ export const start = async (
     readonly fsync?: boolean
     readonly folder?: string
     readonly standbyOf?: Server
+    /** A server whose files it copies, to start as a primary on the same timeline. */
+    readonly copyOf?: Server
     /** Further settings, each as `name=value` without blanks. */
     readonly settings?: ReadonlyArray<string>
   } = {}
@@ -124,12 +126,13 @@ export const start = async (
   ]
   const control = (...args: ReadonlyArray<string>): void => run("pg_ctl", ["-D", data, "-w", "-t", "60", ...args])
   const begin = (): void => control("-l", join(home, "log"), "-o", settings.join(" "), "start")
-  if (options.standbyOf === undefined) {
+  const original = options.standbyOf ?? options.copyOf
+  if (original === undefined) {
     const args = ["-D", data, "-U", "synod", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]
     initialize(data, folder, () => run("initdb", args))
   } else {
-    const source = ["-h", options.standbyOf.host, "-p", String(options.standbyOf.port), "-U", "synod"]
-    run("pg_basebackup", ["-D", data, ...source, "-R", "-c", "fast", "--no-sync"])
+    const source = ["-h", original.host, "-p", String(original.port), "-U", "synod"]
+    run("pg_basebackup", ["-D", data, ...source, ...options.standbyOf ? ["-R"] : [], "-c", "fast", "--no-sync"])
   }
   begin()
   // this process may be killed: then the standard input of the shell closes

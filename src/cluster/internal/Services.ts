@@ -7,6 +7,7 @@ import type * as Scope from "effect/Scope"
 import type { ServiceReport } from "../../contract/actors/data.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Family, Histogram } from "../../http/prometheus.js"
+import type { Timeline } from "../../postgres/timeline.js"
 import type { Health, Needs } from "../../services/internal/cluster-node/types.js"
 import { announcingStop } from "../../services/internal/replica/status/stopNotice.js"
 import type { Status } from "../../services/ReplicatedStateMachine.js"
@@ -123,6 +124,8 @@ export class Services {
   private sources: Sources = { findings: undefined, hasActors: () => false }
   /** Why no replicated service serves, if a peer has other data. `guardAgainstRivals` sets it. */
   rivalry: () => string | undefined = () => undefined
+  /** Why the state machines refuse a server of PostgreSQL. Durable actors then refuse it too. */
+  serverProblem: ((server: Timeline) => string | undefined) | undefined = undefined
 
   /** `patienceMillis` is more than the start of a replicated service takes in a cluster where all members run it. */
   constructor(private readonly now: () => number, private readonly patienceMillis = Infinity) {

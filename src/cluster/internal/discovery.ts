@@ -10,14 +10,14 @@ import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
 import * as Codec from "../../network/Codec.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
+import type { Addresses } from "../../services/internal/timelines/Guard.js"
+import { addressesName } from "../../services/internal/timelines/LogGuard.js"
 import { type ConsensusService, machine, type StartError } from "../../services/ReplicatedStateMachine.js"
 import type { Foundation } from "./foundation.js"
 import type { Membership } from "./membership.js"
 
 const Address = Schema.Struct({ host: Schema.String, port: Schema.Number })
 const Entry = Schema.Struct({ node: Schema.String, address: Address })
-
-export const addressesName = "synod/addresses"
 
 /** A command without an address erases the entry of its node. */
 const addresses = machine(addressesName, {
@@ -36,22 +36,23 @@ const roundMillis = 1_000
 /** The number of rounds after which the leader erases the address of a node that does not run. */
 const eraseAfterRounds = 60
 
-/** `refresh` waits for the addresses in the log, and then does a round at once. */
+/** The node connects to nobody before `admitted` has ended. `refresh` updates the members, and reads the addresses. */
 export const discover = (
   { network, plan }: Foundation,
   consensus: ConsensusService,
-  membership: Membership
-): Effect.Effect<{ readonly refresh: Effect.Effect<void> }, NetworkJoinError | StartError, Scope.Scope> =>
+  membership: Membership,
+  admitted: Effect.Effect<void>
+): Effect.Effect<{ readonly refresh: Effect.Effect<Addresses, unknown> }, NetworkJoinError | StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const self = NodeId.make(plan.id)
     const replica = yield* consensus.replicate(addresses)
     const codec = Codec.fromSchema(Schema.Boolean)
     const { directory } = yield* network.join({ node: self, channel: "synod/addresses", codec, receive: () => {} })
     let absences = new Map<string, number>()
+    const follow = Effect.tap(replica.status, ({ members }) => membership.set(members.map(({ node }) => node)))
     const round = Effect.gen(function*() {
-      const { members, role } = yield* replica.status
+      const { members, role } = yield* follow
       const running = members.map(({ node }) => node)
-      yield* membership.set(running)
       if (directory === undefined) return // this network needs no addresses
       const entries = yield* replica.read((state) => state, { level: "stale" })
       const addressOf = (node: string) => entries.find((entry) => entry.node === node)?.address
@@ -65,8 +66,10 @@ export const discover = (
         if (role === "leader" && rounds > eraseAfterRounds) yield* replica.propose({ node, address: null })
       }
     })
-    yield* Effect.forkScoped(
-      Effect.interruptible(Effect.forever(Effect.zipRight(Effect.ignore(round), Effect.sleep(roundMillis))))
+    const rounds = Effect.forever(Effect.zipRight(Effect.ignore(round), Effect.sleep(roundMillis)))
+    yield* Effect.forkScoped(Effect.interruptible(Effect.all([Effect.ignore(follow), admitted, rounds])))
+    const published = replica.read((entries) =>
+      entries.map(({ address, node }) => [NodeId.make(node), address] as const)
     )
-    return { refresh: Effect.ignore(Effect.zipRight(replica.read(() => {}), round)) }
+    return { refresh: Effect.zipLeft(published, follow) }
   })

@@ -133,7 +133,8 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
     const { sharedLogOf } = yield* onPostgres
     const shared = yield* sharedLogOf(plan, store, limits)
     const consensus: Listing = shared.consensus
-    const { refresh } = yield* discover(node, consensus, membership)
+    const { refresh } = yield* discover(node, consensus, membership, shared.guard.admitted)
+    node.services.serverProblem = shared.guard.problemAt
     yield* shared.guard.start({ ...node, members: () => membership.present, refresh })
     return { consensus, removal: undefined, findings: undefined, isShared: true }
   })

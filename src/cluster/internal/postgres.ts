@@ -9,6 +9,7 @@ import { layerClient } from "../../postgres/connect.js"
 import { identifier } from "../../postgres/sql.js"
 import { failure } from "../../services/internal/shared-log/postgres/errors.js"
 import { logsOf } from "../../services/internal/shared-log/postgres/service.js"
+import { LogGuard } from "../../services/internal/timelines/LogGuard.js"
 import * as LogConsensus from "../../services/LogConsensus.js"
 import { Consensus, type ConsensusService } from "../../services/ReplicatedStateMachine.js"
 import { SharedLog } from "../../services/SharedLog.js"
@@ -20,7 +21,6 @@ import { built, refusal } from "./foundation.js"
 import { type Database, defaultSchema, type Plan } from "./plan.js"
 import type { InvalidSettings } from "./settings.js"
 import * as StoreSchema from "./storeSchema.js"
-import { LogGuard } from "./timelines/LogGuard.js"
 
 export const chooseSchema: ChooseSchema<LogError> = (choice, plan, database) =>
   Effect.mapError(StoreSchema.chooseSchema(choice, plan, database), failure)

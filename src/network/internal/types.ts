@@ -86,6 +86,12 @@ export interface JoinOptions<M> {
    */
   readonly onDisplaced?: ((detail: string) => void) | undefined
   /**
+   * Answers `Directory.inquire`.
+   *
+   * @internal
+   */
+  readonly onInquiry?: (question: string) => string | undefined
+  /**
    * Options that must be equal at all nodes of this channel. A network between processes warns of a difference.
    *
    * @internal
@@ -123,6 +129,8 @@ export interface Directory {
    * channel, unless `isComplete` says that the list serves all channels.
    */
   readonly sweep: (isComplete?: boolean) => void
+  /** Asks `onInquiry` of the node at an address, without giving the name of this node. `onEnd` is called once. */
+  readonly inquire: (node: NodeId, address: Address, text: string, onEnd: (answer: string | undefined) => void) => void
 }
 
 /**

@@ -81,6 +81,7 @@ export class Peers {
     if (store.isExclusive === true) return false
     this.others = membership.others
     this.watched = new Map(this.others.map((host) => [host.id, this.watch(host, isBeat)]))
+    if (this.env.timelines.keepsApart) return false
     const directory = this.endpoint?.directory
     directory?.list(new Map(this.others.map((host) => [nodeOf(host.id), host.address])))
     if (isBeat) directory?.sweep()

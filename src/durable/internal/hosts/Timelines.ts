@@ -3,12 +3,12 @@
  * name the store's identity, so `synod actors recover` lifts them by changing that.
  */
 import * as Effect from "effect/Effect"
-import { Guard, isNote, type Sight } from "../../../cluster/internal/timelines/Guard.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Endpoint } from "../../../network/Network.js"
-import { hash } from "../../../protocols/durable-actors/Placement.js"
 import type { View, Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
+import { Guard, type Sight } from "../../../services/internal/timelines/Guard.js"
+import { isNote } from "../../../services/internal/timelines/notes.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import { identityIn, note, numberOf } from "../stores/lineage.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
@@ -32,9 +32,10 @@ export class Timelines {
       node: bare.node,
       isHost,
       reset: "synod actors recover",
-      newTag: () => 1 + hash(`${bare.node}/${tasks.wallClock()}`),
-      tell: (to, side, wantsReply) => {
-        if (this.endpoint?.reachable(to)) this.endpoint.send(to, messageOf(this.identity, side, wantsReply))
+      directory: () => this.endpoint?.directory,
+      veto: (server) => bare.services?.serverProblem?.(server),
+      tell: (to, side) => {
+        if (this.endpoint?.reachable(to)) this.endpoint.send(to, messageOf(this.identity, side))
       }
     })
     this.store = bare.timelineOf === undefined ? bare : {
@@ -60,6 +61,15 @@ export class Timelines {
     const side = sideIn(one)
     if (side !== undefined && !this.tasks.isStopped) this.rules.receive(from, side)
     return side !== undefined
+  }
+
+  answer(question: string): string | undefined {
+    return this.tasks.isStopped ? undefined : this.rules.answer(question)
+  }
+
+  /** True while this host must neither take actors nor connect to the listed hosts. */
+  get keepsApart(): boolean {
+    return this.rules.keepsApart
   }
 
   awaits(node: NodeId): boolean {
@@ -114,7 +124,9 @@ export class Timelines {
   private sightOf(view: View<Uint8Array>): Sight | undefined {
     const found = this.bare.timelineOf?.(view)
     return found && {
-      own: { store: `${found.store}/${this.identity}`, number: found.number },
+      own: { ...found, store: `${found.store}/${this.identity}` },
+      identity: this.identity,
+      addresses: () => hostsIn(view).flatMap(({ address, id }) => address ? [[nodeOf(id), address] as const] : []),
       notes: new Map(view.members.filter(([key]) => isNote(key)).map(([key, value]) => [key, numberOf(value)])),
       hosts: () => hostsIn(view).map(({ beat, id }) => [nodeOf(id), beat])
     }

@@ -6,6 +6,7 @@ import type { Address } from "../../TcpOptions.js"
 import type { Directory } from "../types.js"
 import { PeerAddress } from "./addressBook.js"
 import { controlChannel, isAnywhere, isLinkLocal } from "./controlMessages.js"
+import { inquire } from "./inquiries.js"
 import type { Host } from "./wire.js"
 
 /** A peer is forgotten when this many sweeps in a row have found no use for it. */
@@ -57,6 +58,10 @@ export const directoryOf = (host: Host, channel: string): Directory => {
         if (book.hear(peer, at) || (isNews && !outbound.has(peer))) host.toDial(peer)
       }
     },
+    inquire: (node, at, text, onEnd) =>
+      options.meetsStrangers === true && host.hasAddresses && !host.isClosing && isAddress(at)
+        ? inquire(host, { address: at, channel, node, text }, onEnd)
+        : onEnd(undefined),
     sweep: (isComplete = false) => {
       const strays = book.entries().filter(([peer]) =>
         !contacts.isListed(peer) && !inbound.has(peer) && !outbound.has(peer) && (isComplete || !mayHaveOtherUse(peer))

@@ -28,6 +28,7 @@ import { keepDialled } from "./dialer.js"
 import { directoryOf } from "./directory.js"
 import * as Handshake from "./handshake.js"
 import { inboundSession } from "./inbound.js"
+import { answerInquiry } from "./inquiries.js"
 import { endsOf, sockets } from "./sockets.js"
 import { Twins } from "./twins.js"
 import type { Host, Wire } from "./wire.js"
@@ -75,6 +76,7 @@ export const makeLinked = <E>(
       options,
       process: Handshake.makeProcess(timeOfDay(yield* Effect.clock)),
       connect: wire.connect,
+      hasAddresses: wire.hasAddresses,
       limits: { ...defaultLimits, ...options.limits },
       ledger,
       book: new AddressBook(() => Queue.unsafeOffer(changes, undefined)),
@@ -215,6 +217,7 @@ const serve = (host: Host, socket: Link): void => {
       const { peer: from, port, version } = other
       peer = from
       host.greeting.delete(endsOf(socket))
+      if (from === options.node) return answerInquiry(host, socket)
       lookForTwin(other)
       // a peer that dials again has lost its old connection, and frames of both could arrive in the wrong order
       inbound.get(from)?.destroy()

@@ -14,6 +14,7 @@ import type { Twins } from "./twins.js"
 /** The state that the listener, the connections and the endpoints of one node share. */
 export interface Host extends Peers {
   readonly connect: Wire<never>["connect"]
+  readonly hasAddresses: boolean
   readonly contacts: Contacts
   readonly twins: Twins
   /** Why this node has left the network to another process with its name. */

@@ -30,12 +30,15 @@ export const serverOf = (runner: Runner, tables: Tables, statements: Statements)
   const { name, piece } = tables
   const watch = new TimelineWatch(runner, name)
   let label: string | undefined
+  const bind = (next: string | undefined): void => {
+    if (label !== next) Object.assign(statements, statementsOf(tables, checkOf(next)))
+    label = next
+  }
   const look = watch.run((expected) => {
     const reply = runner.run(`SELECT standby, ${hiding([piece])}, ${checkOf(expected?.label)} AS checked, data, number
       FROM ${server} LEFT JOIN ${piece} ON log = 0 ORDER BY number`)
     return Effect.map(reading(reply, notesIn), (notes) => {
-      if (label !== expected?.label) Object.assign(statements, statementsOf(tables, checkOf(expected?.label)))
-      label = expected?.label
+      bind(expected?.label)
       return expected && { own: expected.timeline, notes }
     })
   })
@@ -49,5 +52,10 @@ export const serverOf = (runner: Runner, tables: Tables, statements: Statements)
         value,
         Buffer.from(key)
       )
-  return { look: Effect.mapError(look, failure), write, reset: `DELETE FROM ${piece} WHERE log = 0` }
+  return {
+    look: Effect.mapError(look, failure),
+    unbind: () => bind(undefined),
+    write,
+    reset: `DELETE FROM ${piece} WHERE log = 0`
+  }
 }

@@ -4,71 +4,68 @@
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Random from "effect/Random"
-import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Codec from "../../../network/Codec.js"
 import type { Endpoint, NetworkService } from "../../../network/Network.js"
 import type { NetworkJoinError } from "../../../network/NetworkError.js"
-import type { Log, SharedLogService } from "../../../services/SharedLog.js"
-import { type LogError, LogOutcomeUnknown, LogUnavailable } from "../../../services/SharedLogError.js"
+import type { Timeline } from "../../../postgres/timeline.js"
 import * as Durations from "../../../time/Durations.js"
-import { addressesName } from "../discovery.js"
-import { Guard, type Sight } from "./Guard.js"
+import type { Log, SharedLogService } from "../../SharedLog.js"
+import { type LogError, LogOutcomeUnknown, LogUnavailable } from "../../SharedLogError.js"
+import { type Addresses, Guard } from "./Guard.js"
+import { mayBeCopy } from "./notes.js"
+import type { Server } from "./servers.js"
+import { Side } from "./sides.js"
 
-interface Server {
-  /** From then on the statements of the logs fail on any other timeline. `undefined` if the server does not tell its own. */
-  readonly look: Effect.Effect<Omit<Sight, "hosts"> | undefined, LogError>
-  readonly write: (key: string, value: number | undefined) => Effect.Effect<unknown, unknown>
-  /** The statement that deletes all notes. */
-  readonly reset: string
-}
+/** The name of the machine in which the nodes of a cluster publish their addresses. */
+export const addressesName = "synod/addresses"
 
-interface Cluster {
+interface Cluster extends Members<unknown> {
   readonly network: NetworkService
   readonly lostAfter: number
-  readonly members: () => ReadonlyArray<NodeId>
-  /** Brings the members and their addresses up to date. */
-  readonly refresh: Effect.Effect<void>
 }
 
-const Message = Schema.Struct({
-  store: Schema.String,
-  number: Schema.Number,
-  tag: Schema.Number,
-  isFailover: Schema.Boolean,
-  standing: Schema.Number,
-  wantsReply: Schema.Boolean
-})
+interface Members<E> {
+  readonly members: () => ReadonlyArray<NodeId>
+  /** Brings the members up to date, and returns the addresses in the log. */
+  readonly refresh: Effect.Effect<Addresses, E>
+}
 
-/** The number of heartbeats in `lostAfter`. A start on a promoted server waits that long for a silent node. */
+/** The time between two looks of a node without a network. */
+const soloPauseMillis = 500
+
+/** The number of heartbeats in `lostAfter`. A start on a new server waits that long for a silent node. */
 const beatsUntilLost = 5
 
 export class LogGuard {
   private readonly guard: Guard
-  private endpoint: Endpoint<typeof Message.Type> | undefined
+  private endpoint: Endpoint<Side> | undefined
   private hasLooked = false
   /** The heartbeats since the first look. */
   private beats = 0
-  private timeline: number | undefined
-  private tag = 0
+  private serverStart: number | undefined
+  private readonly admission = Effect.unsafeMakeLatch()
+  /** Waits until the node may publish its address and connect to others. */
+  readonly admitted: Effect.Effect<void> = this.admission.await
 
-  constructor(private readonly node: NodeId, private readonly server: Server) {
+  constructor(private readonly node: NodeId, private readonly server: Server, hasNetwork = true) {
     this.guard = new Guard({
       node,
-      isHost: true,
+      isHost: hasNetwork,
       reset: server.reset,
-      newTag: () => ++this.tag,
-      tell: (to, side, wantsReply) => {
+      directory: () => this.endpoint?.directory,
+      tell: (to, side) => {
         const { endpoint } = this
         // an earlier release lacks the channel, and would warn of each message
         const listens = endpoint?.peer === undefined || endpoint.peer(to)?.declaration !== undefined
-        if (listens && endpoint?.reachable(to)) endpoint.send(to, { ...side, wantsReply })
+        if (listens && endpoint?.reachable(to)) endpoint.send(to, side)
       }
     })
     this.guard.hasJoined = true
   }
+
+  readonly problemAt = (server: Timeline): string | undefined => this.guard.problemAt(server)
 
   private get isStarting(): boolean {
     return !this.hasLooked || this.guard.isPlacing
@@ -96,10 +93,10 @@ export class LogGuard {
     const unavailable = (detail: string) => new LogUnavailable({ engine, detail })
     const guard = <A, E, Late>(request: () => Effect.Effect<A, E>, late: (detail: string) => Late) =>
       Effect.suspend((): Effect.Effect<A, E | Late | LogUnavailable> => {
-        const { obstacle, timeline } = this
+        const { obstacle, serverStart } = this
         if (obstacle !== undefined) return Effect.fail(unavailable(obstacle))
         return Effect.flatMap(request(), (result): Effect.Effect<A, Late> => {
-          const detail = this.obstacle ?? (this.timeline === timeline ? undefined : "the timeline has changed")
+          const detail = this.obstacle ?? (this.serverStart === serverStart ? undefined : "the server has changed")
           return detail === undefined ? Effect.succeed(result) : Effect.fail(late(detail))
         })
       })
@@ -121,11 +118,11 @@ export class LogGuard {
     const { guard, node } = this
     const { lostAfter, network } = cluster
     return Effect.gen(this, function*() {
-      this.tag = yield* Random.nextIntBetween(0, 2 ** 30)
       this.endpoint = yield* network.join({
         node,
         channel: "synod/timelines",
-        codec: Codec.fromSchema(Message),
+        codec: Codec.fromSchema(Side),
+        onInquiry: (question) => guard.answer(question),
         receive: (from, side) => guard.receive(from, side)
       })
       const started = yield* Deferred.make<void>()
@@ -146,7 +143,22 @@ export class LogGuard {
     })
   }
 
-  private look({ members, refresh }: Cluster): Effect.Effect<void, unknown> {
+  /** Without a network, a node knows only the servers that have answered it, and the notes that others have left there. */
+  startAlone(): Effect.Effect<void, LogError, Scope.Scope> {
+    const look = this.look({ members: () => [], refresh: Effect.succeed([]) })
+    const round = Effect.all([
+      Durations.sleep(soloPauseMillis),
+      Effect.ignore(look),
+      Effect.sync(() => this.guard.beat())
+    ])
+    return Effect.gen(this, function*() {
+      yield* look
+      yield* Effect.addFinalizer(() => Effect.sync(this.server.unbind))
+      yield* Effect.forkScoped(Effect.interruptible(Effect.forever(round)))
+    })
+  }
+
+  private look<E>({ members, refresh }: Members<E>): Effect.Effect<void, E | LogError> {
     const { endpoint, guard, server } = this
     // Nodes write no heartbeats to the log. One change of this number ends the wait for those that never answer.
     const hosts = () =>
@@ -155,15 +167,17 @@ export class LogGuard {
     return Effect.gen(this, function*() {
       const call = guard.begin()
       const found = yield* server.look
-      if (!this.hasLooked && (found?.own.number ?? 1) > 1) yield* refresh
+      const asksOthers = !this.hasLooked && found !== undefined && (found.own.number > 1 || mayBeCopy(found))
+      const addresses = asksOthers ? yield* refresh : []
       // a server that tells its timeline only later starts the wait then
-      if (this.timeline === undefined) this.beats = 0
-      this.timeline = found?.own.number
+      if (this.serverStart === undefined) this.beats = 0
+      this.serverStart = found?.own.started
       this.hasLooked = true
       const before = guard.problem
-      const notes = guard.observe(found && { ...found, hosts }, call)
+      const notes = guard.observe(found && { ...found, identity: 0, hosts, addresses: () => addresses }, call)
+      if (!guard.keepsApart) this.admission.unsafeOpen()
       yield* guard.logChange("shared log", before)
-      for (const [key, value] of notes) yield* server.write(key, value)
+      yield* Effect.ignore(Effect.forEach(notes, ([key, value]) => server.write(key, value)))
     })
   }
 }
