@@ -156,13 +156,16 @@ describe("the key of a job's call", () => {
     expect([yield* keys("keys"), yield* keys("expiry")]).toEqual([[], []])
   })
 
-  story("expires during an endless attempt, unless it is among the first 256", function*({ host, keys }) {
-    const more = Effect.forEach(Array(270).keys(), (i) => call(Bank, "x", `note ${i}`), { concurrency: 90 })
-    const Shop = shopOf(Schedule.recurs(0), () => Effect.zipRight(more, Effect.never))
-    const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("50 hours"))
-    expect(yield* keys("keys")).toHaveLength(256)
-  })
+  for (const [kind, kept] of [["waits", 271], ["makes new calls", 256]]) {
+    story(`is one of ${kept} that an endless attempt retains if it ${kind}`, function*({ host, keys }) {
+      const many = Effect.forEach(Array(270).keys(), (i) => call(Bank, "x", `note ${i}`), { concurrency: 90 })
+      const later = kind === "waits" ? Effect.void : Effect.delay(call(Bank, "x", "note late"), "40 hours")
+      const Shop = shopOf(Schedule.recurs(0), () => Effect.all([many, later, Effect.never]))
+      const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
+      yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("51 hours"))
+      expect(yield* keys("keys")).toHaveLength(kind === "waits" ? kept : kept + 1)
+    })
+  }
 })
 
 for (const [place, start] of Object.entries(starts)) {

@@ -167,8 +167,8 @@ describe("a retry without force pays once", () => {
       yield* move(short)
       yield* Effect.sleep(40_000)
       expect([yield* retry, yield* outcome]).toEqual([true, [["5"], []]])
-      yield* Effect.sleep(170_000)
-      expect(yield* stage.keys("keys")).toHaveLength(words === "job" ? 1 : 0) // that of a job lasts for a day
+      yield* Effect.sleep(190_000)
+      expect(yield* stage.keys("keys")).toHaveLength(words === "job" ? 2 : 0) // that of a job and its copy last for a day
     }, { crashes: true })
 
     for (const moves of [false, true]) {

@@ -83,3 +83,11 @@ story("the restarts of a tell end before its keys expire", function*({ host }) {
   yield* a.run(post(Shop, "x", "pay"))
   expect(yield* a.run(Effect.all([notes(Shop, "bank"), deadLetters]))).toMatchObject([["5"], [{ needsForce: true }]])
 }, { crashes: true })
+
+story("a job that repeats the key of another caller for days", function*({ host }) {
+  const Shop = shopOf({ isDown: true }, { jobOptions: { Work: { retry: Schedule.spaced("4 hours") } } })
+  const a = yield* host("a", [Shop], slow)
+  yield* a.run(call(Shop, "bank", "note 5", { key: "key" }))
+  yield* Effect.all([a.run(post(Shop, "x", "job pay key")), Effect.sleep("30 hours")])
+  expect(yield* a.run(notes(Shop, "bank"))).toEqual(["5"])
+}, { crashes: true })

@@ -15,6 +15,7 @@ import { deadLetterOf, textOf } from "../errors.js"
 import type { Cursor, DueRows, Timeline } from "../partition/DueRows.js"
 import { type Delivery, type Epoch, removal, type Row } from "../partition/Epoch.js"
 import type { RowLocks } from "../partition/RowLocks.js"
+import { workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -62,6 +63,15 @@ export const hashOfDerived = (actorKey: string, text: string): string =>
 export const hashOfGiven = (actorKey: string, text: string): string =>
   hashOf(markOf(actorKey), nameOf(actorKey, { isDerived: false, text }))
 
+/**
+ * A job or a send may repeat a key of the application that another caller has made, and that expires while it still needs it.
+ * So it gets a copy of its own, which it retains and renews like an automatic key.
+ */
+const hashOfCopy = (mark: string, name: string, origin: string | undefined): string | undefined => {
+  const { job, partition, send = job } = workIn(origin) ?? {}
+  return send === undefined ? undefined : hashOf(mark, `${name}/${partition}/${send}`)
+}
+
 const digestOfBytes = ({ bytes }: records.Value): string =>
   createHash("sha256").update(bytes).digest("base64url").slice(0, 16)
 
@@ -95,6 +105,7 @@ const postponementOf = (
 }
 
 export class KeyTable {
+  private readonly retention: Retention
   private readonly byAge: Cursor
   private readonly byTime: Cursor
 
@@ -117,7 +128,7 @@ export class KeyTable {
         epoch.step({ writes: [removal("expiry", key), ...writes], onCommitted })
       })
     epoch.dueWatchers.expiry = { add: (key) => (key > endOfTimes ? this.byAge : this.byTime).add(key) }
-    const retention = new Retention(epoch)
+    const retention = this.retention = new Retention(epoch)
     const common = { table: "expiry", group: "keys" } satisfies Partial<Timeline>
     this.byAge = expiry.open(epoch, {
       ...common,
@@ -174,17 +185,19 @@ export class KeyTable {
         ? name
         : nameOf(call.actorKey, { isDerived: call.key.isDerived, text: call.key.stable })
     )
-    const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name]
+    const copy = call.key.isDerived ? undefined : hashOfCopy(mark, name, call.origin)
+    const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name, copy]
     this.locks.hold(
       { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
-      ([hashedRow, namedRow], release) => {
+      ([original, namedRow, copiedRow], release) => {
+        const hashedRow = copiedRow ?? original
         if (hashedRow === undefined && namedRow === undefined) {
           return onNew(this.reserve(call, { name, mark, hash }, release))
         }
         const { key, key: { minLifetime }, origin } = call
-        const renewal = hashedRow === undefined || minLifetime === undefined
+        const renewal = hashedRow === undefined || minLifetime === undefined || (!key.isDerived && copy === undefined)
           ? []
-          : this.renewalOf(hash, hashedRow, minLifetime, expiryValueOf(epoch, key, origin)) ?? []
+          : this.renewalOf(copy ?? hash, hashedRow, minLifetime, expiryValueOf(epoch, key, origin))
         if (renewal.length === 0) release()
         else epoch.step({ writes: renewal, onCommitted: release })
         const first = Effect.suspend(() =>
@@ -215,21 +228,21 @@ export class KeyTable {
 
   /**
    * Returns the writes that give an automatic key a new lifetime, unless it got one a moment ago. A job or a strict send can be
-   * retried without end, and each attempt repeats its calls, which must still find their keys. A row that is not that of an
-   * automatic key gives undefined.
+   * retried without end, and each attempt repeats its calls, which must still find their keys. A row without a `second`
+   * is the original of a copy.
    */
   private renewalOf(
     hash: string,
     value: Uint8Array,
     minLifetime: number,
     ofExpiry: Uint8Array
-  ): ReadonlyArray<Row> | undefined {
+  ): ReadonlyArray<Row> {
     const [row] = readable(() => records.keyRow.decode(value))
-    if (row?.second === undefined) return undefined
     const second = this.secondOf(minLifetime)
-    if (second - row.second < renewalSeconds) return []
+    if (row === undefined || second - (row.second ?? -Infinity) < renewalSeconds) return []
+    if (row.second === undefined && !this.epoch.env.capacity.take(2 * value.length + ofExpiry.length)) return []
     return [
-      removal("expiry", boundOfSecond(row.second) + hash),
+      ...row.second === undefined ? [] : [removal("expiry", boundOfSecond(row.second) + hash)],
       { table: "keys", key: hash, value: records.keyRow.encode({ ...row, second }) },
       { table: "expiry", key: boundOfSecond(second) + hash, value: ofExpiry }
     ]
@@ -275,6 +288,7 @@ export class KeyTable {
           { table: "expiry", key: due, value: records.expiryRow.encode(name) }
         ]
       }
+      this.retention.onNewKey(origin)
       const second = this.secondOf(key.minLifetime)
       const format = formatOf(outcome) === undefined ? type.format : undefined
       const row = {

@@ -10,11 +10,11 @@ import type { Epoch } from "../partition/Epoch.js"
 import { senderIn, workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { ordered, prefixOfReminder } from "../rows/rowKeys.js"
+import { cached } from "../schemas/manifests.js"
 import { jobKeyLifetimeMillis, maxKeptLifetime } from "../step/Origin.js"
-import { readable } from "../stores/listings.js"
 
-/** A job that runs forever makes calls forever. So while it is active, it retains only this many keys in a partition. */
-const maxKeysOfActiveJob = 256
+/** A job that makes new calls day after day retains only this many keys in a partition. It would otherwise fill the store. */
+const maxKeysOfEndlessJob = 256
 /** A reminder that is this late is held back, and does not merely wait for its turn. */
 const overdueMillis = 60_000
 
@@ -29,11 +29,19 @@ export const expiryValueOf = ({ env }: Epoch, key: records.Key, origin: string |
 }
 
 export class Retention {
-  /** How many keys each active job has retained since the age `since`. Each key is due once in a lifetime. */
-  private readonly counts = new Map<string, number>()
+  /**
+   * The jobs that have outlasted a key: how many keys each has retained since the age `since`, and whether it has made a new one
+   * in this lifetime or the last. Each key is due once in a lifetime.
+   */
+  private readonly jobs = new Map<string, { count: number; isGrowing: boolean; wasGrowing: boolean }>()
   private since = -Infinity
 
   constructor(private readonly epoch: Epoch) {}
+
+  onNewKey(origin: string | undefined): void {
+    const known = this.jobs.size === 0 ? undefined : this.jobs.get(workIn(origin)?.job ?? "")
+    if (known !== undefined) known.isGrowing = true
+  }
 
   /** Decides about a key that is due. `onVerdict` gets the terms of its next lifetime, or undefined if it may go. */
   review(terms: records.ExpiryTerms, onVerdict: (next: records.ExpiryTerms | undefined) => void): void {
@@ -41,7 +49,12 @@ export class Retention {
     if (work === undefined) return onVerdict(undefined)
     const { job, partition, reminders, send } = work
     if (job !== undefined) {
-      return this.read("counters", partition, job, (note) => onVerdict(this.isKeptBy(job, note) ? terms : undefined))
+      return this.read(
+        "counters",
+        partition,
+        job,
+        (note) => onVerdict(note !== undefined && this.isKeptBy(job) ? terms : undefined)
+      )
     }
     // a message that has left its row may be a dead letter, whose retry relies on the key for one more lifetime
     const decide = (isPresent: boolean): void =>
@@ -65,19 +78,16 @@ export class Retention {
     reads.insist(this.epoch, scan, ([page]) => onAnswer(page!.rows.length > 0))
   }
 
-  private isKeptBy(job: string, bytes: Uint8Array | undefined): boolean {
-    if (bytes === undefined) return false
-    // a note that this release cannot read still shows that the job exists
-    const [note] = readable(() => records.jobNoteRow.decode(bytes))
-    if (note === undefined || note.letter !== undefined) return true
-    if ((note.failures?.delay ?? 0) >= jobKeyLifetimeMillis / 4) return true
+  private isKeptBy(job: string): boolean {
     const { age, env: { settings } } = this.epoch
     if (age - this.since >= Math.max(jobKeyLifetimeMillis, settings.keyLifetime)) {
       this.since = age
-      this.counts.clear()
+      for (const [other, { count }] of this.jobs) if (count === 0) this.jobs.delete(other)
+      for (const one of this.jobs.values()) {
+        Object.assign(one, { count: 0, wasGrowing: one.isGrowing, isGrowing: false })
+      }
     }
-    const count = (this.counts.get(job) ?? 0) + 1
-    this.counts.set(job, count)
-    return count <= maxKeysOfActiveJob
+    const known = cached(this.jobs, job, () => ({ count: 0, isGrowing: false, wasGrowing: false }))
+    return ++known.count <= maxKeysOfEndlessJob || !(known.isGrowing || known.wasGrowing)
   }
 }
