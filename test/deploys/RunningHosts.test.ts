@@ -176,6 +176,27 @@ story("a frozen host is refused also if the store no longer lists it, and it has
   yield* expectBarred([a], yield* stage.host("c", [required.type]))
 })
 
+let stalls = 0
+
+story("a release whose first host hangs just before it bars another does so at its next start", function*(stage) {
+  stalls = 0
+  const a = yield* stage.host("a", [old.type])
+  yield* a.pause
+  yield* under(stage, old.type, Effect.sleep(10_000))
+  yield* Effect.fork(Effect.exit(stage.host("c", [required.type])))
+  yield* Effect.sleep(10_000)
+  expect(stalls).toBeGreaterThan(0)
+  yield* expectBarred([a], yield* stage.host("d", [required.type]))
+}, {
+  wrap: (store) => ({
+    ...store,
+    coordinate: (writes, ...rest) =>
+      store.node === "c" && writes.some(({ key }) => key.startsWith("#barred/"))
+        ? Effect.zipRight(Effect.sync(() => stalls++), Effect.delay(store.coordinate(writes, ...rest), 120_000))
+        : store.coordinate(writes, ...rest)
+  })
+})
+
 story("a frozen host continues after a compatible deploy, and after one that was taken back", function*(stage) {
   const a = yield* stage.host("a", [old.type])
   for (const releases of [[bank({ memo: optional(Text) })], [required, old]]) {

@@ -51,6 +51,8 @@ export class Admission {
   isNew = false
   /** The checks of the stored messages that `run` has made. */
   readonly messageChecks: Array<Effect.Effect<void, Failure>> = []
+  /** The rows that complete the record of this start once its opponents are barred. */
+  completion: ReadonlyArray<Write<Uint8Array>> = []
 
   constructor(private readonly env: Environment, private readonly type: ActorType) {
     this.senders = new Senders(env, type)
@@ -94,7 +96,7 @@ export class Admission {
     })
   }
 
-  /** Returns the releases whose hosts must not continue beside this one, the likeliest first. Call it after `confirm`. */
+  /** Returns the releases whose hosts must not continue beside this one, the likeliest first. The list is final after `confirm`. */
   opponents(listed: ReadonlyArray<Release>): Effect.Effect<ReadonlyArray<Variant>, ActorStoreError> {
     const { env: { formats, store }, senders, type } = this
     return Effect.gen(this, function*() {
@@ -186,7 +188,10 @@ export class Admission {
         yield* fields.admitVanishedFields(others, stored, part)
       }
       this.isNew = !hasServed
-      const rows = rowsOfStart(type, last, isAlone)
+      // a start that was alone lets the next one skip its admission, so a kill must not leave that record without the bars
+      const mustBar = isAlone && (yield* this.opponents(running)).length > 0
+      if (mustBar) this.completion = rowsOfStart(type, last, true)
+      const rows = rowsOfStart(type, last, isAlone && !mustBar)
       return ranks.has(type.format)
         ? [...yield* this.noteReturn(running, ranks), ...rows]
         : [rowOfRank(type.name, type.format, ranks.size), ...rows]

@@ -96,5 +96,6 @@ export const register = (given: Environment, bars: Bars, isHost: boolean): Effec
     )
     if (!isHost) return
     yield* bars.lift(env)
+    for (const { completion } of recorded) if (completion.length > 0) yield* store.coordinate(completion, [])
     yield* noteAbsentTypes(env)
   })
