@@ -38,7 +38,7 @@ const check = ActorCheck.make({
   always: { "a visit counts once": ({ stateOf }) => stateOf(Counter, "visits") <= 1 }
 })
 export default check
-export const timed = { ...check, actors: [Counter.on({ Add: () => Math.sign(Date.now()) })] }
+export const drawing = { ...check, actors: [Counter.on({ Add: () => Math.ceil(Math.random()) })] }
 export const broken = { ...check, services: Layer.fail(new Error("no database")) }
 export const spinning = { ...check, actors: [Counter.on(() => ({ Add: () => Effect.sync(() => { for (;;); }) }))] }
 export const endless = {
@@ -69,8 +69,8 @@ describe.sequential("synod check for actors", () => {
   })
 
   it("names the user's line, also if another file makes the check", async () => {
-    const { stdout } = await synod(["check", file("other.ts", `export { timed } from "./visits.ts"`)])
-    assert.match(stdout, /Counter\.Add \(\S*visits\.ts:14\) reads the clock/)
+    const { stdout } = await synod(["check", file("other.ts", `export { drawing } from "./visits.ts"`)])
+    assert.match(stdout, /Counter\.Add \(\S*visits\.ts:14\) draws a random number/)
   })
 
   it("takes no id of a span for chance, although it has its own copy of Effect", async () => {
@@ -107,11 +107,11 @@ it("it.check fails with its report unless the check holds", async () => {
   file(
     "visits.test.ts",
     `import { it } from "synod/testing"
-import check, { timed } from "./visits.ts"
+import check, { drawing } from "./visits.ts"
 it.check("holds", { ...check, maxFaults: 0 })
 it.check("twice", check)
 it.check("other", check)
-it.check("timed", timed)`
+it.check("drawing", drawing)`
   )
   file("vitest.config.mjs", "export default { test: { testTimeout: 1, server: { deps: { external: [/dist/] } } } }")
   const env = { SYNOD_PAGE: join(folder, "pages", "twice.html"), NO_COLOR: "1", GITHUB_ACTIONS: "" }
@@ -122,6 +122,6 @@ it.check("timed", timed)`
     const [, page] = new RegExp(`page: (.*)\nreplay: npx vitest run visits.test.ts -t "${name}"`).exec(stderr)!
     assert.match(readFileSync(page!, "utf8"), new RegExp(`<title>[^<]*${name}`))
   }
-  assert.include(stderr, "visits.ts:14) reads the clock")
+  assert.include(stderr, "visits.ts:14) draws a random number")
   assert.include(readFileSync(env.SYNOD_PAGE, "utf8"), "a visit counts once")
 })

@@ -28,22 +28,24 @@ describe("needs no option", () => {
     "a repetition": Effect.repeat(Effect.void, Schedule.recurs(2)),
     "a hash by identity": Effect.sync(() => void Hash.random({}))
   }
-  for (const [name, effect] of Object.entries(all)) it.check(name, storing(effect))
+  for (const [name, effect] of Object.entries(all)) {
+    it.live(name, () => Effect.map(ActorCheck.run(storing(effect)), ({ text }) => assert.match(text, /^holds: /)))
+  }
 })
 
-const isUnknown = (text: RegExp, all: Record<string, Effect.Effect<unknown, unknown>>) => () => {
+const isNamed = (text: RegExp, all: Record<string, Effect.Effect<unknown, unknown>>, expected = "unknown") => () => {
   for (const [name, effect] of Object.entries(all)) {
     it.live(name, () =>
-      Effect.map(ActorCheck.run(storing(effect)), ({ unexplored, verdict }) => {
-        assert.strictEqual(verdict, "unknown")
-        assert.match(unexplored.join(), text)
+      Effect.map(ActorCheck.run(storing(effect)), ({ assumptions, unexplored, verdict }) => {
+        assert.strictEqual(verdict, expected)
+        assert.match([...unexplored, ...assumptions].join("\n"), text)
       }))
   }
 }
 
 describe(
-  "needs `clock`",
-  isUnknown(/^Box\.Run .*reads the clock/, {
+  "counts as a read of the clock",
+  isNamed(/^Box\.Run .*reads the clock/m, {
     "milliseconds": Clock.currentTimeMillis,
     "nanoseconds": Clock.currentTimeNanos,
     "DateTime": DateTime.now,
@@ -53,12 +55,12 @@ describe(
     "a read in a span": Effect.withSpan(Clock.currentTimeMillis, "span"),
     "a read in a log span": Effect.withLogSpan(Clock.currentTimeMillis, "span"),
     "a read in a retry": Effect.retry(Clock.currentTimeMillis, { times: 1 })
-  })
+  }, "holds")
 )
 
 describe(
   "needs `random`",
-  isUnknown(/^Box\.Run .*draws a random number/, {
+  isNamed(/^Box\.Run .*draws a random number/, {
     "a fraction": Random.next,
     "any integer": Random.nextInt,
     "a large range": Random.nextIntBetween(0, 1_000)
@@ -67,7 +69,7 @@ describe(
 
 describe(
   "names the user's line",
-  isUnknown(/^Box\.Run \(test.applications.EffectReads\.test\.ts:\d+\)/, {
+  isNamed(/^Box\.Run \(test.applications.EffectReads\.test\.ts:\d+\)/, {
     "Date": Effect.sync(() => new Date()),
     "Math.random": Effect.sync(() => Math.random())
   })

@@ -98,7 +98,7 @@ describe("a stored clock", () => {
   const stored = { ...goAndNext, clock: "stored" } as const
   const decides = "does more with the time"
   it("is the user's assumption", () =>
-    gives(check({ Go: () => `at ${Date.now()}` }, stored), "holds", "You declare that"))
+    gives(check({ Go: () => `at ${Date.now()}` }, stored), "holds", "you declare that"))
   unknown("gives a job its key", "makes a key", {
     Go: (self) => self.run(work(`pay_${Date.now()}`)),
     Work: ({ text }) => Effect.asVoid(table.add(text, 1))

@@ -84,17 +84,17 @@ const variants = [
   "a Ref that a stub names"
 ]
 
-/** A pattern stands for `unknown` with such a reason. */
+/** A pattern stands for `unknown` with such a reason. One that names a read of the clock stands for a sampled `holds`. */
 const cases = (title: string, all: Record<string, readonly ["holds" | "violated" | RegExp, Options]>) =>
   describe(title, { concurrent: false, sequential: true }, () => {
     it.each(Object.entries(all).filter(([name]) => isSoak || !variants.includes(name)))(
       "%s",
       async (_, [expected, options]) => {
-        // a read without a declared clock is named at once, and the search after each jump of the clock takes seconds
-        const isNamed = expected instanceof RegExp && expected.source.includes("reads the clock") && !options.clock
-        const { claims, text, unexplored } = await run(isNamed && !isSoak ? { ...options, maxClockJumps: 0 } : options)
-        expect(claims[0]!.verdict, text).toBe(typeof expected === "string" ? expected : "unknown")
-        if (typeof expected !== "string") expect(unexplored.join("\n"), text).toMatch(expected)
+        const { assumptions, claims, sampled, text, unexplored } = await run(options)
+        const isRead = expected instanceof RegExp && /reads( the clock)?$/.test(expected.source) &&
+          sampled !== undefined
+        expect(claims[0]!.verdict, text).toBe(typeof expected === "string" ? expected : isRead ? "holds" : "unknown")
+        if (typeof expected !== "string") expect((isRead ? assumptions : unexplored).join("\n"), text).toMatch(expected)
       }
     )
   })
@@ -361,13 +361,16 @@ const sends = (to: (n: number) => string) =>
   )
 
 cases("what the check cannot follow", {
-  "a promise": [/Probe.Go uses a promise/, handler(() => Effect.promise(async () => 1))],
-  "a rejection": [/uses a promise/, doing(async () => Math.random())],
+  "an unhandled rejection": [
+    /Probe.Go throws in a callback/,
+    doing(() => void Promise.reject(new Error("nobody listens")))
+  ],
+  "chance in a promise": [/draws a random number/, doing(async () => Math.random())],
   "a file": [/does I\/O \(.*Hidden/, doing(() => existsSync("."))],
   "a callback of a file": [/does I\/O/, doing(() => stat(".", () => {}))],
   "a real timer": [/sets a real timer/, given(setTimeout, (set) => doing(() => set(() => expect.fail(), 1)))],
   "an interval": [/leaves a fiber/, doing(() => setInterval(() => {}, 5))],
-  "runPromise": [/uses a promise/, doing(() => Effect.runPromise(Effect.void))],
+  "but runPromise": ["holds", doing(() => Effect.runPromise(Effect.void))],
   "runFork": [/leaves a fiber/, doing((self) => void Effect.runFork(late(self)))],
   "runSync with the clock": [reads, doing(() => Effect.runSync(Clock.currentTimeMillis))],
   "runSync with chance": [/draws/, doing(() => Effect.runSync(Random.nextIntBetween(0, 100)))],

@@ -1,5 +1,5 @@
 /** The endings of a generated application: on simulated nodes of the real runtime, and in the model. */
-import { Deferred, Effect, Layer, Queue, Schedule } from "effect"
+import { Deferred, Effect, Layer, Queue, Schedule, Stream } from "effect"
 import { ActorStore, DurableActor, DurableActors, Network, NodeId } from "synod"
 import * as records from "synod/durable/internal/rows/records"
 import { actorKey, generationPrefix } from "synod/durable/internal/rows/rowKeys"
@@ -17,7 +17,8 @@ import { endingOf, pickerOf } from "./generator.js"
  * deadline of a call. `slowness` lets one request or commit outlast each timeout.
  */
 export const troubles = ["none", "kill", "pause", "isolation", "outage", "slowness", "sleep"] as const
-export type Trouble = typeof troubles[number]
+/** In a `lone` run one host also serves the clients, and nothing goes wrong. That takes a fraction of the time. */
+export type Trouble = typeof troubles[number] | "lone"
 
 const partitions = [0, 1, 2, 3]
 const rowsOf = (store, table) =>
@@ -78,6 +79,7 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
         yield* Effect.sleep(millis)
       })
     const outsideOf = (name) => ({
+      pause: Effect.suspend(() => Effect.sleep(pick(0, 500, 1_000, 1_500, 2_000, 2_500, 3_000, 4_000))),
       choose: (texts) => Effect.sync(() => pick(0, ...texts.keys())),
       update: (_, key, f) =>
         Effect.gen(function*() {
@@ -104,13 +106,20 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
         Effect.all([wayOf(argument), reached, Effect.suspend(() => store[method](argument, ...rest)), wayOf(argument)])
           .pipe(Effect.map((results) => results[2]))
       const isStep = ({ writes }) => writes.some(({ table }) => table === "actors" || table === "jobs")
+      const slow = () => Effect.sleep(pick(1, 100, 600))
       const brief = () => Effect.sleep(pick(1, 1, 30))
       return {
         ...store,
         node: name,
         network,
         get: remote("get", brief),
-        scan: remote("scan", brief),
+        // a read of an index is no snapshot of its partitions
+        scan: (ranges) =>
+          ranges[0]?.after.startsWith("%i/")
+            ? Effect.forEach(ranges, (one) => Effect.map(remote("scan", slow)([one]), ([page]) => page), {
+              concurrency: 4
+            })
+            : remote("scan", brief)(ranges),
         coordinate: remote("coordinate", () => Effect.void),
         commit: remote("commit", (batches) => batches.some(isStep) ? travel(name, [1, 1, 20, 120]) : brief())
       }
@@ -121,20 +130,27 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
     }
 
     // a singleton wakes again when a second host takes it, and the model counts that as a fault
-    const isAlone = trouble === "none" && actors[0].declared.singletons?.length > 0
+    const isAlone = trouble === "lone" || trouble === "none" && actors[0].declared.singletons?.length > 0
     const options = trouble === "sleep" ? { sleepAfter: 1 } : {}
     for (const name of isAlone ? ["h1"] : ["h1", pick("h2", "h3", "h4")]) {
       hosts.set(name, yield* start(name, DurableActors.layer(actors, options)))
     }
-    const caller = yield* start("caller", DurableActors.layerCaller(actors))
+    const caller = trouble === "lone" ? hosts.get("h1") : yield* start("caller", DurableActors.layerCaller(actors))
     yield* Effect.sleep(isAlone ? 0 : 3_000)
-    if (trouble !== "none" && trouble !== "sleep") {
+    if (!["none", "lone", "sleep"].includes(trouble)) {
       countdown = seed % 8
     }
     for (const client of Object.values(clients)) {
       yield* detach(Effect.delay(caller.run(client), pick(0, 0, 100, 400, 900)))
     }
 
+    if (application.maxResends > 0) {
+      const retry = Effect.flatMap(
+        Stream.runCollect(DurableActors.deadLetters),
+        (all) => all.length === 0 ? Effect.void : DurableActors.resend(pick(...all).key)
+      )
+      yield* detach(Effect.delay(caller.run(Effect.ignore(retry)), pick(1_500, 3_000, 7_000)))
+    }
     const running = Effect.map(DurableActors.DurableActors, ({ env: { waits } }) =>
       waits.count("step") + waits.count("job"))
     const restingEnding = Effect.gen(function*() {

@@ -2,18 +2,19 @@
  * Small applications from seeds. A plan is a tree of scripts, so each run ends. An actor notes each script that it runs, with
  * all that the script has seen, so an ending shows the order of events.
  */
-import { Effect, Schedule, Schema } from "effect"
-import { Actor, DurableActor } from "synod/durable"
+import { Clock, Effect, Schedule, Schema, Stream } from "effect"
+import { Actor, DurableActor, DurableActors } from "synod/durable"
 import { ActorCheck } from "synod/lab"
+import { withOutside } from "../../src/lab/applications/internal/Outside.js"
 
 /** `does` names an entry of `actions`. Most actions start another script, which is `next`. */
-interface Action {
+export interface Action {
   readonly does: string
   readonly next?: Script
   readonly [detail: string]: unknown
 }
 
-interface Script {
+export interface Script {
   readonly name: string
   readonly actions: ReadonlyArray<Action>
 }
@@ -24,6 +25,9 @@ export interface Plan {
   /** What the actor `a` runs at its first two wakes. */
   readonly onWake?: Script
   readonly isSingleton?: boolean
+  /** Without it, the operator retries no dead letter. */
+  readonly hasOperator?: boolean
+  readonly hasIndex?: boolean
   readonly jobs?: { readonly attempts: number; readonly timeout?: number; readonly hasOnGiveUp?: boolean }
 }
 
@@ -113,8 +117,13 @@ export const planOf = (seed: number): Plan => {
   }
 }
 
-/** `by` is the client that has caused it, and `seen` is what a job has seen. */
-const fields = { script: Schema.String, by: Schema.String, seen: Schema.Array(Schema.String) }
+/** `by` is the client that has caused it, and `seen` is what a job has seen. `at` is a time of its sender. */
+const fields = {
+  script: Schema.String,
+  by: Schema.String,
+  seen: Schema.Array(Schema.String),
+  at: Schema.optional(Schema.Number)
+}
 class Ask extends Actor.Request("Ask", { payload: fields, success: Schema.Int, failure: Schema.String }) {}
 class Tell extends Actor.Message("Tell", fields) {}
 class Wake extends Actor.Message("Wake") {}
@@ -140,6 +149,13 @@ const call = (action, context) => {
   )
 }
 
+/** A note that begins with @ is a stored time. Endings leave those out, and show only what was decided from them. */
+const isStamp = (note) => note.startsWith("@")
+const withoutStamps = (notes) => notes.filter((note) => !isStamp(note))
+const stampIn = (notes) => Number(notes.find(isStamp)?.slice(1))
+const timed = (f) => (action, context) => Effect.map(Clock.currentTimeMillis, (now) => f(now, action, context))
+const inWindow = ({ from, to }, millis) => millis >= from && millis < to ? "inside" : "outside"
+
 /** Each may return an Effect. If its result is a text, the script has seen that. */
 const actions = {
   call,
@@ -160,6 +176,27 @@ const actions = {
   publish: (_, { by, script, self }) => self.publish(`${script} ${by}`),
   delete: (_, { self }) => self.delete(),
   fail: (_, { _tag }) => _tag === "Ask" || _tag === "Work" ? Effect.fail("no") : undefined,
+  /** Any time can pass in the model, so only a real run sleeps. */
+  pause: () => withOutside(({ pause }) => pause ?? Effect.void),
+  stamp: timed((now, { ahead }) => `@${now + ahead}`),
+  deadline: timed((now, action, context) => {
+    context.self.remind("deadline", { at: new Date(now + action.ahead) }, new Tell(lineOf(action, context)))
+    return `@${now + action.ahead}`
+  }),
+  extend: timed((now, { ahead }, { notes }) => now < stampIn(notes) && `@${Math.max(stampIn(notes), now + ahead)}`),
+  window: timed((now, action, { notes }) => inWindow(action, now - stampIn(notes))),
+  report: timed((at, action, context) =>
+    void context.self.send(context.types[action.to], action.to, new Tell({ ...lineOf(action, context), at }))
+  ),
+  compare: (action, { at, notes }) => Effect.succeed(inWindow(action, at - stampIn(notes))),
+  find: ({ range }, { types }) =>
+    Effect.match(Stream.runCollect(DurableActors.find(types.b, "steps", range)), {
+      onSuccess: (all) => `found ${Array.from(all, ({ id, state }) => id + state.length)}`,
+      onFailure: () => "no index"
+    }),
+  need: ({ steps }, { notes }) => notes.length < steps && Effect.die("boom"),
+  promise: ({ inner }, context) =>
+    Effect.flatMap(Effect.promise(async () => await Promise.resolve(inner)), (one) => actions[one.does](one, context)),
   crash: () => Effect.die("boom"),
   write,
   request: (action, context) => {
@@ -179,7 +216,7 @@ const actions = {
 const scriptsIn = (part): ReadonlyArray<Script> =>
   typeof part === "object" ? [..."actions" in part ? [part] : [], ...Object.values(part).flatMap(scriptsIn)] : []
 
-/** It has the actors `A "a"` and `B "b"`, and no claims. */
+/** It has the actors `A "a"`, `B "b"` and `B "c"`, and no claims. */
 export const applicationOfPlan = (plan: Plan): ActorCheck.Options => {
   const { clients, isSingleton, isSymmetric, jobs = { attempts: 2 }, onWake } = plan
   const scripts = new Map(scriptsIn(plan).map((script) => [script.name, script.actions]))
@@ -188,11 +225,11 @@ export const applicationOfPlan = (plan: Plan): ActorCheck.Options => {
       const result = actions[action.does](action, { ...context, types })
       return Effect.isEffect(result) ? result : Effect.void
     }).pipe(Effect.map((results) => results.filter((result) => typeof result === "string")))
-  const step = (self, notes, { _tag, by, script, seen }) =>
-    Effect.map(
-      perform({ _tag, by, script, self, notes }),
-      (more) => [...notes, [script, by, ...seen, ...more].join(" ")]
-    )
+  const step = (self, notes, { _tag, at, by, script, seen }) =>
+    Effect.map(perform({ _tag, at, by, script, self, notes }), (more) => {
+      const stamps = [...notes, ...more].filter(isStamp).slice(-1)
+      return [...stamps, ...withoutStamps(notes), [script, by, ...seen, ...withoutStamps(more)].join(" ")]
+    })
   const resultOf = ({ by, result }, seen) => new Tell({ script: result, by, seen })
   const typeOf = (name, options = {}) =>
     DurableActor.make(name, {
@@ -216,15 +253,18 @@ export const applicationOfPlan = (plan: Plan): ActorCheck.Options => {
       Wake: (notes) =>
         timesOf(notes, onWake.name) < 2 ? step(self, notes, { script: onWake.name, by: "wake", seen: [] }) : notes
     }), { Work: (job) => Effect.map(perform({ ...job, _tag: "Work" }), (seen) => resultOf(job, seen)) })
+  const b = typeOf("B", plan.hasIndex && { indexes: { steps: (notes) => notes.length } })
   const types = {
     a: typeOf("A", onWake && { onWake: () => new Wake(), singletons: isSingleton ? ["a"] : [] }),
-    b: typeOf("B")
+    b,
+    c: b
   }
   const client = (by, { name }) => Effect.flatMap(perform({ by, script: name }), (seen) => ledger.add(by, seen))
   return ActorCheck.make({
     actors: [types.a, types.b],
     clients: Object.fromEntries(Object.entries(clients).map(([by, script]) => [by, client(by, script)])),
     symmetry: isSymmetric ? Object.keys(clients) : [],
+    maxResends: plan.hasOperator ? 1 : 0,
     allow: ["dead letters", "deadlocks", "crashes"]
   })
 }
@@ -234,9 +274,13 @@ export const applicationOf = (seed: number): ActorCheck.Options => applicationOf
 /** Returns all that a view shows of such an application, as a text. */
 export const endingOf = ({ actors }: ActorCheck.Options, view: ActorCheck.View): string =>
   JSON.stringify([
-    ...actors.map((type) => {
-      const id = type.name.toLowerCase()
-      return [view.stateOf(type, id), [...view.rowsOf(type, id, "rows").values()], view.eventsOf(type, id)]
+    ...["a", "b", "c"].map((id) => {
+      const type = actors[id === "a" ? 0 : 1]
+      return [
+        withoutStamps(view.stateOf(type, id)),
+        [...view.rowsOf(type, id, "rows").values()],
+        view.eventsOf(type, id)
+      ]
     }),
     view.entriesOf(ledger)
   ])

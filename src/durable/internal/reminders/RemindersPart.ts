@@ -76,7 +76,7 @@ export class RemindersPart implements StepPart {
   /** The keys that names in the collection had before the step. */
   private readonly earlier = new Map<string, string | undefined>()
   /** The names that the step cancels or replaces. */
-  private withdrawn: Array<string> | undefined = undefined
+  withdrawn: Array<string> | undefined = undefined
 
   constructor(private readonly step: Draft, private readonly shared: Shared) {
     this.epoch = step.actor.epoch

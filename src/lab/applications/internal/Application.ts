@@ -15,7 +15,7 @@ export interface Claim {
   readonly holds: (view: View) => boolean
 }
 
-const limits = { maxFaults: 1, maxClockJumps: 2, maxReminders: Infinity, maxStates: 5_000_000 }
+const limits = { maxFaults: 1, maxClockJumps: 2, maxReminders: Infinity, maxResends: 1, maxStates: 5_000_000 }
 
 export interface Application extends Readonly<typeof limits> {
   readonly actors: Options<unknown>["actors"]
@@ -36,6 +36,17 @@ export interface Application extends Readonly<typeof limits> {
   readonly keptEvents: ReadonlyArray<string>
   /** The types whose handlers change an outside system. Only there does it show that a step can begin before a commit. */
   readonly outwardTypes: ReadonlyArray<string>
+  /** The types that a query reads. Only their ids are listed in a state. */
+  readonly queriedTypes: ReadonlyArray<string>
+  readonly forceResends: boolean
+  /** True without the option `clock`. The search then begins with a clock that stands still, and moves it if that matters. */
+  readonly isClockGuessed: boolean
+  /** True without the option `symmetry`. The search then tries the names of the clients. */
+  readonly isSymmetryGuessed: boolean
+  /** True if the user has set `maxClockJumps`, which then also limits the jumps to a boundary. */
+  readonly countsAllJumps: boolean
+  /** False if the search cannot run the reactions of promises, and must refuse them. */
+  readonly followsPromises: boolean
 }
 
 /** The time of day at which each run begins, unless `clock` has an earlier date. */
@@ -80,9 +91,13 @@ const clockOf = ({ clock }: Pick<Options, "clock">): Pick<Application, "clock" |
   return { clock: millis, dates, start: Math.min(startTime, ...dates.map((one) => one - 1)) }
 }
 
+const areExchangeable = (names: ReadonlyArray<string>): boolean =>
+  names.length <= 4 && new Set(names).size === names.length &&
+  names.every((name) => /^[\w-]{2,}$/.test(name) && name.length === names[0]!.length)
+
 /** Throws a `RangeError` for an unknown or invalid option. */
 export const applicationOf = <R>(options: Options<R>): Application => {
-  const others = ["actors", "services", "clients", "allow", "clock", "random", "symmetry", "timeout"]
+  const others = ["actors", "services", "clients", "allow", "clock", "forceResends", "random", "symmetry", "timeout"]
   assertKnown("ActorCheck", options, [...others, ...kinds, ...Object.keys(limits)])
   const { actors, allow = [], clients, random, services = Layer.empty, symmetry = [], timeout = 120_000 } = options
   demand(Array.isArray(actors) && actors.length > 0, "actors must list at least one type with its handlers")
@@ -108,10 +123,14 @@ export const applicationOf = <R>(options: Options<R>): Application => {
     "random must be \"ids\" or an array of numbers in [0, 1)"
   )
   demand(
-    Array.isArray(symmetry) && symmetry.length <= 4 && new Set(symmetry).size === symmetry.length &&
-      symmetry.every((name) => /^[\w-]{2,}$/.test(name) && name.length === symmetry[0].length),
+    Array.isArray(symmetry) && areExchangeable(symmetry),
     "symmetry takes up to four different words of equal length, such as ann, bob and cyd"
   )
+  const { forceResends = false } = options
+  demand(typeof forceResends === "boolean", "forceResends must be true or false")
+  const names = Object.keys(clients)
+  // with two clients, to verify a symmetry costs as much as it saves
+  const isSymmetryGuessed = options.symmetry === undefined && names.length > 2 && areExchangeable(names)
   const bounds = { ...limits }
   for (const name of Object.keys(limits) as Array<keyof typeof limits>) { // it has no other keys
     const value = options[name]
@@ -128,7 +147,13 @@ export const applicationOf = <R>(options: Options<R>): Application => {
     allow,
     ...clockOf(options),
     random,
-    symmetry,
+    symmetry: isSymmetryGuessed ? names : symmetry,
+    isSymmetryGuessed,
+    isClockGuessed: options.clock === undefined,
+    countsAllJumps: options.maxClockJumps !== undefined,
+    forceResends,
+    followsPromises: false,
+    queriedTypes: [],
     timeout: millisOf(timeout),
     keptEvents: [],
     outwardTypes: []

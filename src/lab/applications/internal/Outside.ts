@@ -5,6 +5,7 @@ import type { Tagged } from "../../../actor/internal/types.js"
 import type { Type } from "../../../declare/internal/types.js"
 import { Refused, StepFailed } from "../../../durable/internal/errors.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
+import * as Globals from "../../testing/internal/Globals.js"
 import { chainOf } from "../../testing/internal/story.js"
 
 export interface OutsideService {
@@ -23,13 +24,13 @@ export class Outside extends Context.Tag("synod/ActorCheck/Outside")<Outside, Ou
 
 /** A stub has the type of the real service, so it cannot require `Outside`. */
 export const withOutside = <A>(use: (outside: OutsideService) => Effect.Effect<A>): Effect.Effect<A> =>
-  Effect.flatMap(
-    Effect.serviceOption(Outside),
-    (outside) =>
-      outside._tag === "Some"
-        ? use(outside.value)
-        : Effect.die(new Error("the stubs of ActorCheck run only in the handlers, jobs and clients of a check"))
-  )
+  Effect.flatMap(Effect.serviceOption(Outside), (given) => {
+    // a fiber that an `async` function has started with `Effect.runPromise` has no services, but its task is the one that runs
+    const outside: OutsideService | undefined = given._tag === "Some" ? given.value : Object(Globals.current()).outside
+    return outside === undefined
+      ? Effect.die(new Error("the stubs of ActorCheck run only in the handlers, jobs and clients of a check"))
+      : use(outside)
+  })
 
 /** Throws for a value that JSON would change. */
 export const jsonOf = (table: string, value: unknown): string | undefined =>

@@ -1,27 +1,57 @@
 /** Runs a check for `ActorCheck.run`, `it.check` and `synod check`. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Fibers from "../../../edition/Fibers.js"
 import { pageOf } from "../../story/page.js"
-import { applicationOf } from "./Application.js"
+import { type Application, applicationOf } from "./Application.js"
 import { explore } from "./explore.js"
 import type { Checked } from "./portable.js"
 import { replay } from "./replay/replay.js"
 import { reportOf } from "./report.js"
 import { recordsOf } from "./story.js"
+import { canRunMicrotasks } from "./tasks/Promises.js"
 import type { Options } from "./types.js"
-import { prepare } from "./variables/prepare.js"
+import { prepare, type Prepared } from "./variables/prepare.js"
+
+const decide = (application: Application, prepared: Prepared): Checked => {
+  const exploration = explore(application, prepared)
+  const { counterexample } = exploration
+  const mismatch = counterexample && replay(exploration.worlds, prepared.services, counterexample)
+  const report = reportOf(exploration, mismatch)
+  const readings = report.story.includes("") ? report.story.slice(report.story.indexOf("")) : []
+  const failure = [report.text.split("\n\n")[0], ...readings].join("\n")
+  return { report, toHtml: counterexample && ((title) => pageOf(recordsOf(counterexample), { title, failure })) }
+}
+
+/** A test may replace the global one. */
+const nextTurn = setImmediate
+
+/** Only a callback of the event loop can run the reactions of promises. */
+const decideInNextTurn = (application: Application, prepared: Prepared) =>
+  Effect.async<Checked>((resume) => {
+    nextTurn(() => {
+      let result: Effect.Effect<Checked>
+      try {
+        result = Effect.succeed(decide({ ...application, followsPromises: canRunMicrotasks() }, prepared))
+      } catch (error) {
+        result = Effect.die(error)
+      }
+      resume(result)
+    })
+  })
+
+/** True within `Effect.runSync`, which cannot wait for a turn. The two editions mark its Scheduler differently. */
+const isSynchronous = (): boolean => {
+  const fiber = Object(Fibers.current())
+  const scheduler = Object(fiber.currentScheduler ?? fiber.cache?.scheduler)
+  return scheduler.deferred === false || scheduler.executionMode === "sync"
+}
 
 export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
   Effect.scoped(Effect.gen(function*() {
     const application = applicationOf(options)
     const prepared = yield* prepare(application)
-    const exploration = explore(application, prepared)
-    const { counterexample } = exploration
-    const mismatch = counterexample && replay(exploration.worlds, prepared.services, counterexample)
-    const report = reportOf(application, exploration, mismatch)
-    const readings = report.story.includes("") ? report.story.slice(report.story.indexOf("")) : []
-    const failure = [report.text.split("\n\n")[0], ...readings].join("\n")
-    return { report, toHtml: counterexample && ((title) => pageOf(recordsOf(counterexample), { title, failure })) }
+    return isSynchronous() ? decide(application, prepared) : yield* decideInNextTurn(application, prepared)
   }))
 
 export const checkAsPromise = async <R>(options: Options<R>): Promise<Checked> => {

@@ -42,9 +42,16 @@ const growthOf = ({ cells, runner }: Exploration["worlds"]): ReadonlyArray<strin
     )
 ]
 
+const coverageOf = ({ maxFaults }: Application, faults: number, walks: NonNullable<Report["walks"]>): string =>
+  `no violation was found in ${faults > 0 ? `any run with fewer than ${counted(faults, "fault")}, nor in ` : ""}` +
+  `${counted(walks.count, "random walk")} with up to ${counted(maxFaults, "fault")}. The walks have visited ` +
+  `${counted(walks.states, "state")} in up to ${
+    counted(walks.longest, "move")
+  } each, and ${walks.ended} have reached an end`
+
 const unexploredOf = (
   given: Application,
-  { counterexample, faults, search, worlds }: Exploration
+  { counterexample, faults, search, walks, worlds }: Exploration
 ): ReadonlyArray<string> => {
   const { sleeps, timeouts, unexplored, uses } = worlds.runner.findings
   const has = (kind: string) => given.claims.some((claim) => claim.kind === kind)
@@ -60,14 +67,11 @@ const unexploredOf = (
       given.maxFaults === 0 && (sleeps.get(place) ?? 0) >= millis &&
       `${place} sleeps beyond the timeout of a call to it. Raise that timeout, or raise maxFaults to follow it`
     ),
-    given.clock !== undefined && given.dates.length === 0 && uses.clock.size > 0 && dated.size > 0 &&
+    given.dates.length === 0 && uses.clock.size > 0 && dated.size > 0 &&
     `${
         listed(dated)
       } uses the calendar or a fixed date. Give \`clock\` a date for each case, such as a Sunday or the end ` +
       "of a month: `clock: [new Date(\"2030-01-31T12:00Z\")]`",
-    given.clock === undefined && uses.clock.size > 0 &&
-    `${listed(uses.clock)} reads the clock. Add \`clock: "stored"\` if no decision depends on a time. Otherwise list ` +
-      "the durations that the code compares, such as `clock: [\"5 minutes\"]`",
     given.random === undefined && uses.random.size > 0 &&
     `${listed(uses.random)} draws a random number. Add \`random: "ids"\` if it only becomes an identifier. Otherwise ` +
       "list a fraction for each branch, such as `random: [0, 0.5]`",
@@ -77,6 +81,7 @@ const unexploredOf = (
       }. Raise that, use fewer ` +
       "clients, or declare a symmetry. If reminders keep changing a state, set maxReminders",
     ...search.limit === undefined ? [] : growthOf(worlds),
+    walks !== undefined && counterexample === undefined && coverageOf(given, faults, walks),
     isBounded && (has("eventually") || has("atEnd")) &&
     "maxReminders cuts some runs short, so their future is unknown. Raise it, or use only always and sometimes",
     worlds.runner.findings.ran.size === 0 && unexplored.size === 0 && !search.hasCuts &&
@@ -85,21 +90,28 @@ const unexploredOf = (
   return all.length === 0 && counterexample === undefined ? cases.missed : all
 }
 
+const timesOf = ({ application, times }: Exploration["worlds"]["runner"], durations: ReadonlyArray<number>): string => {
+  const { countsAllJumps, dates, maxClockJumps, start } = application
+  const format = (millis: number) => Duration.format(Duration.millis(Math.abs(millis)))
+  const found = [...times.offsets].sort((a, b) => a - b)
+    .map((millis) => millis === 0 ? "at" : `${format(millis)} ${millis < 0 ? "before" : "after"}`)
+  return `the clock begins at ${new Date(start).toISOString()}, and follows reminders and sleeps. ` +
+    (found.length === 0 ? "" : `It visits the boundaries that the check has found: ${listed(found)} a known time. `) +
+    `${countsAllJumps ? "In all it makes" : "It also makes"} at most ${counted(maxClockJumps, "jump")} of ` +
+    `${listed([1, ...durations].map(format))} or ten years${durations.length > 1 ? ", or of their differences" : ""}` +
+    `${dates.map((date) => `, or to ${new Date(date).toISOString()}`).join("")}, or next to a boundary or a reminder`
+}
+
 const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyArray<string> => {
-  const { clients, clock, maxClockJumps, maxFaults, maxReminders, random } = given
+  const { allow, clients, clock, forceResends, maxFaults, maxReminders, maxResends, random } = given
   const { uses } = worlds.runner.findings
   return [
     `${counted(Object.keys(clients).length, "client")}, and at most ${counted(maxFaults, "fault")} in a run`,
     maxReminders < Infinity && `at most ${counted(maxReminders, "reminder")} may change an actor in a run`,
-    typeof clock === "object" &&
-    `the clock begins at ${
-        new Date(given.start).toISOString()
-      }, and follows reminders and sleeps. It also makes at most ` +
-      `${counted(maxClockJumps, "jump")} of ${
-        listed([1, ...clock].map((one) => Duration.format(Duration.millis(one))))
-      } or ten years${clock.length > 1 ? ", or of their differences" : ""}${
-        given.dates.map((date) => `, or to ${new Date(date).toISOString()}`).join("")
-      }. It also visits the last millisecond of each duration, and no other time`,
+    typeof clock === "object" && timesOf(worlds.runner, clock),
+    allow.includes("dead letters") &&
+    `an operator retries at most ${counted(maxResends, "dead letter")} in a run (maxResends), ` +
+      `${forceResends ? "also" : "but never"} with force (forceResends)`,
     typeof random === "object" && uses.random.size > 0 && `${listed(uses.random)} draws only ${random.join(", ")}`,
     ...worlds.runner.findings.bounds,
     ...notes
@@ -114,14 +126,13 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
       "all state is in the actors and in tables, and none in variables or files",
     "the outside systems do only what their stubs do",
     "the order of the fibers inside one handler, job or client does not matter",
-    "the nodes run one release with default options, nothing is full, no key expires, and no operator acts",
+    "the nodes run one release with default options, nothing is full, no key expires, and an operator only retries dead letters",
     uses.clock.size > 0 &&
     (given.clock === "stored"
-      ? `no decision depends on the time that ${
+      ? `${
         listed(uses.clock)
-      } reads. You declare that with \`clock: "stored"\`, ` +
-        "and the check has tested it only at a sample of times"
-      : "the clocks agree"),
+      } reads the clock, but no decision depends on that. The check has tested it at a sample of times`
+      : `${listed(uses.clock)} reads the clock, and the clocks of all nodes agree`),
     uses.ids.size > 0 && `the random identifiers of ${listed(uses.ids)} are only compared for equality`,
     worlds.runner.application.outwardTypes.length > 0 &&
     `a former host of ${listed(worlds.runner.application.outwardTypes)} begins no handler after its successor has`,
@@ -132,13 +143,18 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
 }
 
 /** Returns where `holds` rests on the user's word or on chosen values, and why it may be empty. */
-const caveatsOf = ({ allow, clients, clock, random }: Application, { worlds }: Exploration): ReadonlyArray<string> => {
+const caveatsOf = (
+  { allow, clients, clock, isClockGuessed, random }: Application,
+  { worlds }: Exploration
+): ReadonlyArray<string> => {
   const { finished, uses, viewed } = worlds.runner.findings
   const idle = unwritten(worlds.cells, viewed)
   return [
-    uses.clock.size > 0 && (clock === "stored"
+    uses.clock.size > 0 && (clock === "stored" && isClockGuessed
+      ? "only if no decision depends on a time: the check has found none, but cannot prove it"
+      : clock === "stored"
       ? "only if no decision depends on a time: you declare that with `clock: \"stored\"`, and the check cannot prove it"
-      : "only at the times that `clock` selects, which the bounds list"),
+      : "only at the times that the bounds list. Add a duration to `clock` if one is missing"),
     typeof random === "object" && uses.random.size > 0 && `only for the fractions ${random.join(", ")} of \`random\``,
     random === "ids" && uses.ids.size > 0 &&
     "only if random numbers only become ids: you declare that with `random: \"ids\"`, and the check cannot prove it",
@@ -175,7 +191,7 @@ const section = (title: string, lines: ReadonlyArray<string>): ReadonlyArray<str
   lines.length === 0 ? [] : ["", title, ...lines.map((line) => `  ${line}`)]
 
 const textOf = (
-  { assumptions, bounds, claims, neverRan, states, story, unexplored, verdict }: Omit<Report, "text">,
+  { assumptions, bounds, claims, neverRan, sampled, states, story, unexplored, verdict }: Omit<Report, "text">,
   caveats: ReadonlyArray<string>
 ) => {
   const shown = claims.filter((claim) => verdict !== "violated" || claim.verdict === verdict)
@@ -185,6 +201,7 @@ const textOf = (
     return [...verdicts, ...steps, "", "The real runtime has repeated this run."].join("\n")
   }
   return [
+    ...sampled === undefined ? [] : [`holds for a sample of ${sampled.join(" and ")}`],
     ...verdicts,
     ...section("Limits of these verdicts:", caveats).slice(1),
     ...section("Not explored:", unexplored),
@@ -196,8 +213,8 @@ const textOf = (
 }
 
 /** `mismatch` says why the real runtime has not repeated the counterexample. */
-export const reportOf = (given: Application, exploration: Exploration, mismatch?: string): Report => {
-  const { counterexample, judge, search, worlds } = exploration
+export const reportOf = (exploration: Exploration, mismatch?: string): Report => {
+  const { counterexample, judge, search, walks, worlds, worlds: { runner: { application: given } } } = exploration
   const unexplored = [...mismatch === undefined ? [] : [mismatch], ...unexploredOf(given, exploration)]
   const isComplete = counterexample === undefined && unexplored.length === 0
   const builtIn = [
@@ -223,8 +240,15 @@ export const reportOf = (given: Application, exploration: Exploration, mismatch?
     : isComplete
     ? "holds"
     : "unknown"
+  const { uses } = worlds.runner.findings
+  const sampled = [
+    ...uses.clock.size > 0 ? ["times"] as const : [],
+    ...uses.random.size > 0 || (given.random === "ids" && uses.ids.size > 0) ? ["random numbers"] as const : []
+  ]
   const report = {
     verdict,
+    ...verdict === "holds" && sampled.length > 0 && { sampled },
+    ...walks && { walks },
     claims,
     story: storyOf(exploration),
     unexplored,

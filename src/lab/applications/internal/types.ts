@@ -67,21 +67,25 @@ export interface Options<R = never> {
   readonly sometimes?: Claims | undefined
   /** What does not count as a failure. With `variables`, the code may change logs and caches that decide nothing. */
   readonly allow?: ReadonlyArray<Problem | "variables"> | undefined
-  /** Required if the code reads the clock: `stored` if no decision depends on a time, or the durations and dates that matter to it. */
+  /** Durations and dates to try besides those that the check finds, or `stored` to keep the clock still. A calendar needs dates. */
   readonly clock?: "stored" | ReadonlyArray<Duration.DurationInput | Date> | undefined
   /** Required if the code draws fractions: `ids` if they only become identifiers, or the values to try. */
   readonly random?: "ids" | ReadonlyArray<number> | undefined
-  /** Two to four interchangeable names of equal length, such as those of the clients. The check verifies that. */
+  /** Two to four interchangeable names of equal length, which the check verifies. With more than two clients, it tries their names. */
   readonly symmetry?: ReadonlyArray<string> | undefined
   /** Maximum number of faults in one run. Defaults to 1. */
   readonly maxFaults?: number | undefined
-  /** Maximum number of times in one run that the clock advances by a duration of `clock`. Defaults to 2. */
+  /** Maximum number of times in one run that the clock jumps ahead. Defaults to 2, not counting jumps to a boundary. */
   readonly maxClockJumps?: number | undefined
   /** Maximum number of reminders that change one actor in one run. Defaults to no limit. */
   readonly maxReminders?: number | undefined
-  /** A check that reaches this number of states is `unknown`. Defaults to 5,000,000. */
+  /** Maximum number of dead letters that an operator retries in one run, if `allow` has them. Defaults to 1. */
+  readonly maxResends?: number | undefined
+  /** Whether that operator also retries the dead letters that need `force`. Defaults to false. */
+  readonly forceResends?: boolean | undefined
+  /** A search that reaches this number of states gives way to random walks. Defaults to 5,000,000. */
   readonly maxStates?: number | undefined
-  /** A check that takes longer is `unknown`. Defaults to 2 minutes. */
+  /** A search that takes longer gives way to random walks, which get a tenth more. Defaults to 2 minutes. */
   readonly timeout?: Duration.DurationInput | undefined
 }
 
@@ -109,6 +113,10 @@ export interface Report {
   /** The actors and tables that a claim reads, and that no run changes. */
   readonly neverWritten: ReadonlyArray<string>
   readonly states: number
+  /** Present if `holds` rests on a sample: the check has tried only some of these values. */
+  readonly sampled?: ReadonlyArray<"times" | "random numbers">
+  /** Present if the search has reached a limit: how many random walks have followed and ended, their states, and their most moves. */
+  readonly walks?: { readonly count: number; readonly ended: number; readonly states: number; readonly longest: number }
   /** All of this, for people. */
   readonly text: string
 }

@@ -5,6 +5,7 @@ import * as Exit from "effect/Exit"
 import { constVoid } from "effect/Function"
 import { Refused } from "../../../../durable/internal/errors.js"
 import type { Job } from "../../../../durable/internal/jobs/Job.js"
+import { retryLaneOf } from "../../../../durable/internal/order/Notes.js"
 import { retryOf } from "../../../../durable/internal/reminders/retries.js"
 import * as records from "../../../../durable/internal/rows/records.js"
 import { actorKey, partitionOf, timeOfReminder } from "../../../../durable/internal/rows/rowKeys.js"
@@ -26,6 +27,7 @@ import {
 } from "../tasks/Task.js"
 import type { LiveCall } from "./Holds.js"
 import { demand, LiveTask } from "./LiveTask.js"
+import { resendOn } from "./resend.js"
 import type { Stage } from "./Stage.js"
 
 type EventOf<Tag> = Extract<Event, { readonly _tag: Tag }>
@@ -81,6 +83,8 @@ export class Director {
         return this.stall(event)
       case "Failover":
         return this.failOver(event)
+      case "Resend":
+        return this.resend(event)
       case "Sleep":
         return this.putToSleep(event.actor)
     }
@@ -146,7 +150,10 @@ export class Director {
               const send = laneOf(stage.env.driver.state, call.session, call.partition)?.calls.get(
                 String(call.sequence)
               )
-              return send?.to === key && send.from === this.homeOf(source.from).key
+              const { jobMark, reminder, sender } = source.send.letter ?? {}
+              return send?.to === key && ((sender ?? reminder ?? jobMark) === undefined
+                ? send.from === this.homeOf(source.from).key
+                : send.from.endsWith(retryLaneOf("")))
             })
         ).release
       case "Reminder":
@@ -215,7 +222,9 @@ export class Director {
     const task = this.tasks.get(name)!
     const [, wait] = task.known.get(entry.wait)!
     const call = this.stage.holds.calls.get(wait)
-    const json = wait._tag === "Table" ? this.tables.get(rowOf(wait.table, wait.key))?.json : undefined
+    const json = wait._tag === "Table"
+      ? this.tables.get(rowOf(wait.table, wait.key))?.json
+      : entry.found && JSON.stringify(entry.found)
     this.action = () => task.release(entry.wait, json)
     if (call === undefined) return
     if (wait._tag === "Poll") this.stage.run(this.deliveryOf(call).release)
@@ -295,6 +304,11 @@ export class Director {
     )
     demand(real !== undefined, `${keyOf(actor)} has no job ${job[0]}`)
     this.jobs.set(task, real)
+  }
+
+  private resend({ actor, letter, task }: EventOf<"Resend">): void {
+    const origin = resendOn(this.stage, this.homeOf(actor).partition, actor, letter)
+    if (task !== undefined) this.jobs.set(task, this.allJobs.find(({ row }) => row.key === origin)!)
   }
 
   private decline({ call: name, isCycle, pending }: EventOf<"Decline">): void {

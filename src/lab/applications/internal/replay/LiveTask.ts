@@ -10,7 +10,7 @@ import { Findings } from "../tasks/Findings.js"
 import { placeOf } from "../tasks/perform.js"
 import { Sandbox } from "../tasks/Sandbox.js"
 import { Sources } from "../tasks/Sources.js"
-import type { Entry, Input, Question, Run, Wait } from "../tasks/Task.js"
+import { type Entry, type Input, isDetached, type Question, type Run, type Wait } from "../tasks/Task.js"
 
 /** Ends a replay. The text says what the runtime does instead. */
 export function demand(holds: boolean, text: string): asserts holds {
@@ -96,7 +96,10 @@ export class LiveTask extends Sandbox {
       demand(real !== undefined, `${this.place} does not wait for ${textOf(wait)}`)
       return [number, real]
     }))
-    demand(open.length === 0, `${this.place} also waits for ${open.map(([, wait]) => textOf(wait)).join(", ")}`)
+    demand(
+      open.every(([, wait]) => isDetached(wait)),
+      `${this.place} also waits for ${open.map(([, wait]) => textOf(wait)).join(", ")}`
+    )
     return [...this.known].flatMap(([number, [, wait]]) => before.has(number) ? [] : [[number, wait] as const])
   }
 }

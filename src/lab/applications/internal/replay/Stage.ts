@@ -24,6 +24,7 @@ import { start } from "../../../testing/internal/scheduling.js"
 import { type Application, startTime } from "../Application.js"
 import { Outside } from "../Outside.js"
 import { outsideOf } from "../tasks/perform.js"
+import { storeOfQueries } from "../tasks/queries.js"
 import type { Run } from "../tasks/Task.js"
 import { Holds, type LiveCall } from "./Holds.js"
 import { demand, LiveTask } from "./LiveTask.js"
@@ -43,6 +44,8 @@ export class Stage {
   readonly holds = new Holds(this)
   /** The one that runs. */
   task: LiveTask
+  /** The node as the user's code gets it. */
+  private node!: Node
   private caller!: Node["caller"]
   private millis = 0
   private readonly timers = new Set<{ readonly at: number; readonly run: () => void }>()
@@ -76,8 +79,12 @@ export class Stage {
       if (record._tag === "Step") this.task.step = record
       else this.records.push(record)
     }
-    const program = Effect.flatMap(DurableActors.DurableActors, ({ caller, env, hosting }) => {
-      Object.assign(this, { caller, env, hosting })
+    const program = Effect.flatMap(DurableActors.DurableActors, (node) => {
+      const { caller, env, hosting } = node
+      // a real store in memory answers at once, and so could not show a read that spans several steps
+      const store = { ...env.store, ...storeOfQueries(() => this.task, env.types) }
+      const own = Object.create(env, { store: { value: store }, scheduler: { value: { hasTime: () => true } } })
+      Object.assign(this, { caller, env, hosting, node: Object.create(node, { env: { value: own } }) })
       return Effect.never
     }).pipe(Effect.provide(layer), Effect.withClock(clock)) as Effect.Effect<never> // the options demand each service
     Globals.enter(following(() => this.task.sources))
@@ -132,7 +139,11 @@ export class Stage {
 
   /** Gives the user's code the sources of the running task. */
   provide<A, E>(effect: Effect.Effect<A, E, unknown>): Effect.Effect<A, E> {
-    const provided = Effect.provideService(effect, Outside, outsideOf(this.task, this.env))
+    this.task.sources.outside = outsideOf(this.task, this.env, { isDetached: true })
+    const provided = effect.pipe(
+      Effect.provideService(Outside, outsideOf(this.task, this.env)),
+      Effect.provideService(DurableActors.DurableActors, this.node)
+    )
     return this.task.sources.provide(provided) as Effect.Effect<A, E> // the node has the other services
   }
 

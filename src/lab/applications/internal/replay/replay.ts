@@ -178,7 +178,9 @@ const confirm = (
   ])
   for (const { name } of violations) {
     const claims = application.claims.filter((claim) => claim.name === name)
-    const truths = claims.map((claim) => runner.pure(name, viewOf(application, real), (view) => truthOf(claim, view)))
+    const truths = claims.map((claim) =>
+      runner.pure(`the claim "${name}"`, viewOf(application, real), (view) => truthOf(claim, view))
+    )
     const isShown = truths.some((truth) => truth !== true) || (problems.get(name) ?? claims.length === 0)
     demand(isShown, `"${name}" holds there`)
   }

@@ -7,7 +7,16 @@ import type { Application } from "../Application.js"
 import type { Runner } from "../tasks/Runner.js"
 import type { Address, Entry, Input, JobInput, Output, Question, Run, Wait } from "../tasks/Task.js"
 import type { Problem } from "../types.js"
-import { canonical, type Cells, type Kind, type Pending, type Slot, type Source, type Task } from "./cells.js"
+import {
+  canonical,
+  type Cells,
+  type Kind,
+  type Letter,
+  type Pending,
+  type Slot,
+  type Source,
+  type Task
+} from "./cells.js"
 
 /** What the real runtime must do to repeat a move. Tasks and calls have the names of their cells. */
 export type Event =
@@ -36,6 +45,8 @@ export type Event =
   | { readonly _tag: "End"; readonly task: string }
   /** All further attempts of a job fail, as the last one did or by their timeout. */
   | { readonly _tag: "GiveUp"; readonly task: string; readonly isTimedOut: boolean }
+  /** An operator retries a dead letter. That of a job becomes `task`. */
+  | { readonly _tag: "Resend"; readonly actor: Address; readonly letter: Letter; readonly task?: string }
   | { readonly _tag: "Sleep"; readonly actor: Address }
 
 /** What a task does before its end. Without a text, a step begins. */
@@ -139,7 +150,7 @@ export class Move {
   }
 
   /** Makes this move one of those that a run has only a few of. */
-  spend(budget: "faults" | "jumps"): void {
+  spend(budget: "faults" | "jumps" | "resends"): void {
     const left = this.get("count", budget)
     if (left === undefined) return this.end("impossible")
     this.set("count", budget, left > 1 ? left - 1 : undefined)

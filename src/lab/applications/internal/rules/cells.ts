@@ -1,9 +1,21 @@
 /** A state of an application is a set of cells. Each has a kind, a name and a JSON value. */
-import type { Address, Call, Entry, Input, Packed, Reminder, Stored } from "../tasks/Task.js"
+import type { Address, Call, Entry, Input, Packed, Read, Reminder, Stored } from "../tasks/Task.js"
 
 /** A message that may run more than once gets an `identity` when its handler first calls. Derived keys begin with it. */
 interface Identified {
   readonly identity?: string | undefined
+}
+
+/** A dead letter. At most one of `sender`, `reminder` and `jobMark` says which steps pass it. */
+export interface Letter extends Identified {
+  readonly message: Packed
+  readonly sender?: Address | undefined
+  readonly reminder?: string
+  readonly isResult?: boolean
+  readonly jobMark?: string | undefined
+  /** True for a job itself. A step that uses its escaped name deletes the dead letter. */
+  readonly isJob?: boolean
+  readonly jobName?: string | undefined
 }
 
 export interface Send extends Identified {
@@ -14,6 +26,8 @@ export interface Send extends Identified {
   readonly jobName?: string | undefined
   /** True for a strict send that has used up its supervision. Each further attempt is a task of its own. */
   readonly hasFailed?: boolean | undefined
+  /** Set if an operator has retried it. */
+  readonly letter?: Letter | undefined
   /** The calls of the sender that must not overtake it. */
   readonly blocks?: ReadonlyArray<string> | undefined
 }
@@ -88,6 +102,16 @@ export interface Cells {
   }
   /** The outcome is undefined for a dead letter. */
   key: { readonly message: Packed; readonly outcome: string | undefined }
+  /** The oldest is the first. */
+  letters: { readonly actor: Address; readonly all: ReadonlyArray<Letter> }
+  /** The actors of a queried type that have taken a step. */
+  ids: Readonly<Record<string, true>>
+  /** The reads of a type that are under way, each with what it could have seen of the actors that have changed since. */
+  reads: Readonly<
+    Record<string, { readonly read: Read; readonly earlier: Readonly<Record<string, ReadonlyArray<string | null>>> }>
+  >
+  /** The times that the application has kept, and from which a boundary may still follow. */
+  stamps: ReadonlyArray<number>
   count: number
   /** The name is that of a claim of each check. */
   problem: string

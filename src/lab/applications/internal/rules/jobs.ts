@@ -5,6 +5,7 @@ import { manyAttempts } from "../tasks/job.js"
 import { placeOf } from "../tasks/perform.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
 import { canonical, keyOf, type Task } from "./cells.js"
+import { addLetter } from "./deadLetters.js"
 import type { Move } from "./Move.js"
 import { drop, endOf, identityOf, messageOf, proceed, queueOf, setQueue, stallOf, update, waitsOf } from "./tasks.js"
 
@@ -113,17 +114,22 @@ export const commitJobs = (move: Move, actor: Address, end: StepEnd): void => {
   }
 }
 
+/** Returns the escaped name of a job, if the name of its task has one. */
+const jobNameIn = (name: string, actor: Address): string | undefined => {
+  const named = `job ${keyOf(actor)} :`
+  return name.startsWith(named) ? name.slice(named.length) : undefined
+}
+
 const finish = (move: Move, name: string, result: Packed | undefined): void => {
   const { actor } = jobOf(move, name).input
   move.set("task", name, undefined)
   if (result === undefined) return
-  const named = `job ${keyOf(actor)} :`
-  const jobName = name.startsWith(named) ? name.slice(named.length) : undefined
+  const jobName = jobNameIn(name, actor)
   setQueue(move, actor, actor, [...queueOf(move, actor, actor), { message: result, isResult: true, jobName }])
 }
 
 const giveUp = (move: Move, name: string, detail: string, isTimedOut: boolean): void => {
-  const { input } = jobOf(move, name)
+  const { identity, input } = jobOf(move, name)
   move.events.push({ _tag: "GiveUp", task: name, isTimedOut })
   update(move, name, { input: { ...input, givenUp: detail } })
   const end = proceed(move, name)
@@ -131,6 +137,7 @@ const giveUp = (move: Move, name: string, detail: string, isTimedOut: boolean): 
   move.records.push(recordOf(move, name, "given up", detail, result))
   if (result === undefined) {
     move.report("dead letters", `the job ${input.job[0]} of ${keyOf(input.actor)} is given up, and has no onGiveUp`)
+    addLetter(move, input.actor, { message: input.job, identity, isJob: true, jobName: jobNameIn(name, input.actor) })
   }
   finish(move, name, result)
 }

@@ -48,7 +48,7 @@ export const postpone = (move: Move, name: string, { crash, isPassedOn }: StepEn
   move.set("task", name, undefined)
 }
 
-/** A dead letter of a strict type holds back its sender until an operator decides, and the model has no operator. */
+/** A dead letter of a strict type holds back its sender until an operator decides, which the model lacks. */
 export const requireNoHold = (move: Move, input: StepInput, source: Source): void => {
   const { allow, types } = move.application
   const isStrict = types.get(input.actor.type)!.type.declared.order === "strict"

@@ -1,20 +1,24 @@
 /** What production can do next. Each call, queue, task and set of reminders has its own moves. */
 import * as Duration from "effect/Duration"
+import { show } from "../../../story/text.js"
 import { needEvents } from "../Application.js"
 import { placeOf } from "../tasks/perform.js"
-import { type End, unpack, type Wait } from "../tasks/Task.js"
+import { type End, isDetached, type Read, unpack, type Wait } from "../tasks/Task.js"
 import { deliverCall } from "./calls.js"
 import { type Cells, keyOf, type Kind, rowOf, type Task } from "./cells.js"
 import { beginAttempt, keepAttempt, moveJob, requireNoCleanup, showsFailover, timeOut } from "./jobs.js"
 import type { Move } from "./Move.js"
+import { resend } from "./operator.js"
+import { endRead, resultOfRead, textOfRead } from "./queries.js"
 import { firingOf, nextReminders, waitOf } from "./reminders.js"
 import { beginStep, encoded, failOver, putToSleep, remindersOf, requireIdle, settle } from "./steps.js"
-import { arrive, drop, endOf, ownerOf, proceed, stallOf, waitsOf } from "./tasks.js"
+import { arrive, drop, endOf, noteEffect, ownerOf, proceed, stallOf, waitsOf } from "./tasks.js"
 
 /** The moves that lead to the first states. */
 export const begin = (move: Move, faults: number): void => {
-  const { clients, maxClockJumps, types } = move.application
+  const { allow, clients, maxClockJumps, maxResends, types } = move.application
   if (faults > 0) move.set("count", "faults", faults)
+  if (allow.includes("dead letters") && maxResends > 0) move.set("count", "resends", maxResends)
   if (move.isTimed && maxClockJumps > 0) move.set("count", "jumps", maxClockJumps)
   for (const [type, { type: { declared } }] of types) {
     for (const id of declared.singletons ?? []) putToSleep(move, { type, id })
@@ -48,10 +52,26 @@ const valueOf = (move: Move, task: Task, wait: Wait): string | undefined => {
   })
 }
 
+const finishRead = (move: Move, name: string, number: number, read: Read): End | undefined => {
+  const task = move.get("task", name)!
+  // a query waits for the earlier commits of its actor
+  if (task.input._tag === "Step" && !task.stray && stallOf(move, task.input.actor)) return move.end("impossible")
+  const found = move.fault(["outage"]) === undefined ? resultOfRead(move, `${name} ${number}`, read) : undefined
+  endRead(move, `${name} ${number}`, read)
+  if (found === undefined) {
+    move.note("fault", ownerOf(task), `cannot read ${textOfRead(read)}, because the store is out of reach`)
+    noteEffect(move, name) // the next attempt does not fail alike
+  } else if (read.ids?.[""] !== true) {
+    move.deed(name, `reads ${textOfRead(read)}, which has ${show(Object.keys(found))}`)
+  }
+  return proceed(move, name, { wait: number, ...found && { found } })
+}
+
 const resume = (move: Move, name: string): End | undefined => {
   const task = move.get("task", name)!
   const [number, wait] = move.choose(waitsOf(move, task).filter(([, { _tag }]) => _tag !== "Call"))
   move.label += ` wait ${number}`
+  if (wait._tag === "Read") return finishRead(move, name, number, wait)
   return proceed(move, name, { wait: number, value: valueOf(move, task, wait) })
 }
 
@@ -92,7 +112,8 @@ const continueTask = (move: Move, name: string, task: Task): void => {
   }
   const end = tape !== undefined ? resume(move, name) : input._tag === "Job" ? attempt(move, name) : proceed(move, name)
   if (input._tag === "Job" && (stray ?? tape ?? end) === undefined) keepAttempt(move, name, input.actor)
-  const hasArrived = move.events.some(({ _tag }) => _tag === "Resume")
+  const hasArrived = move.events.some(({ _tag }) => _tag === "Resume") &&
+    !waitsOf(move, move.get("task", name)!).some(([, wait]) => isDetached(wait))
   const isCalling = waitsOf(move, move.get("task", name)!).some(([, { _tag }]) => _tag === "Call")
   if (stray === "interrupted") requireNoCleanup(move, name)
   if (stray === "interrupted" && (isCalling || hasArrived)) drop(move, name)
@@ -103,6 +124,7 @@ type Rules = { readonly [K in Kind]?: (move: Move, name: string, cell: Cells[K])
 
 export const rules: Rules = {
   call: deliverCall,
+  letters: resend,
   task: continueTask,
   stalled: (move, _, { actor }) => {
     move.note("fault", actor, "moves to another host")
@@ -111,8 +133,8 @@ export const rules: Rules = {
   sends: (move, name, { from, queue, to }) => {
     const send = queue[stallOf(move, to)?.handled.filter((lane) => lane === name).length ?? 0] ?? move.end("impossible")
     requireIdle(move, to)
-    const { hasFailed, identity, isResult, jobName, message } = send
-    beginStep(move, to, { _tag: "Send", from, send: { message, isResult, jobName, hasFailed } }, identity)
+    const { hasFailed, identity, isResult, jobName, letter, message } = send
+    beginStep(move, to, { _tag: "Send", from, send: { message, isResult, jobName, hasFailed, letter } }, identity)
   },
   reminders: (move, _, { actor }) => {
     const all = remindersOf(move, actor)

@@ -12,8 +12,11 @@ import {
   textOfBytes
 } from "../tasks/Task.js"
 import { canonical, keyOf, laneOf, type Pending, type Source, type Task } from "./cells.js"
+import { addStamps } from "./clock.js"
+import { afterCommit } from "./deadLetters.js"
 import { commitJobs, endAttempt, loseAttempts } from "./jobs.js"
 import type { Move } from "./Move.js"
+import { amongReads } from "./queries.js"
 import { afterStep, firingOf, nextReminders } from "./reminders.js"
 import { afterFailure, postpone, requireNoHold, retriedBy } from "./retries.js"
 import { drop, noteEffect, proceed, queueOf, setQueue, stallOf, textOfCall, waitsOf } from "./tasks.js"
@@ -207,8 +210,12 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
     move.runner.findings.bounds.add(`${placeOf(input)} does not repeat while two of its sends, jobs or results wait`)
     return move.end("impossible")
   }
-  move.set("reminders", name, Object.keys(all).length === 0 ? undefined : { actor, all })
-  move.set("actor", name, Object.values(stored).every((part) => part === undefined) ? undefined : { actor, stored })
+  addStamps(move, Object.keys(end.reminders).map((one) => all[one]!.due))
+  amongReads(move, actor, () => {
+    move.set("reminders", name, Object.keys(all).length === 0 ? undefined : { actor, all })
+    move.set("actor", name, Object.values(stored).every((part) => part === undefined) ? undefined : { actor, stored })
+  })
+  afterCommit(move, input, source, end, identity)
   if (events.length > 0 && keptEvents.includes(actor.type)) {
     move.set("events", name, [...move.get("events", name) ?? [], ...events])
   }

@@ -1,5 +1,4 @@
 /** Continues a task until it waits or ends. All that it does in between concerns nobody else, so it is a part of one move. */
-import * as Duration from "effect/Duration"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { show } from "../../../story/text.js"
 import { Restart } from "../Application.js"
@@ -9,6 +8,7 @@ import {
   earlierFailuresOf,
   type End,
   type Entry,
+  isDetached,
   type Output,
   type Packed,
   type Question,
@@ -16,10 +16,9 @@ import {
   unpack
 } from "../tasks/Task.js"
 import { type Cells, keyOf, laneOf, rowOf, type Send, type Source, type Task } from "./cells.js"
+import { timeFor } from "./clock.js"
 import type { Move } from "./Move.js"
-
-/** This jump passes the limits that `clock` does not list, and those that the code rounds. */
-const farMillis = 10 * 365 * 86_400_000
+import { beginRead, endRead } from "./queries.js"
 
 export const outside = "the service"
 
@@ -76,37 +75,11 @@ export const identityOf = (move: Move, name: string): string => {
   return task.identity ?? update(move, name, { identity: newName(move, task) }).identity!
 }
 
-const timeFor = (move: Move, name: string, task: Task): number => {
-  const { application: { clock, dates }, now } = move
-  if (typeof clock !== "object") throw new Restart({ clock: [] })
-  const dues = task.input._tag === "Step" ? Object.values(task.input.reminders).map(({ due }) => due - now) : []
-  const ends = [...clock, ...dates.map((date) => date - now)]
-  // a window may end at a deadline
-  const early = ends.flatMap((end) => clock.map((millis) => end - millis))
-  const jumps = [0, ...ends, ...dues, ...early].filter((millis) => millis >= 0).flatMap((
-    millis
-  ) => [millis, millis + 1])
-  const lastMoments = clock.map((millis) => Math.max(0, millis - 1))
-  if (move.get("count", "jumps") !== undefined) move.runner.mayJump(task.input, now)
-  let jump = move.choose([...new Set([...jumps, ...lastMoments, farMillis])])
-  if (jump === 0) return now
-  // the order of the jumps in a row does not matter, so they get shorter
-  for (let last = jump; last > 0; jump += last) {
-    move.spend("jumps")
-    last = last === farMillis ? 0 : move.choose([0, ...clock.filter((millis) => millis <= last)])
-  }
-  if (task.input._tag === "Step") update(move, name, { beforeJump: now })
-  move.reach(now + jump)
-  const date = dates.length > 0 ? `, to ${new Date(now + jump).toISOString()}` : ""
-  move.note("time", "the clock", `advances by ${Duration.format(Duration.millis(jump))}${date}`)
-  return now + jump
-}
-
-const answerTo = (move: Move, name: string, question: Question): Entry => {
+const answerTo = (move: Move, name: string, question: Question, tape: ReadonlyArray<Entry>): Entry => {
   const task = move.get("task", name)!
   switch (question._tag) {
     case "Time":
-      return timeFor(move, name, task)
+      return timeFor(move, name, task, tape)
     case "Id":
       move.deed(name, "generates a random id")
       return newName(move, task)
@@ -163,7 +136,9 @@ const makeCall = (move: Move, task: string, wait: number, given: Call): void => 
 export const isBehind = (move: Move, name: string): boolean => {
   const { asker, call, from } = move.get("call", name)!
   if (typeof from !== "string" && asker?.[0] === keyOf(from) && stallOf(move, from) !== undefined) return true
-  return queueOf(move, from, call.to).some(({ blocks }) => blocks?.includes(name))
+  return queueOf(move, from, call.to).some(({ blocks, letter }) =>
+    letter?.sender !== undefined || blocks?.includes(name)
+  )
 }
 
 /** Takes a call from its asker. It may still arrive, unless it `isLost` or has never left. */
@@ -198,6 +173,7 @@ export const detach = (move: Move, name: string, { message, to }: Call, isLost =
 export const drop = (move: Move, name: string): void => {
   for (const [number, wait] of waitsOf(move, move.get("task", name)!)) {
     if (wait._tag === "Call") detach(move, `${name} ${number}`, wait.call)
+    if (wait._tag === "Read") endRead(move, `${name} ${number}`, wait)
   }
   move.set("task", name, undefined)
 }
@@ -218,9 +194,12 @@ export const arrive = (move: Move, name: string): void => {
     const back = next.find(([number, { _tag }]) =>
       !waits.has(number) && (_tag === "Delay" || (_tag === "Return" && !hasReturned))
     )
+    // an `async` function goes on to its next request
+    const further = next.find(([number, one]) => !waits.has(number) && isDetached(one))
+    if (back === undefined && further !== undefined) return void update(move, name, { tape, request: further[0] })
     if (question === undefined && back === undefined) return move.set("task", name, undefined)
     hasReturned ||= back?.[1]._tag === "Return"
-    tape = [...tape, question === undefined ? { wait: back![0] } : answerTo(move, name, question)]
+    tape = [...tape, question === undefined ? { wait: back![0] } : answerTo(move, name, question, tape)]
   }
 }
 
@@ -257,7 +236,7 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
     }
     const { question } = run
     if (question === undefined) break
-    const answer = answerTo(move, name, question)
+    const answer = answerTo(move, name, question, tape)
     move.events.push({ _tag: "Answer", task: name, question, answer })
     tape = [...tape, answer]
     choices = choices !== undefined && question._tag === "Choice" ? `${choices} ${JSON.stringify(answer)}` : undefined
@@ -275,7 +254,8 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
     if (wait._tag === "Poll") continue
     noteEffect(move, name)
     if (wait._tag === "Call") detach(move, `${name} ${number}`, wait.call)
-    else if (wait._tag !== "Delay") {
+    else if (wait._tag === "Read") endRead(move, `${name} ${number}`, wait)
+    else if (wait._tag !== "Delay" || isDetached(wait)) {
       const { identity } = task
       const copy = move.add("task", `abandoned ${name}`, {
         input,
@@ -290,6 +270,7 @@ export const proceed = (move: Move, name: string, entry?: Exclude<Entry, number 
   }
   for (const [number, wait] of after) {
     if (wait._tag === "Call" && !before.has(number)) makeCall(move, name, number, wait.call)
+    if (wait._tag === "Read" && !before.has(number)) beginRead(move, `${name} ${number}`, wait)
   }
   return run.end
 }

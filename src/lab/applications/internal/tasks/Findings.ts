@@ -24,6 +24,9 @@ export class Findings {
     random: new Set<string>(),
     ids: new Set<string>()
   }
+
+  /** Those of a probe are dropped, so they are not worth a stack trace. */
+  constructor(readonly isReported = true) {}
 }
 
 interface Caller {
@@ -57,7 +60,10 @@ export const shortPath = (file: string): string => relative(".", pathOf(file))
 const ownFolder = /^.*\/(src|dist)\//.exec(pathOf(callers(1)[0]?.file ?? ""))?.[0] ?? "\0"
 const ownFolders = [ownFolder, ownFolder.replace(/(dist|build\/src)\/$/, "src/")]
 
-export const isOwnFile = (file: string): boolean => ownFolders.some((folder) => pathOf(file).startsWith(folder))
+const ownFiles = new Map<string, boolean>()
+
+export const isOwnFile = (file: string): boolean =>
+  ownFiles.get(file) ?? ownFiles.set(file, ownFolders.some((folder) => pathOf(file).startsWith(folder))).get(file)!
 
 /** Returns the innermost line of the user's code that runs in a task, such as ` (src/order.ts:12)`. */
 export const lineHere = (): string => {

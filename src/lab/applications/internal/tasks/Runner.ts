@@ -1,42 +1,26 @@
 /** Runs each task once for each tape, and looks for signs that an assumption of the check is wrong. */
 import { isDeepStrictEqual } from "node:util"
 import * as Globals from "../../../testing/internal/Globals.js"
-import { type Application, startTime } from "../Application.js"
+import { type Application, Restart, startTime } from "../Application.js"
+import { Times } from "../times/Times.js"
 import type { View } from "../types.js"
 import type { Prepared } from "../variables/prepare.js"
 import type { Variables } from "../variables/Variables.js"
-import { Cases, codeOfDate } from "./Cases.js"
+import { Cases } from "./Cases.js"
 import { Findings } from "./Findings.js"
-import { perform, placeOf, type Setup } from "./perform.js"
-import {
-  calendarMillis,
-  decides,
-  denseMillis,
-  earlyTime,
-  namesOf,
-  probeFractions,
-  probeMillis,
-  restampedEntry,
-  restampedInput,
-  restampedView,
-  restampings,
-  unordered,
-  useOfTime
-} from "./probes.js"
+import { perform, type Performed, placeOf, type Setup } from "./perform.js"
+import { decides, namesOf, probeFractions, unordered } from "./probes.js"
 import { ReusedHandlers } from "./ReusedHandlers.js"
 import { impure, Sandbox } from "./Sandbox.js"
 import { Sources } from "./Sources.js"
 import type { Entry, Input, Run } from "./Task.js"
+import { unlessEndless } from "./watchdog.js"
 
 /** Maximum number of answers that one task gets. */
 const maxTape = 64
 
 /** A fiber that yields in a loop must let the others run at last. */
 const maxOvertakes = 1_000
-
-/** Only this many runs of one handler are repeated at all of `denseMillis`. */
-const maxDenseRuns = 8
-const maxEdges = 32
 
 const unexplored: Run = { outputs: [], records: [], question: undefined, waits: [], end: undefined, isUnexplored: true }
 
@@ -52,8 +36,9 @@ export class Runner {
   /** Whether the deadline has kept a task from running. */
   isLate = false
   private readonly runs = new Map<string, Run>()
-  private readonly denseRuns = new Map<string, number>()
-  private readonly jumps = new Set<string>()
+  readonly times = new Times(this)
+  /** The tasks that have not returned. Each further run of them would take as long. */
+  private readonly endless = new Set<string>()
   private readonly reused: ReusedHandlers
   readonly variables: Variables
   /** Whether only tasks have run since the variables were compared. */
@@ -63,7 +48,7 @@ export class Runner {
   constructor(
     readonly application: Application,
     { services, variables }: Prepared,
-    readonly deadline = Infinity
+    public deadline = Infinity
   ) {
     this.variables = variables
     this.cases = new Cases(application)
@@ -79,13 +64,25 @@ export class Runner {
     this.histories.set(placeOf(input), (this.histories.get(placeOf(input)) ?? 0) + 1)
     if (tape.length > maxTape / 8) this.lengthy.add(placeOf(input))
     this.isLate ||= performance.now() > this.deadline
-    this.runs.set(key, run = this.isLate ? unexplored : this.verified(input, tape))
+    if (this.isLate || this.endless.has(placeOf(input))) return unexplored
+    this.runs.set(key, run = this.verified(input, tape))
+    this.times.restartIfLearnt()
     return run
   }
 
-  /** Notes that a task reads the clock at this time, and that the clock may still jump. */
-  mayJump(input: Input, now: number): void {
-    this.jumps.add(JSON.stringify([input, now]))
+  extend(deadline: number): void {
+    this.deadline = deadline
+    this.isLate = false
+  }
+
+  noteEndless(place: string): void {
+    this.endless.add(place)
+    this.findings.unexplored.add(`${place} has not returned in time. End its loop`)
+  }
+
+  /** Begins again with a clock that moves, unless it does so already or the user has asked for a still one. */
+  moveClock(): void {
+    if (this.application.isClockGuessed && this.application.clock === "stored") throw new Restart({ clock: [] })
   }
 
   get hasEndlessJobs(): boolean {
@@ -106,36 +103,50 @@ export class Runner {
     Globals.enter(new Sources(sandbox, this.application, this.setup.storedTime))
     try {
       const truth = f(view)
-      if (this.hasStamps) {
-        const others = [...restampings((restamp) => f(restampedView(view, restamp)))]
-        if (others.some(([other]) => other !== truth)) this.findings.unexplored.add(`${place} ${decides}`)
+      if (this.readsClock && this.times.studyClaim(place, view, f) && this.application.clock === "stored") {
+        this.moveClock()
+        this.findings.unexplored.add(`${place} ${decides}`)
       }
+      this.times.restartIfLearnt()
       return sandbox.isHalted && !String(truth).startsWith("it returns") ? true : truth
     } finally {
       Globals.enter(undefined)
     }
   }
 
-  private perform(input: Input, tape: ReadonlyArray<Entry>, change: Partial<Setup> = {}): ReturnType<typeof perform> {
-    const { findings, setup, variables } = this
-    const place = placeOf(input)
+  private watched<A>(place: string, run: () => A): A {
+    const { findings, variables } = this
     if (!this.isCompared) variables.compare()
     this.isCompared = true
-    const run = perform({ ...setup, probe: { onSlept: () => variables.compare(place) }, ...change }, input, tape)
+    const result = run()
     variables.compare(place)
     for (const problem of variables.problems) findings.unexplored.add(problem)
-    return run
+    return result
+  }
+
+  private perform(input: Input, tape: ReadonlyArray<Entry>, handlers?: Setup["handlers"]): Performed {
+    const onSlept = () => this.variables.compare(placeOf(input))
+    return perform({ ...this.setup, handlers, probe: { onSlept } }, input, tape)
+  }
+
+  /** A branch that only a probe takes may change a variable. The next run that is watched then gets the blame. */
+  probe(input: Input, tape: ReadonlyArray<Entry>, probe: Setup["probe"] = {}): Performed {
+    return perform({ ...this.setup, findings: new Findings(false), probe }, input, tape)
   }
 
   private hasCleanup(input: Input, tape: ReadonlyArray<Entry>, interruptAt: number): boolean {
-    const run = this.perform(input, tape, { findings: new Findings(), probe: { interruptAt } })
+    const run = this.probe(input, tape, { interruptAt })
     return run.isUnexplored || run.question !== undefined || run.waits.length > 0 ||
       run.outputs.some(({ _tag }) => _tag !== "Slept")
   }
 
   private verified(input: Input, tape: ReadonlyArray<Entry>): Run {
     const { application, findings, reused, variables } = this
-    const run = this.perform(input, tape)
+    const run = this.watched(placeOf(input), () => unlessEndless(() => this.perform(input, tape)))
+    if (run === undefined) {
+      this.noteEndless(placeOf(input))
+      return unexplored
+    }
     const note = (text: string): Run => {
       findings.unexplored.add(`${placeOf(input)} ${text}`)
       return unexplored
@@ -145,7 +156,7 @@ export class Runner {
     const handlers = input._tag === "Step"
       ? reused.of(input.actor, application.types.get(input.actor.type)!.code)
       : undefined
-    const again = this.perform(input, tape, { handlers })
+    const again = this.watched(placeOf(input), () => this.perform(input, tape, handlers))
     // the runs have not begun with the values of production, so a violation might not be real
     if (variables.hasChanged) return unexplored
     if (effectsOf(again) !== effectsOf(run)) return note(impure)
@@ -159,15 +170,20 @@ export class Runner {
       )
     }
     if (run.hasRace && run.question === undefined) {
-      const other = this.perform(input, tape, { findings: new Findings(), probe: { overtakes: maxOvertakes } })
+      const other = this.probe(input, tape, { overtakes: maxOvertakes })
       if (!isDeepStrictEqual(unordered(other), unordered(run))) {
         note("depends on the order of its fibers. Run them one after the other, or decide with ActorCheck.choose")
       }
     }
     if (typeof application.clock === "object" || run.draws > 0) this.cases.see(input, run)
-    if (this.jumps.size > 0 && run.question?._tag !== "Time") this.afterOtherJumps(input, tape)
-    const use = this.withOtherFractions(input, tape, run.draws) ??
-      (this.hasStamps ? this.atOtherTimes(input, tape, run) : undefined)
+    if (typeof application.clock === "object" && this.readsClock && run.question?._tag !== "Time") {
+      this.times.study(input, tape)
+    }
+    const ofTime = application.clock === "stored" && this.readsClock
+      ? this.times.studyStored(input, tape, run)
+      : undefined
+    if (ofTime !== undefined) this.moveClock()
+    const use = this.withOtherFractions(input, tape, run.draws) ?? ofTime
     return use === undefined ? run : note(use)
   }
 
@@ -176,9 +192,7 @@ export class Runner {
     const { random } = this.application
     if (random === undefined) return undefined
     for (let at = 0; at < draws; at++) {
-      const runs = probeFractions.map((fraction) =>
-        this.perform(input, tape, { findings: new Findings(), probe: { redraw: { at, fraction } } })
-      )
+      const runs = probeFractions.map((fraction) => this.probe(input, tape, { redraw: { at, fraction } }))
       const { size } = new Set(runs.map((run) => random === "ids" ? effectsOf(run) : JSON.stringify(namesOf(run))))
       if (random === "ids" && size > 1 && size < runs.length) {
         return "branches on a random fraction. List one for each branch in `random`, and make ids with crypto.randomUUID"
@@ -191,73 +205,7 @@ export class Runner {
     return undefined
   }
 
-  private get hasStamps(): boolean {
-    return this.setup.storedTime !== undefined && this.findings.uses.clock.size > 0
-  }
-
-  /** Returns why a stored clock is too little for a task, if a probe shows that. */
-  private atOtherTimes(input: Input, tape: ReadonlyArray<Entry>, run: ReturnType<typeof perform>): string | undefined {
-    const { application } = this
-    const { stamped, stamps } = this.stampsOf(input, tape)
-    // a window may end or begin at a deadline
-    const edges = [...stamps].flatMap((stamp) =>
-      stamp === startTime ? [] : [stamp - startTime - 1, stamp - startTime + 1]
-    )
-    let distances = run.readsAt.size === 0 ? [] : [...probeMillis, ...edges.slice(-maxEdges)]
-    if (run.readsAt.size > 0 && stamped.length > 0 && this.takeDenseRun(placeOf(input))) {
-      distances = distances.concat(denseMillis)
-    }
-    const probes = [
-      ...stamped.map(([other, millis]) => ({ ...other, from: Infinity, millis })),
-      ...distances.map((millis) => ({ input, tape, from: 0, millis })),
-      ...[...run.readsAt].slice(1).flatMap((from) =>
-        probeMillis.slice(1).map((millis) => ({ input, tape, from, millis }))
-      )
-    ]
-    for (const shift of probes) {
-      const other = this.perform(shift.input, shift.tape, { findings: new Findings(), probe: { shift } })
-      const use = useOfTime(application, input, run, other, shift.millis)
-      if (use !== undefined) return use
-    }
-    return undefined
-  }
-
-  /** Repeats a run with jumps that `clock` does not list. */
-  private afterOtherJumps(input: Input, tape: ReadonlyArray<Entry>): void {
-    const reads = [...tape.keys()].filter((at) => this.run(input, tape.slice(0, at)).question?._tag === "Time")
-    if (reads.length === 0 || !reads.every((at) => this.jumps.has(JSON.stringify([input, tape[at]])))) return
-    if (!this.takeDenseRun(placeOf(input))) return
-    const { stamped, stamps } = this.stampsOf(input, tape)
-    const edges = [...stamps].flatMap((stamp) => [stamp - 1, stamp + 1]).slice(0, maxEdges)
-    for (const from of new Set([reads[0]!, reads.at(-1)!])) {
-      const now = Number(tape[from])
-      const isFirst = from === reads[0] && stamped.length === 0 && now === startTime && now === this.application.start
-      const times = [...calendarMillis.map((millis) => now + millis), ...edges.filter((edge) => edge > now)]
-      const probes = times.concat(isFirst ? earlyTime : []).map((time) => {
-        const other = tape.map((entry, at) => at >= from && reads.includes(at) ? Number(entry) + time - now : entry)
-        return [codeOfDate(time), this.perform(input, other, { findings: new Findings() })] as const
-      })
-      this.cases.expect(input, "clock", probes)
-    }
-  }
-
-  private takeDenseRun(place: string): boolean {
-    const count = this.denseRuns.get(place) ?? 0
-    this.denseRuns.set(place, count + 1)
-    return count < maxDenseRuns
-  }
-
-  /** Returns the times that a task knows, and copies of the task in which those of its input and tape have moved. */
-  private stampsOf(input: Input, tape: ReadonlyArray<Entry>) {
-    const { application } = this
-    const waits = tape.map((entry, at) =>
-      typeof entry === "object" ? new Map(this.run(input, tape.slice(0, at)).waits).get(entry.wait) : undefined
-    )
-    const stamps = new Set(this.variables.dates.keys())
-    const stamped = [...restampings((restamp) => ({
-      input: restampedInput(application, input, restamp),
-      tape: tape.map((entry, at) => restampedEntry(application, entry, waits[at], restamp))
-    }), stamps)]
-    return { stamped, stamps }
+  private get readsClock(): boolean {
+    return this.findings.uses.clock.size > 0
   }
 }

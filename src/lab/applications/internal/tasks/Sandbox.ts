@@ -5,7 +5,17 @@ import type { JournalRecord } from "../../../../durable/internal/journal/Journal
 import type { Driver } from "../../../testing/internal/scheduling.js"
 import type { Cancellable } from "../../../testing/internal/Timers.js"
 import { type Findings, lineHere } from "./Findings.js"
-import type { End, Entry, Output, Question, Run, Wait } from "./Task.js"
+import type { Promises } from "./Promises.js"
+import {
+  type Detachable,
+  type End,
+  type Entry,
+  isDetached,
+  type Output,
+  type Question,
+  type Run,
+  type Wait
+} from "./Task.js"
 
 interface Timer {
   readonly number: number
@@ -47,6 +57,12 @@ export class Sandbox implements Driver {
   /** The number of drawn fractions, and the one that a probe replaces. */
   draws = 0
   redraw = { at: -1, fraction: 0 }
+  /** A probe that `isEager` guesses the answers beyond its tape, so that it shows what follows from its last entry. */
+  isEager = false
+  hasGuessed = false
+  /** Set by its first promise. */
+  promises: Promises | undefined = undefined
+  readonly timersOfPromises: Array<Cancellable> = []
   /** Why the running code must ask no question. */
   ban: string | undefined = undefined
   private outputs: Array<Output> = []
@@ -54,6 +70,8 @@ export class Sandbox implements Driver {
   private question: Question | undefined = undefined
   private isUnexplored = false
   private hasNotified = false
+  private elapsedAtEntry = 0
+  private serialAtResume = 0
   private position = 0
   private round = 0
   private serial = 0
@@ -124,6 +142,7 @@ export class Sandbox implements Driver {
     if (this.position === this.tape.length) return undefined
     this.outputs = []
     this.records = []
+    this.elapsedAtEntry = this.elapsed
     return this.tape[this.position++]
   }
 
@@ -134,6 +153,11 @@ export class Sandbox implements Driver {
     const entry = this.next()
     if (typeof entry === "object") throw this.refuse(impure)
     if (entry !== undefined) return entry
+    if (this.isEager) {
+      if (question._tag === "Time") return Number(this.tape.at(-1)) + this.elapsed - this.elapsedAtEntry
+      this.hasGuessed = true
+      return 0
+    }
     this.question = question
     throw halt
   }
@@ -147,11 +171,15 @@ export class Sandbox implements Driver {
   }
 
   /** Waits if a timeout or another fiber could be faster. Those may not have begun yet. */
-  delay(): Effect.Effect<unknown> {
+  delay(kind: Detachable): Effect.Effect<unknown> {
     return Effect.async<unknown>((resume) => {
       const run = () => {
         this.yielded.delete(run)
-        resume(this.isWaiting || this.hasTimers || this.yielded.size > 0 ? this.wait({ _tag: "Delay" }) : Effect.void)
+        resume(
+          this.isWaiting || this.hasTimers || this.yielded.size > 0
+            ? this.wait({ _tag: "Delay", ...kind })
+            : Effect.void
+        )
       }
       this.yielded.add(run)
       return Effect.sync(() => void this.yielded.delete(run))
@@ -160,7 +188,8 @@ export class Sandbox implements Driver {
 
   /** Lets others move between the last operation of a handler and its commit. */
   untilCommit<A, E>(handler: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.tap(handler, () => this.round > 0 || this.hasNotified ? this.wait({ _tag: "Return" }) : Effect.void)
+    const waits = () => (this.round > 0 || this.hasNotified) && !(this.isEager && this.position === this.tape.length)
+    return Effect.tap(handler, () => waits() ? this.wait({ _tag: "Return" }) : Effect.void)
   }
 
   after(millis: number, run: () => void, isOfUser: boolean): Cancellable {
@@ -197,17 +226,25 @@ export class Sandbox implements Driver {
 
   private resume(entry: Entry): void {
     if (typeof entry !== "object") return void this.refuse(impure)
+    this.serialAtResume = this.serial
     const timer = [...this.timers].find(({ number }) => number === entry.wait)
     if (timer !== undefined) return this.fire(timer)
     const waiting = this.waits.get(entry.wait)
     if (waiting === undefined) return void this.refuse(impure)
     this.waits.delete(entry.wait)
     this.round++
-    waiting.resume(entry.value)
+    waiting.resume(entry.found === undefined ? entry.value : JSON.stringify(entry.found))
+  }
+
+  /** The rules let these requests arrive without their task. They know only those that began before the last wait ended. */
+  private dropDetached(before = Infinity): void {
+    for (const [number, { wait }] of this.waits) if (isDetached(wait) && number < before) this.waits.delete(number)
   }
 
   private drive(): void {
     for (let fired = 0, slept = 0; !this.isHalted;) {
+      if (this.ready.length === 0) this.promises?.settle()
+      if (this.isHalted) return
       if (this.ready.length === 0 && this.yielded.size > 0) this.ready.push([...this.yielded][0]!)
       if (this.ready.length === 0) this.onIdle()
       if (this.ready.length > 0) {
@@ -219,6 +256,7 @@ export class Sandbox implements Driver {
         continue
       }
       if (this.end !== undefined) {
+        this.dropDetached(this.serialAtResume)
         if (this.isWaiting) {
           this.refuse("leaves a fiber, a finalizer or a timer behind. Use a job or a reminder instead")
         }
@@ -226,6 +264,8 @@ export class Sandbox implements Driver {
       }
       if (this.position === this.tape.length && this.pauses++ === this.interruptAt) {
         this.outputs = []
+        this.dropDetached()
+        for (const timer of this.timersOfPromises) timer.cancel()
         this.interrupt()
         continue
       }
@@ -248,6 +288,7 @@ export class Sandbox implements Driver {
   run(): Run {
     try {
       this.drive()
+      this.promises?.settle() // no reaction may run in the next task
     } catch (error) {
       this.refuse(`throws in a callback, which ends its process: ${String(error)}. Catch the error`)
     }

@@ -12,9 +12,10 @@ import { Socket } from "node:net"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, startTime } from "../Application.js"
-import { isPassedOn } from "../Outside.js"
+import { isPassedOn, type OutsideService } from "../Outside.js"
 import { borrowForEffect, isReadOfEffect, withChance } from "./effectReads.js"
 import { callers, type Findings, lineHere } from "./Findings.js"
+import { Promises } from "./Promises.js"
 import type { Sandbox } from "./Sandbox.js"
 
 /** The check tries each of this many integers. */
@@ -48,6 +49,8 @@ export const renameUuids = (findings: Findings, text: string, rename: (id: strin
 export class Sources implements Globals.World {
   /** The first defect that has ended a fiber. */
   defect: unknown = undefined
+  /** `withOutside` finds the stubs of the task here. */
+  outside: OutsideService | undefined = undefined
   private hashes = 0
   private reads = 0
   private readonly clock: Clock.Clock
@@ -74,7 +77,10 @@ export class Sources implements Globals.World {
 
   private note(places: Set<string>): void {
     const { isHalted, place } = this.sandbox
-    if (!isHalted && ![...places].some((known) => known === place || known.startsWith(`${place} (`))) {
+    if (
+      this.sandbox.findings.isReported && !isHalted &&
+      ![...places].some((known) => known === place || known.startsWith(`${place} (`))
+    ) {
       places.add(place + lineHere())
     }
   }
@@ -135,16 +141,23 @@ export class Sources implements Globals.World {
   /** Only `Math.random` gets here, which divides it again. */
   readonly random = (): number => this.fraction() * 2 ** 32
   readonly hash = (): number => this.hashes++
-  readonly after: Globals.World["after"] = (millis, run) => this.sandbox.after(millis, run, true)
+  readonly after: Globals.World["after"] = (millis, run) => {
+    const timer = this.sandbox.after(millis, run, true)
+    if (this.sandbox.promises !== undefined) this.sandbox.timersOfPromises.push(timer)
+    return timer
+  }
 
   readonly own = (run: () => void): () => void => {
     this.sandbox.scheduleTask(run)
     return constVoid
   }
 
-  readonly onPromise = (promise: Promise<unknown>): void => {
-    if (!this.sandbox.isHalted) this.sandbox.refuse(`uses a promise${lineHere()}. ${stub} that returns an Effect`)
-    Globals.microtask(() => void promise.catch(constVoid)) // its task has ended, so nobody else handles it
+  readonly onPromise: Globals.World["onPromise"] = (promise, parent) => {
+    const { application: { followsPromises }, sandbox } = this
+    if (followsPromises) (sandbox.promises ??= new Promises()).add(promise, parent)
+    else Globals.microtask(() => void promise.catch(constVoid)) // its task has ended, so nobody else handles it
+    if (sandbox.isHalted || (followsPromises && sandbox.ban === undefined)) return
+    sandbox.refuse(`uses a promise${lineHere()}. ${stub} that returns an Effect`)
   }
 
   readonly onResource = (type: string, resource: object): void => {

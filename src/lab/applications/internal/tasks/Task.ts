@@ -70,6 +70,8 @@ export type Item =
     readonly isResult?: boolean | undefined
     readonly jobName?: string | undefined
     readonly hasFailed?: boolean | undefined
+    /** Set if an operator has retried it. */
+    readonly letter?: { readonly sender?: Address | undefined; readonly jobMark?: string | undefined } | undefined
   }
   | { readonly _tag: "Reminder"; readonly name: string }
   /** One that has failed before has used up the restarts of its supervision. */
@@ -112,20 +114,43 @@ export type Question =
   | { readonly _tag: "Id" }
   | { readonly _tag: "JobKey" }
 
+/** A read of the store by a query: the sort keys in an `index`, the states with these `ids`, or else which actors exist. */
+export interface Read {
+  readonly _tag: "Read"
+  readonly type: string
+  readonly index?: string
+  readonly ids?: Readonly<Record<string, true>>
+}
+
+/** What a read has found, by the ids of the actors. */
+export type Readings = Readonly<Record<string, string>>
+
+/** The wait of an `async` function is detached: nothing can interrupt it. */
+export interface Detachable {
+  readonly isDetached?: true
+}
+
+export const isDetached = (wait: Wait): boolean => "isDetached" in wait
+
 /** What a task waits for, while others move. */
 export type Wait =
+  | Read
   /** It ends with an encoded outcome, or with none if that is unknown. */
   | { readonly _tag: "Call"; readonly call: Call }
   | { readonly _tag: "Poll"; readonly to: Address; readonly after: number | undefined }
-  | { readonly _tag: "Table"; readonly table: string; readonly key: string }
+  | { readonly _tag: "Table"; readonly table: string; readonly key: string } & Detachable
   /** The way back from a table or to a commit, on which a timeout can end the wait. */
-  | { readonly _tag: "Return" }
+  | { readonly _tag: "Return" } & Detachable
   /** A stub without a table takes time too, so a timeout or another fiber can be faster. */
-  | { readonly _tag: "Delay" }
+  | { readonly _tag: "Delay" } & Detachable
   | { readonly _tag: "Timer"; readonly millis: number }
 
-/** The answer to a question, or the end of the wait with this number. */
-export type Entry = number | string | { readonly wait: number; readonly value?: string | undefined }
+/** The answer to a question, or the end of the wait with this number. A read gets the JSON of `found`. */
+export type Entry = number | string | {
+  readonly wait: number
+  readonly value?: string | undefined
+  readonly found?: Readings
+}
 
 export type Output =
   | { readonly _tag: "Write"; readonly table: string; readonly key: string; readonly json: string | undefined }
@@ -138,6 +163,8 @@ export interface StepEnd {
   /** The names of the reminders that stay as they were, and those that the step has set. */
   readonly keptReminders: ReadonlyArray<string>
   readonly reminders: Readonly<Record<string, NewReminder>>
+  /** The names that it has cancelled or replaced, whether or not they had a reminder. */
+  readonly withdrawnReminders: ReadonlyArray<string>
   readonly sends: ReadonlyArray<{ readonly to: Address; readonly message: Packed }>
   readonly events: ReadonlyArray<string>
   readonly jobs: ReadonlyArray<{ readonly name: string | undefined; readonly job: Packed }>

@@ -26,15 +26,13 @@ import { Initials } from "../../../../durable/internal/schemas/Initials.js"
 import { settingsOf } from "../../../../durable/internal/settings.js"
 import type { ActorStoreService } from "../../../../durable/internal/stores/types.js"
 import { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
+import { pageOf, storeOfQueries, unsupported } from "./queries.js"
 import type { Sandbox } from "./Sandbox.js"
 import { bytesOf, pack, type Wait } from "./Task.js"
 
 const settings = settingsOf({})
 
 export const node = NodeId.make("check")
-
-const unsupported = "uses a query or a function of DurableActors, which the check lacks. Ask an actor instead, " +
-  "or leave its message out of the clients"
 
 /** Returns a part of a node that has only some members. The use of another one ends the task as unexplored. */
 const partOf =
@@ -96,12 +94,7 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
     partitions: 1,
     prepareJson: undefined,
     get: (keys) => Effect.succeed(keys.map(({ key }) => rows.get(key))),
-    scan: (ranges) =>
-      Effect.succeed(ranges.map(({ after, before, isReversed, limit }) => {
-        const all = [...rows].filter(([key]) => key > after && (before === undefined || key < before))
-          .sort(([a], [b]) => a < b === (isReversed === true) ? 1 : -1)
-        return { rows: all.slice(0, limit), hasMore: all.length > limit }
-      }))
+    scan: (ranges) => Effect.succeed(ranges.map((range) => pageOf(rows, range)))
   })
   const formats = new Formats(store)
   let serial = 0
@@ -168,7 +161,7 @@ export const waitOf = (body: records.Body): Wait | undefined => {
   return { _tag: "Call", call: { to: { type, id }, message: pack(message), isAsk, caller, key } }
 }
 
-/** Returns the node as the user's code gets it. It can only call. */
+/** Returns the node as the user's code gets it. It can only call and query. */
 export const nodeOf = (
   sandbox: Sandbox,
   { formats, reads, releases, tasks, types }: Environment,
@@ -190,10 +183,21 @@ export const nodeOf = (
       if (outcome._tag !== "Refused" || outcome.reason === "Unknown") return outcome
       return yield* new Refused({ reason: outcome.reason, detail: outcome.detail })
     })
-  const store = part<ActorStoreService>({ partitions: 1 })
+  const store = part<ActorStoreService>({ partitions: 1, ...storeOfQueries(() => sandbox, types) })
+  const scheduler = part<Scheduler>({ hasTime: constTrue })
   const report = part<Reads>({ report: (cause) => reads.report(cause) })
   return part<Node>({
-    env: part<Environment>({ formats, releases, settings, store, tasks, types, reads: report, journal: undefined }),
+    env: part<Environment>({
+      formats,
+      releases,
+      scheduler,
+      settings,
+      store,
+      tasks,
+      types,
+      reads: report,
+      journal: undefined
+    }),
     caller: part<Node["caller"]>({ call, problem: undefined }),
     ready: Effect.void
   })

@@ -25,7 +25,7 @@ import { beginJob, type JobParts } from "./job.js"
 import { Sandbox } from "./Sandbox.js"
 import { Sources } from "./Sources.js"
 import { beginStep, rowsOf } from "./step.js"
-import { type End, type Entry, type Input, pack, type Run } from "./Task.js"
+import { type Detachable, type End, type Entry, type Input, pack, type Run } from "./Task.js"
 
 export interface Setup extends Pick<JobParts, "limits"> {
   readonly application: Application
@@ -35,7 +35,7 @@ export interface Setup extends Pick<JobParts, "limits"> {
   readonly storedTime: number | undefined
   /** Replaces the handlers of the task's actor. */
   readonly handlers?: Code["handlers"] | undefined
-  readonly probe?: Partial<Pick<Sandbox, "interruptAt" | "onSlept" | "overtakes" | "redraw" | "shift">>
+  readonly probe?: Partial<Pick<Sandbox, "interruptAt" | "isEager" | "onSlept" | "overtakes" | "redraw" | "shift">>
 }
 
 type Provide = <A, E>(effect: Effect.Effect<A, E, unknown>) => Effect.Effect<A, E>
@@ -51,14 +51,20 @@ export const placeOf = (input: Input): string => {
   return `${type}.${message[0]}`
 }
 
-export const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService => ({
+export const outsideOf = (sandbox: Sandbox, env: Environment, kind: Detachable = {}): OutsideService => ({
   choose: (texts, isAtOnce = false) =>
-    Effect.map(isAtOnce ? Effect.void : sandbox.delay(), () => Number(sandbox.ask({ _tag: "Choice", texts }))),
+    Effect.flatMap(isAtOnce ? Effect.void : sandbox.delay(kind), () => {
+      try {
+        return Effect.succeed(Number(sandbox.ask({ _tag: "Choice", texts })))
+      } catch { // the task is halted. An `async` function would take an error for a failed request, and try again
+        return Effect.async<never>(constVoid)
+      }
+    }),
   update: (table, key, f) =>
-    Effect.flatMap(sandbox.wait({ _tag: "Table", table, key }), (before) => {
+    Effect.flatMap(sandbox.wait({ _tag: "Table", table, key, ...kind }), (before) => {
       const json = f(before)
       if (json !== before) sandbox.emit({ _tag: "Write", table, key, json })
-      return sandbox.hasTimers ? Effect.as(sandbox.wait({ _tag: "Return" }), before) : Effect.succeed(before)
+      return sandbox.hasTimers ? Effect.as(sandbox.wait({ _tag: "Return", ...kind }), before) : Effect.succeed(before)
     }),
   notify: ({ declared, name }, id, message, caller) =>
     Effect.suspend(() => {
@@ -66,7 +72,7 @@ export const outsideOf = (sandbox: Sandbox, env: Environment): OutsideService =>
       assertListed(env, type)
       const value = pack(type.write("message", message._tag, message))
       sandbox.emit({ _tag: "Notice", call: { to: { type: name, id }, message: value, isAsk: true, caller } })
-      return Effect.asVoid(sandbox.delay())
+      return Effect.asVoid(sandbox.delay(kind))
     })
 })
 
@@ -128,7 +134,12 @@ const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, t
     if (wait._tag !== "Call" || outcome._tag !== "Failure") return
     declared.add(textOf(types.get(wait.call.to.type)!.type.read("failure", outcome.value, undefined)))
   })
-  const context = Context.add(Context.add(services, DurableActors, node), Outside, outsideOf(sandbox, env))
+  sources.outside = outsideOf(sandbox, env, { isDetached: true })
+  const context = Context.add(
+    Context.add(services, DurableActors, node),
+    Outside,
+    outsideOf(sandbox, env)
+  )
   // the types of the options demand each service
   const provide: Provide = (effect) => sources.provide(Effect.provide(effect, context as Context.Context<unknown>))
   if (input._tag === "Client") {
@@ -149,12 +160,14 @@ const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, t
   else beginStep(sandbox, input, { epoch, type, code, rows, lastRecord: () => last })
 }
 
+export type Performed = Run & Pick<Sandbox, "draws" | "hasGuessed" | "hasRace" | "pauses" | "readsAt">
+
 /** It requires the globals of `Sources.borrow`. */
 export const perform = (
   setup: Setup,
   input: Input,
   tape: ReadonlyArray<Entry>
-): Run & Pick<Sandbox, "draws" | "hasRace" | "pauses" | "readsAt"> => {
+): Performed => {
   const sandbox = Object.assign(new Sandbox(placeOf(input), tape, setup.findings), setup.probe)
   const sources = new Sources(sandbox, setup.application, setup.storedTime)
   const clock = Clocks.make(
@@ -172,8 +185,8 @@ export const perform = (
   try {
     start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent, Context.empty())
     const result = sandbox.run()
-    const { draws, hasRace, pauses, readsAt } = sandbox
-    return { ...result, draws, hasRace, pauses, readsAt }
+    const { draws, hasGuessed, hasRace, pauses, readsAt } = sandbox
+    return { ...result, draws, hasGuessed, hasRace, pauses, readsAt }
   } finally {
     Globals.enter(undefined)
   }

@@ -112,7 +112,12 @@ const itemOf = (
     trace: undefined
   } as const
   if (item._tag === "Send") {
-    const origin = item.isResult === true ? originOfResult(0, "", item.jobName) : originOfSend("sender", "")
+    const { isResult, jobName, letter } = item
+    const origin = isResult === true
+      ? originOfResult(0, "", jobName) + (letter?.jobMark === undefined ? "" : `/${letter.jobMark}`)
+      : letter !== undefined && letter.sender === undefined
+      ? "resent"
+      : originOfSend("sender", "")
     if (item.hasFailed === true) {
       backoffs.of(epoch).put(origin, { pair: "", failures: 1, until: -Infinity, detail: "" }, 0)
     }
@@ -216,12 +221,18 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
   const { code, epoch, lastRecord, rows, type } = parts
   const { id } = input.actor
   let key: StepEnd["key"]
+  let withdrawnReminders: ReadonlyArray<string> = []
   let jobs: { readonly cancelledNames: Array<string>; readonly withdrawnNames: Array<string> } | undefined
   const { backlogged, features, handovers, named, onResize, outbox } = hostingOf(sandbox, epoch.env)
   // the jobs of earlier steps are in the model and not in this node, so only the names of the cancelled ones are known
   const observer = {
     afterHandler: (draft: Draft) => void draft.part(observer),
-    newPart: (draft: Draft) => ({ apply: () => void (jobs = draft.find(named.jobs)) })
+    newPart: (draft: Draft) => ({
+      apply: () => {
+        jobs = draft.find(named.jobs)
+        withdrawnReminders = draft.find(named.reminders)?.withdrawn?.toSorted() ?? []
+      }
+    })
   }
   const services = { backlogged, features: [...features, observer], handovers, onResize, outbox }
   const actor = new Activation({ epoch, type, id, key: rowKeys.actorKey(type.name, id) }, code, services)
@@ -262,6 +273,7 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
         input.item._tag === "Reminder" && input.reminders[input.item.name]!.repeat !== undefined
       ),
       cancelledJobs,
+      withdrawnReminders,
       renewedJobs: input.item._tag === "Wake" ? cancelledJobs.filter((name) => !withdrawnNames.includes(name)) : [],
       isDeleted: record.isDeleted,
       key,

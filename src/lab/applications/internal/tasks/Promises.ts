@@ -1,0 +1,55 @@
+/**
+ * The promises of one task. The search is synchronous, so the task runs their reactions itself whenever its fibers wait. V8
+ * allows that only outside of a microtask, so a search takes a turn of the event loop for itself.
+ */
+import process from "node:process"
+import * as Globals from "../../../testing/internal/Globals.js"
+
+/** Node.js has no documented way to do this. `canRunMicrotasks` tests that this one works. */
+const runMicrotasks = (): void => Reflect.get(process, "_tickCallback")?.()
+
+export const canRunMicrotasks = (): boolean => {
+  let hasRun = false
+  Globals.microtask(() => hasRun = true)
+  runMicrotasks()
+  return hasRun
+}
+
+/**
+ * Call it after a reaction has been terminated. Node.js still counts that reaction as running, and would abort at the end of
+ * the turn. It forgets what is running only after an uncaught exception, so this causes one, and captures it.
+ */
+export const leaveReaction = (): void => {
+  if (process.hasUncaughtExceptionCaptureCallback()) return
+  process.setUncaughtExceptionCaptureCallback(() => {})
+  Globals.microtask(() => {
+    throw new Error("a check has stopped an endless loop")
+  })
+  runMicrotasks()
+  process.setUncaughtExceptionCaptureCallback(null)
+}
+
+export class Promises {
+  private readonly handled = new WeakSet<object>()
+  private readonly rejections = new Map<object, unknown>()
+  private isWatching = false
+
+  /** A task that is halted rejects its promises, which Node.js must not report. So each gets a handler. */
+  add(promise: Promise<unknown>, parent: object | undefined): void {
+    if (this.isWatching) return
+    if (parent !== undefined) this.handled.add(parent)
+    Globals.microtask(() => {
+      this.isWatching = true
+      void promise.catch((error: unknown) => this.rejections.set(promise, error))
+      this.isWatching = false
+    })
+  }
+
+  /** Runs all reactions that are due. Throws a rejection that has no handler, which ends a real process. */
+  settle(): void {
+    runMicrotasks()
+    const unhandled = [...this.rejections].find(([promise]) => !this.handled.has(promise))
+    this.rejections.clear()
+    if (unhandled !== undefined) throw unhandled[1]
+  }
+}
