@@ -38,6 +38,8 @@ export class Walk {
   onExcess: Warn | undefined = undefined
   /** Receives each changed part, in the form that is kept. */
   onPart: ((part: unknown) => void) | undefined = undefined
+  /** Whether a key of a record that an opaque filter refuses only gets a warning (`../schema/recordKeys.ts`). */
+  keepsKeys = false
   private readonly keys: Array<unknown> = []
 
   constructor(
@@ -49,6 +51,11 @@ export class Walk {
      */
     readonly isThorough = false
   ) {}
+
+  keepingKeys(keepsKeys = true): this {
+    this.keepsKeys = keepsKeys
+    return this
+  }
 
   get isHeard(): boolean {
     return this.onWarning !== undefined

@@ -45,9 +45,14 @@ export const conform = <A>(codec: Codec<A>, value: A, before: A | typeof nothing
   Object.is(value, before) ? value : conformerOf(codec)(value, before, walk) as A // a value of the same codec
 
 /** Returns why a value has no encoding, with the path, or `undefined` if it has one as far as it can be checked. */
-export const misfitIn = <A>(codec: Codec<A>, value: A, before: A | typeof nothing): string | undefined => {
+export const misfitIn = <A>(
+  codec: Codec<A>,
+  value: A,
+  before: A | typeof nothing,
+  keepsKeys = true
+): string | undefined => {
   try {
-    conform(codec, value, before, new Walk("state", undefined, before === nothing))
+    conform(codec, value, before, new Walk("state", undefined, before === nothing).keepingKeys(keepsKeys))
     return undefined
   } catch (error) {
     if (error instanceof Misfit) return error.message
@@ -81,7 +86,7 @@ export const surveyPage = <V>(node: Node<V>, { codec }: Values<V>, pages: PageRe
 
 const surveyBy = (conformer: Conform, value: unknown, warn: Warn, root: string): void => {
   try {
-    conformer(value, nothing, new Walk(root, warn, true))
+    conformer(value, nothing, new Walk(root, warn, true).keepingKeys())
   } catch (error) {
     if (!(error instanceof Misfit)) throw error
     warn(error.message, () => root)

@@ -11,9 +11,10 @@ import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as Sides from "../../edition/Sides.js"
 import { bytesOf, Reader } from "../bytes.js"
-import { type Constant, constantOf, type Described, type Rule, type Struct, type Tuple } from "../description/shape.js"
+import { type Constant, constantOf, type Described, type Struct, type Tuple } from "../description/shape.js"
 import { bare, isImplied, say, tagsOf } from "../description/typeNames.js"
 import { hasField } from "../schema/fields.js"
+import { keyTestOf } from "../schema/recordKeys.js"
 import { changedPart } from "./changedPart.js"
 import * as Collections from "./collections.js"
 import { type Conform, Misfit, nothing, Walk } from "./Walk.js"
@@ -304,25 +305,4 @@ const ofStructs = (narrow: Struct<Described>, own: Struct<Described>, go: Go): B
       }
     }
   }
-}
-
-/** The test of a filter, as far as its description gives it. That of a pattern lacks its flags. */
-export const keyTestOf = (rule: Rule): ((key: string) => boolean) | undefined => {
-  if ("limits" in rule) {
-    const { maxLength = Infinity, minLength = 0 } = rule.limits
-    return ({ length }) => minLength <= length && length <= maxLength
-  }
-  const source = "name" in rule ? patternIn(rule.name) : undefined
-  const patterns = ["", "ims", "imsu"].flatMap((flags) =>
-    source === undefined ? [] : Option.toArray(Option.liftThrowable(() => new RegExp(source, flags))())
-  )
-  return patterns.length === 0 ? undefined : (key) => patterns.some((pattern) => pattern.test(key))
-}
-
-/** The pattern in the name of a filter, or that of a template of texts and strings, such as `user-${string}`. */
-const patternIn = (name: string): string | undefined => {
-  const template = /^`([^`]*)`$/.exec(name)?.[1]
-  if (template === undefined) return / \/(.*)\/$/s.exec(name)?.[1]
-  const texts = template.split(/\$\{[^}]*\}/).map((text) => text.replace(/[^\w]/g, "\\$&"))
-  return `^${texts.join("[^]*")}$`
 }

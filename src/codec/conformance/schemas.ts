@@ -14,6 +14,8 @@ import { AnnotationId, isKnown } from "../schema/declaredCodec.js"
 import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { notA } from "../schema/hints.js"
 import { anything } from "../schema/leafCodec.js"
+import type { Compile } from "../schema/node.js"
+import { storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
@@ -100,7 +102,11 @@ const lazily = (make: () => Conform): Conform => {
 }
 
 /** For values whose parts are unknown here. */
-const whole = (ast: AST.AST): Conform => lazily(() => roundTrip(compiler(true)(ast)))
+const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
+  const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
+  const [keeping, dropping] = [by(true), by(false)]
+  return (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk)
+}
 
 const oneOf = (ast: AST.AST, values: ReadonlyArray<unknown>): Conform => (value, _, walk) => {
   const at = values.indexOf(value)
@@ -125,7 +131,7 @@ const isPlain = (value: unknown): boolean =>
   typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
 const unknownArray = nested(Collections.array(unknown))
-const unknownRecord = nested(struct([], { isKey: () => true, conform: unknown }))
+const unknownRecord = nested(struct([], { conform: unknown }))
 const other = roundTrip(anything)
 
 /** A value that breaks a filter has an encoding, so it only gets a warning. */
@@ -181,9 +187,21 @@ const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: b
   }))
   return struct(
     isParsed ? fields : fields.toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional)),
-    signature && { isKey: Schemas.guardOf(signature.parameter), conform: go(signature.type) },
+    signature && { key: recordKey(ast, signature.parameter), conform: go(signature.type) },
     isClass
   )
+}
+
+const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined => {
+  if (ast._tag === "StringKeyword") return undefined
+  const [isKey, isKept] = [Schemas.guardOf(ast), Schemas.guardOf(storedKeysOf(record))]
+  const isValid = Option.liftThrowable(isKey)
+  const reason = `the key is not a ${String(ast)}${breach}`
+  return (key, _, walk) => {
+    if (!(walk.keepsKeys ? isKept : isKey)(key)) walk.fail("the Schema of the record does not have this key")
+    if (walk.keepsKeys && walk.isHeard && Option.getOrUndefined(isValid(key)) !== true) walk.warn(reason, key)
+    return key
+  }
 }
 
 const union = (ast: AST.Union, { go }: Context): Conform => {
@@ -317,7 +335,7 @@ const transformation = (ast: AST.Transformation, context: Context): Conform => {
   if (found !== undefined && (!isParsed || from._tag === "TypeLiteral")) {
     return instance(to, isParsed ? from : found.fields, context, found.make)
   }
-  if (isParsed) return lazily(() => roundTrip(throughSchema(ast, compiler(true))))
+  if (isParsed) return whole(ast, (compile) => throughSchema(ast, compile))
   if (to._tag !== "Declaration") return isDefect(ast) ? whole(ast) : go(structOf(ast) ?? to)
   const container = containerOf(ast)
   return container._tag === "Declaration" && isKnown(container) ? go(container) : whole(ast)

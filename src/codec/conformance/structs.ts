@@ -16,7 +16,8 @@ export interface Field {
 
 /** The entries of a record. */
 export interface Entries {
-  readonly isKey: (key: string) => boolean
+  /** Checks a new key. */
+  readonly key?: Conform | undefined
   readonly conform: Conform
 }
 
@@ -66,7 +67,7 @@ const withEntries = (
   earlier: Fields | undefined,
   keys: ReadonlyArray<string>,
   names: ReadonlySet<string>,
-  { conform, isKey }: Entries,
+  { conform, key: checkKey }: Entries,
   given: Map<string, unknown> | undefined,
   walk: Walk
 ): Map<string, unknown> | undefined => {
@@ -75,10 +76,9 @@ const withEntries = (
     const one = value[key]
     const known = earlier !== undefined && Object.hasOwn(earlier, key) ? earlier[key] : nothing
     if (Object.is(one, known) || names.has(key)) continue
-    const conformed = walk.part(key, known !== nothing || isKey(key) ? conform : foreignKey, one, known)
+    if (known === nothing && checkKey !== undefined) walk.part(key, checkKey, key, nothing)
+    const conformed = walk.part(key, conform, one, known)
     if (!Object.is(conformed, one)) (changes ??= new Map()).set(key, conformed)
   }
   return changes
 }
-
-const foreignKey: Conform = (_value, _before, walk) => walk.fail("the Schema of the record does not have this key")

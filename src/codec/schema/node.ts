@@ -22,6 +22,8 @@ export interface Compile {
    * refuse it.
    */
   isStored: boolean
+  /** Whether a stored record keeps the keys that an opaque filter refuses (`recordKeys.ts`). */
+  readonly keepsKeys: boolean
 }
 
 /** An element of a list takes at least one byte, see `Node.isEmpty`. */

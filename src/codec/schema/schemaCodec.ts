@@ -18,6 +18,7 @@ import { mismatchOf, notA } from "./hints.js"
 import { anything, checked, compileEnums, constant, defect, leaf, refused, symbol } from "./leafCodec.js"
 import { type Compile, type Node, padded } from "./node.js"
 import { type Field, recordOf } from "./recordCodec.js"
+import { storedKeysOf } from "./recordKeys.js"
 import { containerOf, isLacking, propertiesOf, unfolded } from "./sides.js"
 import { compileEffectType, throughSchema } from "./throughSchema.js"
 import { compileUnion } from "./unionCodec.js"
@@ -30,7 +31,7 @@ export const stored = (node: Described): void => {
   if (go !== undefined) go.isStored = true
 }
 
-export const compiler = (isStored: boolean): Compile => {
+export const compiler = (isStored: boolean, keepsKeys = true): Compile => {
   const known = new Map<AST.AST, Node>()
   const go = (ast: AST.AST): Node => {
     const seen = known.get(ast)
@@ -40,6 +41,7 @@ export const compiler = (isStored: boolean): Compile => {
     return Object.assign(box, branded(ast, compileNode(ast, go)))
   }
   go.isStored = isStored
+  go.keepsKeys = keepsKeys
   return go
 }
 
@@ -194,6 +196,14 @@ const compileTuple = (ast: AST.TupleType, go: Compile): Node => {
   }
 }
 
+/** Tells the keys that the encoding and the digest of a record have. */
+const keyGuardOf = (record: AST.TypeLiteral, key: AST.AST, go: Compile): (key: unknown) => boolean => {
+  const isValid = Schemas.guardOf(key)
+  if (key._tag !== "Refinement" || !go.keepsKeys) return isValid
+  const isKept = Schemas.guardOf(storedKeysOf(record))
+  return (one) => go.isStored ? isKept(one) : isValid(one)
+}
+
 const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
   // a struct with a symbol among its names is written through its Schema
   const required = ast.propertySignatures.filter((p) => !p.isOptional).map((p): Field => [p.name as string, go(p.type)])
@@ -202,7 +212,7 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
   const signature = ast.indexSignatures[0]
   const index = signature === undefined
     ? undefined
-    : { key: go(signature.parameter), value: go(signature.type), is: Schemas.guardOf(signature.parameter) }
+    : { key: go(signature.parameter), value: go(signature.type), is: keyGuardOf(ast, signature.parameter, go) }
   const keysOf = (signature?.parameter._tag === "SymbolKeyword" ? Object.getOwnPropertySymbols : Object.keys) as (
     record: object
   ) => ReadonlyArray<PropertyKey>

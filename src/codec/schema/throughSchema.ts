@@ -10,6 +10,7 @@ import { foreignClassOf, schemaOf } from "./effectTypes.js"
 import { notA, withoutHint } from "./hints.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./node.js"
+import { keepingKeys } from "./recordKeys.js"
 import { encodedSide, encodingOf } from "./sides.js"
 import { lossless, preserving, unfiltered } from "./variants.js"
 
@@ -25,15 +26,15 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   if (foreign !== undefined) {
     return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
   }
-  const encoder = Schemas.encoderOf
-  const decoder = (of: AST.AST): Parse => Schemas.decoderOf(ordered(of))
-  const [encode, decode] = [withFilters(ast, encoder, go), withFilters(ast, decoder, go)]
-  const [encodeAny, decodeAny] = [withoutFilters(ast, encoder), withoutFilters(ast, decoder)]
+  const exact = parsersOf(ast, go, (of) => of)
+  let keeping: typeof exact | undefined
+  const parsers = (isStored: boolean) => isStored && go.keepsKeys ? keeping ??= parsersOf(ast, go, keepingKeys) : exact
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
   const inner = isStructural ? go(side) : anything
   return {
     encode: (value, writer) => {
+      const { encode, encodeAny } = parsers(go.isStored)
       const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
       if (Either.isLeft(encoded)) {
         const issue = Sides.left(encoded)
@@ -52,6 +53,7 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
       } catch (error) {
         throw withoutHint(error)
       }
+      const { decode, decodeAny } = parsers(reader.breaches !== undefined)
       const decoded = decode(encoded)
       if (Either.isRight(decoded)) return Sides.right(decoded)
       const issue = Sides.left(decoded)
@@ -70,6 +72,17 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
 
 /** An issue that is a text says why a value has no encoding, or cannot be read. */
 type Parse = (value: unknown) => Either.Either<unknown, unknown>
+
+const parsersOf = (ast: AST.AST, go: Compile, variantOf: (ast: AST.AST) => AST.AST) => {
+  const encoder = (of: AST.AST): Parse => Schemas.encoderOf(variantOf(of))
+  const decoder = (of: AST.AST): Parse => Schemas.decoderOf(variantOf(ordered(of)))
+  return {
+    encode: withFilters(ast, encoder, go),
+    decode: withFilters(ast, decoder, go),
+    encodeAny: withoutFilters(ast, encoder),
+    decodeAny: withoutFilters(ast, decoder)
+  }
+}
 
 /** A stored value does not lose a field in order to satisfy a filter. */
 const withFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse, go: Compile): Parse => {

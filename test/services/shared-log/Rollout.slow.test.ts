@@ -149,3 +149,18 @@ it.sim(
     yield* propose(1)
   })))
 )
+
+it.sim(
+  "a held node names `removed`, and a node that halts at the later snapshot says so to its readers",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const engine = MemoryLog.make({ faults: { delay: 4 } })
+    const a = yield* start(engine.connect("a"), "a", earlier)
+    yield* a.replica.propose(0)
+    const b = yield* start(engine.connect("b"), "b", later)
+    yield* Effect.zipRight(b.replica.propose(7), b.stop)
+    const c = yield* start(engine.connect("c"), "c", earlier)
+    assert.propertyVal(yield* Effect.flip(Effect.delay(c.credits, "5 seconds")), "reason", "Stopped")
+    assert.match(yield* problemOf(a), /removed: \["credits"].*Only if the state has no such value/)
+  })))
+)

@@ -57,7 +57,8 @@ export class Bars {
       if (!notes.has(key) || notes.get(key) === this.earlier.get(key)) continue
       const differences = [
         "This host was silent while another release started, and one of the two cannot read the messages of the other.",
-        "Start this host with that release. To go back, first stop all hosts of that release, and then restart this one."
+        "To go forward, give this host the code that you have deployed to the other hosts meanwhile.",
+        "To go back, first stop all hosts that have that code, and then restart this one."
       ]
       return new IncompatibleActor({ type, differences })
     }

@@ -4,7 +4,7 @@
  *
  * @internal
  */
-import { pageWarnings, survey } from "../../../../codec/conformance/conformance.js"
+import { isChecked, pageWarnings, survey } from "../../../../codec/conformance/conformance.js"
 import type { Codec, Reader } from "../../../../network/Codec.js"
 import type { Machine } from "../machine.js"
 import { warningOf } from "../values/Warnings.js"
@@ -13,6 +13,7 @@ export const storedState = <S, C, R>(machine: Machine<S, C, R>): Codec<S> => {
   const { state } = machine
   const { condense, decodeSteps, digest, paged, steps } = state
   const warn = warningOf(machine)
+  isChecked(state) // lets the codec encode what breaks a filter, also in an image that is converted before the first command
   const begin = (reader: Reader) => {
     const { breaches } = reader.stored()
     return (value: S): S => {

@@ -128,15 +128,16 @@ export const guarded = <S, C, R>(
     yield* Effect.addFinalizer(() => Effect.sync(() => held.stop()))
     const unsaved = new Unavailable({
       reason: "NoLeader",
-      detail: "no leader was reached, or the snapshot of the values that this node has converted is not complete"
+      detail: "this node has read data of another release, and serves once it has reached a leader and saved a snapshot"
     })
     const migrating = migration && obstaclesOfMigration(machine, port)
     const unskipped = new Unavailable({ reason: "NoLeader" })
     // a node that is alone would otherwise take calls before its peers have had the time to declare their histories
     const isComparing = () =>
       rivalry !== undefined && port.host.disks()?.hasCompared === false && port.status().role !== "stopped"
-    const saving = () =>
-      port.skip?.isDue() === true || isComparing() ? unskipped : !isFixed && port.isSaving() ? unsaved : undefined
+    // a node that has halted saves no snapshot, and its replica reports the halt
+    const isSaving = () => !isFixed && port.isSaving() && port.status().role !== "stopped"
+    const saving = () => port.skip?.isDue() === true || isComparing() ? unskipped : isSaving() ? unsaved : undefined
     const rivalled = () => {
       const detail = rivalry?.check()
       return detail === undefined ? undefined : new Unavailable({ reason: "NoLeader", detail })

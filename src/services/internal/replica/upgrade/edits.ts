@@ -4,11 +4,11 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import { keyTestOf } from "../../../../codec/conformance/narrowing.js"
 import type { Description } from "../../../../codec/description/description.js"
 import { uncomparedFilters } from "../../../../codec/description/ownFilters.js"
 import { placesIn } from "../../../../codec/description/places.js"
 import { bare } from "../../../../codec/description/typeNames.js"
+import { keyTestOf } from "../../../../codec/schema/recordKeys.js"
 import { declaring, editedSideOf, editsOf, readEdited, undeclaring } from "../../../../codec/translation/declared.js"
 import { type Difference, differenceOf, isMerge, isUnsafe } from "../../../../codec/translation/differences.js"
 import { adviceOn, checkEdits, type Edits, isUndeclared, timesRemoved } from "../../../../codec/translation/edits.js"
@@ -87,8 +87,11 @@ export const heldSnapshots = (lost: ReadonlyArray<Difference>, token: string): s
     namesOf(lost)
   } ` +
   "in the state, and a snapshot of this release would erase those values. To go forward, give this node that release. " +
-  "To go back, start one node with that release and stop it cleanly, which helps if the state has no such value. " +
-  `If that release cannot start and stop, accept the loss by starting one node once with ${acceptance}=${token}`
+  "To go back and delete the values, declare that in this release, and restart its nodes: " +
+  `${lost.map(({ message }) => message).join(" ")} ` +
+  "Only if the state has no such value, you can instead start one node with that release and stop it cleanly. If it has " +
+  "one, a node of this release that starts afterwards halts until it has the field or the declaration. " +
+  `If that release was killed and cannot start, you can also accept the loss by starting one node once with ${acceptance}=${token}`
 
 /** Whether a line of `removed` has run in one of these descriptions. A path that is listed once more is a new line. */
 export const hasRunIn = (

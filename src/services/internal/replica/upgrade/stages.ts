@@ -84,7 +84,7 @@ export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>,
   const refuseBreach = (reason: string, place: () => string) => {
     if (!mayBreach && reason.endsWith(breach)) throw new TypeError(`${place()}: ${reason}`)
   }
-  const conformed = conform(codec, value, nothing, new Walk(what, refuseBreach, true))
+  const conformed = conform(codec, value, nothing, new Walk(what, refuseBreach, true).keepingKeys(mayBreach))
   return copyOf(codec, conformed).copy
 }
 

@@ -1,0 +1,55 @@
+/**
+ * The filters on the keys of a record. A description has all of a pattern or a length, but only the name of any other filter. The
+ * code of such an opaque filter may differ between releases, so a stored record keeps the keys that it refuses.
+ *
+ * @internal
+ */
+import * as Option from "effect/Option"
+import * as AST from "effect/SchemaAST"
+import { type Rule, ruleOf } from "../description/shape.js"
+import { rewriting } from "./variants.js"
+
+/** The test of a filter, as far as its description gives it. That of a pattern lacks its flags. */
+export const keyTestOf = (rule: Rule): ((key: string) => boolean) | undefined => {
+  if ("limits" in rule) {
+    const { maxLength = Infinity, minLength = 0 } = rule.limits
+    return ({ length }) => minLength <= length && length <= maxLength
+  }
+  const source = "name" in rule ? patternIn(rule.name) : undefined
+  const patterns = ["", "ims", "imsu"].flatMap((flags) =>
+    source === undefined ? [] : Option.toArray(Option.liftThrowable(() => new RegExp(source, flags))())
+  )
+  return patterns.length === 0 ? undefined : (key) => patterns.some((pattern) => pattern.test(key))
+}
+
+/** The pattern in the name of a filter, or that of a template of texts and strings, such as `user-${string}`. */
+const patternIn = (name: string): string | undefined => {
+  const template = /^`([^`]*)`$/.exec(name)?.[1]
+  if (template === undefined) return / \/(.*)\/$/s.exec(name)?.[1]
+  const texts = template.split(/\$\{[^}]*\}/).map((text) => text.replace(/[^\w]/g, "\\$&"))
+  return `^${texts.join("[^]*")}$`
+}
+
+/** Returns the Schema of the keys that a stored record keeps. The record must have one index signature. */
+export const storedKeysOf = ({ indexSignatures, propertySignatures }: AST.TypeLiteral): AST.AST => {
+  // the parser of Effect would otherwise take a named field for an entry too
+  const isField = (key: unknown) => propertySignatures.some(({ name }) => name === key)
+  const relaxed = (ast: AST.AST): AST.AST => {
+    if (ast._tag !== "Refinement") return ast
+    const isOpaque = keyTestOf(ruleOf(ast)) === undefined
+    return new AST.Refinement(
+      relaxed(ast.from),
+      (key, options, self) => isOpaque && !isField(key) ? Option.none() : ast.filter(key, options, self),
+      ast.annotations
+    )
+  }
+  return relaxed(indexSignatures[0]!.parameter)
+}
+
+/** The Schema whose records keep those keys. Among several index signatures, the filters choose the type of a value, and stay. */
+export const keepingKeys = rewriting((ast) => {
+  if (ast._tag !== "TypeLiteral" || ast.indexSignatures.length !== 1) return ast
+  const { isReadonly, type } = ast.indexSignatures[0]!
+  const signature = new AST.IndexSignature(storedKeysOf(ast), type, isReadonly)
+  return new AST.TypeLiteral(ast.propertySignatures, [signature], ast.annotations)
+})
