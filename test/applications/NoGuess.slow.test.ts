@@ -148,7 +148,10 @@ describe("a check ends", () => {
   const flood = () => {
     for (const all = [];;) all.push(Array(100).fill(0))
   }
-  const handlers = { "allocates": flood, "follows an await": () => Effect.promise(async () => flood(await 0)) }
+  const handlers = {
+    "allocates": flood,
+    "follows an await": () => Effect.promise(async () => flood(await Promise.resolve()))
+  }
   it.each(Object.keys(handlers))(
     "long before its timeout, if a loop %s",
     (name) => gives(check({ Go: handlers[name] }, { timeout: "1 day" }), "unknown", "Toy.Go has not returned")

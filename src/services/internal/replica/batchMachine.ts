@@ -21,7 +21,7 @@ import { migrated } from "./upgrade/migration.js"
 import { type SchemaHistory, schemaHistoryCodec } from "./upgrade/schemaHistory.js"
 import { imagesOfStages } from "./upgrade/stagedCodecs.js"
 import { machineAt } from "./upgrade/stages.js"
-import { checking, modeAt, Undecided } from "./values/check.js"
+import { checking, isCheckedAt, Undecided } from "./values/check.js"
 
 /**
  * The answer to a mark. The first reader can take the state at its position. Afterwards it keeps no state in memory.
@@ -235,7 +235,7 @@ export const batched = <S, C, R>(
   paging?: Paging<S, R>
 ): StateMachine<Versioned<S>, Batch<C>, Results<R>> => {
   const codec = imageCodec(machine, schemaHistory)
-  const usual = { unchecked: machine, checked: checking(machine, false), keepsKeys: checking(machine) }
+  const checked = checking(machine)
   let series = {}
   let marked: object | undefined
   /** It remains decoded, because watchers read it next. */
@@ -267,10 +267,7 @@ export const batched = <S, C, R>(
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
       const other = batch.foreign?.stateAt?.(before.version)
-      const mode = modeAt(sequence)
-      const rules = mode === "unchecked" || other === undefined
-        ? usual[mode]
-        : checking(machine, mode === "keepsKeys", other)
+      const rules = !isCheckedAt(sequence) ? machine : other === undefined ? checked : checking(machine, other)
       const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
         oneByOne(rules, before, commands)
       applied(batch)

@@ -274,7 +274,7 @@ export class Client<S, C, R> {
     }
     waiting.drop(taken)
     if (chosen.length === 0) return undefined
-    this.sequence = sequenceAfter(this.sequence, this.port.mode?.() ?? "unchecked")
+    this.sequence = sequenceAfter(this.sequence, this.port.isChecked?.() === true)
     const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
     flight.reserved = reserved
     this.flights = [...this.flights, flight]

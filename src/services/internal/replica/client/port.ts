@@ -9,7 +9,6 @@ import type { Reply, Request } from "../../../../protocols/replication/Types.js"
 import type { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Foreign, Results, Versioned } from "../batch.js"
 import type { Limit } from "../limits.js"
-import type { Mode } from "../values/check.js"
 
 /** The functions of its node that the client uses. */
 export interface Port<S, C, R> {
@@ -33,8 +32,8 @@ export interface Port<S, C, R> {
   readonly refusals?: () => Refusals<C>
   /** The bytes of the state that a command reserves until it is answered. */
   readonly reservationOf?: ((command: C, bytes: number) => number) | undefined
-  /** How the replicas must check the next batch (`../values/check.ts`). */
-  readonly mode?: () => Mode
+  /** Whether the replicas must check the next batch (`../values/check.ts`). */
+  readonly isChecked?: () => boolean
   /** Whether the node is between two lifetimes. It then knows neither its members nor its state, so no batch is formed. */
   readonly isRestarting?: () => boolean
   /** The mark of the next batch, if a member has a narrower Schema of the state. */

@@ -14,7 +14,7 @@ import type { Host } from "../host.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
 import { stageAt, stagesOf } from "../upgrade/stages.js"
-import { firstChecking, firstKeeping, modeAt, needsCheck } from "../values/check.js"
+import { firstChecking, needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
 import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
@@ -82,16 +82,9 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const isCheckNeeded = machines.map(needsCheck).includes(true)
   /** `growth` knows neither the earlier state, nor does the earlier one know the commands of this node. */
   const beforeMigration = { ...machine, growth: undefined }
-  /** A session in that mode shows that all members have known it, including those that are away now. */
-  let hasKept = false
-  const protocolOf = (node: NodeId): number => {
-    const protocol = node === settings.node ? firstKeeping : host.links()?.peer?.(node)?.protocol
-    if (protocol !== undefined) return protocol
-    hasKept ||=
-      host.state()?.sessions.some(({ lowest, results }) =>
-        modeAt(results.at(-1)?.sequence ?? lowest) === "keepsKeys"
-      ) === true
-    return hasKept ? firstKeeping : now() - host.begun >= meetingMillis ? firstChecking : 0
+  const checks = (node: NodeId): boolean => {
+    const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
+    return protocol === undefined ? now() - host.begun >= meetingMillis : protocol >= firstChecking
   }
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
@@ -107,11 +100,9 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       soon: (turn) => AsyncContext.scheduleOutside(queueMicrotask, turn),
       busy: () => alarm.ring(),
       isRestarting: () => host.state() === undefined,
-      mode: () => {
+      isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
-        if (members.length === 0) return "unchecked"
-        const lowest = members.reduce((least, { node }) => Math.min(least, protocolOf(node)), firstKeeping)
-        return lowest >= firstKeeping ? "keepsKeys" : lowest >= firstChecking ? "checked" : "unchecked"
+        return members.length > 0 && members.every(({ node }) => checks(node))
       },
       foreign: () => {
         const declared = isCheckNeeded

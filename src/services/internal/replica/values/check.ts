@@ -6,10 +6,6 @@
  * every member has it. The client says so by the sequence of the batch: those versions store and forward any
  * sequence, and the signatures of PBFT cover it.
  *
- * In the mode `checked`, which 0.3.0 and 0.4.0 have, a command fails if any filter refuses a key that it adds to a record. Replicas
- * disagree about that if the code of the filter has changed. In the mode `keepsKeys`, only a filter with a full description
- * can fail a command.
- *
  * @internal
  */
 import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
@@ -24,25 +20,15 @@ import { warningOf } from "./Warnings.js"
 /** The first version of the network protocol whose replicas check their batches. */
 export const firstChecking = 5
 
-/** The first version of the network protocol whose replicas know the mode `keepsKeys`. */
-export const firstKeeping = 7
+/** Sequences alternate between unchecked and checked in ranges of this length. At 100,000 batches a second, one lasts 22 years. */
+const range = 2 ** 46
 
-export type Mode = "unchecked" | "checked" | "keepsKeys"
+export const isCheckedAt = (sequence: number): boolean => Math.floor(sequence / range) % 2 === 1
 
-/** Sequences repeat these modes in ranges of this length. At 100,000 batches a second, one lasts 11 years. */
-const range = 2 ** 45
-const modes: ReadonlyArray<Mode> = ["unchecked", "unchecked", "checked", "keepsKeys"]
-
-/** The start of the last range that is `checked`. */
-const lastRange = 2 ** 53 - 2 * range
-
-export const modeAt = (sequence: number): Mode => modes[Math.floor(sequence / range) % modes.length]!
-
-/** Returns the next sequence of a session. After 63 returns to an earlier mode, all further batches are `checked`. */
-export const sequenceAfter = (last: number, mode: Mode): number => {
-  let next = last + 1
-  while (modeAt(next) !== mode && next < lastRange) next = (Math.floor(next / range) + 1) * range
-  return next
+/** Returns the next sequence of a session. After 127 changes, all further batches are checked. */
+export const sequenceAfter = (last: number, isChecked: boolean): number => {
+  const next = (Math.floor(last / range) + 1) * range
+  return isCheckedAt(last) === isChecked || !Number.isSafeInteger(next) ? last + 1 : next
 }
 
 /** Whether a check could change anything. A state on disk has a check of its own. */
@@ -57,11 +43,7 @@ type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
  * Returns functions that give the states and results as they are after encoding and decoding. They throw for a state that
  * has no encoding. `other` is set if the batch has another Schema of the state.
  */
-export const checking = <S, C, R>(
-  machine: Machine<S, C, R>,
-  keepsKeys = true,
-  other?: OtherState
-): Applying<S, C, R> => {
+export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState): Applying<S, C, R> => {
   const { apply, applyAll, name, result, state } = machine
   const warn = warningOf(machine)
   const guards = guardsOf.get(machine) ?? new Guards(warn)
@@ -78,7 +60,7 @@ export const checking = <S, C, R>(
     return conformed
   }
   const ownStateOf = (after: S, before: S, revision: number | undefined): S => {
-    const walk = new Walk("state", warn).keepingKeys(keepsKeys)
+    const walk = new Walk("state", warn)
     walk.onPart = guards.next()
     try {
       // `initial` has not been checked
@@ -92,10 +74,10 @@ export const checking = <S, C, R>(
     }
   }
   const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
-    misfitIn(state, before, revision === 1 ? nothing : after, keepsKeys) !== undefined
+    misfitIn(state, before, revision === 1 ? nothing : after, false) !== undefined
   const resultOf = (one: R): R => {
     try {
-      return conform(result, one, nothing, new Walk("result").keepingKeys(keepsKeys))
+      return conform(result, one, nothing, new Walk("result"))
     } catch (error) {
       if (!(error instanceof Misfit)) throw error
       // A release may widen the results and return new ones, so the state must not depend on their Schema.
