@@ -22,12 +22,17 @@ export interface Timeline {
   readonly started: number
 }
 
+const startTime = "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint"
+
+/** The error of a statement that has reached another server than the expected one contains this. */
+export const otherServer = "Synod has noticed a new timeline or a restart"
+
 /**
  * The system identifier, which `initdb` chooses and only a physical copy shares, the timeline, and the time of the start.
  * The name of a WAL file begins with the timeline in hexadecimal. A standby cannot evaluate this.
  */
 const label = `((pg_control_system()).system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8)
-  || '/' || (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint)`
+  || '/' || ${startTime})`
 
 const lookup = `SELECT standby, current_database()::text AS database,
   CASE WHEN NOT standby THEN ${label} END AS label FROM ${server}`
@@ -35,7 +40,14 @@ const lookup = `SELECT standby, current_database()::text AS database,
 /** An expression with the value of an integer, which fails on a primary whose label is not the expected one. */
 export const ifOnTimeline = (integer: string, expected: string): string =>
   `CASE WHEN pg_is_in_recovery() THEN ${integer}::int WHEN ${label} = ${expected}::text THEN ${integer}::int
-    ELSE ('Synod has noticed a new timeline or a restart: ' || ${label})::int END`
+    ELSE ('${otherServer}: ' || ${label})::int END`
+
+/** The same for commits and reads. It reads no file: a primary keeps its timeline while it runs, so its start is enough. */
+export const ifOnServer = (integer: string, expected: Timeline | undefined): string =>
+  expected === undefined
+    ? integer
+    : `CASE WHEN ${startTime} = ${expected.started} OR pg_is_in_recovery() THEN ${integer}::int
+      ELSE ('${otherServer}: ' || ${startTime})::int END`
 
 /** The server lacks a function, does not support it, or denies it to this role. */
 const cannotTell = (error: SqlError): boolean => /^(42|0A|55000|XX000)/.test(codeOf(error) ?? "")

@@ -22,6 +22,7 @@ const story = (name, body) =>
             look: Effect.sync(() => ({ own: uses[node].own, notes: new Map(uses[node].notes) })),
             write: (key, value) =>
               Effect.sync(() => uses[node].notes[value === undefined ? "delete" : "set"](key, value)),
+            probe: Effect.suspend(() => uses[node].isReadOnly ? Effect.fail("read-only") : Effect.void),
             reset: "RESET"
           })
           const members = () => [id("a"), id("b")]
@@ -66,6 +67,19 @@ for (const timeline of [1, 2]) {
     expect(yield* later(again)).toEqual([timeline])
   })
 }
+
+story("a server that only reads has no priority", function*({ a, former, start }) {
+  former.isReadOnly = true
+  const c = yield* start("c", { ...serverOn(2), notes: new Map(former.notes) })
+  expect(yield* later(a, c)).toEqual([expect.stringMatching(/another server/), 2])
+})
+
+story("a node that leaves a refused copy does not stop the original", function*({ a, former, start, uses }) {
+  const c = yield* start("c", { ...serverOn(2), notes: new Map(former.notes) })
+  yield* later()
+  uses.c = former
+  expect(yield* later(a, c)).toEqual([1, 1])
+})
 
 story("of two standbys with the same timeline, only one is served", function*({ a, b, uses }) {
   Object.assign(uses, { a: serverOn(2), b: serverOn(2) })

@@ -4,7 +4,7 @@ import { DurableActors, NodeId } from "synod"
 import { recover } from "synod/durable/internal/stores/archive/recover"
 import { makeMemory } from "synod/durable/internal/stores/memory"
 import { ActorStoreError } from "synod/durable/internal/stores/types"
-import { isReplaced } from "synod/services/internal/timelines/Guard"
+import { isReplaced } from "synod/services/internal/timelines/sides"
 import { describe, expect, it } from "vitest"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "./bank.js"
 import { outcomeOf, range, story, together } from "./stage.js"
@@ -150,6 +150,23 @@ describe("after a promotion", () => {
     uses.a = uses.b = former
     expect(yield* withdrawAll(a)).not.toContain(0)
     expect(yield* Effect.forEach([b, c], balances)).toEqual([all("Unreachable"), all(0)])
+  })
+
+  withBank("a former primary is refused although its rival has ended", function*({ a, former, host, uses }) {
+    uses.a = uses.b = undefined
+    uses.c = yield* former.promote()
+    const c = yield* Effect.delay(host("c", [Account]), 4_000)
+    expect(yield* withdrawAll(c)).toEqual(all(0))
+    yield* Effect.zipRight(c.kill, Effect.sleep(15_000))
+    former.restart()
+    const commits = []
+    uses.a = uses.b = { ...former, commit: (batches) => (commits.push(batches), former.commit(batches)) }
+    // the first calls do not wait for their deadline
+    expect(yield* Effect.timeout(withdrawAll(a), 2_000)).not.toContain(0)
+    expect(commits).toEqual([])
+    expect((yield* a.run(DurableActors.health)).problems).toEqual([
+      expect.stringMatching(/timeline 2, started .* by c.*timeline 1, started .* by a.*keep the other.*keep this/)
+    ])
   })
 
   withBank("a host that restarts still knows of the failover", function*({ a, b, former, uses }) {

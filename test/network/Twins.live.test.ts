@@ -64,6 +64,18 @@ const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.In
 const Idle = Actor.make("Idle", { messages: [Add], initial: () => 0 }).on({ Add: () => Actor.reply(0, 0) })
 
 describe.concurrent("of two processes with one name", () => {
+  it.scopedLive("one can ask the other, although the peers are fixed", () =>
+    Effect.gen(function*() {
+      const ports = { a: yield* freePort }
+      const joining = { node: a, codec: text, receive: () => {} }
+      yield* (yield* serviceOf(tcp(a, ports))).join({ ...joining, onInquiry: (question) => `${question}!` })
+      const { directory } = yield* (yield* serviceOf(tcp(a, ports, { listen: at(0) }))).join(joining)
+      const answer = Effect.async((resume) =>
+        directory!.inquire(a, at(ports.a), "hello", (said) => resume(Effect.succeed(said)))
+      )
+      expect(yield* Effect.repeat(answer, { until: (said) => said !== undefined })).toBe("hello!")
+    }))
+
   it.scopedLive("the one at the configured address continues, and the other names both addresses", () =>
     Effect.gen(function*() {
       const [ports, other] = [{ a: yield* freePort, b: yield* freePort, c: yield* freePort }, yield* freePort]

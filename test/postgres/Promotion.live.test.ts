@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schedule } from "effect"
+import { Context, Effect, Layer, Logger, Redacted, Schedule } from "effect"
 import { Client } from "pg"
 import { ActorNode, ClusterNode } from "synod/cluster"
 import { ActorStore } from "synod/durable/ActorStore"
 import * as DurableActors from "synod/durable/DurableActors"
+import { recoverDatabase } from "synod/durable/internal/actor-node/recovery"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import * as Network from "synod/network/Network"
 import { layerClient } from "synod/postgres/connect"
@@ -194,6 +195,31 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       expect(yield* Effect.isSuccess(late)).toBe(false)
       moveTo(promoted)
       expect(yield* run(total)).toBe(0)
+    })))
+
+  it.scopedLive("binds the reads and writes of a store, and recover lifts the refusal of machines", () =>
+    quiet(Effect.gen(function*() {
+      const layer = Layer.provide(storeOf("a", former.port, "bound"), Network.layerMemory())
+      const store = Context.get(yield* Layer.build(layer), ActorStore)
+      const own = store.timelineOf!(yield* store.coordinate([], []))!
+      const range = { table: "actors", partition: 0, after: "", before: undefined, limit: 1 } as const
+      const outcomes = Effect.forEach([
+        () => store.get([{ table: "actors", partition: 0, key: "ann" }]),
+        () => store.scan([range]),
+        () => store.scan([{ ...range, isReversed: true }]),
+        () => store.commit([{ partition: 0, epoch: 1, sequence: 1, writes: [] }]),
+        () => store.coordinate([], [{ partition: 0, epoch: 0, owner: "1:a" }])
+      ], (call) => Effect.match(call(), { onSuccess: () => "done", onFailure: ({ detail }) => detail }))
+      store.bindTo!({ ...own, started: own.started - 1 })
+      expect(yield* outcomes).toEqual(Array(5).fill(expect.stringContaining("new timeline")))
+      store.bindTo!(own)
+      expect(yield* outcomes).toEqual(Array(5).fill("done"))
+
+      const url = Redacted.make(`postgres://bank@127.0.0.1:${former.port}/postgres`)
+      const { server } = yield* Effect.provide(logsOf({ schema: "bound" }), yield* Layer.build(layerClient({ url })))
+      yield* Effect.all([server.look, server.probe, server.write("#rival/x", 1), server.write("#server/x", 0)])
+      yield* recoverDatabase({ _tag: "Postgres", schema: "bound", url })
+      expect([...(yield* server.look)!.notes.keys()]).toEqual(["#server/x"])
     })))
 
   it.scopedLive("is not needed where the role may not read it", () =>

@@ -271,7 +271,7 @@ class Parts implements Node, Listener {
     time.decide()
     // other hosts have probably taken over, and run the same jobs and singletons
     const isCutOff = !this.env.membership.isAlone && 1_000 * driver.link.silence > 4 * settings.lostAfter
-    if (isCutOff || timelines.problem !== undefined) {
+    if (isCutOff || timelines.problem !== undefined || timelines.hasMadeWay) {
       for (const { epoch } of hosting.partitions.values()) epoch.abort()
     }
     timelines.beat()
@@ -357,6 +357,7 @@ class Parts implements Node, Listener {
         )
       )
       yield* tasks.stop(Effect.forever(Effect.zipRight(Durations.sleep(settings.warnAfter), report)))
+      this.env.timelines.release()
       yield* Deferred.interrupt(this.readiness)
     })
   }

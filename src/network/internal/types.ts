@@ -129,6 +129,8 @@ export interface Directory {
    * channel, unless `isComplete` says that the list serves all channels.
    */
   readonly sweep: (isComplete?: boolean) => void
+  /** True while peers report another process with the name of this node. One of the two is about to stop. */
+  readonly hasTwin: () => boolean
   /** Asks `onInquiry` of the node at an address, without giving the name of this node. `onEnd` is called once. */
   readonly inquire: (node: NodeId, address: Address, text: string, onEnd: (answer: string | undefined) => void) => void
 }

@@ -6,6 +6,7 @@ import { built } from "../../../cluster/internal/foundation.js"
 import { defaultSchema, type Plan } from "../../../cluster/internal/plan.js"
 import * as Network from "../../../network/Network.js"
 import { layerClient } from "../../../postgres/connect.js"
+import { identifier } from "../../../postgres/sql.js"
 import { isUnused } from "../../../protocols/durable-actors/Imports.js"
 import * as PostgresActorStore from "../../PostgresActorStore.js"
 import { type Failure, viewOf } from "../stores/archive/access.js"
@@ -14,6 +15,15 @@ import { recover } from "../stores/archive/recover.js"
 import { failure } from "../stores/postgres/store.js"
 import { exists, startFailure } from "../stores/postgres/tables.js"
 import { ActorStore } from "../stores/types.js"
+
+/** The state machines of a `ClusterNode` have their own notes about the server. Those of its accepted runs refuse nothing. */
+const liftRefusalOfMachines = (schema: string) =>
+  Effect.gen(function*() {
+    const sql = (yield* PgClients.PgClient).withoutTransforms()
+    const found = yield* sql.unsafe("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'piece'", [schema])
+    if (found.length === 0) return
+    yield* sql.unsafe(`DELETE FROM ${identifier(schema)}.piece WHERE log = 0 AND data NOT LIKE '#server/%'`)
+  })
 
 /** It creates no store, because the operator would then believe that the real one is paused. */
 export const recoverDatabase = (
@@ -33,4 +43,5 @@ export const recoverDatabase = (
       return yield* new ActorArchiveError({ reason: "Unused", detail })
     }
     yield* recover(store)
+    yield* Effect.mapError(liftRefusalOfMachines(schema), failure)
   }).pipe(Effect.scoped, Effect.provide(Layer.mapError(layerClient({ url }, 0), failure)))

@@ -244,12 +244,20 @@ export class Caller {
     driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
   }
 
+  /** A call that has left waits a little longer on a refused server, because a failover may still bring its outcome. */
+  private rivalryFor({ from, isSent }: Waiting): Refused | undefined {
+    const { hasMadeWay, problem } = this.env.timelines
+    if (problem === undefined || from !== undefined || (isSent && !hasMadeWay)) return undefined
+    return new Refused({ reason: "Unreachable", detail: problem })
+  }
+
   /** Ends the calls whose deadline has passed, and takes waiting ones to new owners. With a `problem` it ends all. */
   expire(): void {
     const { driver, tasks } = this.env
-    const { problem } = this
-    const now = problem === undefined ? tasks.now() : Infinity
+    const time = tasks.now()
     for (const waiting of this.waiting.values()) {
+      const problem = this.problem ?? this.rivalryFor(waiting)
+      const now = problem === undefined ? time : Infinity
       const { deadline, unknown } = waiting
       const { epoch, owner } = driver.state.routes[waiting.partition]!
       // the actor keeps its owner when the last host of 0.3.0 goes

@@ -80,6 +80,7 @@ export class Lineage {
   marking(endpoint: Endpoint<Marked>, isSilent: (to: NodeId) => boolean): Endpoint<Message> {
     return {
       ...endpoint,
+      reachable: (to) => !isSilent(to) && endpoint.reachable(to),
       send: (to, message) => {
         if (!isSilent(to)) endpoint.send(to, marked(this.identity, message))
       }

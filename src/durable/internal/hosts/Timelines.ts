@@ -5,13 +5,14 @@
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Endpoint } from "../../../network/Network.js"
-import type { View, Write } from "../../../protocols/durable-actors/Rows.js"
+import type { Timeline } from "../../../postgres/timeline.js"
+import type { Claim, View, Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
 import { Guard, type Sight } from "../../../services/internal/timelines/Guard.js"
 import { isNote } from "../../../services/internal/timelines/notes.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import { identityIn, note, numberOf } from "../stores/lineage.js"
-import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
+import { ActorStoreError, type ActorStoreService, serverChanged } from "../stores/types.js"
 import type { Marked } from "./Lineage.js"
 import { hostsIn } from "./notes.js"
 import { messageOf, sideIn } from "./sides.js"
@@ -22,6 +23,9 @@ export class Timelines {
   endpoint: Endpoint<Marked> | undefined = undefined
   private readonly rules: Guard
   private identity = 0
+  /** The server that the rules have judged last. */
+  private server: Timeline | undefined = undefined
+  private hasFailed = false
 
   constructor(
     private readonly bare: ActorStoreService,
@@ -40,10 +44,10 @@ export class Timelines {
     })
     this.store = bare.timelineOf === undefined ? bare : {
       ...bare,
-      coordinate: (writes, claims) => this.coordinate(() => bare.coordinate(writes, claims)),
-      commit: (...given) => this.guard(() => bare.commit(...given)),
-      get: (keys) => this.guard(() => bare.get(keys)),
-      scan: (ranges) => this.guard(() => bare.scan(ranges))
+      coordinate: (writes, claims) => this.coordinate(writes, claims),
+      commit: (...given) => this.onServer(() => bare.commit(...given)),
+      get: (keys) => this.onServer(() => bare.get(keys)),
+      scan: (ranges) => this.onServer(() => bare.scan(ranges))
     }
   }
 
@@ -52,15 +56,25 @@ export class Timelines {
     return this.rules.problem
   }
 
+  /** True if the node has made way for so long that it gives up what it holds. */
+  get hasMadeWay(): boolean {
+    return this.rules.hasMadeWay
+  }
+
+  /** Leaves the store to its other users, which follow a failover without a guard. */
+  release(): void {
+    this.bare.bindTo?.(undefined)
+  }
+
   onJoined(): void {
     this.rules.hasJoined = true
   }
 
-  /** Returns whether the message was a timeline, which is not meant for the protocol. */
+  /** Returns true if the protocol must not get the message: it tells a timeline, or may come from another server. */
   receive(from: NodeId, one: Marked): boolean {
     const side = sideIn(one)
     if (side !== undefined && !this.tasks.isStopped) this.rules.receive(from, side)
-    return side !== undefined
+    return side !== undefined || this.isSeparatedFrom(from)
   }
 
   answer(question: string): string | undefined {
@@ -78,7 +92,11 @@ export class Timelines {
 
   /** True if no message of the protocol may go to a node. It may come from a step that the node's server lacks. */
   withholds(node: NodeId): boolean {
-    return this.problem !== undefined || this.awaits(node)
+    return this.isSeparatedFrom(node) || this.keepsApart || this.awaits(node)
+  }
+
+  private isSeparatedFrom(node: NodeId): boolean {
+    return this.rules.obstacle !== undefined || this.rules.differsFrom(node)
   }
 
   beat(): void {
@@ -96,29 +114,54 @@ export class Timelines {
     )
   }
 
+  /** A result of the previous server is withheld, because the present one may lack it. */
+  private onServer<A>(call: () => Effect.Effect<A, ActorStoreError>): Effect.Effect<A, ActorStoreError> {
+    const guarded = this.guard(() => {
+      const { server } = this
+      return Effect.flatMap(call(), (result) =>
+        server === undefined || server.started === this.server?.started
+          ? Effect.succeed(result)
+          : Effect.fail(new ActorStoreError({ detail: serverChanged })))
+    })
+    // before the first heartbeat, nothing else would notice a new server
+    return this.rules.hasJoined ? guarded : Effect.tapError(guarded, () => Effect.ignore(this.observed([], [])))
+  }
+
+  /** A server that may be a new one is judged before it gets any write. */
   private coordinate(
-    call: () => Effect.Effect<View<Uint8Array>, ActorStoreError>
+    writes: ReadonlyArray<Write<Uint8Array>>,
+    claims: ReadonlyArray<Claim>
   ): Effect.Effect<View<Uint8Array>, ActorStoreError> {
-    const observed = (next: typeof call) => {
-      const number = this.rules.begin()
-      return Effect.flatMap(next(), (view) => Effect.as(this.observe(view, number), view))
-    }
-    const guarded = this.guard(() => observed(call))
+    const guarded = this.guard(() => this.observed(writes, claims))
+    const afterLook = () => Effect.zipRight(this.observed([], []), guarded)
     return Effect.suspend(() =>
-      this.rules.obstacle === undefined
-        ? guarded
-        : Effect.zipRight(observed(() => this.bare.coordinate([], [])), guarded)
+      this.hasFailed || this.rules.obstacle !== undefined ? afterLook() : Effect.catchAll(guarded, (error) => {
+        this.hasFailed = true
+        return error.detail === serverChanged ? afterLook() : Effect.fail(error)
+      })
     )
   }
 
-  private observe(view: View<Uint8Array>, call: number): Effect.Effect<void> {
+  private observed(writes: ReadonlyArray<Write<Uint8Array>>, claims: ReadonlyArray<Claim>) {
+    const call = this.rules.begin()
+    return Effect.tap(this.bare.coordinate(writes, claims), (view) => this.observe(view, call, writes.length > 0))
+  }
+
+  private observe(view: View<Uint8Array>, call: number, hasWritten: boolean): Effect.Effect<void> {
     const { bare, problem, rules } = this
     this.identity = identityIn(view)
-    const writes = rules.observe(this.sightOf(view), call).map(([key, value]): Write<Uint8Array> =>
+    this.hasFailed = false
+    const sight = this.sightOf(view)
+    const server = this.server = sight?.own
+    if (!this.tasks.isStopped) bare.bindTo?.(server)
+    const notes = rules.observe(sight, call)
+    if (rules.problem !== problem) this.tasks.run(rules.logChange("durable actors", problem))
+    if (server !== undefined && hasWritten) rules.onWrite(server)
+    if (server === undefined || notes.length === 0) return Effect.void
+    const writes = notes.map(([key, value]): Write<Uint8Array> =>
       value === undefined ? { table: "members", key, value } : note(key, value)
     )
-    if (rules.problem !== problem) this.tasks.run(rules.logChange("durable actors", problem))
-    return writes.length === 0 ? Effect.void : Effect.ignore(bare.coordinate(writes, []))
+    return Effect.ignore(Effect.map(bare.coordinate(writes, []), () => rules.onWrite(server, notes)))
   }
 
   private sightOf(view: View<Uint8Array>): Sight | undefined {

@@ -68,6 +68,9 @@ export interface Snapshot extends Pick<ActorStoreService, "scan"> {
   readonly view: View<Uint8Array>
 }
 
+/** The detail of a call that has reached another server than the one given to `bindTo`. */
+export const serverChanged = "PostgreSQL: the server has restarted or has a new timeline, so this node checks it first"
+
 /**
  * - `latest`: it has all that was confirmed before it began.
  * - `stale`: it has all that one replica holds in its state and its log, and needs no majority.
@@ -106,6 +109,13 @@ export interface ActorStoreService {
    * @internal
    */
   readonly timelineOf?: (view: View<Uint8Array>) => Timeline | undefined
+  /**
+   * From now on, reads and writes fail on any other server, because a pool can have connections to several. Only a
+   * `coordinate` that changes nothing still runs anywhere. `undefined` ends that.
+   *
+   * @internal
+   */
+  readonly bindTo?: (server: Timeline | undefined) => void
   /** It is cheap. A store without a maximum lacks it, or gives `undefined`, as does one that cannot tell now. */
   readonly usage?: Effect.Effect<Usage | undefined, ActorStoreError>
   /** The bytes of each table, at a cost that does not grow with the rows. A store that cannot tell lacks it. */

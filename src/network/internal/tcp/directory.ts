@@ -58,10 +58,18 @@ export const directoryOf = (host: Host, channel: string): Directory => {
         if (book.hear(peer, at) || (isNews && !outbound.has(peer))) host.toDial(peer)
       }
     },
-    inquire: (node, at, text, onEnd) =>
-      options.meetsStrangers === true && host.hasAddresses && !host.isClosing && isAddress(at)
+    hasTwin: () => host.twins.isContested,
+    inquire: (node, listed, text, onEnd) => {
+      // a network with fixed peers dials no other node, and only at the addresses in its settings
+      const at = options.meetsStrangers === true
+        ? listed
+        : node === options.node
+        ? options.peers[node] ?? listed
+        : book.of(node)[0]
+      return !host.isClosing && isAddress(at)
         ? inquire(host, { address: at, channel, node, text }, onEnd)
-        : onEnd(undefined),
+        : onEnd(undefined)
+    },
     sweep: (isComplete = false) => {
       const strays = book.entries().filter(([peer]) =>
         !contacts.isListed(peer) && !inbound.has(peer) && !outbound.has(peer) && (isComplete || !mayHaveOtherUse(peer))

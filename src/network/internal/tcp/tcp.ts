@@ -204,6 +204,9 @@ const serve = (host: Host, socket: Link): void => {
   sockets.add(socket)
   let peer: NodeId | undefined
   const identity = { ...options, process: host.process }
+  // an inquiry comes under the name of this node
+  const isWelcome = (node: NodeId) =>
+    options.meetsStrangers === true || node === options.node || book.isConfigured(node)
   const lookForTwin = host.twins.accept(socket)
   converse(socket, {
     limits,
@@ -212,7 +215,7 @@ const serve = (host: Host, socket: Link): void => {
     isPaused: host.isPaused,
     isClosing: () => host.isClosing,
     patienceMillis: (of) => contacts.patienceMillis(of),
-    step: Handshake.accept(identity, (node) => options.meetsStrangers === true || book.isConfigured(node)).onFrame,
+    step: Handshake.accept(identity, isWelcome).onFrame,
     onEstablished: (other) => {
       const { peer: from, port, version } = other
       peer = from

@@ -9,7 +9,7 @@ import type { Link } from "./connection.js"
 import type { Peers } from "./contacts.js"
 import { frame } from "./frame.js"
 import { type Established, startOf } from "./handshake.js"
-import { areTwins, Verdict, type Visit, Witness } from "./twinRules.js"
+import { areTwins, settleMillis, Verdict, type Visit, Witness } from "./twinRules.js"
 
 const Description = Schema.String.pipe(Schema.pattern(/^[ -~]{1,200}$/))
 
@@ -29,6 +29,7 @@ export class Twins {
   private readonly witness = new Witness(() => this.now())
   private readonly verdict: Verdict
   private readonly visits = new WeakMap<Link, Visit & { readonly description: string }>()
+  private reportedAt = -Infinity
 
   /** Without `hasAddresses`, both twins answer a peer that dials their name. */
   constructor(
@@ -38,6 +39,11 @@ export class Twins {
     private readonly onLost: (detail: string) => void
   ) {
     this.verdict = new Verdict(host.process)
+  }
+
+  /** True while the verdict on a twin of this process is open. */
+  get isContested(): boolean {
+    return this.now() - this.reportedAt < settleMillis
   }
 
   /** Returns a function for the end of the handshake. Call it before the connection replaces an earlier one. */
@@ -69,6 +75,7 @@ export class Twins {
   hear(from: NodeId, bytes: Uint8Array): boolean {
     const report = decode(Buffer.from(bytes).toString())
     if (report._tag === "None") return false
+    this.reportedAt = this.now()
     const { book, inbound, options, outbound } = this.host
     const { incumbent, process, reach, twin, you } = report.value
     const peers = new Set([...book.configuredPeers(), ...inbound.keys(), ...outbound.keys()])

@@ -8,7 +8,8 @@
  * - A node that hears of such a failover treats its store as unreachable, and only asks it for its timeline. Usually the
  *   next answer comes from the new primary, and the node continues. If the former primary answers, the node refuses calls,
  *   and leaves a note there, which stops the other nodes of that server and later starts.
- * - Otherwise one side makes way by the rule in `sides.ts`. If that lasts, it leaves such a note too.
+ * - Otherwise one side makes way by the rule in `sides.ts`. It leaves such a note too if that lasts, or if its server does not
+ *   descend from the other one. Until the note is stored, `Evidence.ts` and `stragglers.ts` keep that knowledge.
  *
  * A host that starts on what may be a copy first asks at the addresses that the store lists. Until then it keeps apart from
  * the other nodes, because one of them may have its name.
@@ -18,8 +19,11 @@ import type { NodeId } from "../../../core/NodeId.js"
 import type { Endpoint } from "../../../network/Network.js"
 import type { Address } from "../../../network/TcpOptions.js"
 import type { Timeline } from "../../../postgres/timeline.js"
+import { Evidence } from "./Evidence.js"
+import { formerPrimary, twoServers, unchecked } from "./messages.js"
 import * as Notes from "./notes.js"
-import { makesWay, parseSide, type Side, standings } from "./sides.js"
+import { isReplaced, isSameTimeline, makesWay, parseSide, type Side, standings } from "./sides.js"
+import { listingStragglers, stragglersAt } from "./stragglers.js"
 
 export type Addresses = ReadonlyArray<readonly [NodeId, Address]>
 
@@ -42,39 +46,24 @@ interface Port {
   readonly veto?: (server: Timeline) => string | undefined
 }
 
-/** Whether the server on the timeline `own` has been replaced by the one on `other`. */
-export const isReplaced = (own: Timeline, other: Timeline): boolean =>
-  other.store === own.store && other.number > own.number
-
-const problemOf = (own: Timeline, newest: Timeline, reset: string): string =>
-  `this node uses a former primary of PostgreSQL: its server is on timeline ${own.number}, and a standby has been ` +
-  `promoted to timeline ${newest.number}. Point the node at the new primary, and stop the former one. To keep the data ` +
-  `of the former primary instead, stop all nodes and the promoted server, and run \`${reset}\` on the former one`
-
-const rivalryOf = (own: Timeline, node: string, other: Timeline): string =>
-  `the host ${node} serves this store on another server of PostgreSQL, on timeline ${other.number}. The server of this ` +
-  `node is on timeline ${own.number}, and the node serves nothing while that host does. If one server is a copy, ` +
-  "isolate it: give its nodes another SYNOD_SECRET. After a failover, stop the former primary and any other promoted " +
-  "standby, or point their hosts at the new primary"
-
-const defeatOf = (own: Timeline, reset: string): string =>
-  "hosts have served this store on another server of PostgreSQL, so the server of this node, on timeline " +
-  `${own.number}, may lack their commits. Point the node at that server. To serve these data instead, stop the nodes ` +
-  `of both servers, or for a copy stop its nodes and give them another SYNOD_SECRET. Then run \`${reset}\` on this server`
-
 /** The hosts of the other server leave the list of members, so a node remembers this many of the hosts that it has seen. */
 const maxRemembered = 1_024
 
-/** A host is established after it has served for this many heartbeats, and idle after as many without an answer. */
+/** A host is established after it has served for this many heartbeats, and idle after as many without a confirmed write. */
 const settleBeats = 5
+
+/** A host keeps apart for at least this many heartbeats, in which those that list it as a straggler reach it. */
+const listenBeats = 2
 
 /** What a host has said, or a server has shown, counts for this many heartbeats. */
 const validBeats = 10
 
 interface Observation extends Sight {
   readonly isFailover: boolean
-  /** Whether a note says that the server has made way for another one. */
-  readonly hasLost: boolean
+  /** The server for which this one has made way, by a note that is stored or due. */
+  readonly winner: Notes.Witnessed | undefined
+  /** The timeline that has replaced this server according to its notes, or 0. */
+  readonly replacement: number
   /** The number of the call that has returned the view. */
   readonly call: number
   readonly at: number
@@ -99,9 +88,16 @@ const isElsewhere = (report: Report, last: Observation): boolean | undefined => 
   return side.standing === standings.idle ? false : undefined
 }
 
+interface Rival {
+  readonly report: Report
+  readonly since: number
+}
+
+/** The heartbeats for which a rival has gone on writing since this node made way. */
+const leadOf = ({ report, since }: Rival): number => report.at - report.side.silence - since
+
 interface Inquiry {
   readonly address: Address
-  isUnderWay: boolean
   isSettled: boolean
 }
 
@@ -111,37 +107,44 @@ export class Guard {
   /** Until its first round, a node serves nothing, and has no heartbeats that could end a rivalry. So its calls pass. */
   hasJoined = false
   private last: Observation | undefined
-  /** The highest timeline of this store that the node has used, or to which a failover has led. */
-  private newest: Timeline | undefined = undefined
-  /** The timeline to which this node has moved while it ran. */
-  private followed = 0
+  /** The highest timeline to which a failover of another host has led. */
+  private heard: Timeline | undefined = undefined
+  /** The last server that this node has found fit to serve. A refused server says nothing about others, so it is never here. */
+  private used: Timeline | undefined = undefined
+  /** The server to which this node has moved from a lower timeline while it ran. */
+  private followed: Timeline | undefined = undefined
+  private evidence = new Evidence()
   /** The last heartbeat of each host, with the hosts that were seen longest ago first. */
   private readonly beats = new Map<NodeId, number>()
   private readonly reports = new Map<string, Report>()
   /** The nodes that this host asks while it keeps apart. */
   private readonly inquiries = new Map<NodeId, Inquiry>()
+  /** The inquiries that are under way. */
+  private readonly asking = new Set<string>()
   /** The hosts of the first view whose server is still unknown, with their heartbeats. A copy lists those of its original. */
   private unplaced = new Map<NodeId, number>()
   /** The host for which this node makes way. */
-  private rival: { readonly node: string; readonly report: Report; readonly since: number } | undefined = undefined
+  private rival: Rival | undefined = undefined
   private veto: string | undefined = undefined
   private calls = 0
   /** All times here count the heartbeats of this node, so that its own pause is held against nobody. */
   private now = 0
   private servingSince: number | undefined = undefined
+  private opposedSince: number | undefined = undefined
+  private wroteAt = -settleBeats - 1
 
   constructor(private readonly port: Port) {}
 
   receive(from: NodeId, side: Side): void {
     this.record(from, side)
-    if (this.port.isHost && side.wantsReply) this.tell(from, false)
+    if (side.wantsReply) this.tell(from, false)
   }
 
-  /** Answers a host that keeps apart. It gives no name, so its report is kept under one that no node can have. */
+  /** Answers an inquiry. The asker may have the name of another node, so its report is kept under one that no node can have. */
   answer(question: string): string | undefined {
     const side = parseSide(question)
     if (side === undefined || this.last === undefined) return undefined
-    const asker = `\0${side.started}`
+    const asker = `\0${side.host}/${side.started}`
     this.record(asker, side)
     return JSON.stringify(this.sideFor(asker, this.last))
   }
@@ -149,7 +152,10 @@ export class Guard {
   private record(from: string, side: Side): void {
     const { calls, last, now, reports } = this
     if (last === undefined) return
-    if (side.isFailover) this.hear(side)
+    if (side.isFailover && isReplaced({ ...last.own, number: this.newestFor(last, [this.heard]) }, side)) {
+      this.heard = side
+    }
+    this.evidence.hear(side)
     const before = reports.get(from)
     if (before !== undefined || reports.size < maxRemembered) {
       reports.set(from, { side, at: now, call: before?.side.started === side.started ? before.call : calls })
@@ -162,13 +168,26 @@ export class Guard {
     return this.rival !== undefined || this.unplaced.has(node)
   }
 
+  /** Whether a node has last reported another server. A call that passed between the two could be committed on both. */
+  differsFrom(node: NodeId): boolean {
+    const side = this.reports.get(node)?.side
+    return side !== undefined && side.identity === this.last?.identity && side.started !== this.last.own.started
+  }
+
+  /** True if the node has made way for longer than a failover needs to reach all hosts. */
+  get hasMadeWay(): boolean {
+    return this.opposedSince !== undefined && this.now - this.opposedSince > settleBeats
+  }
+
   /** True while the server of a host of the first view is unknown. */
   get isPlacing(): boolean {
     return this.unplaced.size > 0 || this.isInquiring
   }
 
   private get isInquiring(): boolean {
-    return this.keepsApart && [...this.inquiries.values()].some(({ isSettled }) => !isSettled)
+    if (!this.keepsApart) return false
+    return this.now <= listenBeats || this.port.directory()?.hasTwin() === true ||
+      [...this.inquiries.values()].some(({ isSettled }) => !isSettled)
   }
 
   /** True while this host must neither serve nor connect to others under its name. */
@@ -194,7 +213,7 @@ export class Guard {
     }
     for (const node of this.beats.keys()) {
       if (this.beats.size > maxRemembered) this.beats.delete(node)
-      else if (!present.has(node)) this.tell(node)
+      else if (!present.has(node) || this.differsFrom(node)) this.tell(node)
     }
   }
 
@@ -205,28 +224,55 @@ export class Guard {
 
   private inquire(last: Observation): void {
     for (const [node, inquiry] of this.inquiries) {
-      if (inquiry.isUnderWay || (inquiry.isSettled && last.hasLost)) continue
-      inquiry.isUnderWay = true
-      this.port.directory()?.inquire(node, inquiry.address, JSON.stringify(this.sideFor(node, last)), (answer) => {
-        inquiry.isUnderWay = false
-        const side = parseSide(answer)
-        if (side !== undefined) this.record(node, side)
-        else if (!this.reports.has(node)) inquiry.isSettled = true
-      })
+      if (inquiry.isSettled && last.winner !== undefined) continue
+      this.ask(node, inquiry.address, last, () => inquiry.isSettled ||= !this.reports.has(node))
     }
+    if (this.servingSince === undefined) return
+    for (const [node, address] of stragglersAt(last)) {
+      this.tell(node)
+      this.ask(node, address, last)
+    }
+  }
+
+  private ask(node: NodeId, address: Address, last: Observation, onSilence?: () => void): void {
+    const [directory, key] = [this.port.directory(), `${node} ${address.host} ${address.port}`]
+    if (directory === undefined || this.asking.has(key)) return
+    this.asking.add(key)
+    directory.inquire(node, address, JSON.stringify(this.sideFor(node, last)), (answer) => {
+      this.asking.delete(key)
+      const side = parseSide(answer)
+      if (side === undefined) onSilence?.()
+      else this.record(node, side)
+    })
   }
 
   /** A node that is no host tells of no failover, so that a tool which looks at a promoted copy stops no host. */
   private sideFor(node: string, last: Observation): Side {
     const report = this.reports.get(node)
     const outlived = report !== undefined && last.call > report.call ? report.side.started : 0
-    return { ...this.sideOf(last), isFailover: this.port.isHost && last.isFailover, outlived }
+    const isFailover = this.port.isHost && last.isFailover && last.winner === undefined
+    return { ...this.sideOf(last), isFailover, outlived }
   }
 
-  private sideOf({ at, identity, isFailover, own }: Observation): Side {
-    const { now, servingSince: since } = this
-    const standing = standings[since === undefined ? "idle" : now - since < settleBeats ? "fresh" : "established"]
-    return { ...own, identity, isFailover, standing, silence: now - at, outlived: 0, wantsReply: false }
+  private sideOf(last: Observation): Side {
+    const [{ now, port, servingSince: since }, { identity, isFailover, own }] = [this, last]
+    const lostTo = Notes.winnerAt(last, isFailover)?.started ?? 0
+    return {
+      ...own,
+      identity,
+      isFailover,
+      host: port.node,
+      address: port.isHost ? port.directory()?.address ?? { host: "", port: 0 } : null,
+      standing: standings[since === undefined ? "idle" : now - since < settleBeats ? "fresh" : "established"],
+      isAccepted: port.isHost && Notes.isAccepted(last),
+      isOpposed: !this.isUnopposed,
+      isVetoed: this.veto !== undefined,
+      isRefused: lostTo !== 0 || last.replacement > own.number,
+      lostTo,
+      silence: now - this.wroteAt,
+      outlived: 0,
+      wantsReply: false
+    }
   }
 
   /** Decides whether this node makes way, and whether it counts as serving. */
@@ -241,30 +287,70 @@ export class Guard {
     for (const [node, inquiry] of inquiries) {
       inquiry.isSettled = isPlaced(node) ?? (inquiry.isSettled || now > settleBeats || Notes.isAccepted(last))
     }
-    const rival = [...reports].find(([, one]) => isElsewhere(one, last) && makesWay(this.sideOf(last), one.side))
-    this.rival = rival && { node: rival[0], report: rival[1], since: this.rival?.since ?? now }
-    if (!this.isInquiring && this.isUnopposed) inquiries.clear()
-    const serves = this.port.isHost && this.hasJoined && !this.isPlacing && this.isUnopposed &&
-      now - last.at <= settleBeats
+    const report = [...reports.values()].find((one) => isElsewhere(one, last) && makesWay(this.sideOf(last), one.side))
+    this.rival = report && { report, since: this.rival?.since ?? now }
+    if (this.port.isHost && last.winner === undefined) this.gatherEvidence(last)
+    const { isUnopposed } = this
+    if (!this.isInquiring && isUnopposed) inquiries.clear()
+    const serves = this.port.isHost && this.hasJoined && !this.isPlacing && isUnopposed &&
+      now - this.wroteAt <= settleBeats
     this.servingSince = serves ? this.servingSince ?? now : undefined
+    this.opposedSince = isUnopposed ? undefined : this.opposedSince ?? now
+  }
+
+  private gatherEvidence(last: Observation): void {
+    const { evidence, rival } = this
+    for (const { side } of this.reports.values()) {
+      if (side.started === last.own.started || side.identity !== last.identity) continue
+      // the other server has its commits even if it is down now
+      const isLate = this.servingSince === undefined && !Notes.isAccepted(last)
+      if (side.isAccepted && !side.isOpposed && (isLate || makesWay(this.sideOf(last), side))) {
+        evidence.addServed(last, side, this.calls)
+      }
+    }
+    // A short rivalry proves nothing: a former primary may be about to stop.
+    if (rival !== undefined && leadOf(rival) > settleBeats && runsBeside(rival.report, last)) {
+      evidence.addDefeat(last.own, rival.report.side)
+    }
   }
 
   private get isUnopposed(): boolean {
     return this.rival === undefined && this.obstacle === undefined
   }
 
-  private hear(other: Timeline): void {
-    if (this.newest !== undefined && isReplaced(this.newest, other)) this.newest = other
+  /** The highest timeline that this node knows for the store of a server. */
+  private newestFor({ own }: Sight, known = [this.heard, this.used]): number {
+    return known.reduce((most, one) => one?.store === own.store ? Math.max(most, one.number) : most, own.number)
   }
 
   /** Why the node must not use its server now. */
   get obstacle(): string | undefined {
-    const { last, newest, port, rival } = this
+    return this.refusal(this.rival) ?? (this.hasJoined && this.evidence.isOpen ? unchecked : undefined)
+  }
+
+  private refusal(rival: Rival | undefined): string | undefined {
+    const { hasJoined, last, port } = this
     if (last === undefined) return undefined
-    if (newest && isReplaced(last.own, newest)) return problemOf(last.own, newest, port.reset)
-    if (last.hasLost) return defeatOf(last.own, port.reset)
-    if (!this.hasJoined) return undefined
-    return rival ? rivalryOf(last.own, rival.node, rival.report.side) : this.veto
+    const newest = Math.max(this.newestFor(last), last.replacement)
+    if (newest > last.own.number) return formerPrimary(last.own, newest, port.reset)
+    const other = last.winner ?? (hasJoined ? rival?.report.side : undefined)
+    if (other !== undefined) return twoServers({ ...last.own, host: port.node }, other, port.reset)
+    return hasJoined ? this.veto : undefined
+  }
+
+  /** Call it when the server has confirmed a write, with the notes among it. Only writes give a host its standing. */
+  onWrite(server: Timeline, written: ReadonlyArray<Notes.Note> = []): void {
+    const { last: before } = this
+    if (before?.own.started !== server.started) return
+    this.wroteAt = this.now
+    const notes = new Map(before.notes)
+    for (const [key, value] of written) if (value !== undefined) notes.set(key, value)
+    const [last, wasIdle] = [this.last = { ...before, notes }, this.servingSince === undefined]
+    this.judge(last)
+    if (this.servingSince === undefined || (!wasIdle && Notes.isAccepted(before) === Notes.isAccepted(last))) return
+    // the hosts of another server must know of this one before theirs returns
+    for (const node of this.beats.keys()) if (this.differsFrom(node)) this.tell(node)
+    this.inquire(last)
   }
 
   /** Returns the number of a statement that is about to look at the server. */
@@ -278,25 +364,26 @@ export class Guard {
     if (sight === undefined) {
       // one failed lookup must not lift the guard, but a server that never tells must not stop the node for good
       if (before !== undefined && now - before.at > validBeats) {
-        this.last =
-          this.newest =
-          this.problem =
-          this.rival =
-            undefined
+        this.last = this.heard = this.used = undefined
+        this.problem = this.rival = this.opposedSince = undefined
+        this.evidence = new Evidence()
         this.unplaced.clear()
         this.inquiries.clear()
       }
       return []
     }
     const { notes, own } = sight
-    const recorded = notes.get(Notes.replacedKeyOf(own)) ?? 0
-    if (this.newest?.store !== own.store) [this.newest, this.followed] = [own, 0]
-    this.hear({ ...own, number: Math.max(own.number, recorded) })
-    const hasMoved = before !== undefined && isReplaced(before.own, own)
-    // the failover of a refused copy does not make it the original
-    if (hasMoved && !before.hasLost) this.followed = own.number
-    const isFailover = this.followed === own.number || Notes.recordsFailover(sight)
-    const last = this.last = { ...sight, isFailover, hasLost: Notes.hasLost(sight, isFailover), call, at: now }
+    const hasMoved = before !== undefined && before.own.started !== own.started
+    if (hasMoved) this.rival = undefined
+    if (this.used !== undefined && isReplaced(this.used, own)) this.followed = own
+    const hasFollowed = this.followed !== undefined && isSameTimeline(this.followed, own)
+    const isFailover = hasFollowed || Notes.recordsFailover(sight)
+    const proven = this.evidence.against(sight, call)
+    // of two promoted standbys the state machines may choose this one, and an early note would leave neither in use
+    const due = hasFollowed && !this.hasMadeWay ? [] : proven
+    const winner = Notes.winnerAt({ own, notes: new Map([...notes, ...due]) }, isFailover)
+    const replacement = notes.get(Notes.replacedKeyOf(own)) ?? 0
+    const last = this.last = { ...sight, isFailover, winner, replacement, call, at: now }
     this.veto = this.port.veto?.(own)
     const isFirst = before === undefined && this.port.isHost
     this.place(sight, isFirst && (own.number > 1 || Notes.mayBeCopy(sight)))
@@ -304,15 +391,28 @@ export class Guard {
     this.judge(last)
     // this cannot wait for the next heartbeat, because the node stops if the new primary lacks one of its commits
     for (const node of (hasMoved ? this.beats : this.unplaced).keys()) this.tell(node)
-    this.problem = this.obstacle
-    if (this.newest.number > Math.max(own.number, recorded)) return [[Notes.replacedKeyOf(own), this.newest.number]]
-    return this.port.isHost && !last.hasLost ? this.notesFor(last) : []
+    // while the rival writes nothing, its server may just have failed, so calls only wait
+    this.problem = this.refusal(this.rival && leadOf(this.rival) > 1 ? this.rival : undefined)
+    this.noteUse(last)
+    const newest = this.newestFor(last)
+    if (newest > Math.max(own.number, replacement)) return [[Notes.replacedKeyOf(own), newest], ...due]
+    if (winner !== undefined) return due
+    return this.port.isHost ? this.notesFor(last, hasFollowed) : []
+  }
+
+  private noteUse(last: Observation): void {
+    if (last.winner !== undefined || (this.rival !== undefined && this.problem !== undefined)) {
+      if (this.used !== undefined && isSameTimeline(this.used, last.own)) this.used = undefined
+    } else if (this.isUnopposed && !this.isPlacing) {
+      // a node that is no host asks nobody, so it relies on the verdict of hosts if the store has any
+      if (this.port.isHost || Notes.isAccepted(last) || Notes.runsAt(last).length === 0) this.used = last.own
+    }
   }
 
   private keepApart(last: Observation): void {
     if (this.port.directory() === undefined) return
     for (const [node, address] of [...last.addresses(), ...Notes.formerAddresses(last)].slice(-maxRemembered)) {
-      this.inquiries.set(node, { address, isUnderWay: false, isSettled: false })
+      this.inquiries.set(node, { address, isSettled: false })
     }
     this.inquire(last)
   }
@@ -334,15 +434,11 @@ export class Guard {
       : Effect.logError(`${subject}: ${this.problem}`)
   }
 
-  private notesFor(last: Observation): ReadonlyArray<Notes.Note> {
-    const { port: { node }, rival } = this
-    // A short rivalry leaves no note: both sides may make way for a moment, and a former primary may be about to stop.
-    const hasLasted = rival !== undefined && rival.report.at - rival.report.side.silence - rival.since > settleBeats
-    if (hasLasted && runsBeside(rival.report, last)) {
-      return [Notes.rivalNote(last.own, rival.report.side, !isReplaced(rival.report.side, last.own))]
-    }
-    if (this.followed === last.own.number || (!this.isPlacing && this.isUnopposed)) {
-      return Notes.accepting(last, last.isFailover)
+  private notesFor(last: Observation, hasFollowed: boolean): ReadonlyArray<Notes.Note> {
+    const { node } = this.port
+    if (this.isUnopposed && (hasFollowed || !this.isPlacing)) {
+      const sides = [...this.reports.values()].map(({ side }) => side).filter((one) => one.identity === last.identity)
+      return [...Notes.accepting(last, last.isFailover), ...listingStragglers(last, node, sides)]
     }
     // this host replaces the address of its name in the store, and its next start must ask there again
     const address = this.inquiries.get(node)?.address

@@ -14,7 +14,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { Log, SharedLogService } from "../../SharedLog.js"
 import { type LogError, LogOutcomeUnknown, LogUnavailable } from "../../SharedLogError.js"
 import { type Addresses, Guard } from "./Guard.js"
-import { mayBeCopy } from "./notes.js"
+import { mayBeCopy, type Note } from "./notes.js"
 import type { Server } from "./servers.js"
 import { Side } from "./sides.js"
 
@@ -44,7 +44,8 @@ export class LogGuard {
   private hasLooked = false
   /** The heartbeats since the first look. */
   private beats = 0
-  private serverStart: number | undefined
+  private own: Timeline | undefined
+  private isStarting = true
   private readonly admission = Effect.unsafeMakeLatch()
   /** Waits until the node may publish its address and connect to others. */
   readonly admitted: Effect.Effect<void> = this.admission.await
@@ -66,10 +67,6 @@ export class LogGuard {
   }
 
   readonly problemAt = (server: Timeline): string | undefined => this.guard.problemAt(server)
-
-  private get isStarting(): boolean {
-    return !this.hasLooked || this.guard.isPlacing
-  }
 
   private get obstacle(): string | undefined {
     return this.guard.obstacle ??
@@ -93,10 +90,10 @@ export class LogGuard {
     const unavailable = (detail: string) => new LogUnavailable({ engine, detail })
     const guard = <A, E, Late>(request: () => Effect.Effect<A, E>, late: (detail: string) => Late) =>
       Effect.suspend((): Effect.Effect<A, E | Late | LogUnavailable> => {
-        const { obstacle, serverStart } = this
+        const { obstacle, own } = this
         if (obstacle !== undefined) return Effect.fail(unavailable(obstacle))
         return Effect.flatMap(request(), (result): Effect.Effect<A, Late> => {
-          const detail = this.obstacle ?? (this.serverStart === serverStart ? undefined : "the server has changed")
+          const detail = this.obstacle ?? (this.own?.started === own?.started ? undefined : "the server has changed")
           return detail === undefined ? Effect.succeed(result) : Effect.fail(late(detail))
         })
       })
@@ -135,8 +132,10 @@ export class LogGuard {
         if (this.hasLooked) this.beats++
         guard.beat()
       })
+      // a server that is read-only, or waits for its standby, still answers each look
+      const probe = Effect.suspend(() => guard.obstacle === undefined ? this.write(this.server.probe) : Effect.void)
       // the heartbeats go on while the server is silent
-      for (const round of [look, beat]) {
+      for (const round of [look, beat, probe]) {
         yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.zipRight(round, pause))))
       }
       yield* Effect.interruptible(Effect.raceFirst(Deferred.await(started), Durations.sleep(2 * lostAfter)))
@@ -170,14 +169,22 @@ export class LogGuard {
       const asksOthers = !this.hasLooked && found !== undefined && (found.own.number > 1 || mayBeCopy(found))
       const addresses = asksOthers ? yield* refresh : []
       // a server that tells its timeline only later starts the wait then
-      if (this.serverStart === undefined) this.beats = 0
-      this.serverStart = found?.own.started
+      if (this.own === undefined) this.beats = 0
+      this.own = found?.own
       this.hasLooked = true
       const before = guard.problem
       const notes = guard.observe(found && { ...found, identity: 0, hosts, addresses: () => addresses }, call)
+      const { isPlacing } = guard
+      this.isStarting ||= isPlacing
       if (!guard.keepsApart) this.admission.unsafeOpen()
       yield* guard.logChange("shared log", before)
-      yield* Effect.ignore(Effect.forEach(notes, ([key, value]) => server.write(key, value)))
+      if (notes.length > 0) yield* this.write(Effect.forEach(notes, (note) => server.write(...note)), notes)
+      this.isStarting = isPlacing
     })
+  }
+
+  private write(statements: Effect.Effect<unknown, unknown>, notes?: ReadonlyArray<Note>): Effect.Effect<void> {
+    const { guard, own } = this
+    return own === undefined ? Effect.void : Effect.ignore(Effect.map(statements, () => guard.onWrite(own, notes)))
   }
 }

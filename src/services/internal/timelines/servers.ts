@@ -10,6 +10,8 @@ export interface Server {
   /** Lets the statements run on any server again. */
   readonly unbind: () => void
   readonly write: (key: string, value: number | undefined) => Effect.Effect<unknown, unknown>
+  /** Succeeds only if the server confirms writes. It changes no row. */
+  readonly probe: Effect.Effect<unknown, unknown>
   /** The statement that deletes all notes. */
   readonly reset: string
 }

@@ -1,8 +1,16 @@
 /** What nodes tell each other about their servers, and which of two nodes on different servers makes way. */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import type { Timeline } from "../../../postgres/timeline.js"
 
-/** A node is idle if it is no host, still starts, has made way, or gets no answers from its server. */
+/** Whether the server on the timeline `own` has been replaced by the one on `other`. */
+export const isReplaced = (own: Timeline, other: Timeline): boolean =>
+  other.store === own.store && other.number > own.number
+
+export const isSameTimeline = (own: Timeline, other: Timeline): boolean =>
+  other.store === own.store && other.number === own.number
+
+/** A node is idle if it is no host, still starts, has made way, or cannot write to its server. */
 export const standings = { idle: 0, fresh: 1, established: 2 } as const
 
 /** It begins with the fields of a `Timeline`. */
@@ -17,7 +25,20 @@ export const Side = Schema.Struct({
   /** True if a running host has moved to this server from a lower timeline. No host does that for a mere copy. */
   isFailover: Schema.Boolean,
   standing: Schema.Number,
-  /** The heartbeats since the sender's server has last answered. */
+  host: Schema.String,
+  /** Where the sender answers inquiries, if it is a host. The port is 0 on a network without addresses. */
+  address: Schema.NullOr(Schema.Struct({ host: Schema.String, port: Schema.Number })),
+  /** True if the server has recorded that hosts serve it in its present run. */
+  isAccepted: Schema.Boolean,
+  /** True if the sender knows of a reason not to use its server. */
+  isOpposed: Schema.Boolean,
+  /** True if that reason is the choice of the sender's state machines. */
+  isVetoed: Schema.Boolean,
+  /** True if the server has recorded such a reason. */
+  isRefused: Schema.Boolean,
+  /** `started` of the rival that this record names. Else 0. */
+  lostTo: Schema.Number,
+  /** The heartbeats since the sender's server has last confirmed a write. */
   silence: Schema.Number,
   wantsReply: Schema.Boolean
 })

@@ -12,6 +12,7 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
+import { sqlError } from "../../../../edition/Postgres.js"
 import type { Rows } from "../../../../postgres/columns.js"
 import * as Columns from "../../../../postgres/columns.js"
 import { detailOf, refusalOf } from "../../../../postgres/refusal.js"
@@ -24,12 +25,13 @@ import {
   hiding,
   identifier,
   printable,
+  reasonOf,
   replicationBarrier,
   server,
   serverWaiting,
   waitMillisOf
 } from "../../../../postgres/sql.js"
-import { ifOnTimeline, type Timeline, TimelineWatch } from "../../../../postgres/timeline.js"
+import { ifOnServer, ifOnTimeline, otherServer, type Timeline, TimelineWatch } from "../../../../postgres/timeline.js"
 import { isImporter, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import type { Batch, Claim, Ownership, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { overheadBytes, ownedTables, sharedTables } from "../../../../protocols/durable-actors/Rows.js"
@@ -38,7 +40,7 @@ import { identityIn } from "../lineage.js"
 import { readsInPortions } from "../portions.js"
 import { bounded } from "../snapshots.js"
 import type { ActorStoreService, Page, Range } from "../types.js"
-import { ActorStoreError, afterAllKeys } from "../types.js"
+import { ActorStoreError, afterAllKeys, serverChanged } from "../types.js"
 import { findUnmarked, markersOf, MarkerWatch, unmarkedIn } from "./markers.js"
 import { indexPlansOnly } from "./routines.js"
 import { repeatableRead } from "./transaction.js"
@@ -56,6 +58,7 @@ const remedies: { readonly [code: string]: string } = {
 }
 
 export const failure = (error: SqlError): ActorStoreError => {
+  if (reasonOf(error).includes(otherServer)) return new ActorStoreError({ detail: serverChanged })
   const remedy = remedies[codeOf(error) ?? ""]
   const detail = remedy === undefined
     ? refusalOf(error, "PostgresActorStore")?.detail ?? detailOf(error)
@@ -99,7 +102,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   }
   const run: Run = (read, statement, ...values) =>
     Effect.mapError(Columns.reading(runner.run(statement, ...values), read), counted)
-  const { coordinate, timelineOf } = coordinatorOf(runner, statements, settings)
+  const { bindTo, boundTo, coordinate, timelineOf } = coordinatorOf(runner, statements, settings)
   const waitMillis = waitMillisOf(timeoutMillis)
   const watch = new MarkerWatch(identifier(schema), Effect.suspend(() => run(unmarkedIn, statements.unmarked)), now)
   let seen: Array<Seen | undefined> = []
@@ -109,11 +112,12 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
 
   const change = (
     writes: ReadonlyArray<Write<Uint8Array>>,
-    changes: ReadonlyArray<Change>
+    changes: ReadonlyArray<Change>,
+    at?: Timeline
   ): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
     Effect.gen(function*() {
       const [before, expected] = [[...seen], identity] // the answer of a later call may arrive first
-      const view = yield* Effect.mapError(coordinate(writes, changes), counted)
+      const view = yield* Effect.mapError(coordinate(writes, changes, at), counted)
       const found = identityIn(view)
       // another identity is another store, which has lost nothing. A node that has served stops when it sees one
       const isLost = found === expected && view.partitions.some((one, i) => lacks(one, before[i]))
@@ -132,12 +136,10 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       yield* Effect.logError(lossNotice)
       for (const one of known) if (one !== undefined) one.isLost = true // until no host has a partition
       const next = (epoch: number, partition: number) => Math.max(epoch, known[partition]?.epoch ?? 0) + 1
-      return yield* change(
-        [],
-        view.partitions.flatMap(({ epoch, owner }, partition) =>
-          isImporter(owner) ? [] : [{ partition, epoch, owner: rolledBack, next: next(epoch, partition) }]
-        )
+      const seals = view.partitions.flatMap(({ epoch, owner }, partition) =>
+        isImporter(owner) ? [] : [{ partition, epoch, owner: rolledBack, next: next(epoch, partition) }]
       )
+      return yield* change([], seals, timelineOf(view))
     })
 
   const commit: Calls["commit"] = (batches, expected = 0) =>
@@ -169,10 +171,10 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
 
   const guarded = watch.guard({
     coordinate: (writes, claims) =>
-      checkCoordinate(limits, writes, claims) ?? Effect.zipRight(
-        writes.length + claims.length > 0 ? audit : Effect.void,
-        change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 })))
-      ),
+      checkCoordinate(limits, writes, claims) ?? Effect.suspend(() => {
+        const changed = change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 })), boundTo())
+        return writes.length + claims.length > 0 ? Effect.zipRight(audit, changed) : changed
+      }),
     // after a failure another server may answer, and a batch may have what a lost commit has sent
     commit: (batches, expected) =>
       checkCommit(limits, batches) ??
@@ -182,20 +184,28 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
     ...readsOf(run, statements, watch, settings)
   })
   const sizes = run(sizesOf, statements.sizes, identifier(schema), [...ownedTables, ...sharedTables])
-  return { ...limits, ...guarded, sizes, timelineOf, snapshot: bounded(() => snapshotOf(watch, settings)) }
+  return { ...limits, ...guarded, sizes, bindTo, timelineOf, snapshot: bounded(() => snapshotOf(watch, settings)) }
 }
 
-/** Calls the routine `coordinate`, and remembers the timeline of each view. */
+/** Calls the routine `coordinate`, and remembers the timeline of each view. `bindTo` replaces the `statements`. */
 const coordinatorOf = (runner: Runner, statements: ReturnType<typeof statementsOf>, settings: Settings) => {
   const watch = new TimelineWatch(runner, settings.schema)
   const timelines = new WeakMap<View<Uint8Array>, Timeline>()
-  const coordinate = (writes: ReadonlyArray<Write<Uint8Array>>, changes: ReadonlyArray<Change>) => {
+  let bound: Timeline | undefined
+  const bindTo = (next: Timeline | undefined): void => {
+    if (next?.started === bound?.started) return
+    bound = next
+    Object.assign(statements, statementsOf(identifier(settings.schema), settings.timeoutMillis, bound))
+  }
+  const coordinate = (writes: ReadonlyArray<Write<Uint8Array>>, changes: ReadonlyArray<Change>, at?: Timeline) => {
     const rows = writes.toSorted((a, b) => compare(a.table, b.table) || compare(a.key, b.key))
     const sorted = changes.toSorted((a, b) => a.partition - b.partition)
     const owners = sorted.map(({ owner }) => printable(owner))
     const claimed = [column(sorted, "partition"), column(sorted, "epoch"), owners, column(sorted, "next")]
     const values = [waitMillisOf(settings.timeoutMillis), ...columnsOf(rows), ...claimed]
     return watch.run((expected) => {
+      const isElsewhere = at !== undefined && expected !== undefined && expected.timeline.started !== at.started
+      if (isElsewhere && writes.length + changes.length > 0) return Effect.fail(sqlError(otherServer))
       const reply = expected === undefined
         ? runner.run(statements.coordinate, ...values)
         : runner.run(statements.coordinateOnTimeline, ...values, expected.label)
@@ -205,7 +215,7 @@ const coordinatorOf = (runner: Runner, statements: ReturnType<typeof statementsO
       })
     })
   }
-  return { coordinate, timelineOf: (view: View<Uint8Array>) => timelines.get(view) }
+  return { bindTo, boundTo: () => bound, coordinate, timelineOf: (view: View<Uint8Array>) => timelines.get(view) }
 }
 
 const lossNotice = "durable actors: PostgreSQL has lost confirmed commits, so this node seals the store. " +
@@ -372,10 +382,11 @@ const parameters = (count: number, first = 1): string =>
 const tablesIn = (schema: string): ReadonlyArray<string> =>
   ["partitions", ...ownedTables, ...sharedTables].map((table) => `${schema}.${table}`)
 
-/** The identifier of the schema, and how long a read waits for a lock. */
+/** The identifier of the schema, how long a read waits for a lock, and the only server that may answer. */
 interface Target {
   readonly schema: string
   readonly waitMillis: number
+  readonly bound: Timeline | undefined
 }
 
 /**
@@ -385,14 +396,15 @@ interface Target {
  * This is no part of the routines, because a node of 0.3.0 does not start with tables of another version.
  */
 const read = (
-  { schema, waitMillis }: Target,
+  { bound, schema, waitMillis }: Target,
   columns: string,
   source: string,
   order: string,
   size: string,
   bytes: string
 ): string =>
-  `SELECT standby, (SELECT ${hiding(tablesIn(schema))}), ${columns}, (SELECT ${replicationBarrier("true")}) AS barrier
+  `SELECT standby, (SELECT ${hiding(tablesIn(schema))}), ${columns}, (SELECT ${replicationBarrier("true")}) AS barrier,
+    (SELECT ${ifOnServer("1", bound)}) AS checked
   FROM ${serverWaiting(waitMillis)} LEFT JOIN (
     SELECT *, lead(place) OVER earlier AS next, sum(${overheadBytes} + coalesce(${size}, 0)) OVER earlier AS spent
     FROM ${source}
@@ -419,7 +431,7 @@ const reversedPage = (schema: string, table: string): string =>
  * A scan in both directions. Version 1 of the tables has no routine for it. So a first statement gives the planner the
  * settings of the routines, and the second one cannot be prepared.
  */
-const mixedScan = ({ schema, waitMillis }: Target, ranges: ReadonlyArray<Range>): Statement => {
+const mixedScan = ({ bound, schema, waitMillis }: Target, ranges: ReadonlyArray<Range>): Statement => {
   const tables = new Set(column(ranges.filter(({ isReversed }) => isReversed), "table"))
   const directions = ranges.map(({ isReversed }) => isReversed === true).join()
   const rows = `(SELECT r.place::int, page.*
@@ -434,14 +446,14 @@ const mixedScan = ({ schema, waitMillis }: Target, ranges: ReadonlyArray<Range>)
     ) AS page) AS pages`
   return [
     `SELECT ${indexPlansOnly} FROM ${serverWaiting(waitMillis)}`,
-    readPages({ schema, waitMillis }, rows, "place, ordinality")
+    readPages({ bound, schema, waitMillis }, rows, "place, ordinality")
   ]
 }
 
-const statementsOf = (schema: string, waitMillis: number) => ({
+const statementsOf = (schema: string, waitMillis: number, bound?: Timeline) => ({
   coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, NULL)`),
   coordinateOnTimeline: prepared(`CALL ${schema}.coordinate(${ifOnTimeline("$1", "$11")}, ${parameters(9, 2)}, NULL)`),
-  commit: prepared(`CALL ${schema}.commit_batches(${parameters(14)}, NULL)`),
+  commit: prepared(`CALL ${schema}.commit_batches(${ifOnServer("$1", bound)}, ${parameters(13, 2)}, NULL)`),
   view: `SELECT standby, json_build_array(
     ARRAY(SELECT json_build_array(key, encode(value, 'hex')) FROM ${schema}.members WHERE partition = 0 ORDER BY key),
     ARRAY(SELECT json_build_array(owner, epoch) FROM ${schema}.partitions ORDER BY partition)
@@ -451,7 +463,7 @@ const statementsOf = (schema: string, waitMillis: number) => ({
   unmarked: findUnmarked(schema, waitMillis),
   get: prepared(
     read(
-      { schema, waitMillis },
+      { bound, schema, waitMillis },
       "place, data",
       `${schema}.get_rows(${parameters(3)}) WITH ORDINALITY`,
       "place",
@@ -460,7 +472,7 @@ const statementsOf = (schema: string, waitMillis: number) => ({
     )
   ),
   scan: prepared(
-    readPages({ schema, waitMillis }, `${schema}.scan_rows(${parameters(6)}) WITH ORDINALITY`, "ordinality")
+    readPages({ bound, schema, waitMillis }, `${schema}.scan_rows(${parameters(6)}) WITH ORDINALITY`, "ordinality")
   ),
-  mixedScan: (ranges: ReadonlyArray<Range>) => mixedScan({ schema, waitMillis }, ranges)
+  mixedScan: (ranges: ReadonlyArray<Range>) => mixedScan({ bound, schema, waitMillis }, ranges)
 })

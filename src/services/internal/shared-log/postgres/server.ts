@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { bytes, integer, orNull, reading, type Rows } from "../../../../postgres/columns.js"
 import type { Runner } from "../../../../postgres/runner.js"
-import { hiding, quoted, server } from "../../../../postgres/sql.js"
+import { hiding, quoted, replicationBarrier, server } from "../../../../postgres/sql.js"
 import { ifOnTimeline, TimelineWatch } from "../../../../postgres/timeline.js"
 import { failure } from "./errors.js"
 import { idOf, type Statements, statementsOf } from "./statements.js"
@@ -56,6 +56,10 @@ export const serverOf = (runner: Runner, tables: Tables, statements: Statements)
     look: Effect.mapError(look, failure),
     unbind: () => bind(undefined),
     write,
+    probe: Effect.suspend(() =>
+      runner.run(`WITH nothing AS (DELETE FROM ${piece} WHERE false)
+        SELECT ${checkOf(label)} AS checked, ${replicationBarrier("true")} AS barrier`)
+    ),
     reset: `DELETE FROM ${piece} WHERE log = 0`
   }
 }
