@@ -34,6 +34,30 @@ describe("times", () => {
     }, inTurn(tell("a", go), tell("a", next)))
   )
 
+  const twoSteps = (Go, Next) =>
+    check({ Go, Next }, {
+      ...inTurn(tell("a", go), tell("a", next)),
+      maxClockJumps: 2,
+      always: { claim: ({ stateOf }) => stateOf(Toy, "a") !== "true" }
+    })
+  const stamp = () => String(Date.now())
+
+  it("finds the last minutes before a deadline that is not stored", () =>
+    gives(twoSteps(stamp, (_, at) => String(Math.ceil((Date.now() - Number(at)) / minute) === 30 * 1_440)), "violated"))
+
+  it("finds a lease that ends early, because it is rounded to seconds", () => {
+    const seconds = (time) => Math.floor(time / 1_000)
+    const grant = (_, __, now = Date.now()) => `${now + 30_000} ${seconds(now) + 30}`
+    const isEarly = (_, state, now = Date.now(), [end, rounded] = state.split(" ")) =>
+      String(seconds(now) >= rounded && now < end - 900)
+    return gives(twoSteps(grant, isEarly), "violated")
+  })
+
+  it("proves nothing about a value that is computed from the time", () => {
+    const aging = twoSteps(stamp, (_, at) => `age ${Date.now() - Number(at)}`)
+    return gives({ ...aging, maxClockJumps: 0 }, "unknown", "Toy.Next keeps a value")
+  })
+
   it("crosses more boundaries than it has jumps", async () => {
     const late = (_, state) => {
       const [now, [count = 0, at = 0]] = [Date.now(), state.split(" ").map(Number)]
@@ -96,6 +120,13 @@ describe("promises", () => {
       allow: ["dead letters"],
       always: { once: ({ entriesOf }) => entriesOf(charges).length < 2 }
     })
+  })
+
+  it("a race that leaves its timeout, and passes on the error of a stub", () => {
+    const request = () =>
+      Promise.race([Effect.runPromise(ActorCheck.mayFail(Effect.void)), new Promise((end) => setTimeout(end, 5_000))])
+    const code = { Go: (self) => self.run(work()), Work: () => Effect.asVoid(Effect.promise(request)) }
+    return gives(check(code, { allow: ["dead letters"], maxFaults: 0 }), "holds")
   })
 
   it("an async stub goes on after its timeout", async () => {

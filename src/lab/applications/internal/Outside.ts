@@ -51,9 +51,12 @@ export const injected = <E>(error: E): E => {
   return error
 }
 
+/** On Effect 3, `Effect.runPromise` rejects with a wrapper that has its Cause here. */
+const causeOfRejection = Symbol.for("effect/Runtime/FiberFailure/Cause")
+
 /** Whether an error is a fault, or has its own claim. Code that passes it on has no bug, unlike code that reuses a key. */
 export const isPassedOn = (error: unknown): boolean =>
-  chainOf(error).some((one) =>
+  chainOf(error).flatMap((one) => chainOf({ cause: Object(one)[causeOfRejection] ?? one })).some((one) =>
     injections.has(Object(one)) || one instanceof OutcomeUnknown || one instanceof StepFailed ||
     (one instanceof Refused && (one.reason === "Unreachable" || one.reason === "Deadlock"))
   )

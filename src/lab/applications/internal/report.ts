@@ -58,6 +58,7 @@ const unexploredOf = (
   const isBounded = search.hasCuts && unexplored.size === 0 && search.limit === undefined
   const dated = new Set([...uses.calendar, ...given.clock === "stored" ? [] : worlds.runner.variables.dates.values()])
   const { cases, variables: { dates } } = worlds.runner
+  const computing = [...worlds.runner.times.derived].flatMap(([place, kind]) => kind === "computed" ? place : [])
   const earliest = Math.min(...dates.keys())
   const all = [
     ...unexplored,
@@ -72,6 +73,11 @@ const unexploredOf = (
         listed(dated)
       } uses the calendar or a fixed date. Give \`clock\` a date for each case, such as a Sunday or the end ` +
       "of a month: `clock: [new Date(\"2030-01-31T12:00Z\")]`",
+    given.isClockGuessed && computing.length > 0 &&
+    `${
+        listed(computing)
+      } keeps a value that it computes from the time, such as an age or a price. The check cannot tell which ` +
+      "of its values matter. List a duration for each, such as `clock: [\"5 days\"]`, or set `clock: \"stored\"` if none does",
     given.random === undefined && uses.random.size > 0 &&
     `${listed(uses.random)} draws a random number. Add \`random: "ids"\` if it only becomes an identifier. Otherwise ` +
       "list a fraction for each branch, such as `random: [0, 0.5]`",
@@ -96,7 +102,9 @@ const timesOf = ({ application, times }: Exploration["worlds"]["runner"], durati
   const found = [...times.offsets].sort((a, b) => a - b)
     .map((millis) => millis === 0 ? "at" : `${format(millis)} ${millis < 0 ? "before" : "after"}`)
   return `the clock begins at ${new Date(start).toISOString()}, and follows reminders and sleeps. ` +
-    (found.length === 0 ? "" : `It visits the boundaries that the check has found: ${listed(found)} a known time. `) +
+    (found.length === 0
+      ? ""
+      : `It visits the boundaries that the check has found: ${listed(found)} a timestamp in a state or a message. `) +
     `${countsAllJumps ? "In all it makes" : "It also makes"} at most ${counted(maxClockJumps, "jump")} of ` +
     `${listed([1, ...durations].map(format))} or ten years${durations.length > 1 ? ", or of their differences" : ""}` +
     `${dates.map((date) => `, or to ${new Date(date).toISOString()}`).join("")}, or next to a boundary or a reminder`
@@ -131,7 +139,7 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
     (given.clock === "stored"
       ? `${
         listed(uses.clock)
-      } reads the clock, but no decision depends on that. The check has tested it at a sample of times`
+      } reads the clock, and no decision depends on that. This is tested only at a sample of times`
       : `${listed(uses.clock)} reads the clock, and the clocks of all nodes agree`),
     uses.ids.size > 0 && `the random identifiers of ${listed(uses.ids)} are only compared for equality`,
     worlds.runner.application.outwardTypes.length > 0 &&
@@ -154,7 +162,7 @@ const caveatsOf = (
       ? "only if no decision depends on a time: the check has found none, but cannot prove it"
       : clock === "stored"
       ? "only if no decision depends on a time: you declare that with `clock: \"stored\"`, and the check cannot prove it"
-      : "only at the times that the bounds list. Add a duration to `clock` if one is missing"),
+      : "only at the times that the bounds list. If your code compares a duration that is not among them, add it to `clock`"),
     typeof random === "object" && uses.random.size > 0 && `only for the fractions ${random.join(", ")} of \`random\``,
     random === "ids" && uses.ids.size > 0 &&
     "only if random numbers only become ids: you declare that with `random: \"ids\"`, and the check cannot prove it",

@@ -7,8 +7,9 @@
  */
 import * as Duration from "effect/Duration"
 import { Restart } from "../Application.js"
+import { placeOf } from "../tasks/perform.js"
 import type { Entry } from "../tasks/Task.js"
-import { farMillis } from "../times/samples.js"
+import { endOfDay, farMillis, ladderMillis } from "../times/samples.js"
 import type { Task } from "./cells.js"
 import type { Move } from "./Move.js"
 
@@ -46,14 +47,25 @@ const listedJumps = (move: Move, { input }: Task, listed: ReadonlyArray<number>)
   return [...jumps, ...listed.map((millis) => Math.max(0, millis - 1)), farMillis]
 }
 
+/** Code that rounds the time errs most right before a rollover. */
+const derivedJumps = ({ now, runner }: Move, { input }: Task, hasList: boolean): ReadonlyArray<number> => {
+  const kind = runner.times.derived.get(placeOf(input))
+  return kind === undefined ? [] : [endOfDay(now) - now, ...kind === "computed" && !hasList ? ladderMillis : []]
+}
+
 export const timeFor = (move: Move, name: string, task: Task, tape: ReadonlyArray<Entry>): number => {
   const { application: { clock, countsAllJumps, dates }, now, runner: { times } } = move
   if (typeof clock !== "object") throw new Restart({ clock: "stored" })
   const { boundaries, isFirstRead, isKept, leads } = times.useOf(task.input, tape, now)
   const listed = isKept || clock.length + dates.length > 0 ? listedJumps(move, task, clock) : []
-  const found = [...boundaries, ...isKept ? momentsOf(move, clock, leads) : []].map((time) => time - now)
+  const rollover = now === move.application.start ? [endOfDay(now)] : []
+  const found = [...boundaries, ...isKept ? [...momentsOf(move, clock, leads), ...rollover] : []].map((time) =>
+    time - now
+  )
   if (move.get("count", "jumps") !== undefined) times.mayJump(task.input, now)
-  let jump = move.choose([...new Set([0, ...listed, ...found])])
+  let jump = move.choose([
+    ...new Set([0, ...listed, ...found, ...derivedJumps(move, task, clock.length + dates.length > 0)])
+  ])
   // a task that measures its own duration could move the clock in each of endless attempts
   const isFree = boundaries.includes(now + jump) && isFirstRead && !countsAllJumps
   const mayAdd = listed.includes(jump) && jump !== farMillis

@@ -77,7 +77,10 @@ export class Search {
       if (!change.isOptional && !isIdle(change) && status !== "cut") status = change.isCut ? "cut" : "open"
       if (length + change.added.length > maxParts) this.limit = "limit of memory"
     }
-    if (judge.violationsOf(world, status === "end").length > 0) this.violating = number
+    // past the deadline no task runs, which would look like a deadlock
+    if (!this.parts.worlds.runner.isLate && judge.violationsOf(world, status === "end").length > 0) {
+      this.violating = number
+    }
     this.busy.set(number, status !== "end" && world.some((cell) => taskIn(cells[cell]!) !== undefined))
     for (const { claim, reached } of this.goals) {
       reached.set(number, status !== "open" || (claim !== undefined && judge.truthOf(claim, world) === true))

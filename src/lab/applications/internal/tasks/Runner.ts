@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, Restart, startTime } from "../Application.js"
+import { canonical } from "../rules/cells.js"
 import { Times } from "../times/Times.js"
 import type { View } from "../types.js"
 import type { Prepared } from "../variables/prepare.js"
@@ -22,7 +23,15 @@ const maxTape = 64
 /** A fiber that yields in a loop must let the others run at last. */
 const maxOvertakes = 1_000
 
+/** A watchdog costs more than most claims. After this many, only the deadline of the check ends a loop in one. */
+const maxGuardedDecisions = 1_000
+
 const unexplored: Run = { outputs: [], records: [], question: undefined, waits: [], end: undefined, isUnexplored: true }
+
+/** True if a run has done nothing yet. Whatever it does at other times shows in the runs that continue it. */
+const isPrelude = ({ end, outputs, question, waits }: Run): boolean =>
+  question?._tag === "Time" ||
+  (end === undefined && outputs.length === 0 && (question !== undefined || waits[0]?.[1]._tag === "Return"))
 
 const effectsOf = ({ end, outputs, question, waits }: Run): string => JSON.stringify([end, outputs, question, waits])
 
@@ -39,6 +48,7 @@ export class Runner {
   readonly times = new Times(this)
   /** The tasks that have not returned. Each further run of them would take as long. */
   private readonly endless = new Set<string>()
+  private decisions = 0
   private readonly reused: ReusedHandlers
   readonly variables: Variables
   /** Whether only tasks have run since the variables were compared. */
@@ -59,13 +69,14 @@ export class Runner {
 
   run(input: Input, tape: ReadonlyArray<Entry>): Run {
     const key = JSON.stringify([input, tape])
-    let run = this.runs.get(key)
+    // a task that comes from a state has its fields in another order
+    let run = this.runs.get(key) ?? this.runs.get(canonical([input, tape]))
     if (run !== undefined) return run
     this.histories.set(placeOf(input), (this.histories.get(placeOf(input)) ?? 0) + 1)
     if (tape.length > maxTape / 8) this.lengthy.add(placeOf(input))
     this.isLate ||= performance.now() > this.deadline
     if (this.isLate || this.endless.has(placeOf(input))) return unexplored
-    this.runs.set(key, run = this.verified(input, tape))
+    this.runs.set(key, run = this.verified(input, tape)).set(canonical([input, tape]), run)
     this.times.restartIfLearnt()
     return run
   }
@@ -97,6 +108,14 @@ export class Runner {
 
   /** Decides a claim. One that the check cannot follow counts as true, and makes the check unknown. */
   pure(place: string, view: View, f: (view: View) => boolean | string): boolean | string {
+    if (this.endless.has(place)) return true
+    const decide = () => this.decide(place, view, f)
+    const truth = ++this.decisions > maxGuardedDecisions ? decide() : unlessEndless(decide)
+    if (truth === undefined) this.noteEndless(place)
+    return truth ?? true
+  }
+
+  private decide(place: string, view: View, f: (view: View) => boolean | string): boolean | string {
     const sandbox = new Sandbox(place, [], this.findings)
     sandbox.ban = ". Let it read only what is stored. If `initial` does that, ask `idsOf` first"
     this.isCompared = false
@@ -131,7 +150,11 @@ export class Runner {
 
   /** A branch that only a probe takes may change a variable. The next run that is watched then gets the blame. */
   probe(input: Input, tape: ReadonlyArray<Entry>, probe: Setup["probe"] = {}): Performed {
-    return perform({ ...this.setup, findings: new Findings(false), probe }, input, tape)
+    const [place, setup] = [`${placeOf(input)}, at another time or with another random number,`, this.setup]
+    const run = () => perform({ ...setup, findings: new Findings(false), probe }, input, tape)
+    const result = this.endless.has(place) ? undefined : unlessEndless(run)
+    if (result === undefined) this.noteEndless(place)
+    return result ?? { ...unexplored, draws: 0, hasGuessed: false, hasRace: false, pauses: 0, readsAt: new Set() }
   }
 
   private hasCleanup(input: Input, tape: ReadonlyArray<Entry>, interruptAt: number): boolean {
@@ -176,7 +199,7 @@ export class Runner {
       }
     }
     if (typeof application.clock === "object" || run.draws > 0) this.cases.see(input, run)
-    if (typeof application.clock === "object" && this.readsClock && run.question?._tag !== "Time") {
+    if (typeof application.clock === "object" && this.readsClock && !isPrelude(run)) {
       this.times.study(input, tape)
     }
     const ofTime = application.clock === "stored" && this.readsClock

@@ -24,6 +24,8 @@ interface Timer {
   /** The number of waits that had ended when it was set. Each of them can take any time. */
   readonly round: number
   readonly isOfUser: boolean
+  /** True for a `setTimeout` of a task that uses promises. */
+  readonly isOfPromise: boolean
   readonly run: () => void
 }
 
@@ -62,7 +64,6 @@ export class Sandbox implements Driver {
   hasGuessed = false
   /** Set by its first promise. */
   promises: Promises | undefined = undefined
-  readonly timersOfPromises: Array<Cancellable> = []
   /** Why the running code must ask no question. */
   ban: string | undefined = undefined
   private outputs: Array<Output> = []
@@ -192,13 +193,21 @@ export class Sandbox implements Driver {
     return Effect.tap(handler, () => waits() ? this.wait({ _tag: "Return" }) : Effect.void)
   }
 
-  after(millis: number, run: () => void, isOfUser: boolean): Cancellable {
+  after(millis: number, run: () => void, isOfUser: boolean, isOfPromise = false): Cancellable {
     if (millis <= 0) {
       const pending = new Set([run])
       this.ready.push(() => pending.delete(run) && run())
       return { cancel: () => pending.delete(run) }
     }
-    const timer = { number: this.serial++, at: this.elapsed + millis, millis, round: this.round, isOfUser, run }
+    const timer = {
+      number: this.serial++,
+      at: this.elapsed + millis,
+      millis,
+      round: this.round,
+      isOfUser,
+      isOfPromise,
+      run
+    }
     if (millis < Infinity) this.timers.add(timer)
     return { cancel: () => this.timers.delete(timer) }
   }
@@ -256,16 +265,23 @@ export class Sandbox implements Driver {
         continue
       }
       if (this.end !== undefined) {
+        // the timeout of a `Promise.race` often stays behind, and then does nothing
+        const [left] = [...this.timers].filter(({ isOfPromise }) => isOfPromise)
+        if (left !== undefined && ++fired <= maxTimers) {
+          this.timers.delete(left)
+          left.run()
+          continue
+        }
         this.dropDetached(this.serialAtResume)
         if (this.isWaiting) {
-          this.refuse("leaves a fiber, a finalizer or a timer behind. Use a job or a reminder instead")
+          this.refuse("leaves a fiber, a finalizer or a timer behind. Await it, or use a job or a reminder instead")
         }
         return
       }
       if (this.position === this.tape.length && this.pauses++ === this.interruptAt) {
         this.outputs = []
         this.dropDetached()
-        for (const timer of this.timersOfPromises) timer.cancel()
+        for (const timer of this.timers) if (timer.isOfPromise) this.timers.delete(timer)
         this.interrupt()
         continue
       }

@@ -141,11 +141,8 @@ export class Sources implements Globals.World {
   /** Only `Math.random` gets here, which divides it again. */
   readonly random = (): number => this.fraction() * 2 ** 32
   readonly hash = (): number => this.hashes++
-  readonly after: Globals.World["after"] = (millis, run) => {
-    const timer = this.sandbox.after(millis, run, true)
-    if (this.sandbox.promises !== undefined) this.sandbox.timersOfPromises.push(timer)
-    return timer
-  }
+  readonly after: Globals.World["after"] = (millis, run) =>
+    this.sandbox.after(millis, run, true, this.sandbox.promises !== undefined)
 
   readonly own = (run: () => void): () => void => {
     this.sandbox.scheduleTask(run)

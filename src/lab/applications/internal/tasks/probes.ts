@@ -35,14 +35,25 @@ const textOfRun = (application: Application, input: Input, run: Run): string => 
   })
 }
 
-/** Returns what a run does. The parts with odd indices are numbers. A date is left out, or becomes a number `withDates`. */
+const numberOfDate = (text: string): string =>
+  text.endsWith("Z") ? String(Date.parse(text)) : text.length === 10 ? text.replaceAll("-", "") : ""
+
+const duesOf = ({ end }: Run): string =>
+  Object.values(end?._tag === "Step" ? end.reminders : {})
+    .map(({ due, failures, repeat }) => (failures ?? repeat) === undefined ? ` is due at ${due}` : "").join("")
+
+/**
+ * Returns what a run does. The parts with odd indices are numbers. Dates and the times of reminders are left out, or become
+ * numbers `withDates`.
+ */
 export const shapeOf = (application: Application, input: Input, run: Run, withDates = false): ReadonlyArray<string> =>
   (texts.get(run) ?? texts.set(run, textOfRun(application, input, run)).get(run)!)
     .replaceAll(
       /\d{4}-\d\d-\d\d([T ][\d:.]+(Z|[-+][\d:]+)?)?|\n\s+at [^{\n]*/g,
-      (text) => withDates && text.endsWith("Z") ? String(Date.parse(text)) : ""
+      (text) => withDates ? numberOfDate(text) : ""
     )
-    .split(/(-?\d+(?:\.\d+)?)/)
+    .concat(withDates ? duesOf(run) : "")
+    .split(/((?:(?<!\w)-)?\d+(?:\.\d+)?)/)
 
 /** Whether two runs differ only in dates, and in numbers that have moved by `millis` in some unit. */
 const isOnlyShifted = (

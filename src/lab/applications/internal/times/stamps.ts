@@ -12,7 +12,7 @@ import { probeMillis, yearMillis } from "./samples.js"
 export type Restamp = <A>(value: A) => A
 
 /** The clock can jump ahead by decades. A number of seconds could also be an amount, so it must be nearer. */
-const isStamp = (millis: number, years = 50): boolean =>
+export const isStamp = (millis: number, years = 50): boolean =>
   millis > startTime - 2 * yearMillis && millis < startTime + years * yearMillis
 
 /** Dates, milliseconds and seconds, also as parts of an id. */
