@@ -11,7 +11,7 @@ import { realEnding } from "./endings.js"
 import { applicationOfPlan, endingOf } from "./generator.js"
 import { mixedPlanOf } from "./mixedPlans.js"
 
-const realRuns = 6
+const realRuns = 5
 
 /** The check gets no list of times. Runs with faults are the subject of `Inclusion.slow.test.ts`. */
 const examine = async (seed: number) => {

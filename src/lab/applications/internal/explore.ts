@@ -94,9 +94,10 @@ export const explore = (given: Application, prepared: Prepared): Exploration => 
     } catch (thrown) {
       if (!(thrown instanceof Restart)) throw thrown
       const { change, note } = thrown
-      if (Object.keys(change).length > 0) {
-        runner = new Runner({ ...runner.application, ...change }, prepared, runner.deadline)
-      }
+      const application = { ...runner.application, ...change }
+      // the runs of tasks depend only on the clock, but a false symmetry may have caused runs that no real state has
+      if ((change.clock ?? change.symmetry) === undefined) runner.application = application
+      else runner = new Runner(application, prepared, runner.deadline)
       if (note !== undefined && !given.isSymmetryGuessed) notes.push(note)
     }
     return withRestarts(run)

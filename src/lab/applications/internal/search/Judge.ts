@@ -32,7 +32,7 @@ export class Judge {
   }
 
   private numberOf(visible: World): number {
-    const sums = this.symmetry.sumsOf(visible)
+    const sums = this.symmetry.sumsOf(visible, 2)
     this.views.add(sums[0]!, sums[1]!)
     return this.views.last
   }
@@ -49,7 +49,7 @@ export class Judge {
     if (known !== undefined) return known
     const results = [world, ...symmetry.exchanges.map((exchange) => exchange.world(world))].map((one) => {
       const seen = viewOf(runner.application, one.map((cell) => cells[cell]!), runner.findings.viewed)
-      const truth = runner.pure(`the claim "${claim.name}"`, seen, (view) => truthOf(claim, view))
+      const truth = runner.pure(`the claim "${claim.name}"`, seen, (view) => truthOf(claim, view), one === world)
       truths.set(this.numberOf(one), truth)
       return truth === true
     })

@@ -103,13 +103,13 @@ export class Symmetry {
   }
 
   /** Returns the two words of the fingerprint of some cells, and then those of each exchange. The next call overwrites them. */
-  sumsOf(cells: World): Int32Array {
+  sumsOf(cells: World, count = this.sums.length): Int32Array {
     const { exchanges, sums, words } = this
     sums.fill(0)
     for (const cell of cells) {
       while (words.length <= cell) words.push(undefined)
       const own = words[cell] ??= Int32Array.from([cell, ...exchanges.map((one) => one.cell(cell))].flatMap(wordsOf))
-      for (let at = 0; at < own.length; at++) sums[at]! += own[at]!
+      for (let at = 0; at < count; at++) sums[at]! += own[at]!
     }
     return sums
   }

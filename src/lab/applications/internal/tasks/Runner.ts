@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, Restart, startTime } from "../Application.js"
 import { canonical } from "../rules/cells.js"
+import { probeMillis } from "../times/samples.js"
 import { Times } from "../times/Times.js"
 import type { View } from "../types.js"
 import type { Prepared } from "../variables/prepare.js"
@@ -56,7 +57,7 @@ export class Runner {
   private readonly setup: Setup
 
   constructor(
-    readonly application: Application,
+    public application: Application,
     { services, variables }: Prepared,
     public deadline = Infinity
   ) {
@@ -106,23 +107,25 @@ export class Runner {
       (tape.length > 0 && this.hasOutputs(input, tape.slice(0, -1)))
   }
 
-  /** Decides a claim. One that the check cannot follow counts as true, and makes the check unknown. */
-  pure(place: string, view: View, f: (view: View) => boolean | string): boolean | string {
+  /** Decides a claim, and if it `isStudied` also with moved timestamps. One that the check cannot follow counts as true, and makes the check unknown. */
+  pure(place: string, view: View, f: (view: View) => boolean | string, isStudied = false): boolean | string {
     if (this.endless.has(place)) return true
-    const decide = () => this.decide(place, view, f)
+    const decide = () => this.decide(place, view, f, isStudied)
     const truth = ++this.decisions > maxGuardedDecisions ? decide() : unlessEndless(decide)
     if (truth === undefined) this.noteEndless(place)
     return truth ?? true
   }
 
-  private decide(place: string, view: View, f: (view: View) => boolean | string): boolean | string {
+  private decide(place: string, view: View, f: (view: View) => boolean | string, isStudied: boolean): boolean | string {
     const sandbox = new Sandbox(place, [], this.findings)
     sandbox.ban = ". Let it read only what is stored. If `initial` does that, ask `idsOf` first"
     this.isCompared = false
     Globals.enter(new Sources(sandbox, this.application, this.setup.storedTime))
     try {
       const truth = f(view)
-      if (this.readsClock && this.times.studyClaim(place, view, f) && this.application.clock === "stored") {
+      if (
+        isStudied && this.readsClock && this.times.studyClaim(place, view, f) && this.application.clock === "stored"
+      ) {
         this.moveClock()
         this.findings.unexplored.add(`${place} ${decides}`)
       }
@@ -152,7 +155,11 @@ export class Runner {
   probe(input: Input, tape: ReadonlyArray<Entry>, probe: Setup["probe"] = {}): Performed {
     const [place, setup] = [`${placeOf(input)}, at another time or with another random number,`, this.setup]
     const run = () => perform({ ...setup, findings: new Findings(false), probe }, input, tape)
-    const result = this.endless.has(place) ? undefined : unlessEndless(run)
+    // a watchdog for each time of a dense sample would cost too much. The probes that pass all thresholds come first
+    const isGuarded = probe.shift === undefined
+      ? Object.keys(probe).length > 0
+      : probeMillis.includes(probe.shift.millis)
+    const result = this.endless.has(place) ? undefined : isGuarded ? unlessEndless(run) : run()
     if (result === undefined) this.noteEndless(place)
     return result ?? { ...unexplored, draws: 0, hasGuessed: false, hasRace: false, pauses: 0, readsAt: new Set() }
   }

@@ -241,7 +241,9 @@ export class Times {
     const stamps: Array<number> = []
     const truthWith = (restamp: Restamp) => String(f(restampedView(view, restamp)))
     const truth = truthWith(movingOne(-1, 0, stamps))
-    if (!this.isTimed && [...restampings(truthWith)].some(([other]) => other !== truth)) return true
+    if (stamps.length > 0 && !this.isTimed && [...restampings(truthWith)].some(([other]) => other !== truth)) {
+      return true
+    }
     return stamps.length > 1 && this.isNew(place, String(stamps.length)) &&
       this.compareStamps(place, stamps, (restamp) => [truthWith(restamp)], denseMillis)
   }
