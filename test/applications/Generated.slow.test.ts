@@ -50,11 +50,11 @@ const forgetting = (kind: string) => () => {
 
 /** Each fault has the first seed that finds it. A soak searches from the start. */
 const planted = {
-  "a window between equal behaviours is missed": [1, () => vi.spyOn(Times.prototype, "study").mockReturnValue()],
-  "a stored time leads to no later boundary": [1, forgetting("stamps")],
-  "a query is a snapshot": [1, forgetting("reads")],
-  "no operator retries": [1, () => vi.spyOn(rules, "letters").mockImplementation((move) => move.end("impossible"))],
-  "a retry forgets the keys of its calls": [1, () => {
+  "a window between equal behaviours is missed": [10, () => vi.spyOn(Times.prototype, "study").mockReturnValue()],
+  "a stored time leads to no later boundary": [10, forgetting("stamps")],
+  "a query is a snapshot": [34, forgetting("reads")],
+  "no operator retries": [17, () => vi.spyOn(rules, "letters").mockImplementation((move) => move.end("impossible"))],
+  "a retry forgets the keys of its calls": [27, () => {
     const { letters } = rules
     return vi.spyOn(rules, "letters").mockImplementation((move, name, { actor, all }) =>
       letters(move, name, { actor, all: all.map((one) => ({ ...one, identity: undefined })) })

@@ -87,7 +87,7 @@ describe("queries", () => {
   const owners = listOf(DurableActors.find(User, "name", { equals: "ace" }))
   const withUsers = (options) => ({ ...options, actors: [...options.actors, User] })
 
-  pair("two clients find a name free", "reads the index name of User", (hasBug) => {
+  pair("two clients find a name free", "read of the index name of User", (hasBug) => {
     const register = (id) => Effect.flatMap(owners, (taken) => taken ? Effect.void : rename(id, "ace"))
     return withUsers(check({ Go: () => register("x"), Next: () => register("y") }, {
       maxFaults: 0,
@@ -100,10 +100,16 @@ describe("queries", () => {
     const clients = { ann: Effect.all([rename("x", "ace"), rename("y", "ace")]), bob: tell("a", go) }
     ends(
       `${name} is no snapshot`,
-      ["", "x", "x,y", "y"],
+      ["", "x", "x,y", "y", ...name === "ids" ? ["y,x"] : []],
       withUsers(check({ Go: () => query }, { clients, maxFaults: 0 }))
     )
   }
+
+  it("a sweep meets an actor again that it has moved", () => {
+    const sweep = Stream.runForEach(DurableActors.find(User, "name"), ({ id, state }) => rename(id, `z${state}`))
+    const always = { once: ({ stateOf }) => stateOf(User, "x") !== "zza" }
+    return gives(withUsers(check({}, { ...inTurn(rename("x", "a"), rename("y", "b"), sweep), always })), "violated")
+  })
 
   ends("a query can fail", ["", "down"], withUsers(check({ Go: () => Effect.orElseSucceed(owners, () => "down") })))
 })
@@ -127,6 +133,17 @@ describe("promises", () => {
       Promise.race([Effect.runPromise(ActorCheck.mayFail(Effect.void)), new Promise((end) => setTimeout(end, 5_000))])
     const code = { Go: (self) => self.run(work()), Work: () => Effect.asVoid(Effect.promise(request)) }
     return gives(check(code, { allow: ["dead letters"], maxFaults: 0 }), "holds")
+  })
+
+  it("async code gets the very error of its stub, or no verdict", async () => {
+    const error = new Error("timeout")
+    const using = (run) =>
+      check({
+        Go: () =>
+          Effect.promise(() => run(ActorCheck.mayFail(Effect.void, error)).catch((one) => String(one === error)))
+      }, { maxFaults: 0, always: is("a", "", "false") })
+    await gives(using(ActorCheck.toPromise), "violated")
+    expect((await Effect.runPromise(ActorCheck.run(using(Effect.runPromise)))).verdict).not.toBe("holds")
   })
 
   it("an async stub goes on after its timeout", async () => {
@@ -179,7 +196,11 @@ describe("a check ends", () => {
   const flood = () => {
     for (const all = [];;) all.push(Array(100).fill(0))
   }
+  const insist = async () => {
+    for (;;) await Promise.reject(new Error("down")).catch(() => {})
+  }
   const handlers = {
+    "retries a rejection": () => Effect.promise(insist),
     "allocates": flood,
     "follows an await": () => Effect.promise(async () => flood(await Promise.resolve()))
   }

@@ -54,8 +54,10 @@ export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
     return isSynchronous() ? decide(application, prepared) : yield* decideInNextTurn(application, prepared)
   }))
 
-export const checkAsPromise = async <R>(options: Options<R>): Promise<Checked> => {
-  const exit = await Effect.runPromiseExit(check(options))
+export const promiseOf = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
+  const exit = await Effect.runPromiseExit(effect)
   if (exit._tag === "Failure") throw Cause.squash(exit.cause)
   return exit.value
 }
+
+export const checkAsPromise = <R>(options: Options<R>): Promise<Checked> => promiseOf(check(options))

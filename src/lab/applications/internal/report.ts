@@ -46,7 +46,7 @@ const coverageOf = ({ maxFaults }: Application, faults: number, walks: NonNullab
   `no violation was found in ${faults > 0 ? `any run with fewer than ${counted(faults, "fault")}, nor in ` : ""}` +
   `${counted(walks.count, "random walk")} with up to ${counted(maxFaults, "fault")}. The walks have visited ` +
   `${counted(walks.states, "state")} in up to ${
-    counted(walks.longest, "move")
+    counted(walks.longest, "event")
   } each, and ${walks.ended} have reached an end`
 
 const unexploredOf = (

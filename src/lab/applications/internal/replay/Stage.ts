@@ -50,7 +50,7 @@ export class Stage {
   private millis = 0
   private readonly timers = new Set<{ readonly at: number; readonly run: () => void }>()
 
-  constructor(readonly application: Application) {
+  constructor(readonly application: Application, private readonly uuids: ReadonlyMap<string, string>) {
     this.today = application.start
     this.task = new LiveTask(application)
   }
@@ -102,6 +102,7 @@ export class Stage {
   /** Lets the node and one task run as far as they can. */
   run(action: () => void, task = new LiveTask(this.application)): Run {
     this.task = task
+    for (const [uuid, name] of this.uuids) task.findings.uuids.set(uuid, name)
     action()
     const run = task.run()
     this.today = Math.max(this.today, task.lastTime ?? 0)

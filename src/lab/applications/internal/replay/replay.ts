@@ -29,7 +29,7 @@ const maxPartitions = 1_024
 
 /** Returns the first difference, or undefined if the runs agree. */
 export const replay = (worlds: Worlds, services: Context.Context<never>, run: Replayed): string | undefined => {
-  const stage = new Stage(worlds.runner.application)
+  const stage = new Stage(worlds.runner.application, worlds.runner.findings.uuids)
   const director = new Director(stage)
   const restore = [borrow(), () => Globals.enter(undefined)]
   let place = "its start"

@@ -10,6 +10,8 @@ interface Identified {
 export interface Letter extends Identified {
   readonly message: Packed
   readonly sender?: Address | undefined
+  /** True while the retry of one with a sender is under way. It keeps its place, because it may die again. */
+  readonly isResent?: boolean | undefined
   readonly reminder?: string
   readonly isResult?: boolean
   readonly jobMark?: string | undefined

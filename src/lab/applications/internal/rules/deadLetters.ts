@@ -43,16 +43,23 @@ const letterOf = ({ reminders }: StepInput, source: Source): Letter | undefined 
 export const afterCommit = (move: Move, input: StepInput, source: Source, end: StepEnd, identity?: string): void => {
   const [{ actor }, own] = [input, letterOf(input, source)]
   const isRetried = Object.values(end.reminders).some(({ failures }) => failures !== undefined)
-  if (end.isDeadLetter && end.crash !== undefined && !isRetried) {
-    return own && addLetter(move, actor, { ...own, identity })
-  }
   const before = lettersOf(move, actor)
+  const isOfSender = ({ sender }: Letter) =>
+    sender !== undefined && own?.sender !== undefined && keyOf(sender) === keyOf(own.sender)
+  const place = before.findIndex((one) => one.isResent === true && isOfSender(one))
+  if (end.isDeadLetter && end.crash !== undefined && !isRetried && own !== undefined) {
+    const letter = { ...own, identity }
+    return place < 0 ? addLetter(move, actor, letter) : setLetters(move, actor, before.with(place, letter))
+  }
   if (before.length === 0 || (end.crash !== undefined && !isRetried)) return
-  const isResent = source._tag === "Send" && source.send.letter !== undefined
-  const isPassed = ({ jobMark, reminder, sender }: Letter): boolean =>
-    (sender !== undefined && own?.sender !== undefined && !isResent && keyOf(sender) === keyOf(own.sender)) ||
+  const isPassed = ({ jobMark, reminder }: Letter, at: number): boolean =>
+    (isOfSender(before[at]!) && (place < 0 || at < place)) ||
     (reminder !== undefined && (end.isDeleted || end.withdrawnReminders.includes(reminder))) ||
     (jobMark !== undefined && (jobMark === own?.jobMark || end.cancelledJobs.map(jobMarkOf).includes(jobMark)))
   const isVoid = ({ jobName }: Letter) => jobName !== undefined && end.cancelledJobs.includes(jobName)
-  setLetters(move, actor, before.filter((one) => !isVoid(one) && (move.application.forceResends || !isPassed(one))))
+  setLetters(
+    move,
+    actor,
+    before.filter((one, at) => at !== place && !isVoid(one) && (move.application.forceResends || !isPassed(one, at)))
+  )
 }

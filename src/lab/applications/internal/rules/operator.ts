@@ -1,6 +1,6 @@
 /** The moves of an operator, who retries a dead letter at any time, or never. */
 import { show } from "../../../story/text.js"
-import { type Cells, keyOf, type Letter } from "./cells.js"
+import { type Cells, keyOf } from "./cells.js"
 import { setLetters } from "./deadLetters.js"
 import type { Move } from "./Move.js"
 import { beginStep, requireIdle } from "./steps.js"
@@ -9,15 +9,16 @@ import { messageOf, queueOf, setQueue, stallOf } from "./tasks.js"
 export const resend = (move: Move, _: string, { actor, all }: Cells["letters"]): void => {
   const { forceResends } = move.application
   if (move.get("count", "resends") === undefined || stallOf(move, actor) !== undefined) return move.end("impossible")
-  const [index, { identity, ...letter }] = move.choose([...all.entries()])
+  const [index, { identity, ...letter }] = move.choose(
+    [...all.entries()].filter(([, { isResent }]) => isResent !== true)
+  )
   const { isJob, isResult, jobMark, jobName, message, reminder, sender } = letter
   // nothing passes such a retry, and a withdrawal makes it void. So only the moment of its step matters
   const isAtOnce = (sender ?? reminder ?? jobMark) !== undefined
   move.isOptional = true
   if (isAtOnce) requireIdle(move, actor)
   move.spend("resends")
-  const isPassed = (other: Letter) => !forceResends && sender && other.sender && keyOf(other.sender) === keyOf(sender)
-  const rest = all.filter((other, at) => at > index || (at < index && !isPassed(other)))
+  const rest = sender === undefined ? all.toSpliced(index, 1) : all.with(index, { ...all[index]!, isResent: true })
   setLetters(move, actor, move.get("count", "resends") === undefined ? [] : rest)
   const what = `the dead letter ${show(messageOf(move, actor, message))} of ${keyOf(actor)}`
   move.note("dead letter", "an operator", `retries ${what}${forceResends ? " with force" : ""}`)

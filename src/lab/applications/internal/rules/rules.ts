@@ -62,7 +62,7 @@ const finishRead = (move: Move, name: string, number: number, read: Read): End |
     move.note("fault", ownerOf(task), `cannot read ${textOfRead(read)}, because the store is out of reach`)
     noteEffect(move, name) // the next attempt does not fail alike
   } else if (read.ids?.[""] !== true) {
-    move.deed(name, `reads ${textOfRead(read)}, and finds the actors ${show(Object.keys(found))}`)
+    move.deed(name, `ends its read of ${textOfRead(read)}, which has found the actors ${show(Object.keys(found))}`)
   }
   return proceed(move, name, { wait: number, ...found && { found } })
 }

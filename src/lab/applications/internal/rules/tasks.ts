@@ -24,8 +24,10 @@ export const outside = "the service"
 
 export const ownerOf = ({ input }: Task): Address | string => input._tag === "Client" ? input.name : input.actor
 
-export const senderOf = (source: Source | undefined): Address | string | undefined =>
-  source?._tag === "Call" ? source.pending.from : source?._tag === "Send" ? source.from : undefined
+export const senderOf = (source: Source | undefined): Address | string | undefined => {
+  if (source?._tag !== "Send") return source?._tag === "Call" ? source.pending.from : undefined
+  return source.send.letter === undefined ? source.from : source.send.letter.sender ?? "an operator"
+}
 
 export const messageOf = ({ application }: Move, { type: name }: Address, message: Packed): Tagged => {
   const { type } = application.types.get(name)!
@@ -90,7 +92,7 @@ const answerTo = (move: Move, name: string, question: Question, tape: ReadonlyAr
       const [index, text] = move.choose([...question.texts.entries()])
       move.label += ` ${index}`
       move.isOptional ||= index > 0 && question.texts[0] === "" // a service need not ever fail
-      const isOwn = text.startsWith("draws") || task.input._tag === "Client"
+      const isOwn = /^(draws|gets) /.test(text) || task.input._tag === "Client"
       if (text !== "") move.deed(name, isOwn ? text : `${outside} ${text}`)
       return index
     }

@@ -15,8 +15,6 @@ export class Findings {
   readonly sleeps = new Map<string, number>()
   /** The actors and tables that claims have read. */
   readonly viewed = new Set<string>()
-  /** The name that each generated UUID stands for. */
-  readonly uuids = new Map<string, string>()
   /** The places that use each source. */
   readonly uses = {
     clock: new Set<string>(),
@@ -25,8 +23,8 @@ export class Findings {
     ids: new Set<string>()
   }
 
-  /** Those of a probe are dropped, so they are not worth a stack trace. */
-  constructor(readonly isReported = true) {}
+  /** Those of a probe are dropped, so they are not worth a stack trace. `uuids` has the name that each generated UUID stands for. */
+  constructor(readonly isReported = true, readonly uuids = new Map<string, string>()) {}
 }
 
 interface Caller {

@@ -4,6 +4,7 @@
  */
 import process from "node:process"
 import * as Globals from "../../../testing/internal/Globals.js"
+import { wrapsOwnError } from "../Outside.js"
 
 /** Node.js has no documented way to do this. `canRunMicrotasks` tests that this one works. */
 const runMicrotasks = (): void => Reflect.get(process, "_tickCallback")?.()
@@ -29,7 +30,20 @@ export const leaveReaction = (): void => {
   process.setUncaughtExceptionCaptureCallback(null)
 }
 
+/** A task sees another clock. */
+export const realMillis = performance.now.bind(performance)
+
+/**
+ * Node.js dies if the watchdog terminates it while it tracks a rejection. So a long chain of reactions that is still running at
+ * this time goes no further, and waits for the watchdog.
+ */
+export const curfew = { at: Infinity }
+const longChain = 100
+
 export class Promises {
+  /** True if `Effect.runPromise` has wrapped an error that the code around it may look for. */
+  hasWrappedError = false
+  private chain = 0
   private readonly handled = new WeakSet<object>()
   private readonly rejections = new Map<object, unknown>()
   private isWatching = false
@@ -39,6 +53,7 @@ export class Promises {
     if (this.isWatching) return
     if (parent !== undefined) this.handled.add(parent)
     Globals.microtask(() => {
+      if (++this.chain > longChain) { while (realMillis() > curfew.at); }
       this.isWatching = true
       void promise.catch((error: unknown) => this.rejections.set(promise, error))
       this.isWatching = false
@@ -47,7 +62,9 @@ export class Promises {
 
   /** Runs all reactions that are due. Throws a rejection that has no handler, which ends a real process. */
   settle(): void {
+    this.chain = 0
     runMicrotasks()
+    this.hasWrappedError ||= [...this.rejections.values()].some(wrapsOwnError)
     const unhandled = [...this.rejections].find(([promise]) => !this.handled.has(promise))
     this.rejections.clear()
     if (unhandled !== undefined) throw unhandled[1]

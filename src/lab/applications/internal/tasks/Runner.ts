@@ -154,7 +154,7 @@ export class Runner {
   /** A branch that only a probe takes may change a variable. The next run that is watched then gets the blame. */
   probe(input: Input, tape: ReadonlyArray<Entry>, probe: Setup["probe"] = {}): Performed {
     const [place, setup] = [`${placeOf(input)}, at another time or with another random number,`, this.setup]
-    const run = () => perform({ ...setup, findings: new Findings(false), probe }, input, tape)
+    const run = () => perform({ ...setup, findings: new Findings(false, this.findings.uuids), probe }, input, tape)
     // a watchdog for each time of a dense sample would cost too much. The probes that pass all thresholds come first
     const isGuarded = probe.shift === undefined
       ? Object.keys(probe).length > 0

@@ -253,6 +253,9 @@ export class Sandbox implements Driver {
   private drive(): void {
     for (let fired = 0, slept = 0; !this.isHalted;) {
       if (this.ready.length === 0) this.promises?.settle()
+      if (this.promises?.hasWrappedError === true) {
+        this.refuse("gets the error of a stub inside a FiberFailure. Run that stub with ActorCheck.toPromise")
+      }
       if (this.isHalted) return
       if (this.ready.length === 0 && this.yielded.size > 0) this.ready.push([...this.yielded][0]!)
       if (this.ready.length === 0) this.onIdle()
@@ -306,7 +309,9 @@ export class Sandbox implements Driver {
       this.drive()
       this.promises?.settle() // no reaction may run in the next task
     } catch (error) {
-      this.refuse(`throws in a callback, which ends its process: ${String(error)}. Catch the error`)
+      this.refuse(
+        `throws in a callback, which ends its process: ${String(error)}. Catch the error, or await its promise`
+      )
     }
     if (this.position < this.tape.length) this.refuse(impure)
     const { end, isHalted, isUnexplored, outputs, question, records } = this

@@ -26,7 +26,8 @@ import { Initials } from "../../../../durable/internal/schemas/Initials.js"
 import { settingsOf } from "../../../../durable/internal/settings.js"
 import type { ActorStoreService } from "../../../../durable/internal/stores/types.js"
 import { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
-import { pageOf, storeOfQueries, unsupported } from "./queries.js"
+import { isOrderByChance, pageOf } from "./pages.js"
+import { storeOfQueries, unsupported } from "./queries.js"
 import type { Sandbox } from "./Sandbox.js"
 import { bytesOf, pack, type Wait } from "./Task.js"
 
@@ -81,11 +82,6 @@ export interface Parts extends Pick<Environment, "types"> {
   /** The table `actors`. */
   readonly rows: ReadonlyMap<string, Uint8Array>
 }
-
-const isOrderByChance = ({ findings: { uuids } }: Sandbox, one: string, other: string): boolean =>
-  [...uuids.keys()].some((uuid) =>
-    one.includes(uuid) && !other.includes(uuid) && other.startsWith(one.slice(0, one.indexOf(uuid)))
-  )
 
 export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, types }: Parts): Environment => {
   const part = partOf(sandbox)

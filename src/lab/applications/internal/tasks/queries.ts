@@ -10,21 +10,14 @@ import type { Environment } from "../../../../durable/internal/partition/Environ
 import * as records from "../../../../durable/internal/rows/records.js"
 import { actorKey, addressOf, entryKey } from "../../../../durable/internal/rows/rowKeys.js"
 import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
-import { ActorStoreError, type Page, type Range, type RowKey } from "../../../../durable/internal/stores/types.js"
+import { ActorStoreError, type Range, type RowKey } from "../../../../durable/internal/stores/types.js"
 import { injected } from "../Outside.js"
+import { pageOfQuery, type Rows } from "./pages.js"
 import type { Sandbox } from "./Sandbox.js"
 import { type Read, type Readings, unpack } from "./Task.js"
 
-type Rows = ReadonlyArray<readonly [key: string, value: Uint8Array]>
-
 export const unsupported = "uses a function of DurableActors that only operators need, which the check lacks. " +
   "Ask an actor instead, or leave its message out of the clients"
-
-export const pageOf = (rows: Iterable<Rows[number]>, { after, before, isReversed, limit }: Range): Page => {
-  const all = [...rows].filter(([key]) => key > after && (before === undefined || key < before))
-    .sort(([a], [b]) => a < b === (isReversed === true) ? 1 : -1)
-  return { rows: all.slice(0, limit), hasMore: all.length > limit }
-}
 
 /** All nodes of a check run one release from the start, so each index is complete. */
 const buildOf = (type: ActorType): Uint8Array => {
@@ -89,6 +82,6 @@ export const storeOfQueries = (sandboxOf: () => Sandbox, all: Environment["types
     coordinate: () => Effect.succeed({ members: [], partitions: [] }),
     get: (keys: ReadonlyArray<RowKey>) => Effect.suspend(() => get(keys)),
     scan: (ranges: ReadonlyArray<Range>) =>
-      Effect.forEach(ranges, (range) => Effect.map(rowsIn(range), (rows) => pageOf(rows, range)))
+      Effect.forEach(ranges, (range) => Effect.map(rowsIn(range), (rows) => pageOfQuery(sandboxOf(), rows, range)))
   }
 }

@@ -4,7 +4,7 @@ import process from "node:process"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
 import { type Context, createContext, runInNewContext, Script } from "node:vm"
 import * as Globals from "../../../testing/internal/Globals.js"
-import { leaveReaction } from "./Promises.js"
+import { curfew, leaveReaction, realMillis } from "./Promises.js"
 import { Sources } from "./Sources.js"
 
 /** Where Effect 3 and 4 keep the running fiber. */
@@ -23,6 +23,8 @@ export const within = <A>(millis: number, run: () => A, onLate: (place: string |
     "runInAsyncScope",
     () => (f, self, ...args) => Reflect.apply(f, self, args)
   )
+  const outer = curfew.at
+  curfew.at = Math.min(outer, realMillis() + Math.max(0.3 * millis, millis - 1_500))
   try {
     context["run"] = run
     return script.runInContext(context, { timeout: Math.min(Math.ceil(millis), 2 ** 31 - 1), displayErrors: false })
@@ -36,6 +38,7 @@ export const within = <A>(millis: number, run: () => A, onLate: (place: string |
     return onLate(world instanceof Sources ? world.sandbox.place : undefined)
   } finally {
     context["run"] = undefined
+    curfew.at = outer
     restore()
   }
 }
