@@ -6,16 +6,25 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import * as records from "../rows/records.js"
-import { endOf, generationPrefix, part } from "../rows/rowKeys.js"
+import { endOf, generationPrefix, middleOfReminder, part, prefixOfReminder } from "../rows/rowKeys.js"
 import { beyondAll } from "../rows/sortKeys.js"
 import type { ActorStoreError, ActorStoreService, Range } from "./types.js"
 
 export type Row = readonly [partition: number, key: string, value: Uint8Array]
 
+/**
+ * Returns the position behind a row. The key of a repeated reminder ends with `=` and a hash of its message, which `onWake` can
+ * change between two pages. The position is behind all such keys, so that the reminder is neither missed nor listed twice.
+ */
+const behind = (table: Table, key: string): string => {
+  const stem = table === "reminders" ? prefixOfReminder(key) + middleOfReminder(key) : key
+  return stem === key ? key : `${stem}>`
+}
+
 /** Returns the least key above all rows that a range has now. */
 const boundOf = (store: ActorStoreService, range: Range): Effect.Effect<string, ActorStoreError> =>
   Effect.flatMap(store.scan([range]), ([page]) => {
-    const after = page!.rows.at(-1)?.[0] ?? range.after
+    const after = behind(range.table, page!.rows.at(-1)?.[0] ?? range.after)
     return page!.hasMore ? boundOf(store, { ...range, after }) : Effect.succeed(`${after} `)
   })
 
@@ -46,7 +55,12 @@ export const rowsOf = (
         const rows = page!.rows.map(([key, value]): Row => [partition, key, value])
         // reminders and dead letters return under later keys, which a listing without a bound would follow forever
         const next = page!.hasMore && rows.length < left
-          ? from(partition, rows.at(-1)![1], before ?? (yield* boundOf(store, range)), left - rows.length)
+          ? from(
+            partition,
+            behind(table, rows.at(-1)![1]),
+            before ?? (yield* boundOf(store, range)),
+            left - rows.length
+          )
           : from(partition + 1, start)
         const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
         return [

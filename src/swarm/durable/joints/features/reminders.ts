@@ -93,7 +93,8 @@ class Reminders implements Part {
         else {
           // it fires once for all the times that it has missed
           const missed = Math.max(0, Math.floor((beganAt - toleranceMillis - entry.latest) / entry.every))
-          draft.set(name, { ...entry, earliest: entry.earliest + (missed + 1) * entry.every, latest: Infinity })
+          const earliest = Math.max(entry.earliest + (missed + 1) * entry.every, beganAt)
+          draft.set(name, { ...entry, earliest, latest: Infinity })
         }
         return "due"
       }
