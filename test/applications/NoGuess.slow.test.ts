@@ -239,3 +239,11 @@ it("equal clients need no declared symmetry", async () => {
 })
 
 it("runs within Effect.runSync", () => expect(Effect.runSync(ActorCheck.run(check({}))).verdict).toBe("holds"))
+
+pair("a subscriber comes after the deletion of its actor", "removes the events", (hasBug) => {
+  const first = Effect.flatMap(
+    DurableActor.ref(Toy, "a"),
+    (ref) => Stream.runHead(DurableActor.events(ref, { after: 0 }))
+  )
+  return check({ Go: (self) => void (self.publish("e"), hasBug && self.delete()) }, inTurn(tell("a", go), first))
+})

@@ -25,8 +25,8 @@ const rowsOf = (store, table) =>
   Effect.map(Effect.forEach(partitions, (partition) => allRows(store, table, partition)), (all) => all.flat())
 
 /** Reads the rows themselves, because a call would wake its actor. */
-const viewOf = (store, ledger) =>
-  Effect.map(Effect.all([rowsOf(store, "actors"), rowsOf(store, "events")]), ([actors, events]) => {
+const viewOf = (store, ledger, events) =>
+  Effect.map(rowsOf(store, "actors"), (actors) => {
     const under = (rows, prefix) => rows.filter(([key]) => key.startsWith(prefix)).map(([, value]) => value)
     const rowOf = ({ name }, id) => under(actors, actorKey(name, id)).map((row) => records.actorRow.decode(row))[0]
     const read = ({ declared }, kind, value) => typeOf(declared).read(kind, value, undefined)
@@ -153,9 +153,14 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
     }
     const running = Effect.map(DurableActors.DurableActors, ({ env: { waits } }) =>
       waits.count("step") + waits.count("job"))
+    /** A view also has the events that the store has removed a minute after the deletion of their actor. */
+    const published = new Map()
     const restingEnding = Effect.gen(function*() {
       if (unfinished > 0) {
         return undefined
+      }
+      for (const [key, value] of yield* rowsOf(store, "events")) {
+        published.set(key, value)
       }
       for (const table of ["jobs", "outbox", "reminders"]) {
         if ((yield* rowsOf(store, table)).length > 0) {
@@ -167,7 +172,7 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
           return undefined
         }
       }
-      return endingOf(application, yield* viewOf(store, ledger))
+      return endingOf(application, yield* viewOf(store, ledger, [...published]))
     })
     for (let polls = 0, last; polls < 200; polls++) {
       const ending = yield* Effect.delay(restingEnding, 700)

@@ -233,6 +233,8 @@ export class Director {
     else if (call.isLost === true && fault._tag === "Refused" && fault.reason !== "Unknown") {
       call.result = Exit.fail(new Refused({ reason: fault.reason, detail: fault.detail }))
     }
+    // the node holds back the reminder that removes the events of a deleted actor
+    if (fault?._tag === "Lost") call.result = Exit.succeed(fault)
     // the later events come with the next poll
     call.result = Exit.map(
       this.stage.until(`${task.place} gets no answer`, () => call.result),

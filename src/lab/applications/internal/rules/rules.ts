@@ -31,6 +31,16 @@ export const begin = (move: Move, faults: number): void => {
   }
 }
 
+/** The events of a deleted actor go after a minute, which may pass before any read. Returns how many have gone. */
+const purgedEvents = (move: Move, actor: string, after: number): number => {
+  const [deleted = 0, purged = 0] = [move.get("count", `deleted events ${actor}`), move.get("count", `purged ${actor}`)]
+  if (deleted <= Math.max(after, purged) || !move.choose([false, true])) return purged
+  move.isOptional = true
+  move.note("time", "the store", `removes the events of ${actor}, which was deleted`)
+  move.set("count", `purged ${actor}`, deleted)
+  return deleted
+}
+
 const valueOf = (move: Move, task: Task, wait: Wait): string | undefined => {
   if (wait._tag === "Table") return move.get("table", rowOf(wait.table, wait.key))?.json
   if (wait._tag === "Timer") {
@@ -42,7 +52,8 @@ const valueOf = (move: Move, task: Task, wait: Wait): string | undefined => {
   if (stallOf(move, wait.to) !== undefined) return move.end("impossible") // the answer waits for a commit
   if (move.get("task", keyOf(wait.to)) === undefined) requireIdle(move, wait.to)
   const events = move.get("events", keyOf(wait.to)) ?? []
-  const [{ after = events.length }, first] = [wait, Math.max(1, events.length - type.keptEvents + 1)]
+  const { after = events.length } = wait
+  const first = 1 + Math.max(purgedEvents(move, keyOf(wait.to), after), events.length - type.keptEvents)
   if (after + 1 < first || after > events.length) return encoded({ _tag: "Lost", first, last: events.length })
   if (wait.after === events.length) return move.end("impossible")
   return encoded({

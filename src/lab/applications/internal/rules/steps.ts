@@ -219,6 +219,7 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
   if (events.length > 0 && keptEvents.includes(actor.type)) {
     move.set("events", name, [...move.get("events", name) ?? [], ...events])
   }
+  if (end.isDeleted && keptEvents.includes(actor.type)) move.set("count", `deleted events ${name}`, stored.lastEvent)
   if (source._tag === "Send") setQueue(move, source.from, actor, queueOf(move, source.from, actor).slice(1))
   for (const { message, to } of sends) setQueue(move, actor, to, [...queueOf(move, actor, to), { message }])
   if (source._tag === "Wake") {
