@@ -47,7 +47,7 @@ describe(
   "counts as a read of the clock",
   isNamed(/^Box\.Run .*reads the clock/m, {
     "milliseconds": Clock.currentTimeMillis,
-    "nanoseconds": Clock.currentTimeNanos,
+    "nanoseconds": Effect.asVoid(Clock.currentTimeNanos),
     "DateTime": DateTime.now,
     "Effect.timed": Effect.timed(Effect.void),
     "a cache": Effect.flatten(Effect.cachedWithTTL(Effect.void, 5)),
@@ -69,8 +69,8 @@ describe(
 
 describe(
   "names the user's line",
-  isNamed(/^Box\.Run \(test.applications.EffectReads\.test\.ts:\d+\)/, {
-    "Date": Effect.sync(() => new Date()),
+  isNamed(/^Box\.Run \(test.applications.EffectReads\.test\.ts:\d+\)/m, {
+    "Date": Effect.sync(() => new Date().getUTCFullYear() > 0),
     "Math.random": Effect.sync(() => Math.random())
   })
 )

@@ -123,6 +123,7 @@ cases("a read of the clock is named", {
   "a default of a Schema": [reads, doing(() => new Stamped({}))],
   "at a wake": [/in `\(self\) => ...`/, waking((at = Date.now()) => () => at)],
   "initial": [reads, {
+    always: {},
     actors: [
       DurableActor.make("Probe", { ...declared, initial: Date.now }).on({
         Go: (n) => Actor.reply(undefined, n),

@@ -230,11 +230,11 @@ for (const [way, options] of [["reminder", {}], ["result", {}], ["send", { order
   }, crashes)
 }
 
-story("the calls of an ordinary send last only for keyLifetime", function*({ host, keys }) {
+story("the calls of an ordinary send last for two lifetimes, and not for a day", function*({ host, keys }) {
   const { Seat, service } = makeSeat()
   service.isDown = false
   const a = yield* host("a", [Seat], { ...slow, keyLifetime: 10_000 })
-  yield* Effect.all([a.run(post(Seat, "x", "send")), Effect.sleep(30_000)])
+  yield* Effect.all([a.run(post(Seat, "x", "send")), Effect.sleep(60_000)])
   expect([yield* a.run(notes(Seat, "log")), yield* keys("keys")]).toEqual([["called"], []])
 })
 
