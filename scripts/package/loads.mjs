@@ -8,7 +8,7 @@ import process from "node:process"
 /** The sources that durable actors do not need. Replicas share a few small files with Paxos and PBFT. */
 const unrelated = [
   /^(lab|catalogue|server|swarm|cli|client|contract|gateway|http|postgres|(cluster|durable)\/internal\/admin)\//,
-  /^services\/(?!internal\/(replica|cluster-node)\/|(DiskState|Raft|ReplicaOptions|ReplicatedStateMachine|StateMachine)\.ts)/,
+  /^services\/(?!internal\/(replica|cluster-node|timelines)\/|(DiskState|Raft|ReplicaOptions|ReplicatedStateMachine|StateMachine)\.ts)/,
   /^protocols\/(?!(actor-session|durable-actors|failure-detector|raft|replication|paxos|multi-paxos|pbft)\/)/
 ]
 

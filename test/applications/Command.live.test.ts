@@ -65,7 +65,7 @@ describe.sequential("synod check for actors", () => {
       return [status, JSON.parse(stdout).verdict]
     }
     assert.deepStrictEqual(await outcome("--max-faults", "0"), [0, "holds"])
-    assert.deepStrictEqual(await outcome("--max-states", "1"), [1, "unknown"])
+    assert.deepStrictEqual(await outcome("--max-states", "1", "--max-faults", "0"), [1, "unknown"])
   })
 
   it("names the user's line, also if another file makes the check", async () => {

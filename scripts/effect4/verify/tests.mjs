@@ -21,7 +21,7 @@ const exceptions = {
 const nevertheless = {
   "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router ShortPath Stash Stop " +
     "Supervision Supported Timers Tracing Placements.live",
-  "applications": "Claims.slow EffectReads FalseProofs.slow Hidden.slow Production.slow Story",
+  "applications": "Claims.slow EffectReads FalseProofs.slow Hidden.slow NoGuess.slow Production.slow Story",
   "client": "Arguments",
   "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
   "gateway": "Transports.slow",
