@@ -182,6 +182,20 @@ describe("an operator", () => {
       holding(undefined, { ...inTurn(tell("a", next), tell("a", put("free"))), always, maxResends: Number(hasBug) })
   )
 
+  it("forces the result of a job that was cancelled while it waited", async () => {
+    const code = {
+      Go: (self, state) => state === "" ? (self.run(work(), { name: "w" }), "started") : (self.cancelJob("w"), "free"),
+      Work: () => Effect.succeed(next),
+      Next: (_, state) =>
+        Effect.flatMap(tried.add("once", 1), (isNew) => isNew ? Effect.die("down") : Effect.succeed(`${state} held`))
+    }
+    const tried = ActorCheck.table("tried")
+    const cancel = Effect.flatMap(tried.get("once"), (value) => value ? tell("a", go) : Effect.void)
+    const options = { ...inTurn(tell("a", go), cancel), allow: ["dead letters"], always }
+    await gives(check(code, options), "holds")
+    await gives(check(code, { ...options, forceResends: true }), "violated", "with force")
+  })
+
   it("does not retry a reminder that was cancelled", () =>
     gives(
       holding((self, state) => state === "" ? self.remind("r", { after: 5 }, next) : (self.cancel("r"), "free"), {

@@ -39,10 +39,17 @@ const letterOf = ({ reminders }: StepInput, source: Source): Letter | undefined 
   return isResult === true ? { message, isResult, jobMark: jobName && jobMarkOf(jobName) } : { message, sender }
 }
 
-/** Follows a step that commits: it may pass the dead letters of its actor, or become one. */
+/** Follows a step that commits: it may pass the dead letters of its actor, or become one. Call it before its reminders change. */
 export const afterCommit = (move: Move, input: StepInput, source: Source, end: StepEnd, identity?: string): void => {
   const [{ actor }, own] = [input, letterOf(input, source)]
   const isRetried = Object.values(end.reminders).some(({ failures }) => failures !== undefined)
+  // a result that waits becomes a dead letter when its job is cancelled or replaced, and always needs `force`
+  for (const name of move.application.forceResends ? Object.keys(input.reminders) : []) {
+    const isGone = !end.keptReminders.includes(name) && !(source._tag === "Reminder" && source.name === name)
+    if (!name.startsWith(runtimeMark) || !isGone) continue
+    const { identity: earlier } = move.get("reminders", keyOf(actor))!.all[name]!
+    addLetter(move, actor, { ...letterOf(input, { _tag: "Reminder", name })!, identity: earlier })
+  }
   const before = lettersOf(move, actor)
   const isOfSender = ({ sender }: Letter) =>
     sender !== undefined && own?.sender !== undefined && keyOf(sender) === keyOf(own.sender)

@@ -211,11 +211,11 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
     return move.end("impossible")
   }
   addStamps(move, Object.keys(end.reminders).map((one) => all[one]!.due))
+  afterCommit(move, input, source, end, identity)
   amongReads(move, actor, () => {
     move.set("reminders", name, Object.keys(all).length === 0 ? undefined : { actor, all })
     move.set("actor", name, Object.values(stored).every((part) => part === undefined) ? undefined : { actor, stored })
   })
-  afterCommit(move, input, source, end, identity)
   if (events.length > 0 && keptEvents.includes(actor.type)) {
     move.set("events", name, [...move.get("events", name) ?? [], ...events])
   }
