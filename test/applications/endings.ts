@@ -174,8 +174,10 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
       }
       return endingOf(application, yield* viewOf(store, ledger, [...published]))
     })
+    // a singleton that was deleted wakes again within some seconds
+    const calmMillis = actors[0].declared.singletons?.length > 0 ? 7_000 : 700
     for (let polls = 0, last; polls < 200; polls++) {
-      const ending = yield* Effect.delay(restingEnding, 700)
+      const ending = yield* Effect.delay(restingEnding, last === undefined ? 700 : calmMillis)
       if (ending !== undefined && ending === last) {
         return ending
       }
