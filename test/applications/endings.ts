@@ -2,7 +2,7 @@
 import { Deferred, Effect, Layer, Queue, Schedule, Stream } from "effect"
 import { ActorStore, DurableActor, DurableActors, Network, NodeId } from "synod"
 import * as records from "synod/durable/internal/rows/records"
-import { actorKey, generationPrefix } from "synod/durable/internal/rows/rowKeys"
+import { actorKey, generationPrefix, partitionOf } from "synod/durable/internal/rows/rowKeys"
 import { allRows } from "synod/durable/internal/runtime/Reads"
 import { entryOf, typeOf } from "synod/durable/internal/schemas/ActorType"
 import { makeMemory } from "synod/durable/internal/stores/memory"
@@ -26,15 +26,20 @@ const rowsOf = (store, table) =>
 
 /** Reads the rows themselves, because a call would wake its actor. */
 const viewOf = (store, ledger, events) =>
-  Effect.map(rowsOf(store, "actors"), (actors) => {
+  Effect.map(Effect.forEach(partitions, (partition) => allRows(store, "actors", partition)), (tables) => {
+    // the generation of a collection is unique only within its partition
+    const tableOf = ({ name }, id) => tables[partitionOf(actorKey(name, id), partitions.length)]
     const under = (rows, prefix) => rows.filter(([key]) => key.startsWith(prefix)).map(([, value]) => value)
-    const rowOf = ({ name }, id) => under(actors, actorKey(name, id)).map((row) => records.actorRow.decode(row))[0]
+    const rowOf = ({ name }, id) =>
+      under(tableOf({ name }, id), actorKey(name, id)).map((row) => records.actorRow.decode(row))[0]
     const read = ({ declared }, kind, value) => typeOf(declared).read(kind, value, undefined)
     return {
       stateOf: (type, id) => rowOf(type, id)?.state ? read(type, "state", rowOf(type, id).state) : [],
       rowsOf: (type, id, tag) =>
         new Map(
-          rowOf(type, id)?.collections?.flatMap(({ generation }) => under(actors, generationPrefix(generation)))
+          rowOf(type, id)?.collections?.flatMap(({ generation }) =>
+            under(tableOf(type, id), generationPrefix(generation))
+          )
             .map((row) => entryOf(read(type, "collection", { ...records.collectionRow.decode(row), tag })))
         ),
       eventsOf: (type, id) =>
