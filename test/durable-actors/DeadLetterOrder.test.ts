@@ -1,5 +1,5 @@
 /** The order of one actor's messages to another is kept across dead letters, or its loss is refused. */
-import { Effect, Stream } from "effect"
+import { Effect, Fiber, Layer, Stream } from "effect"
 import { DurableActor, DurableActors, Supervision } from "synod"
 import { operatorOf } from "synod/durable/internal/operations/operator"
 import { describe, expect, it } from "vitest"
@@ -35,7 +35,7 @@ const makeShop = (options = {}, down = new Set(["hold"])) => {
     node
   })
   const open = (stage, name, settings = {}) => Effect.map(stage.host(name, [Wallet, Order], settings), at)
-  return { Wallet, down, hung, runs, open }
+  return { Order, Wallet, down, hung, runs, open }
 }
 
 const later = (effect, millis = 3_000) => Effect.delay(effect, millis)
@@ -73,6 +73,17 @@ describe("a dead letter that later messages of its sender have passed", () => {
     expect(yield* a.letters).toMatchObject([{ needsForce: false }, { needsForce: false }])
     yield* Effect.all([a.order("send release"), a.order("tell release", "o2")])
     expect(yield* a.letters).toMatchObject(["o1", "o2"].map((id) => ({ sender: { id }, needsForce: true })))
+  }, crashes)
+
+  story("is not one that nothing has passed, at a caller whose view of the hosts is older than it", function*(stage) {
+    const { Order, Wallet, open } = makeShop()
+    const slowly = { lostAfter: "10 minutes" }
+    const watcher = yield* stage.cluster.start("x", Layer.empty)
+    const caller = yield* Effect.fork(stage.caller(watcher, [Wallet, Order], slowly))
+    const a = yield* Effect.delay(open(stage, "a", slowly), 100)
+    yield* a.order("send hold")
+    expect(yield* watcher.run(deadLetters)).toMatchObject([{ needsForce: false }])
+    yield* Fiber.interrupt(caller)
   }, crashes)
 
   story("records ten of them, also if the notes do not fit into the step", function*(stage) {

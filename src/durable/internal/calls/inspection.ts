@@ -169,11 +169,7 @@ export const orderOf = (
   const read = letter.isJob || hasSender(key, letter)
     ? store.get([{ table: "counters", partition, key: noteKey }])
     : Effect.succeed([])
-  // a node can list dead letters before its first heartbeat
-  const present: Effect.Effect<Pick<Tripwire, "isIntact">, ActorStoreError> = membership.tripwire.isKnown
-    ? Effect.succeed(membership.tripwire)
-    : Effect.map(store.coordinate([], []), (view) => ({ isIntact: (name) => notesIn(view).has(tripwirePrefix + name) }))
-  return Effect.map(Effect.zip(read, present), ([[value], tripwire]) => {
+  const standing = (value: Uint8Array | undefined, tripwire: Pick<Tripwire, "isIntact">) => {
     if (letter.isJob) {
       const [note] = readable(() => value && records.jobNoteRow.decode(value))
       const needsForce = note?.letter?.key === key &&
@@ -184,6 +180,16 @@ export const orderOf = (
     const { needsForce, passedBy, sender: from } = standingOf(key, letter, note, tripwire)
     const sender: Address | undefined = from === undefined ? undefined : addressOf(from)
     return { sender, passedBy, needsForce: needsForce || hasExpiredKeys(env, key) }
+  }
+  return Effect.flatMap(read, ([value]) => {
+    let isMissing = false
+    const known = standing(value, { isIntact: (name) => membership.tripwire.isIntact(name) || !(isMissing = true) })
+    if (!isMissing) return Effect.succeed(known)
+    // the owner may have written its tripwire after this node's last heartbeat, so only the store can say that it is broken
+    return Effect.map(
+      store.coordinate([], []),
+      (view) => standing(value, { isIntact: (name) => notesIn(view).has(tripwirePrefix + name) })
+    )
   })
 }
 

@@ -21,11 +21,6 @@ export class Tripwire {
     return this.names[0]
   }
 
-  /** False until this node has seen the members. No tripwire counts as intact before that. */
-  get isKnown(): boolean {
-    return this.views > 0
-  }
-
   /** True if no host of 0.4.0 has served since the tripwire with this name was written. */
   isIntact(name: string): boolean {
     return this.names.includes(name)
