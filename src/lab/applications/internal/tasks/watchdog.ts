@@ -12,9 +12,19 @@ const fiberKeys = ["effect/FiberCurrent", "~effect/Fiber/currentFiber"]
 
 let runner: { readonly script: Script; readonly context: Context } | undefined
 
+/**
+ * From Node.js 24 on, the optimizer's loop unrolling can leave a loop without a check for interrupts, such as one around
+ * `Array(100).fill(0)`. Nothing could then stop that loop. The optimization stays off for the rest of the process, because code that
+ * is optimized between two checks could run in the second.
+ */
+const makeRunner = (): NonNullable<typeof runner> => {
+  if (Number.parseInt(process.versions.v8) >= 13) setFlagsFromString("--no-turboshaft-loop-unrolling")
+  return { script: new Script("run()"), context: createContext() }
+}
+
 /** Returns the result of `run`, or after `millis` that of `onLate`, which gets the task or the claim that was running. */
 export const within = <A>(millis: number, run: () => A, onLate: (place: string | undefined) => A): A => {
-  const { context, script } = runner ??= { script: new Script("run()"), context: createContext() }
+  const { context, script } = runner ??= makeRunner()
   const fibers = fiberKeys.map((key): unknown => Reflect.get(globalThis, key))
   const [{ prepareStackTrace, stackTraceLimit }, asyncId] = [Error, executionAsyncId()]
   // Node.js aborts if a scope is never left. A task needs none, because it shares its promises and timers with no other
