@@ -98,8 +98,19 @@ const features = {
     results: onCore("jobs", "reminders", "order"),
     order: onCore(),
     "dead-letters": onCore("jobs", "order"),
+    transactions: onCore("keys"),
     deploys: onCore("collections", "jobs", "passes", "reminders"),
-    operations: onCore("deploys", "events", "indexes", "jobs", "kept-states", "keys", "order", "reminders"),
+    operations: onCore(
+      "deploys",
+      "events",
+      "indexes",
+      "jobs",
+      "kept-states",
+      "keys",
+      "order",
+      "reminders",
+      "transactions"
+    ),
     admin: onCore("operations"),
     "actor-node": onCore("admin")
   },

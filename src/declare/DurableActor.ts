@@ -179,6 +179,13 @@ export const make = <
    */
   readonly order?: "strict"
   /**
+   * Returns true for an actor that is a part of many transactions, such as the wallet for fees. Such an actor runs its part last,
+   * and is then not locked.
+   *
+   * @since 0.5.0
+   */
+  readonly hot?: (id: string) => boolean
+  /**
    * The fields whose stored values may be deleted, such as `"credit"` or `"lines.note"`, and the collections, messages and jobs
    * that are gone. The path of a field of those begins with their name. Steps keep any other field that they do not know.
    * If a later release has used a removed name again, list it twice to remove that field too.

@@ -6,7 +6,7 @@
  * or not at all, and none of them leaves the actor before that. An `ask` or a `tell` in a handler is no part of the
  * step: it leaves before the commit, and keeps its effect if the step fails. A message takes effect at most once, and
  * exactly once if it is answered or was sent by an actor. Model: that of the store. Nodes may crash and pause, and
- * clocks may be wrong. Non-goal: transactions over several actors.
+ * clocks may be wrong. A `transaction` commits the steps of several actors together.
  *
  * @example
  * ```ts
@@ -31,6 +31,7 @@ import type * as Option from "effect/Option"
 import type * as Stream from "effect/Stream"
 import type { AnyRequest, Failure, Success, Tagged } from "../actor/Actor.js"
 import { make as declare } from "../declare/DurableActor.js"
+import { type AnswersOf, type FailureOf, type Part, PartImpl } from "../declare/internal/transactions.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import * as calls from "./internal/calls/calls.js"
 import * as inspection from "./internal/calls/inspection.js"
@@ -39,6 +40,7 @@ import * as subscriptions from "./internal/events/subscriptions.js"
 import { DurableActors } from "./internal/node.js"
 import { typeOf } from "./internal/schemas/ActorType.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
+import { transact } from "./internal/transactions/transact.js"
 import type { Type } from "./internal/types.js"
 
 /** @since 0.3.0 */
@@ -51,6 +53,8 @@ export type { Behavior, JobContext, Self, Type, When } from "./internal/types.js
 export type { JobOptions } from "./internal/types.js"
 /** @since 0.4.0 */
 export type { Collection, CollectionSchema, Range } from "../declare/internal/collections.js"
+/** @since 0.5.0 */
+export type { Part, TransactionOutcomes } from "../declare/internal/transactions.js"
 /** @since 0.3.0 */
 export { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 
@@ -188,6 +192,51 @@ export const execute: {
   (ref: Ref<never>, message: Tagged, options?: calls.CallOptions) =>
     calls.call(RefImpl.targetOf(ref), message, "execute", options) as Effect.Effect<never> // as for `ask`
 )
+
+/**
+ * Returns a part of a transaction: a message or a request for one actor. It sends nothing.
+ *
+ * @since 0.5.0
+ * @category transactions
+ */
+export const part = <Q extends Tagged>(
+  type: Type<NoInfer<Q>>,
+  id: string,
+  message: Q
+): Part<Q extends AnyRequest ? Success<Q> : void, Failure<Q>> => new PartImpl(type.declared, id, message)
+
+/**
+ * Lets up to 16 different actors handle one message each, so that all their steps commit or none does. Returns the answers in the
+ * order of the parts. No call of an actor sees some parts without the others.
+ *
+ * It fails like `ask`: with the declared failure of one part, with `Refused` or `StepFailed` if nothing has taken effect, or with
+ * `OutcomeUnknown`. A transaction ends also without its caller, so give it a `key` to learn its outcome by repeating it. All
+ * transactions share one space of keys. In a job it gets a key by itself. A handler uses `self.transaction` instead.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { Actor, DurableActor } from "synod/durable"
+ *
+ * class Add extends Actor.Request("Add", { payload: { by: Schema.Int }, success: Schema.Int }) {}
+ * const Wallet = DurableActor.make("Wallet", { messages: [Add], state: Schema.Int, initial: () => 0 })
+ *
+ * export const move = (from: string, to: string, amount: number, key: string) =>
+ *   DurableActor.transaction([
+ *     DurableActor.part(Wallet, from, new Add({ by: -amount })),
+ *     DurableActor.part(Wallet, to, new Add({ by: amount }))
+ *   ], { key })
+ * ```
+ *
+ * @since 0.5.0
+ * @category transactions
+ */
+export const transaction = <const Parts extends ReadonlyArray<Part>>(
+  parts: Parts,
+  options?: calls.CallOptions
+): Effect.Effect<AnswersOf<Parts>, FailureOf<Parts[number]> | Refused | StepFailed | OutcomeUnknown, DurableActors> =>
+  // each outcome has been decoded with the Schemas of its part
+  Effect.flatMap(DurableActors, (node) => transact(node, parts, options) as Effect.Effect<never>)
 
 /**
  * Returns the events of an actor with a number above `after`, or by default those that it publishes from now on. The

@@ -32,6 +32,20 @@ const WaitingSend = Struct({
 })
 export type WaitingSend = typeof WaitingSend.Type
 
+/**
+ * What one host has of a transaction that has not ended: its `record`, or its `lock` of an actor. `id` names the present attempt, and is
+ * null between two. The `actor` of a record has started it. `waiting` counts the messages that wait for a lock.
+ */
+const OpenTransaction = Struct({
+  id: NullOr(Text),
+  role: Literal("record", "lock"),
+  actor: NullOr(Struct(actor)),
+  seconds: Num,
+  waiting: Num,
+  description: Text
+})
+export type OpenTransaction = typeof OpenTransaction.Type
+
 /** What a node knows of its own work. Counters and histograms begin at its start. */
 export const HostReport = Struct({
   /** The seconds since its start, on the monotonic clock. */
@@ -48,6 +62,8 @@ export const HostReport = Struct({
   slow: Schema.optional(List(Troubled)),
   /** The sends of its own actors. */
   waitingSends: Schema.optional(List(WaitingSend)),
+  /** The oldest come first. */
+  transactions: Schema.optional(List(OpenTransaction)),
   /** The names of the lists above that are cut. */
   incomplete: Schema.optional(List(Text))
 })
@@ -120,6 +136,8 @@ export const Activity = Struct({
   step: NullOr(Struct({ id: Text, description: Text, seconds: Num })),
   mailbox: Struct({ length: Num, first: List(Struct({ source: Source, tag: Text })) }),
   jobs: List(Struct({ key: Text, tag: Text, status: Text, failures: Num, lastError: NullOr(Text) })),
+  /** Its lock, and the transactions that it has started. A host of 0.4.0 does not send it. */
+  transactions: Schema.optional(List(OpenTransaction)),
   /** The latest comes first. The owner has them in memory only. */
   recentSteps: List(Step)
 })

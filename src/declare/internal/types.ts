@@ -8,6 +8,7 @@ import type * as Schema from "effect/Schema"
 import type { Collections, CollectionSchemas, Index } from "./collections.js"
 import type { AnyClass, Tagged } from "./messages.js"
 import type { Supervision } from "./supervision.js"
+import type { FailureOf, Part, TransactionOutcomes } from "./transactions.js"
 
 /**
  * When a reminder fires: once `after` a delay or `at` a time, `every` interval, or by a `cron` expression. An interval
@@ -96,6 +97,16 @@ export type SelfWith<M, Event, Job, C> = Self<M, Event, Job> & {
   readonly collections: Collections<C>
   /** The user who has sent this message through a gateway, or the `caller` of its call. Sends, reminders and views have none. */
   readonly caller: string | undefined
+  /**
+   * Starts a transaction after the commit of this step. It takes effect at most once, and this actor then gets its outcome as a
+   * message. An attempt that is refused or crashes is repeated, as for a job.
+   *
+   * @since 0.5.0
+   */
+  readonly transaction: <const Parts extends ReadonlyArray<Part>>(
+    parts: Parts,
+    outcomes: NoInfer<TransactionOutcomes<M, FailureOf<Parts[number]>>>
+  ) => void
 }
 
 /**
@@ -148,6 +159,7 @@ export interface Declared {
   readonly onWake?: (() => Tagged) | undefined
   readonly supervision?: Supervision | undefined
   readonly order?: "strict" | undefined
+  readonly hot?: ((id: string) => boolean) | undefined
   readonly removed?: ReadonlyArray<string> | undefined
   readonly renamed?: Readonly<Record<string, string>> | undefined
   readonly version?: number | undefined

@@ -17,6 +17,7 @@ import type * as records from "./rows/records.js"
 import type { Draft } from "./step/Draft.js"
 import type { Input } from "./step/Input.js"
 import type { Outbox } from "./step/Outbox.js"
+import type { Restored, RestoredPart } from "./step/prepared.js"
 import type { Result } from "./step/Result.js"
 import type { Subject } from "./step/Subject.js"
 import type { SelfWith } from "./types.js"
@@ -122,6 +123,11 @@ export interface Feature extends FailureHooks {
   onDelete?(draft: Draft): void
   /** The last chance to add a part, for features that follow steps in which `self` was not used. It may throw. */
   afterHandler?(draft: Draft): void
+  /**
+   * A step that was only prepared is about to be applied, perhaps by a later owner. A feature whose part has an `apply` or a
+   * `committed` rebuilds them here, from the rows and the intents of that step.
+   */
+  restore?(step: Restored): RestoredPart | undefined
 }
 
 /** The core, as features see it. */

@@ -21,6 +21,7 @@ import { Order } from "./order/Order.js"
 import { Quarantine } from "./quarantine/Quarantine.js"
 import { Reminders } from "./reminders/Reminders.js"
 import { Results } from "./results/Results.js"
+import { Transactions } from "./transactions/Transactions.js"
 
 export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigures) => {
   const quarantine = new Quarantine(host.env)
@@ -31,6 +32,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
   const keys = new Keys(host, caller)
   const order = new Order(host)
   const jobs = new Jobs(host, quarantine, keys, caller)
+  const transactions = new Transactions(host, keys, caller)
   const history = new History(host)
   const failures = new Failures(host)
   const sends = new WaitingSends(host, caller)
@@ -49,6 +51,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     keys, // after all that write, because a call that changes nothing stores no automatic key
     discards: new Discards(host, { jobs, keptStates, reminders }), // before the order, which declines the sends that it holds
     order, // after the keys, because its notes are no change of the actor
+    transactions, // after all that write, because a part stores what they have added
     conversions: new Conversions(host, { collections, jobs }),
     deadLetters: new DeadLetters(host, jobs, order),
     history,
@@ -56,7 +59,19 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     failures,
     troubleNotes,
     operations: new Operations(
-      { events, failures, history, host, jobs: jobs.runner, keptStates, keys, order, sends, troubleNotes },
+      {
+        events,
+        failures,
+        history,
+        host,
+        jobs: jobs.runner,
+        keptStates,
+        keys,
+        order,
+        sends,
+        transactions,
+        troubleNotes
+      },
       figures
     )
   } satisfies Record<string, Feature>

@@ -22,6 +22,10 @@ const gauges = {
   stuck: gauge("oldest_stuck_seconds", "Greatest age of a stuck actor, counted from its first attempt."),
   waitingSends: gauge("waiting_sends", "Sends that have waited for 10 seconds, except those for paused actors."),
   waitingSend: gauge("oldest_waiting_send_seconds", "Greatest age of these sends."),
+  transactions: gauge("transactions", "Transactions that have not ended, and whose records this node has."),
+  lockedActors: gauge("locked_actors", "Actors that a transaction has locked."),
+  lock: gauge("oldest_lock_seconds", "Age of the oldest of these locks."),
+  lockWaiters: gauge("lock_waiters", "Messages in the mailboxes of locked actors."),
   storeSilence: gauge("store_silence_seconds", "Time since the store has last answered a heartbeat."),
   storeFill: gauge("store_fill_ratio", "Size of the store divided by its maximum. 0 if it has none.")
 }
@@ -35,6 +39,8 @@ const counters = {
   jobFailures: counter("job_failures", "Attempts of jobs that failed."),
   jobsGivenUp: counter("jobs_given_up", "Jobs that got no further attempt."),
   failedCalls: counter("failed_calls", "Calls of the node that were refused, or whose outcome is unknown."),
+  committedTransactions: counter("committed_transactions", "Transactions that committed."),
+  abortedTransactions: counter("aborted_transactions", "Attempts of transactions that were aborted."),
   wakes: counter("wakes", "Actors that were loaded."),
   overloads: counter("overloads", "Calls that were refused because of a full mailbox or of their deadline.")
 }

@@ -51,6 +51,7 @@ import { UnknownMessages } from "./schemas/UnknownMessages.js"
 import { equalLimitsOf, limitedBy, type Settings } from "./settings.js"
 import { attach } from "./stores/ownNode.js"
 import { ActorStore } from "./stores/types.js"
+import { gaugesOf } from "./transactions/reports.js"
 
 /**
  * A node of durable actors. Its members are internal: use the functions of `DurableActor` and `DurableActors`.
@@ -152,6 +153,7 @@ class Parts implements Node, Listener {
     return {
       ...counters,
       ...hosting.named.operations.gauges,
+      ...gaugesOf(hosting.named.transactions, hosting.partitions.values()),
       commits: driver.link.commits,
       awake: [...hosting.partitions.values()].reduce((sum, { actors }) => sum + actors.size, 0),
       partitions: hosting.partitions.size,
@@ -471,7 +473,9 @@ export const make = (
         overloads: 0,
         jobFailures: 0,
         jobsGivenUp: 0,
-        failedCalls: 0
+        failedCalls: 0,
+        committedTransactions: 0,
+        abortedTransactions: 0
       },
       unique: () => `${driver.state.session}.${(serial++).toString(36)}`
     }

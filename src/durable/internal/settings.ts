@@ -24,6 +24,13 @@ export interface Options {
   readonly stepTimeout?: Duration.DurationInput | undefined
   /** An attempt of a job that takes longer is interrupted, and fails. `jobOptions` can override it. Defaults to no limit. */
   readonly jobTimeout?: Duration.DurationInput | undefined
+  /**
+   * A part of a transaction may wait this long for its actor, and its handler may then take as long. Otherwise the transaction is
+   * aborted. Defaults to 5 seconds.
+   *
+   * @since 0.5.0
+   */
+  readonly transactionTimeout?: Duration.DurationInput | undefined
   /** A step, a job, a send or a stop that takes longer is logged. Defaults to 30 seconds. */
   readonly warnAfter?: Duration.DurationInput | undefined
   /** A stored message becomes a dead letter when no host has known it for this time. By default it waits. */
@@ -79,6 +86,7 @@ const durations = {
   handoverTimeout: 2_000,
   stepTimeout: Infinity,
   jobTimeout: Infinity,
+  transactionTimeout: 5_000,
   warnAfter: 30_000,
   deadLetterUnknownAfter: Infinity,
   sessionLifetime: 300_000
@@ -115,6 +123,9 @@ export const settingsOf = (options: Options): Settings => {
     Object.assign(settings, { [name]: number })
   }
   if (settings.lostAfter === Infinity) throw new RangeError("durable actors: lostAfter must be finite")
+  if (settings.transactionTimeout === Infinity) {
+    throw new RangeError("durable actors: transactionTimeout must be finite, because it ends deadlocks")
+  }
   return settings
 }
 

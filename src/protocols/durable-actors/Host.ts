@@ -7,7 +7,7 @@
  * order for each pair of actors. After the faults have ended, each partition has an owner, and each call is answered.
  * Model: nodes crash and pause, and keep no data. Messages are lost, repeated and reordered. The store is linearizable,
  * and may execute a request late or twice. No clock is needed for safety.
- * Non-goals: an order among the calls of a node; transactions over several actors.
+ * Non-goal: an order among the calls of a node. `protocols/transactions` builds on this protocol.
  *
  * ```
  * caller -> owner   Call       repeated until it is answered

@@ -10,6 +10,7 @@ import { invariant, textOf } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { purgedKey } from "../rows/rowKeys.js"
+import type { PreparedStep } from "../rows/transactions.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -18,11 +19,12 @@ import { commitAtOnce, type StepServices } from "../step/commit.js"
 import type { Draft } from "../step/Draft.js"
 import { Memory } from "../step/Memory.js"
 import { runIdOf } from "../step/Origin.js"
+import { applyPrepared, type Ending } from "../step/prepared.js"
 import type { Result } from "../step/Result.js"
 import type { Subject } from "../step/Subject.js"
 import type { Code } from "../types.js"
 import { decode, obstacleTo, pausedDetail, waitOfNext } from "./admission.js"
-import { describeWait, handle, pass } from "./handling.js"
+import { closeScopeOfDropped, describeWait, handle, pass, restart } from "./handling.js"
 import { idle, interruptOf, Lifecycle, type Status, stuckMillis, waitOf } from "./Lifecycle.js"
 import { Mailbox } from "./Mailbox.js"
 import type { Actor, Admission, MailboxItem } from "./types.js"
@@ -60,7 +62,9 @@ export class Activation implements Actor, Runnable {
   lastUsed = 0
   older: Activation | undefined = undefined
   newer: Activation | undefined = undefined
-  private readonly createdAt: number
+  private loadingSince: number
+  /** True if `onWake` is to run as soon as the actor has been loaded. */
+  private isWakeDue = false
   private ownWaiters: Waiters | undefined = undefined
   private afterLoad: Array<() => void> | undefined = undefined
   private retryTimer: AnyFiber | undefined = undefined
@@ -70,7 +74,7 @@ export class Activation implements Actor, Runnable {
     this.type = subject.type
     this.id = subject.id
     this.key = subject.key
-    this.createdAt = this.epoch.env.tasks.now()
+    this.loadingSince = this.epoch.env.tasks.now()
     this.memory = new Memory(this, services.onResize)
     this.attempts = new Attempts(this, code)
     this.mailbox = new Mailbox(this.epoch.env, this)
@@ -97,7 +101,7 @@ export class Activation implements Actor, Runnable {
   }
 
   get busySince(): number | undefined {
-    if (this.isLoading) return this.createdAt
+    if (this.isLoading) return this.loadingSince
     // a feature may have taken the item over without ending it
     return this.status._tag === "Idle" && this.mailbox.length === 0 ? undefined : this.current?.firstTurnAt
   }
@@ -130,8 +134,10 @@ export class Activation implements Actor, Runnable {
 
   get isReady(): boolean {
     const { epoch, status: { _tag } } = this
-    return (_tag === "Idle" ? this.mailbox.length > 0 && this.services.handovers.admits(this) : _tag === "Loaded") &&
-      (epoch.status === "serving" || epoch.env.controls?.isStranded(this) === true)
+    const hasWork = _tag === "Idle"
+      ? this.mailbox.length > 0 && epoch.prepared.get(this.key) === undefined && this.services.handovers.admits(this)
+      : _tag === "Loaded"
+    return hasWork && (epoch.status === "serving" || epoch.env.controls?.isStranded(this) === true)
   }
 
   turn(): void {
@@ -217,7 +223,8 @@ export class Activation implements Actor, Runnable {
       // without a stored row, only the application's `initial` can have thrown
       this.failToStart(error, stored === undefined && isKnown ? Cause.die(error) : Cause.empty)
     }
-    if (this.isAwake && this.problem === undefined) this.offerWake()
+    if (this.isWakeDue && this.isAwake && this.problem === undefined) this.offerWake()
+    this.isWakeDue = false
     lifecycle.become(idle)
     for (const f of this.afterLoad?.splice(0) ?? []) f()
   }
@@ -231,7 +238,8 @@ export class Activation implements Actor, Runnable {
     const { epoch } = this
     if (this.isAwake || epoch.pauses.has(this.key) || epoch.env.controls?.allowsWake() === false) return
     this.isAwake = true
-    if (!this.isLoading && this.problem === undefined) this.offerWake()
+    if (this.isLoading) this.isWakeDue = true
+    else if (this.problem === undefined) this.offerWake()
   }
 
   /** Lets `onWake` run again before the next message. One that has failed is no longer tried. */
@@ -311,6 +319,25 @@ export class Activation implements Actor, Runnable {
 
   commit(item: MailboxItem, edit: (draft: Draft) => void): Result {
     return commitAtOnce(this, item, edit)
+  }
+
+  endPrepared(step: PreparedStep | undefined, ending: Ending): void {
+    const { epoch, lifecycle, memory } = this
+    invariant(this.status._tag === "Idle", "an actor with a prepared step does nothing else")
+    const hasScope = memory.prepared?.hasScope === true
+    const stored = step && applyPrepared(this, step, ending)
+    memory.prepared = undefined
+    if (step === undefined) {
+      epoch.step(ending)
+      if (hasScope) closeScopeOfDropped(this)
+    } else if (step.replacesState && this.problem === undefined) {
+      // another release may have prepared the state, so it is read like a stored one
+      this.loadingSince = epoch.env.tasks.now()
+      lifecycle.become({ _tag: "Loaded", stored })
+      this.start(stored)
+      if (step.isDeleted && this.problem === undefined) restart(this, undefined)
+    }
+    epoch.env.scheduler.add(this)
   }
 
   retryAfter(item: MailboxItem, delay: Effect.Effect<boolean>, otherwise: () => void): void {

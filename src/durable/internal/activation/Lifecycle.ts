@@ -4,6 +4,7 @@
  * ```
  * Loading <-> Loaded -> Idle <-> Running    a handler has returned an Effect, or its step reads rows
  *                       Idle <-> Waiting    the next item waits: for the store, a finalizer or its next attempt
+ *                       Idle  -> Loaded     a prepared step has replaced the state
  * ```
  * Each status can become `Stopped`.
  */
@@ -35,7 +36,7 @@ export type Status =
 const successors: Readonly<Record<Status["_tag"], ReadonlyArray<Status["_tag"]>>> = {
   Loading: ["Loaded", "Stopped"],
   Loaded: ["Loading", "Idle", "Stopped"],
-  Idle: ["Running", "Waiting", "Stopped"],
+  Idle: ["Running", "Waiting", "Loaded", "Stopped"],
   Running: ["Idle", "Stopped"],
   Waiting: ["Idle", "Stopped"],
   Stopped: []

@@ -10,7 +10,9 @@ import { waitOf } from "./Lifecycle.js"
 import type { Actor, MailboxItem, MailboxView, WaitingCall } from "./types.js"
 import type { Waiters } from "./Waiters.js"
 
-type Owner = Pick<Actor, "current" | "decline" | "name" | "status" | "type"> & { readonly waiters: Waiters }
+type Owner = Pick<Actor, "current" | "decline" | "epoch" | "key" | "name" | "status" | "type"> & {
+  readonly waiters: Waiters
+}
 
 /** Shorter steps are not recorded. */
 const minCostMillis = 0.5
@@ -80,8 +82,9 @@ export class Mailbox implements MailboxView {
 
   /** Says what holds the mailbox now. Between two steps, it names the slowest of the recent ones. */
   private describeDelay(): string | undefined {
-    const { current, status } = this.owner
-    const wait = waitOf(status)
+    const { current, epoch, key, status } = this.owner
+    const [wait, prepared] = [waitOf(status), epoch.prepared.get(key)]
+    if (prepared !== undefined) return prepared.describe()
     if (wait !== undefined && current?.message !== undefined && current.crashes > 0) {
       const crashes = current.crashes === 1 ? "a crash" : `${current.crashes} crashes`
       return `${current.message.tag} holds the mailbox while it is tried again after ${crashes} of its handler`

@@ -31,23 +31,29 @@ const blockingMillis = 1_000
 const slowCrashMillis = 250
 const restFactor = 3
 
-const tagOf = ({ message }: MailboxItem): string => message?.tag ?? "a task"
+/** A prepared step ends without an item. */
+const tagOf = (item: MailboxItem | undefined): string =>
+  item === undefined ? "a transaction" : item.message?.tag ?? "a task"
 
-export const describeWait = ({ name }: Actor, item: MailboxItem, reason: string) => (): string =>
+export const describeWait = ({ name }: Actor, item: MailboxItem | undefined, reason: string) => (): string =>
   `the wait of ${tagOf(item)} at ${name} for ${reason}`
 
-const describeStep = ({ name }: Actor, item: MailboxItem): string => `the step of ${tagOf(item)} at ${name}`
+const describeStep = ({ name }: Actor, item: MailboxItem | undefined): string => `the step of ${tagOf(item)} at ${name}`
 
-const timeoutOf = (actor: Actor, item: MailboxItem, busy: Busy, isLimited = true): Timeout => ({
-  millis: isLimited ? actor.type.stepTimeout ?? actor.epoch.env.settings.stepTimeout : Infinity,
-  option: "stepTimeout",
-  describe: () => describeStep(actor, item),
-  onWait: (expire) =>
-    busy.interrupt = (cause) => {
-      item.isInterrupted = true
-      expire(cause)
-    }
-})
+const timeoutOf = (actor: Actor, item: MailboxItem | undefined, busy: Busy, isLimited = true): Timeout => {
+  const ofStep = actor.type.stepTimeout ?? actor.epoch.env.settings.stepTimeout
+  const ofTransaction = item?.transactionTimeout ?? Infinity
+  return {
+    millis: isLimited ? Math.min(ofStep, ofTransaction) : Infinity,
+    option: ofTransaction < ofStep ? "transactionTimeout" : "stepTimeout",
+    describe: () => describeStep(actor, item),
+    onWait: (expire) =>
+      busy.interrupt = (cause) => {
+        if (item !== undefined) item.isInterrupted = true
+        expire(cause)
+      }
+  }
+}
 
 /** Runs an attempt until it has a result. `onEnd` also learns whether its handler was abandoned, and so still runs. */
 const follow = (
@@ -71,7 +77,7 @@ const follow = (
  * A deletion undoes what `onWake` has stored, such as its reminders. So the actor continues as after a sleep: its Scopes close,
  * and `onWake` runs before its next message.
  */
-const restart = (actor: Handling, item: MailboxItem): void => {
+export const restart = (actor: Handling, item: MailboxItem | undefined): void => {
   const { attempts, epoch, key, lifecycle, type } = actor
   if (type.declared.onWake === undefined) return
   actor.forgetWake()
@@ -93,6 +99,20 @@ const restart = (actor: Handling, item: MailboxItem): void => {
   }
   // finalizers can have effects outside, so they must not run for a deletion that may still be lost
   lifecycle.wait(describeWait(actor, item, "the store"), (resume) => void epoch.step({ onCommitted: resume }), close)
+}
+
+/** Waits for the finalizers of an attempt that has had no effect. The next attempt may acquire the same resources. */
+const afterCleanUp = (actor: Handling, item: MailboxItem | undefined, cleanUp: Effect.Effect<void>, then: () => void) =>
+  actor.lifecycle.wait(
+    describeWait(actor, item, "a finalizer"),
+    (resume, busy) => runWithin(actor.epoch, cleanUp, timeoutOf(actor, item, busy), resume),
+    then
+  )
+
+/** A prepared step that is dropped has failed, so its Scope closes. */
+export const closeScopeOfDropped = (actor: Handling): void => {
+  const cleanUp = actor.attempts.resources?.discard(false)
+  if (cleanUp !== undefined) afterCleanUp(actor, undefined, cleanUp, () => {})
 }
 
 /** Lets the item react to the result of its attempt. */
@@ -141,7 +161,7 @@ const report = (actor: Handling, item: MailboxItem, result: Result, beganAt: num
 
 /** Runs the handler of an item. */
 export const handle = (actor: Handling, item: MailboxItem, message: Tagged, beganAt: number): void => {
-  const { attempts, epoch, lifecycle, memory, type } = actor
+  const { attempts, epoch, memory, type } = actor
   const { journal, settings, tasks, time } = epoch.env
   const recording = journal && new Recording(journal, actor, item, memory.state.own)
   const tag = message._tag // the handler may change its message
@@ -153,14 +173,9 @@ export const handle = (actor: Handling, item: MailboxItem, message: Tagged, bega
     follow(actor, item, begun, (result, isLeft) => {
       report(actor, item, result, beganAt, recording)
       if (result._tag === "Succeeded" && item.source === "wake") resources?.keepForWake()
-      // the finalizers of a failed attempt end before the next attempt acquires the same resources
       const cleanUp = result._tag === "Succeeded" ? undefined : resources?.discard(isLeft)
-      if (cleanUp === undefined) return settle(actor, item, result)
-      lifecycle.wait(
-        describeWait(actor, item, "a finalizer"),
-        (resume, busy) => runWithin(epoch, cleanUp, timeoutOf(actor, item, busy), resume),
-        () => settle(actor, item, result)
-      )
+      if (cleanUp === undefined) settle(actor, item, result)
+      else afterCleanUp(actor, item, cleanUp, () => settle(actor, item, result))
     })
     yieldedAt = tasks.now()
   } else {

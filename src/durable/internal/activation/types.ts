@@ -5,8 +5,10 @@ import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { Delivery } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
+import type { PreparedStep } from "../rows/transactions.js"
 import type { Draft } from "../step/Draft.js"
 import type { Call, Input } from "../step/Input.js"
+import type { Ending } from "../step/prepared.js"
 import type { Refused, Result } from "../step/Result.js"
 import type { Subject } from "../step/Subject.js"
 import type { Status } from "./Lifecycle.js"
@@ -152,6 +154,8 @@ export interface Actor extends Subject {
   decline(item: MailboxItem, reason: records.Refusal, detail: string): void
   /** Takes a step for an item that runs no handler and leaves the state as it is. `edit` fills the draft. */
   commit(item: MailboxItem, edit: (draft: Draft) => void): Result
+  /** Applies the step that the actor has prepared, or drops it. The actor must be loaded. Its mailbox then continues. */
+  endPrepared(step: PreparedStep | undefined, ending: Ending): void
   /** Holds the mailbox until `delay` ends. If that returns true, the item is tried again. An operator can interrupt it. */
   retryAfter(item: MailboxItem, delay: Effect.Effect<boolean>, otherwise: () => void): void
   /** Makes an item the next one after a while, during which the mailbox continues. Only one item can wait in this way. */

@@ -69,9 +69,33 @@ const valuesIn = (outcome: records.Outcome, mode: Mode): ReadonlyArray<records.V
   return outcome._tag === "Failure" && mode !== "tell" ? [outcome.value] : []
 }
 
-/** An outcome has arrived only when the node has the Schemas of its values. They may have to come from the store. */
+/** Waits until the node has the Schemas with which these values were written. They may have to come from the store. */
+export const awaitFormats = (
+  { caller, env: { formats, reads, tasks } }: Node,
+  deadline: number,
+  values: ReadonlyArray<readonly [ActorType, Pick<records.Value, "format">]>
+): Effect.Effect<unknown, OutcomeUnknown> => {
+  if (values.every(([type, value]) => formats.has(type, value))) return Effect.void
+  const fetch: Effect.Effect<unknown, OutcomeUnknown> = Effect.catchAll(
+    Effect.forEach(values, ([type, value]) => formats.fetch(type, value)),
+    (error) => {
+      if (caller.problem !== undefined) return Effect.fail(new OutcomeUnknown({ reason: "Stopped" }))
+      reads.report(Cause.fail(error))
+      return Effect.zipRight(Durations.sleep(200), fetch)
+    }
+  )
+  const late = Effect.zipRight(
+    Durations.sleep(deadline - tasks.now()),
+    Effect.fail(new OutcomeUnknown({ reason: "Deadline" }))
+  )
+  // `answerOf` reports damaged Schemas
+  const known = Effect.catchAllDefect(fetch, () => Effect.void)
+  return Effect.raceFirst(Effect.interruptible(known), Effect.interruptible(late))
+}
+
+/** An outcome has arrived only when the node can decode its values. */
 export const exchange = (
-  { node: { caller, env: { formats, reads, tasks } }, type }: Target,
+  { node, node: { caller, env: { formats, tasks } }, type }: Target,
   mode: Mode,
   outgoing: OutgoingCall
 ): Effect.Effect<records.Outcome, Refused | OutcomeUnknown> => {
@@ -79,21 +103,7 @@ export const exchange = (
   return Effect.flatMap(caller.call(outgoing), (outcome) => {
     const values = valuesIn(outcome, mode)
     if (values.every((value) => formats.has(type, value))) return Effect.succeed(outcome)
-    const fetch: Effect.Effect<unknown, OutcomeUnknown> = Effect.catchAll(
-      Effect.forEach(values, (value) => formats.fetch(type, value)),
-      (error) => {
-        if (caller.problem !== undefined) return Effect.fail(new OutcomeUnknown({ reason: "Stopped" }))
-        reads.report(Cause.fail(error))
-        return Effect.zipRight(Durations.sleep(200), fetch)
-      }
-    )
-    const late = Effect.zipRight(
-      Durations.sleep(deadline - tasks.now()),
-      Effect.fail(new OutcomeUnknown({ reason: "Deadline" }))
-    )
-    // `answerOf` reports damaged Schemas
-    const known = Effect.catchAllDefect(fetch, () => Effect.void)
-    return Effect.as(Effect.raceFirst(Effect.interruptible(known), Effect.interruptible(late)), outcome)
+    return Effect.as(awaitFormats(node, deadline, values.map((value) => [type, value])), outcome)
   })
 }
 
@@ -117,7 +127,7 @@ export interface Viewed {
 /** Each user has keys of their own. */
 export const keyOfCaller = (caller: string, key: string): string => `\0${JSON.stringify([caller, key])}`
 
-const checkOptions = (options: CallOptions | undefined, mode: Mode): void => {
+export const checkOptions = (options: CallOptions | undefined, mode: Mode): void => {
   const unknown = options &&
     Object.keys(options).find((name) => name !== "key" && name !== "timeout" && name !== "caller")
   if (unknown !== undefined) throw new TypeError(`a call has the options key, timeout and caller, and no ${unknown}`)
@@ -131,6 +141,15 @@ const checkOptions = (options: CallOptions | undefined, mode: Mode): void => {
     throw new TypeError("a key is a non-empty string")
   }
 }
+
+export const oversizeOf = (options: CallOptions | undefined): Effect.Effect<never, Refused> | undefined => {
+  const [key, caller] = [options?.key?.length ?? 0, options?.caller?.length ?? 0]
+  if (key > maxNameLength) return tooLarge("the key", key, maxNameLength, "characters")
+  return caller > maxNameLength ? tooLarge("the caller", caller, maxNameLength, "characters") : undefined
+}
+
+export const cutOff = (): Refused =>
+  new Refused({ reason: "Unreachable", detail: "the calling step or job has been interrupted" })
 
 const resultOf = (
   target: Target,
@@ -168,18 +187,18 @@ export const call = (
     const most = Math.floor(settings.maxStepBytes / 2)
     if (message.bytes.length > most) return tooLarge(tag, message.bytes.length, most, "bytes")
     if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
-    if (given !== undefined && given.length > maxNameLength) {
-      return tooLarge("the key", given.length, maxNameLength, "characters")
-    }
-    if (caller !== undefined && caller.length > maxNameLength) {
-      return tooLarge("the caller", caller.length, maxNameLength, "characters")
-    }
+    const oversize = oversizeOf(options)
+    if (oversize !== undefined) return oversize
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
-    if (current?.isCutOff === true) {
-      return Effect.fail(new Refused({ reason: "Unreachable", detail: "the calling step or job has been interrupted" }))
-    }
+    if (current?.isCutOff === true) return Effect.fail(cutOff())
     const origin = current?.isEnded === false ? current : undefined
+    if (origin?.isInTransaction === true) {
+      throw new Error(
+        `a part of a transaction cannot call ${type.name}, because an abort could not undo that call. Make ${tag} a ` +
+          "part of the transaction, or use self.send"
+      )
+    }
     // a forked fiber may call its own actor, and is then served after the step
     const isOwn = origin?.isOwnActor(target) === true
     if (isOwn && origin.isHandler(fiber)) {

@@ -5,12 +5,14 @@ import type { Feature, Host, Partition, Self } from "../Feature.js"
 import type { KeptStates } from "../kept-states/KeptStates.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
 import type { ActorRow } from "../rows/records.js"
+import { isKeyOfRow } from "../rows/rowKeys.js"
 import type { Draft } from "../step/Draft.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { ActorCollections } from "./ActorCollections.js"
 import { collectionOf } from "./collection.js"
 import { CollectionsPart } from "./CollectionsPart.js"
-import { Collector } from "./Collector.js"
+import { Collector, markedBy } from "./Collector.js"
 import { RowCache } from "./RowCache.js"
 import { undeclaredIn } from "./undeclared.js"
 
@@ -67,6 +69,22 @@ export class Collections implements Feature {
     const { actor, before, isDeleted } = draft
     const hasMoves = actor.type.chain.length > 1 && this.actors.get(actor)?.hasMoves === true
     if (hasMoves || (isDeleted && before.collections !== undefined)) draft.part(this)
+  }
+
+  restore({ actor, rows, step }: Restored): RestoredPart | undefined {
+    const writes = rows.filter(({ key, table }) => table === "actors" && isKeyOfRow(key))
+    const [discarded, hasMoves] = [markedBy(rows), step.replacesState && this.actors.get(actor)?.hasMoves === true]
+    if (writes.length + discarded.length === 0 && !hasMoves) return undefined
+    let onCommitted: ReadonlyArray<() => void>
+    const apply = (): void => {
+      const [collections, collector] = [this.of(actor), this.collectors.of(actor.epoch)]
+      onCommitted = [
+        ...hasMoves ? collections.endMoves() : [],
+        collections.rows.add(writes),
+        ...discarded.map((head) => collector.add(actor.key, head))
+      ]
+    }
+    return { apply, committed: () => onCommitted.forEach((f) => f()) }
   }
 
   newPart(draft: Draft): CollectionsPart {

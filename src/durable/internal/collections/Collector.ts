@@ -19,6 +19,14 @@ export const markerOf = ({ generation, name }: CollectionHead): Row => ({
   value: garbageRow.encode(name)
 })
 
+/** Returns the generations that have a marker after these writes. */
+export const markedBy = (rows: ReadonlyArray<Row>): ReadonlyArray<Pick<CollectionHead, "generation" | "name">> => {
+  const markers = rows.filter(({ key, table }) => table === "counters" && key.startsWith(prefix))
+  return [...new Map(markers.map(({ key, value }) => [key, value]))].flatMap(([key, value]) =>
+    value === undefined ? [] : [{ generation: key.slice(prefix.length), name: garbageRow.decode(value) }]
+  )
+}
+
 const rowsPerCommit = 1_024
 const generationsPerCommit = 128
 /** A step that would add a generation waits while its actor, or its partition, has this many. */

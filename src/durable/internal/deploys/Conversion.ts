@@ -84,12 +84,12 @@ export class Conversion {
 
   /** Converts the next rows, and returns the position behind them. */
   private page(): Work<Position> {
-    const { epoch, epoch: { env: { reads: { patient } }, partition } } = this.site
+    const { epoch: { env: { reads: { patient } }, partition } } = this.site
     return Effect.gen(this, function*() {
       const { after, table: number } = this.position
       const table = tables[number]!
       const behind = (end: string | undefined) => ({ table: end === undefined ? number + 1 : number, after: end ?? "" })
-      yield* epoch.commit({})
+      yield* this.pass.earlierSteps
       if (table === "actors") return behind(yield* this.states(after))
       const [page] = yield* patient.scan([{ table, partition, limit: pageRows, after, before: undefined }])
       const { hasMore, rows } = page!

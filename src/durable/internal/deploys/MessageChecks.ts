@@ -19,8 +19,8 @@ import {
   tagIn
 } from "../schemas/manifests.js"
 import { hasClass, moveAdvice, movedTags } from "../schemas/roles.js"
-import { storedMessages } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
+import { pendingMessages } from "./pending.js"
 import { type Failure, refuse, versionAdvice } from "./refusals.js"
 
 export class MessageChecks {
@@ -46,7 +46,7 @@ export class MessageChecks {
         )
       )
     if (!formats.some(isSuspect)) return Effect.void
-    const messages = Stream.filter(storedMessages(env.reads.patient), (one) => one.type === name)
+    const messages = Stream.filter(pendingMessages(env.reads.patient), (one) => one.type === name)
     return Stream.runForEach(
       messages,
       ({ id, kind, message }) =>
@@ -87,7 +87,7 @@ export class MessageChecks {
     const { env: { reads }, type: { jobs, name } } = this
     return Effect.flatMap(this.movedSince(starts), (moved) =>
       moved.size === 0 ? Effect.void : Stream.runForEach(
-        storedMessages(reads.patient),
+        pendingMessages(reads.patient),
         ({ id, kind, message: { tag }, type }) =>
           type === name && moved.has(tag) && jobs.includes(tag) !== (kind === "job")
             ? refuse(this.type, [

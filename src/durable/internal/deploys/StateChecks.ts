@@ -21,7 +21,8 @@ import {
   tagIn
 } from "../schemas/manifests.js"
 import { keyAdvice, refusesKeys } from "../schemas/rowChanges.js"
-import { contentsOf, type Owned, statesOf } from "../stores/listings.js"
+import type { Owned } from "../stores/listings.js"
+import { contentsOf } from "./pending.js"
 import { adviceFor, type Failure, lacks, refuse } from "./refusals.js"
 import { migrationOf } from "./starts.js"
 
@@ -109,7 +110,7 @@ export class StateChecks {
       if (rivals.length === 0) return
       const isRival = ({ state }: { readonly state: records.Value }) =>
         rivals.some((one) => one.formats[0] === state.format)
-      const found = yield* Stream.runHead(Stream.filter(statesOf(reads.patient, name), isRival))
+      const found = yield* Stream.runHead(Stream.filter(contentsOf(reads.patient, name, ""), isRival))
       if (found._tag === "None") return
       const findings = findingsBetween(yield* formats.manifestOf(found.value.state.format), type.manifest, "state")
       const text = [

@@ -17,9 +17,10 @@ import {
   sideOf,
   tagIn
 } from "../schemas/manifests.js"
-import { contentsOf, readable, rowsOf, storedMessages } from "../stores/listings.js"
+import { readable, rowsOf } from "../stores/listings.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
 import { haveSameKind } from "./basicKinds.js"
+import { contentsOf, pendingMessages } from "./pending.js"
 
 export interface LostRename {
   /** The path of the field in the stored value, and its name in the release. */
@@ -93,21 +94,21 @@ export const valuesOf = (
   }
   if (kind === "message") {
     return Stream.map(
-      storedMessages(store),
+      pendingMessages(store),
       ({ id, kind, message }) => [message, `The ${kind} ${message.tag} for ${nameOf(type, id)}`]
     )
   }
   return Stream.mapConcat(
     kind === "event" ? rowsOf(store, "events", escaped(type)) : rowsOf(store, "keys"),
     ([, , row]) =>
-      readable(() => {
-        if (kind === "event") return [records.eventRow.decode(row), "A kept event"] as const
+      readable((): ReadonlyArray<readonly [records.Value, string]> => {
+        if (kind === "event") return [[records.eventRow.decode(row), "A kept event"] as const]
         const outcome = records.outcome.decode(
           (row[0] === 2 ? records.keyRow : records.namedKeyRow).decode(row).outcome
         )
-        return "value" in outcome && outcome._tag.toLowerCase() === kind
-          ? [outcome.value, "The answer of a key"] as const
-          : undefined
-      })
+        return (outcome._tag === "Transacted" ? records.outcomesIn(outcome.result) : [outcome]).flatMap((one) =>
+          "value" in one && one._tag.toLowerCase() === kind ? [[one.value, "The answer of a key"] as const] : []
+        )
+      }).flat()
   )
 }

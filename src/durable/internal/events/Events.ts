@@ -3,10 +3,14 @@ import type { Actor } from "../activation/types.js"
 import type { Feature, Host, Partition, RequestHandlers, Self } from "../Feature.js"
 import type { Delivery } from "../partition/Epoch.js"
 import type { Reminders } from "../reminders/Reminders.js"
+import { withOffset } from "../rows/eventNumbers.js"
+import { eventRow } from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
 import { cached } from "../schemas/manifests.js"
 import type { Draft } from "../step/Draft.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
+import { eventOffsetKey } from "../stores/lineage.js"
 import { EventsPart, isDeleted, purge } from "./EventsPart.js"
 import { type Poll, refreshMillis, Subscribers } from "./Subscribers.js"
 
@@ -92,6 +96,19 @@ export class Events implements Feature {
       `the view ${view} is polled every ${refreshMillis / 1_000} s while it is watched, because it ${reason}. ` +
         "To show changes at once, send them to its actor, or set a reminder"
     )
+  }
+
+  restore(restored: Restored): RestoredPart | undefined {
+    const { actor: { epoch, key }, before, row, rows, step } = restored
+    if (row === before && !step.writesState) return undefined
+    const published = rows.flatMap(({ table, value }) => table === "events" && value !== undefined ? [value] : [])
+    const offset = epoch.env.membership.notes.get(eventOffsetKey) ?? 0
+    // the store has been restored from a backup since the step was prepared, so its events need the new numbers
+    if (published.length > 0 && offset > (row.eventOffsets?.at(-1)?.[1] ?? 0)) {
+      restored.row = { ...row, eventOffsets: withOffset(before.eventOffsets, before.lastEvent + 1, offset) }
+    }
+    const kind = step.isDeleted ? "replacement" : "step"
+    return { apply: () => this.subscribers.get(key)?.notify(restored.row, published.map(eventRow.decode), kind) }
   }
 
   newPart(draft: Draft): EventsPart {

@@ -8,6 +8,7 @@ import {
   type StoreReply,
   type StoreRequest
 } from "../../../protocols/durable-actors/Types.js"
+import { transactionMark } from "../rows/transactions.js"
 import type { Capacity } from "../runtime/Capacity.js"
 import { allRows, type Reads } from "../runtime/Reads.js"
 import type { Tasks } from "../runtime/Tasks.js"
@@ -19,6 +20,9 @@ import type { Membership } from "./Membership.js"
 import type { Timelines } from "./Timelines.js"
 
 type V = Uint8Array
+
+/** The other rows of `counters` belong to the protocol. */
+const isNoteOfFeature = (key: string): boolean => key.startsWith("~") || key.startsWith(transactionMark)
 
 export interface Dependencies {
   readonly store: ActorStoreService
@@ -248,7 +252,7 @@ export class StoreLink {
       const [rows, jobs, notes] = [new Array<Write<V>>(), new Array<readonly [string, V]>(), new Map<string, V>()]
       for (const row of exit.value.flat()) {
         if (row.table === "jobs") jobs.push([row.key, row.value])
-        else if (row.table === "counters" && row.key.startsWith("~")) notes.set(row.key, row.value)
+        else if (row.table === "counters" && isNoteOfFeature(row.key)) notes.set(row.key, row.value)
         else rows.push(row)
       }
       this.loaded.set(partition, { jobs, notes })

@@ -219,11 +219,11 @@ export class Build {
 
   /** Goes to the last actor. The stored position stays before the first obstacle. */
   private states(): Work {
-    const { pass, site: { epoch, turns } } = this
+    const { pass, site: { turns } } = this
     return Effect.gen(this, function*() {
       this.obstacle = this.jsonObstacle = undefined
       for (let { after } = this.row; after !== undefined;) {
-        yield* epoch.commit({})
+        yield* pass.earlierSteps
         const { end, rows } = yield* pass.actors(after)
         if (rows.length > 0) yield* turns.withPermits(1)(this.page(rows))
         after = end
@@ -247,7 +247,7 @@ export class Build {
     return Effect.gen(this, function*() {
       this.rowsObstacle = undefined
       for (let after = this.row.rowsAfter; after !== undefined;) {
-        yield* epoch.commit({})
+        yield* pass.earlierSteps
         const { end, rows } = yield* pass.actors(after)
         const counts = yield* turns.withPermits(1)(
           Effect.forEach(rows, (row) => pass.rows(row, false), { concurrency: 16 })

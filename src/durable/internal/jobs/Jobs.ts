@@ -10,15 +10,17 @@ import type { Quarantine } from "../quarantine/Quarantine.js"
 import { jobMarkOf } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { part } from "../rows/rowKeys.js"
-import type { Draft, StepPart } from "../step/Draft.js"
+import type { Intents } from "../rows/transactions.js"
+import { type Draft, rowIdOf, type StepPart } from "../step/Draft.js"
 import { assertName, encodeMessage, storedTrace } from "../step/messages.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { timeIn } from "../step/UsedKeys.js"
 import { readable } from "../stores/listings.js"
 import { assertKnown } from "../stores/options.js"
 import { newJobKey } from "./callKeys.js"
-import { chargeOf, type Job, nameIn, rowKeyOf } from "./Job.js"
-import type { Letter } from "./JobLetters.js"
+import { chargeOf, nameIn, rowKeyOf } from "./Job.js"
+import { JobChanges } from "./JobChanges.js"
 import { JobRunner } from "./JobRunner.js"
 import { Leases } from "./Leases.js"
 import { acceptMigrations, migrationSince } from "./migrations.js"
@@ -41,9 +43,8 @@ class JobsPart implements StepPart {
   /** Those among them that the handler has cancelled, and not only replaced. */
   readonly withdrawnNames: Array<string> = []
   private added: Array<readonly [key: string, row: records.JobRow]> = []
-  private cancelled: ReadonlyArray<Job> = []
-  private voided: ReadonlyArray<Letter> = []
-  private onCommitted: ReadonlyArray<() => void> = []
+  /** Set in the stage `write`. */
+  private changes: JobChanges | undefined = undefined
 
   constructor(private readonly draft: Draft, private readonly runner: JobRunner) {}
 
@@ -102,44 +103,31 @@ class JobsPart implements StepPart {
   }
 
   removals(): ReadonlyArray<Row> {
-    const { cancelledNames, draft: { actor: { epoch, key } }, runner } = this
-    const letters = runner.letters.get(epoch)
-    return [
-      ...cancelledNames.flatMap((name) => runner.named(key, name) ?? []).flatMap((job) => runner.removalOf(job)),
-      ...cancelledNames.flatMap((name) => letters?.named(key, name) ?? []).flatMap((one) => letters!.removalOf(one))
-    ]
+    return new JobChanges(this.runner, this.draft.actor, this.added, this.cancelledNames).removals
   }
 
   /** The names are looked up only now, because a job may have ended while the handler ran. */
   write(): void {
-    const { draft, runner } = this
-    for (const [key, row] of this.added) {
+    const { added, cancelledNames, draft, runner } = this
+    for (const [key, row] of added) {
       draft.rows.push({ table: "jobs", key, value: records.jobRow.encode(row) })
       draft.charge(chargeOf(draft.actor.key, row))
     }
-    this.cancelled = this.cancelledNames.flatMap((name) => runner.named(draft.actor.key, name) ?? [])
-    for (const job of this.cancelled) {
-      for (const row of runner.removalOf(job)) draft.rows.push(row)
-      draft.recording?.cancelJob(job.key)
-    }
-    // an operator could otherwise resend a job that its actor has cancelled or replaced
-    const letters = runner.letters.get(draft.actor.epoch)
-    this.voided = [...new Set(this.cancelledNames)].flatMap((name) => letters?.named(draft.actor.key, name) ?? [])
-    for (const row of this.voided.flatMap((letter) => letters!.removalOf(letter))) draft.rows.push(row)
+    const changes = this.changes = new JobChanges(runner, draft.actor, added, cancelledNames)
+    for (const row of changes.removals) draft.rows.push(row)
+    for (const job of changes.cancelled) draft.recording?.cancelJob(job.key)
+  }
+
+  intents(): Pick<Intents, "cancelledJobs"> {
+    return { cancelledJobs: this.cancelledNames }
   }
 
   apply(): void {
-    const { draft: { actor: { epoch } }, runner } = this
-    this.onCommitted = [
-      ...this.cancelled.map((job) => runner.cancel(job)),
-      ...this.added.map((row) => runner.start.bind(runner, runner.insert(epoch, row)))
-    ]
-    for (const letter of this.voided) runner.letters.get(epoch)!.void(letter)
+    this.changes!.apply()
   }
 
-  /** Interrupts the cancelled jobs, and starts the new ones. Before the commit, the step might still be lost. */
   committed(): void {
-    for (const f of this.onCommitted) f()
+    this.changes!.committed()
   }
 }
 
@@ -255,6 +243,18 @@ export class Jobs implements Feature {
       run: (job: Tagged, options?: { readonly name?: string | undefined }) => current().part(this).run(job, options),
       cancelJob: (name) => current().part(this).cancel(name)
     }
+  }
+
+  /** While the actor was locked, a job that the step cancels may have ended, or an operator may have retried its dead letter. */
+  restore({ actor, rows, step: { intents: { cancelledJobs } } }: Restored): RestoredPart | undefined {
+    const added = rows.flatMap(({ key, table, value }) =>
+      table === "jobs" && value !== undefined ? [[key, records.jobRow.decode(value)] as const] : []
+    )
+    if (added.length + cancelledJobs.length === 0) return undefined
+    const changes = new JobChanges(this.runner, actor, added, cancelledJobs)
+    const written = new Set(rows.map(rowIdOf))
+    for (const row of changes.removals) if (!written.has(rowIdOf(row))) rows.push(row)
+    return changes
   }
 
   newPart(draft: Draft): JobsPart {

@@ -10,7 +10,9 @@ import * as records from "../rows/records.js"
 import { hashed, keptKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Draft, StepPart } from "../step/Draft.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Refused } from "../step/Result.js"
+import type { Subject } from "../step/Subject.js"
 import { Census } from "./Census.js"
 
 class Copies implements StepPart {
@@ -93,18 +95,19 @@ class Copies implements StepPart {
   }
 
   apply(): void {
-    const { epoch, id, type: { name } } = this.draft.actor
     if (this.hasDiscarded) this.census.invalidate()
     this.census.add(this.saved.length - this.deleted)
-    for (const fields of this.saved) {
-      const names = fields.join(", ")
-      epoch.env.tasks.warn(
-        `kept ${name} ${names}`,
-        `a step of ${nameOf(name, id)} cannot carry ${names}, which another release has stored. Its earlier state is ` +
-          "kept, and DurableActors.keptStates lists it and those of other actors"
-      )
-    }
+    for (const fields of this.saved) warnOfCopy(this.draft.actor, fields)
   }
+}
+
+const warnOfCopy = ({ epoch, id, type: { name } }: Subject, fields: ReadonlyArray<string>): void => {
+  const names = fields.join(", ")
+  epoch.env.tasks.warn(
+    `kept ${name} ${names}`,
+    `a step of ${nameOf(name, id)} cannot carry ${names}, which another release has stored. Its earlier state is ` +
+      "kept, and DurableActors.keptStates lists it and those of other actors"
+  )
 }
 
 export class KeptStates implements Feature {
@@ -112,6 +115,17 @@ export class KeptStates implements Feature {
 
   newPart(draft: Draft): Copies {
     return new Copies(draft, this.censuses.of(draft.actor.epoch))
+  }
+
+  restore({ actor, rows }: Restored): RestoredPart | undefined {
+    const prefix = keptKey(actor.key, "")
+    const own = rows.filter(({ key, table }) => table === "actors" && key.startsWith(prefix))
+    const apply = (): void => {
+      const saved = own.flatMap(({ value }) => value === undefined ? [] : [records.keptRow.decode(value)])
+      this.censuses.of(actor.epoch).add(saved.length - (own.length - saved.length))
+      for (const { fields } of saved) warnOfCopy(actor, fields)
+    }
+    return own.length === 0 ? undefined : { apply }
   }
 
   afterHandler(draft: Draft): void {

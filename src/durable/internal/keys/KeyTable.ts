@@ -18,6 +18,7 @@ import type { RowLocks } from "../partition/RowLocks.js"
 import { workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
+import type { Expiry } from "../runtime/Reads.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { noteRepeatedKey } from "../step/journal.js"
 import type { Identity } from "../step/Origin.js"
@@ -37,13 +38,17 @@ export interface Reservation {
   readonly release: () => void
 }
 
-/** A message with a key, at the owner of its actor. */
-export interface KeyedCall {
-  readonly type: ActorType
+/** A key, with the actor to which it belongs, and the `origin` of its call. */
+export interface Keyed {
   readonly actorKey: string
   readonly key: records.Key
-  readonly message: records.Value
   readonly origin?: string | undefined
+}
+
+/** A message with a key, at the owner of its actor. */
+export interface KeyedCall extends Keyed {
+  readonly type: ActorType
+  readonly message: records.Value
   readonly delivery: Delivery
   readonly deadline: number
   readonly isAsk: boolean
@@ -70,6 +75,12 @@ export const hashOfGiven = (actorKey: string, text: string): string =>
 const hashOfCopy = (mark: string, name: string, origin: string | undefined): string | undefined => {
   const { job, partition, send = job } = workIn(origin) ?? {}
   return send === undefined ? undefined : hashOf(mark, `${name}/${partition}/${send}`)
+}
+
+const namesOf = ({ actorKey, key, origin }: Keyed) => {
+  const [name, mark] = [nameOf(actorKey, key), markOf(actorKey)]
+  const stable = key.stable === undefined ? name : nameOf(actorKey, { isDerived: key.isDerived, text: key.stable })
+  return { name, mark, hash: hashOf(mark, stable), copy: key.isDerived ? undefined : hashOfCopy(mark, name, origin) }
 }
 
 const digestOfBytes = ({ bytes }: records.Value): string =>
@@ -177,15 +188,7 @@ export class KeyTable {
   /** Answers a message whose key is known, and otherwise passes it on. The read of the key ends at the deadline. */
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
     const { epoch } = this
-    const name = nameOf(call.actorKey, call.key)
-    const mark = markOf(call.actorKey)
-    const hash = hashOf(
-      mark,
-      call.key.stable === undefined
-        ? name
-        : nameOf(call.actorKey, { isDerived: call.key.isDerived, text: call.key.stable })
-    )
-    const copy = call.key.isDerived ? undefined : hashOfCopy(mark, name, call.origin)
+    const { copy, hash, mark, name } = namesOf(call)
     const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name, copy]
     this.locks.hold(
       { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
@@ -194,12 +197,7 @@ export class KeyTable {
         if (hashedRow === undefined && namedRow === undefined) {
           return onNew(this.reserve(call, { name, mark, hash }, release))
         }
-        const { key, key: { minLifetime }, origin } = call
-        const renewal = hashedRow === undefined || minLifetime === undefined || (!key.isDerived && copy === undefined)
-          ? []
-          : this.renewalOf(copy ?? hash, hashedRow, minLifetime, expiryValueOf(epoch, key, origin))
-        if (renewal.length === 0) release()
-        else epoch.step({ writes: renewal, onCommitted: release })
+        this.renew(call, { copy, hash }, hashedRow, release)
         const first = Effect.suspend(() =>
           hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
         )
@@ -219,6 +217,55 @@ export class KeyTable {
         )
       }
     )
+  }
+
+  /**
+   * Reads the outcome of a key whose request is no message for one actor, so that only its caller can compare it with the first one.
+   * `use` runs under the lock of the key's row, and gets the name of that row. A key that `isNew` is not read.
+   */
+  lookUp(
+    call: Keyed,
+    { expiry, isNew }: { readonly expiry: Expiry; readonly isNew: boolean },
+    use: (name: string, outcome: Uint8Array | undefined) => void
+  ): void {
+    const { copy, hash } = namesOf(call)
+    const keys = () => isNew ? [] : [hash, copy]
+    this.locks.hold({ table: "keys", name: hash, keys, expiry }, ([original, copied], release) => {
+      const row = copied ?? original
+      use(hash, row && records.keyRow.decode(row).outcome)
+      this.renew(call, { copy, hash }, row, release)
+    })
+  }
+
+  /** Returns the rows in which `lookUp` finds this outcome. It requires `isUpgraded`. */
+  rowsOf(call: Keyed, outcome: Uint8Array): ReadonlyArray<Row> {
+    return this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, actor: undefined, outcome })
+  }
+
+  private newRows({ key, origin }: Keyed, hash: string, row: Omit<records.KeyRow, "second">): ReadonlyArray<Row> {
+    const { actor, digest, format, outcome } = row
+    this.retention.onNewKey(origin)
+    const second = this.secondOf(key.minLifetime)
+    const value = records.keyRow.encode({ digest, format, actor, second: key.isDerived ? second : undefined, outcome })
+    return [
+      { table: "keys", key: hash, value },
+      { table: "expiry", key: boundOfSecond(second) + hash, value: expiryValueOf(this.epoch, key, origin) }
+    ]
+  }
+
+  /** Gives a repeated key a new lifetime if its caller needs one, and then releases the lock of its row. */
+  private renew(
+    { key, key: { minLifetime }, origin }: Keyed,
+    { copy, hash }: Pick<ReturnType<typeof namesOf>, "copy" | "hash">,
+    row: Uint8Array | undefined,
+    release: () => void
+  ): void {
+    const { epoch } = this
+    const writes = row === undefined || minLifetime === undefined || (!key.isDerived && copy === undefined)
+      ? []
+      : this.renewalOf(copy ?? hash, row, minLifetime, expiryValueOf(epoch, key, origin))
+    if (writes.length === 0) release()
+    else epoch.step({ writes, onCommitted: release })
   }
 
   /** Returns the age of the partition at which a new key counts as made. A later one lets it outlast `keyLifetime`. */
@@ -275,7 +322,7 @@ export class KeyTable {
     { hash, mark, name }: Record<"hash" | "mark" | "name", string>,
     release: () => void
   ): Reservation {
-    const { key, message, origin, type } = call
+    const { key, message, type } = call
     const { epoch } = this
     const { settings, time, unique } = epoch.env
     let digest: Uint8Array = nothing
@@ -288,20 +335,9 @@ export class KeyTable {
           { table: "expiry", key: due, value: records.expiryRow.encode(name) }
         ]
       }
-      this.retention.onNewKey(origin)
-      const second = this.secondOf(key.minLifetime)
       const format = formatOf(outcome) === undefined ? type.format : undefined
-      const row = {
-        digest,
-        format,
-        actor: format === undefined ? mark.slice(1) : undefined,
-        second: key.isDerived ? second : undefined,
-        outcome: isDeadLetter ? deadLettered() : outcome
-      }
-      return [
-        { table: "keys", key: hash, value: records.keyRow.encode(row) },
-        { table: "expiry", key: boundOfSecond(second) + hash, value: expiryValueOf(epoch, key, origin) }
-      ]
+      const actor = format === undefined ? mark.slice(1) : undefined
+      return this.newRows(call, hash, { digest, format, actor, outcome: isDeadLetter ? deadLettered() : outcome })
     }
     return {
       identity: () => ({
@@ -378,7 +414,10 @@ const firstByName = ({ key, message }: KeyedCall, value: Uint8Array) => {
 }
 
 export const reuseOf = (
-  { key, message }: { readonly key: Pick<records.Key, "isDerived" | "text">; readonly message: records.Value }
+  { key, message }: {
+    readonly key: Pick<records.Key, "isDerived" | "text">
+    readonly message: Pick<records.Value, "tag">
+  }
 ): string =>
   key.isDerived
     ? `an earlier run of the caller has made another ${message.tag} at this position among its calls, and ` +

@@ -13,6 +13,7 @@ import type * as records from "../rows/records.js"
 import { actorKey, pauseKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import { readable } from "../stores/listings.js"
+import { openTransactionsOf } from "../transactions/reports.js"
 import { erase, type Eraser } from "./erase.js"
 import { explanationOf } from "./receivers.js"
 import { activityOf, stepOf, troubledOf } from "./reports.js"
@@ -102,7 +103,9 @@ export class Operations implements Feature {
     const paused = [...partitions.values()].flatMap(({ epoch }) =>
       Array.from(epoch.pauses.actors.values(), ({ id, type }) => ({ type, id }))
     )
+    const open = [...partitions.values()].flatMap((one) => [...openTransactionsOf(this.parts.transactions, one)])
     const isCut = {
+      transactions: open.length > limit,
       stuck: stuck.length > limit || failures.isCut,
       slow: slow.length > limit,
       waitingSends: sends.items.length > limit || !sends.isComplete,
@@ -117,6 +120,7 @@ export class Operations implements Feature {
       slow: slow.slice(0, limit),
       waitingSends: sends.items.slice(0, limit),
       paused: paused.slice(0, limit),
+      transactions: open.sort((a, b) => b.seconds - a.seconds).slice(0, limit),
       incomplete: Object.entries(isCut).flatMap(([name, is]) => is ? [name] : [])
     }
   }
@@ -265,6 +269,9 @@ export class Operations implements Feature {
         epoch.owned?.backlog.has(key) === true && !isBegun()
           ? `${name} has unfinished sends; wait for them, or discard them. ` +
             "Its sends to itself and the results of its jobs do not arrive while it is paused"
+          : this.parts.transactions.hasStarted(epoch, call) && !isBegun()
+          ? `${name} has started a transaction, whose outcome would create it again; wait for that. It does not begin ` +
+            "while the actor is paused"
           : this.obstacleToPause(call),
       edit: () => {
         if (isBegun()) return

@@ -7,6 +7,8 @@ import type { JobRunner } from "../jobs/JobRunner.js"
 import { actorKey } from "../rows/rowKeys.js"
 import { topics } from "../rows/topics.js"
 import { cached } from "../schemas/manifests.js"
+import { openTransactionsOf } from "../transactions/reports.js"
+import type { Transactions } from "../transactions/Transactions.js"
 import type { Failures } from "./Failures.js"
 import type { History } from "./History.js"
 import type { TroubleNotes } from "./TroubleNotes.js"
@@ -16,6 +18,7 @@ export interface Sources {
   readonly failures: Failures
   readonly history: History
   readonly jobs: JobRunner
+  readonly transactions: Transactions
   readonly troubleNotes: TroubleNotes
 }
 
@@ -38,11 +41,12 @@ export const stepOf = ({ epoch, status }: Actor): Activity["step"] => {
 }
 
 export const activityOf = (
-  { history, jobs }: Sources,
-  { actors, epoch }: Partition,
+  { history, jobs, transactions }: Sources,
+  partition: Partition,
   key: string,
   limit: number
 ): Activity => {
+  const { actors, epoch } = partition
   const actor = actors.get(key)
   const waiting = actor?.mailbox.peek(Infinity) ?? []
   return {
@@ -66,6 +70,8 @@ export const activityOf = (
         failures: job.failures?.count ?? 0,
         lastError: job.lastError ?? null
       })),
+    transactions: [...openTransactionsOf(transactions, partition)]
+      .filter(({ actor: own }) => own !== null && actorKey(own.type, own.id) === key).slice(0, limit),
     recentSteps: history.stepsOf(key).slice(0, limit)
   }
 }

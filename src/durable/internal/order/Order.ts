@@ -14,17 +14,18 @@ import { briefOf, textOf } from "../errors.js"
 import type { Feature, Host, Partition } from "../Feature.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
-import { hasSender, kindOfName, maxPassedBy, namedSuffix, standingOf } from "../rows/orderNotes.js"
+import { hasSender, kindOfName, maxPassedBy, namedSuffix, orderPrefix, standingOf } from "../rows/orderNotes.js"
 import { isResult, senderIn } from "../rows/origins.js"
-import type { DeadLetterRow, OrderNote } from "../rows/records.js"
+import { type DeadLetterRow, type OrderNote, orderRow } from "../rows/records.js"
 import { actorKey, addressOf } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Draft } from "../step/Draft.js"
 import type { Input } from "../step/Input.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { namedSenderOf, withdrawnBy } from "./names.js"
 import { isOlder, maxNotes, Notes, removalOf, retryLaneOf, writeOf } from "./Notes.js"
-import { OrderPart, type Place } from "./OrderPart.js"
+import { OrderPart, passedWith, type Place } from "./OrderPart.js"
 
 const isStrict = ({ declared }: Subject["type"]): boolean => declared.order === "strict"
 
@@ -194,6 +195,18 @@ export class Order implements Feature {
     return new OrderPart(draft, this.notes.of(draft.actor.epoch), this.placeOfStep(draft))
   }
 
+  restore({ actor: { epoch }, rows, step: { intents, tag } }: Restored): RestoredPart | undefined {
+    const notes = this.notes.of(epoch)
+    const added = rows.flatMap(({ key, table, value }) =>
+      table === "counters" && key.startsWith(orderPrefix) && value !== undefined ? [orderRow.decode(value)] : []
+    )
+    const passed = passedWith(intents.passedLetters.flatMap((origin) => notes.get(origin) ?? []), tag)
+    // they might not fit into the step. Without it, they only ask for a needless `force`
+    for (const note of passed) epoch.step({ writes: [writeOf(note)] })
+    const apply = () => [...added, ...passed].forEach((note) => notes.set(note))
+    return added.length + passed.length === 0 ? undefined : { apply }
+  }
+
   /** A reminder or a result gets a place only when it dies. */
   private placeOfStep(draft: Draft): Place | undefined {
     const { actor, input, isDeadLetter } = draft
@@ -271,10 +284,12 @@ export class Order implements Feature {
     const admitted = actor && this.admitted.get(actor)
     const isRunning = admitted !== undefined && admitted.sender === sender && !admitted.item.hasEnded &&
       this.placeOf(actor!, admitted.item)?.own === undefined
+    const prepared = epoch.prepared.get(receiver)?.step
     const later = [
       ...passedBy,
       ...pair.filter((note) => notes.isOnItsWay(note) && isOlder(key, note.letter)).map(({ tag }) => tag),
-      ...isRunning ? [admitted.item.message!.tag] : []
+      ...isRunning ? [admitted.item.message!.tag] : [],
+      ...sender !== undefined && prepared?.sender === sender ? [prepared.tag] : []
     ]
     const subject = `${letter.message.tag} for ${nameOfKey(receiver)}`
     const from = sender === undefined ? "its sender" : nameOfKey(sender)

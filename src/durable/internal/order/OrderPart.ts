@@ -3,6 +3,7 @@ import { done, type Row, sizeOf } from "../partition/Epoch.js"
 import { kindOfName, maxPassedBy, namedSender, namedSuffix, tellSuffix } from "../rows/orderNotes.js"
 import type { DeadLetterRow, OrderNote } from "../rows/records.js"
 import { ordered, timeOf } from "../rows/rowKeys.js"
+import type { Intents } from "../rows/transactions.js"
 import type { Draft, StepPart } from "../step/Draft.js"
 import { usedKeys } from "../step/UsedKeys.js"
 import { withdrawnBy } from "./names.js"
@@ -18,6 +19,11 @@ export interface Place {
 const fresh = { isComplete: true, isRetried: false, isForced: false }
 
 const passerOf = ({ input }: Draft): string => input.message?.tag ?? "a request of an operator"
+
+/** Returns the notes that change when a message of this class passes their letters. */
+export const passedWith = (notes: ReadonlyArray<OrderNote>, tag: string): ReadonlyArray<OrderNote> =>
+  notes.filter(({ passedBy }) => passedBy.length < maxPassedBy)
+    .map((note) => ({ ...note, passedBy: [...note.passedBy, tag] }))
 
 export class OrderPart implements StepPart {
   private added: OrderNote | undefined = undefined
@@ -93,15 +99,20 @@ export class OrderPart implements StepPart {
     const own = place?.own
     const ofSender = place === undefined ? [] : notes.ofPair(actor.key, place.sender)
     const earlier = ofSender.filter(({ letter }) => !own || isOlder(letter, own.letter))
-    this.passed = [...new Set([...earlier, ...withdrawnBy(draft, notes)])]
-      .filter(({ origin, passedBy }) => passedBy.length < maxPassedBy && origin !== own?.origin)
-      .map((note) => ({ ...note, passedBy: [...note.passedBy, passerOf(draft)] }))
+    const all = [...new Set([...earlier, ...withdrawnBy(draft, notes)])].filter(({ origin }) => origin !== own?.origin)
+    this.passed = passedWith(all, passerOf(draft))
+    // an operator may retry or discard these letters before a prepared step is applied, so their notes are written only then
+    if (draft.deferral !== undefined) return
     const rows: ReadonlyArray<Row> = this.passed.map(writeOf)
     const fits = sizeOf(rows, [], done()) <= room
     for (const row of rows) {
       if (fits) draft.rows.push(row)
       else draft.precede([row])
     }
+  }
+
+  intents(): Pick<Intents, "passedLetters"> {
+    return { passedLetters: this.passed.map(({ origin }) => origin) }
   }
 
   apply(): void {

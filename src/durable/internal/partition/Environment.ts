@@ -32,6 +32,8 @@ export interface Counters {
   jobFailures: number
   jobsGivenUp: number
   failedCalls: number
+  committedTransactions: number
+  abortedTransactions: number
 }
 
 export interface Environment {

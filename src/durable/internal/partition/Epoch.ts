@@ -17,6 +17,7 @@ import { nameOf } from "../runtime/Waits.js"
 import { Declines } from "./Declines.js"
 import type { Environment } from "./Environment.js"
 import { pausedStore, Pauses } from "./Pauses.js"
+import { PreparedSteps } from "./PreparedSteps.js"
 
 export type Row = Write<Uint8Array>
 export type Send = Protocol.Send<Uint8Array>
@@ -75,6 +76,7 @@ export class Epoch {
   readonly openedAt: number
   readonly pauses: Pauses
   readonly declines = new Declines()
+  readonly prepared = new PreparedSteps()
   /** The latest time of day that an owner has stored. It is lowered when the reminders have been pulled back. */
   latestTime: number
   /** Called when the epoch closes. */

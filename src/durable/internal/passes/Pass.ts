@@ -42,6 +42,18 @@ export class Pass {
     private readonly note: (text: string) => void
   ) {}
 
+  /**
+   * Waits until the store has all steps so far. That includes the steps which earlier owners have only prepared: another release may
+   * have made their rows, and a pass that has gone by would never see them.
+   */
+  get earlierSteps(): Effect.Effect<void> {
+    const { epoch } = this.site
+    return Effect.flatMap(epoch.commit({}), () => {
+      const rest = epoch.prepared.inheritedEnd
+      return rest === undefined ? Effect.void : Effect.zipRight(rest, epoch.commit({}))
+    })
+  }
+
   /** Reads the next actors, and the Schemas of their states. Further ones lie behind `end`. */
   actors(
     after: string,

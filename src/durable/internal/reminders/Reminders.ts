@@ -4,13 +4,15 @@ import type { Collections } from "../collections/Collections.js"
 import type { Feature, Host, Partition, Self, Trouble } from "../Feature.js"
 import { DueRows } from "../partition/DueRows.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
+import { reminderRow } from "../rows/records.js"
 import { topics } from "../rows/topics.js"
 import type { Draft } from "../step/Draft.js"
 import type { Input } from "../step/Input.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { Failing } from "./Failing.js"
 import { type Context, type Due, type OnFire, ReminderItem } from "./ReminderItem.js"
-import { RemindersPart, type Renewed } from "./RemindersPart.js"
+import { noteScheduling, RemindersPart, type Renewed } from "./RemindersPart.js"
 import { minRetries } from "./retries.js"
 import { Timetable } from "./Timetable.js"
 
@@ -94,6 +96,16 @@ export class Reminders implements Context, Feature {
 
   onDelete(draft: Draft): void {
     draft.part(this).cancelAll()
+  }
+
+  restore({ actor: { epoch }, rows }: Restored): RestoredPart | undefined {
+    const own = rows.filter(({ table }) => table === "reminders")
+    const apply = (): void => {
+      this.failing.of(epoch).follow(own)
+      const times = own.map(({ value }) => (value && reminderRow.decode(value).scheduledAt) ?? -Infinity)
+      noteScheduling(epoch, this, times.reduce((latest, time) => Math.max(latest, time)))
+    }
+    return own.length === 0 ? undefined : { apply }
   }
 
   newPart(draft: Draft): RemindersPart {

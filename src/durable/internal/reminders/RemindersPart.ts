@@ -275,8 +275,12 @@ export class RemindersPart implements StepPart {
     failing.follow(step.rows)
     if (failed !== undefined) failing.add(...failed)
     if (renewed !== undefined) shared.renewed.set(step.actor, renewed)
-    // the clock may have been set back while the handler ran, after it had read the time
-    if (scheduledAt > epoch.latestTime + skewMillis) epoch.latestTime = scheduledAt
-    if (scheduledAt > -Infinity && scheduledAt > epoch.env.time.now() + skewMillis) shared.pullBack()
+    noteScheduling(epoch, shared, scheduledAt)
   }
+}
+
+/** The clock may have been set back after a handler had read it to schedule a reminder, and before its step is applied. */
+export const noteScheduling = (epoch: Epoch, shared: Shared, scheduledAt: number): void => {
+  if (scheduledAt > epoch.latestTime + skewMillis) epoch.latestTime = scheduledAt
+  if (scheduledAt > -Infinity && scheduledAt > epoch.env.time.now() + skewMillis) shared.pullBack()
 }

@@ -13,11 +13,13 @@ import type { Order } from "../order/Order.js"
 import type { Reminders } from "../reminders/Reminders.js"
 import { freeNameOfResult, getsRetries, isResultOfJob, maxRetries } from "../reminders/retries.js"
 import { isLaterResult, isResult, jobMarkIn, jobMarkOf } from "../rows/origins.js"
+import { deadLetterRow } from "../rows/records.js"
 import { identityOfReminder } from "../rows/rowKeys.js"
 import { backoffAfter } from "../runtime/backoff.js"
 import type { Draft } from "../step/Draft.js"
 import type { Input } from "../step/Input.js"
 import { migrated } from "../step/messages.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { isLoaded, loadResults, ResultsPart, type Waiting } from "./ResultsPart.js"
 import { hasWaitingResult } from "./waiting.js"
@@ -82,6 +84,12 @@ export class Results implements Feature {
       .filter(([, key]) => key !== input.storedAs?.key) // the handler of a result may start its job again
     for (const [name] of withdrawn) draft.part(this.reminders).cancel(name)
     if (withdrawn.length > 0) draft.part(this).withdrawn = withdrawn
+  }
+
+  restore({ actor: { epoch }, rows }: Restored): RestoredPart | undefined {
+    const letters = rows.flatMap(({ table, value }) => table === "dead_letters" && value !== undefined ? [value] : [])
+    const apply = () => letters.forEach((value) => epoch.reportDeadLetter(deadLetterRow.decode(value)))
+    return letters.length === 0 ? undefined : { apply }
   }
 
   newPart(draft: Draft): ResultsPart {

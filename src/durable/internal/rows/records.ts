@@ -5,91 +5,33 @@
  */
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
-import { encode } from "../../../actor/internal/remote/messageCodec.js"
-import * as Codec from "../../../network/Codec.js"
+import type * as Codec from "../../../network/Codec.js"
 import type { Call, PeerMessage, Stored } from "../../../protocols/durable-actors/Types.js"
+import {
+  actor,
+  Key,
+  key,
+  type Layout,
+  layoutOf,
+  layoutsOf,
+  lazy,
+  Trace,
+  twoLayouts,
+  Value,
+  type WithJson,
+  withJson
+} from "./layouts.js"
+import { Transacted, TransactionBody } from "./transactions.js"
+
+export type { Key, Layout, Trace, Value }
 
 const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStruct, UndefinedOr, Union } = Schema
 const { optional } = Schema
 const Bytes = Schema.Uint8ArrayFromSelf
 
-export interface Layout<A> {
-  readonly codec: Codec.Codec<A>
-  readonly encode: (value: A) => Uint8Array
-  /** Throws `CodecError`. */
-  readonly decode: (bytes: Uint8Array) => A
-}
-
-const lazy = <A, I>(schema: Schema.Schema<A, I>): () => Codec.Codec<A> => {
-  let codec: Codec.Codec<A> | undefined
-  return () => codec ??= Codec.fromSchema(schema)
-}
-
-/** `codecs` has the layouts by their numbers. `choose` returns the number for a value, which must fit that layout. */
-const layoutsOf = <A>(
-  codecs: Readonly<Record<number, (() => Codec.Codec<A>) | undefined>>,
-  choose: (value: A) => number
-): Layout<A> => {
-  const codec: Codec.Codec<A> = {
-    encode: (value, writer) => {
-      const number = choose(value)
-      writer.u8(number)
-      codecs[number]!().encode(value, writer)
-    },
-    decode: (reader) =>
-      (codecs[reader.u8()] ?? reader.fail("a later version of Synod has written this"))().decode(reader)
-  }
-  return { codec, encode: (value) => encode(codec, value), decode: (bytes) => Codec.decodeSync(codec, bytes) }
-}
-
-const layoutOf = <A, I>(schema: Schema.Schema<A, I>, number = 1): Layout<A> =>
-  layoutsOf({ [number]: lazy(schema) }, () => number)
-
-const twoLayouts = <A, I, B, J>(
-  first: Schema.Schema<A, I>,
-  second: Schema.Schema<B, J>,
-  isSecond: (value: A | B) => boolean
-): Layout<A | B> =>
-  // each codec gets only the values that `isSecond` assigns to it
-  layoutsOf<A | B>({ 1: lazy(first) as never, 2: lazy(second) as never }, (value) => isSecond(value) ? 2 : 1)
-
-type WithJson<A> = A & { readonly json?: string | undefined }
-
-/** Layout 3 puts JSON for SQL before another layout: its length in four bytes, big-endian, and its UTF-8. */
-const withJson = <A extends object>(inner: Layout<A>): Omit<Layout<WithJson<A>>, "codec"> => ({
-  encode: (value) => {
-    if (value.json === undefined) return inner.encode(value)
-    const bytes = Buffer.concat([Buffer.of(3, 0, 0, 0, 0), Buffer.from(value.json), inner.encode(value)])
-    bytes.writeUInt32BE(Buffer.byteLength(value.json), 1)
-    return new Uint8Array(bytes)
-  },
-  decode: (bytes) => {
-    if (bytes[0] !== 3) return inner.decode(bytes)
-    const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    const end = 5 + buffer.readUInt32BE(1)
-    return { ...inner.decode(bytes.subarray(end)), json: buffer.toString("utf8", 5, end) }
-  }
-})
-
 /** Whether a value has one of these fields. */
 const hasAny = (...names: ReadonlyArray<string>) => (value: object): boolean =>
   names.some((name) => Reflect.get(value, name) !== undefined)
-
-/** A value of the user. `format` names the Schemas that wrote it, and `tag` the class of a message or a collection. */
-const Value = Struct({ format: Text, tag: Text, bytes: Bytes })
-export type Value = typeof Value.Type
-
-const actor = { type: Text, id: Text }
-
-/** A key that a handler's call got by itself is `isDerived`. `layout` names the Schema of the message. */
-const key = { text: Text, isDerived: Flag, layout: Text }
-
-/** A derived `text` is that of 0.3.0. `stable` replaces it where the text depends on the bytes of an earlier message. */
-const Key = Struct({ ...key, stable: optional(Text), minLifetime: optional(Num) })
-export type Key = typeof Key.Type
-
-const Trace = Struct({ traceId: Text, spanId: Text })
-export type Trace = typeof Trace.Type
 
 /** The keys of the calls that a send causes are derived from its `origin`, also after a retry. See `origins.ts`. */
 const message = { ...actor, origin: UndefinedOr(Text), message: Value, isAsk: Flag }
@@ -151,17 +93,33 @@ const LaterBody = Union(
   /** Waits for the call that has this row of `keys`, if one runs. It gets `Done` if the row exists, and otherwise `Absent`. */
   TaggedStruct("FindKey", { row: Text })
 )
-export type Body = Exclude<typeof Body.Type, { readonly _tag: "Message" }> | typeof LaterBody.Type
+export type Body =
+  | Exclude<typeof Body.Type, { readonly _tag: "Message" }>
+  | typeof LaterBody.Type
+  | typeof TransactionBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
 const isLaterCall = ({ caller, isView, key }: BodyOf<"Message">): boolean =>
   (caller ?? isView ?? key?.stable ?? key?.minLifetime) !== undefined
-export const body: Layout<Body> = twoLayouts(
-  Body,
-  LaterBody,
-  (one) =>
-    one._tag === "Message"
-      ? isLaterCall(one) :
-      one._tag !== "Poll" && one._tag !== "Remove"
+const layoutOfBody = (one: Body): number => {
+  switch (one._tag) {
+    case "Message":
+      return isLaterCall(one) ? 2 : 1
+    case "Poll":
+    case "Remove":
+      return 1
+    case "Begin":
+    case "Prepare":
+    case "Settle":
+    case "Finish":
+      return 3
+    default:
+      return 2
+  }
+}
+export const body = layoutsOf<Body>(
+  // each codec gets only the values that `layoutOfBody` assigns to it
+  { 1: lazy(Body) as never, 2: lazy(LaterBody) as never, 3: lazy(TransactionBody) as never },
+  layoutOfBody
 )
 
 const refusals = ["Unreachable", "Overloaded", "OutboxFull", "Full", "TooLarge", "KeyReused", "Unsupported"] as const
@@ -185,15 +143,16 @@ const LaterOutcome = Union(
   /** The answer of a view, and the number of the last event before it. */
   TaggedStruct("View", { value: Value, number: Num })
 )
-export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type) & { readonly isKeyUnused?: boolean }
+export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & { readonly isKeyUnused?: boolean }
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
-const plainOutcome = twoLayouts(
-  Outcome,
-  LaterOutcome,
-  (one) =>
-    one._tag === "Refused"
-      ? !refusals.some((reason) => reason === one.reason)
-      : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View"
+const isLaterOutcome = (one: Outcome): boolean =>
+  one._tag === "Refused"
+    ? !refusals.some((reason) => reason === one.reason)
+    : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View"
+const plainOutcome = layoutsOf<Outcome>(
+  // as for `body`
+  { 1: lazy(Outcome) as never, 2: lazy(LaterOutcome) as never, 4: lazy(Transacted) as never },
+  (one) => one._tag === "Transacted" ? 4 : isLaterOutcome(one) ? 2 : 1
 )
 
 /** Layout 3 comes before another layout, and says that the call has left its automatic key unused. 0.4.0 cannot read it. */
@@ -209,6 +168,10 @@ export const outcome: Omit<Layout<Outcome>, "codec"> = {
   decode: (bytes) =>
     bytes[0] === 3 ? { ...plainOutcome.decode(bytes.subarray(1)), isKeyUnused: true } : plainOutcome.decode(bytes)
 }
+
+/** Returns the answers of a transaction that has committed, or else the outcome of the part that has aborted it. */
+export const outcomesIn = (result: Transacted["result"]): ReadonlyArray<Outcome> =>
+  (result._tag === "Committed" ? result.answers : [result.reason.outcome]).map(outcome.decode)
 
 /** A collection that has rows. None has a sort key above `last`. The release with `format` has written it last. */
 const CollectionHead = Struct({ name: Text, generation: Text, size: Num, last: Text, format: Text })

@@ -88,6 +88,8 @@ export const keptKey = (actorKey: string, name: string): string => `${keptPrefix
 /** Returns what precedes the sort keys in the rows of a collection. A collection gets a new generation when it is cleared. */
 export const generationPrefix = (generation: string): string => `%r/${generation}/`
 
+export const isKeyOfRow = (key: string): boolean => key.startsWith("%r/")
+
 /** The collection that has the keys of the reminders that do not fit into the row of their actor, by their names. */
 export const reminderNames = ""
 

@@ -68,6 +68,11 @@ export class Capacity {
     return true
   }
 
+  /** Undoes `take`. */
+  giveBack(bytes: number): void {
+    this.room += bytes
+  }
+
   /** Leaves the next decision to the store. */
   reopen(): void {
     this.room = Infinity

@@ -96,6 +96,7 @@ const options: ReadonlyArray<keyof Declared> = [
   "onWake",
   "supervision",
   "order",
+  "hot",
   "removed",
   "renamed",
   "version",
@@ -158,6 +159,9 @@ export class ActorType {
     if (typeof declared.initial !== "function") this.refuse("`initial` must be a function of the id")
     if (declared.order !== undefined && declared.order !== "strict") {
       this.refuse(`\`order\` must be "strict" or absent, got ${String(declared.order)}`)
+    }
+    if (declared.hot !== undefined && typeof declared.hot !== "function") {
+      this.refuse("`hot` must be a function of the id")
     }
     if (!Array.isArray(singletons)) this.refuse("`singletons` must be an array of ids")
     if (!(keptEvents >= 1)) this.refuse(`keptEvents must be at least 1, got ${keptEvents}`)

@@ -6,6 +6,7 @@ import type * as Effect from "effect/Effect"
 import { invariant } from "../errors.js"
 import type { Row, Send } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
+import type { Intents, PreparedStep } from "../rows/transactions.js"
 import type { Input } from "./Input.js"
 import type { Origin } from "./Origin.js"
 import type { Charge } from "./Outbox.js"
@@ -29,6 +30,9 @@ export interface StepPart {
   /** The step is durable. Only now may its effects leave the node. It is not called if the epoch ends first. */
   committed?(): void
 
+  /** Replaces `apply` and `committed` if the step is only prepared. Returns what `Feature.restore` cannot see in its rows. */
+  intents?(): Partial<Intents>
+
   /** True if the handler has asked this feature for more than a read. A view must not. */
   readonly hasEffects?: boolean
   /** Returns true if the step cancels or replaces the reminder or the job whose name has this hash. */
@@ -42,6 +46,15 @@ export interface StepPart {
   /** The handler has ended with a declared failure, which gets a new draft. Adds to that one what must be stored all the same. */
   afterFailure?(answer: Draft): void
 }
+
+/**
+ * Returns the rows and the sends that store a prepared step, which would make the store grow by `growth` bytes. `apply` is called
+ * when they have been submitted.
+ */
+export type Deferral = (
+  step: PreparedStep,
+  growth: number
+) => { readonly writes: ReadonlyArray<Row>; readonly sends: ReadonlyArray<Send>; readonly apply: () => void } | Refused
 
 /** A feature that takes part in steps. */
 export interface PartOwner<Part extends StepPart> {
@@ -77,6 +90,8 @@ export class Draft {
   /** Stands for this step in promises and timers. */
   owner: object | undefined = undefined
   trace: records.Trace | undefined = undefined
+  /** A part sets it in the stage `write`, so that the step is only prepared. See `prepared.ts`. */
+  deferral: Deferral | undefined = undefined
   /** Set if the node has a journal. */
   recording: Recording | undefined = undefined
   /** In a full store, the sizes of the stored rows that the step deletes, by `rowIdOf`. An absent row has 0. */

@@ -29,6 +29,8 @@ export interface Input {
   readonly state?: { readonly value: unknown } | undefined
   /** Makes a step without a handler renew what is derived from the state, or also store the state in the present format. */
   readonly rewrites?: "derived" | "state" | undefined
+  /** Set if other actors are locked while its handler runs. That handler has at most this time, and cannot call actors. */
+  readonly transactionTimeout?: number
   /** True once an operator has interrupted it. It is then not tried again. */
   isInterrupted: boolean
   /** Set once its handler has made a call that may have had an effect. */

@@ -83,7 +83,7 @@ export interface RunningStep {
   readonly minKeyLifetime: number | undefined
   /** That of the actor's last step. */
   readonly ticket: number
-  readonly input: { work?(partition: number): Work | undefined }
+  readonly input: { readonly transactionTimeout?: number; work?(partition: number): Work | undefined }
 }
 
 /** What an origin knows of its job. */
@@ -174,6 +174,14 @@ export class Origin {
     return isUpgraded ? Math.max(needed, Math.min(settings.keyLifetime, maxKeptLifetime)) : undefined
   }
 
+  get isOfStep(): boolean {
+    return this.step !== undefined
+  }
+
+  get isInTransaction(): boolean {
+    return this.step?.input.transactionTimeout !== undefined
+  }
+
   /** True if one of its calls has had an effect, or may have had one. */
   get hasUsedKeys(): boolean {
     return this.usedKeys > 0
@@ -217,10 +225,35 @@ export class Origin {
    * with a key of its own counts among the positions, as it did in earlier versions, but not among equal contents.
    */
   keyFor(callee: Callee, message: Value, timeout: number, hasOwnKey: boolean): DerivedKey {
+    const content = hasOwnKey ? undefined : this.job?.contentOf(callee.type, message)
+    return this.keyOf(callee, message, content, timeout, hasOwnKey)
+  }
+
+  /** Like `keyFor`, for one request with the messages for several actors. `holder` stands for the actor that stores the key. */
+  keyForAll(
+    holder: Callee,
+    parts: ReadonlyArray<Pick<Callee, "key" | "type"> & { readonly message: Value }>,
+    timeout: number,
+    hasOwnKey: boolean
+  ): DerivedKey {
+    const nameOf = (contents: ReadonlyArray<string | undefined>) =>
+      hashed(JSON.stringify(parts.map(({ key, message }, i) => [key, message.tag, contents[i]])))
+    const contents = hasOwnKey ? [undefined] : parts.map(({ message, type }) => this.job?.contentOf(type, message))
+    const bytes = Buffer.from(nameOf(parts.map(({ message }) => nameOfBytes(message))))
+    const content = contents.includes(undefined) ? undefined : nameOf(contents)
+    return this.keyOf(holder, { format: "", tag: "transaction", bytes }, content, timeout, hasOwnKey)
+  }
+
+  private keyOf(
+    callee: Callee,
+    message: Value,
+    content: string | undefined,
+    timeout: number,
+    hasOwnKey: boolean
+  ): DerivedKey {
     this.longestTimeout = Math.max(this.longestTimeout, timeout)
     this.isLastKeyReused = false
     this.hasOwnKeys ||= hasOwnKey
-    const content = hasOwnKey ? undefined : this.job?.contentOf(callee.type, message)
     const isByContent = content !== undefined
     const index = this.unanswered.findIndex((earlier) =>
       earlier.callee.key === callee.key && earlier.message.tag === message.tag && earlier.isByContent === isByContent &&

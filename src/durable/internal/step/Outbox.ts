@@ -31,7 +31,8 @@ const kinds: Readonly<Record<string, { readonly multiple: number; readonly descr
   f: { multiple: 1, describe: (key) => `the sends and jobs of ${describeActor(key)}` },
   t: { multiple: 1, describe: (key) => `the sends to ${describeActor(key)}` },
   T: { multiple: 16, describe: (type) => `the sends to actors of ${unescaped(type)}` },
-  J: { multiple: 16, describe: (name) => `the jobs ${name}` }
+  J: { multiple: 16, describe: (name) => `the jobs ${name}` },
+  X: { multiple: 1, describe: () => "the open transactions" }
 }
 
 export const chargeOfSend = ({ body, from, to }: Pick<Send, "body" | "from" | "to">): Charge => ({
@@ -50,6 +51,9 @@ export const chargeOfJob = (actorKey: string, className: string, bytes: number):
   accounts: [`f${actorKey}`, `J${className}`],
   bytes: overheadBytes + bytes
 })
+
+/** The account of the notes of all transactions. */
+export const transactionsAccount = "X"
 
 const total = ""
 const maxMarks = 128
@@ -164,7 +168,7 @@ export class Outbox {
   private largest(): string {
     const sums = new Map<string, number>()
     for (const accounts of this.epochs.values()) {
-      for (const [name, bytes] of accounts) if (/^[TJ]/.test(name)) sums.set(name, (sums.get(name) ?? 0) + bytes)
+      for (const [name, bytes] of accounts) if (/^[TJX]/.test(name)) sums.set(name, (sums.get(name) ?? 0) + bytes)
     }
     const [name, bytes] = [...sums].reduce((a, b) => b[1] > a[1] ? b : a)
     return `${kinds[name[0]!]!.describe(name.slice(1))} take ${bytes}`
@@ -236,7 +240,8 @@ export class Outbox {
 
 export const tagOfSend = (body: Uint8Array): string => {
   try {
-    return (records.body.decode(body) as records.BodyOf<"Message">).message.tag // a send is one
+    const send = records.body.decode(body) as records.BodyOf<"Message" | "Prepare"> // a send is one of these
+    return (send._tag === "Message" ? send : send.parts[0]!).message.tag
   } catch {
     return "a message" // a later version has written it
   }

@@ -66,6 +66,7 @@ export class State {
   /** Reads a stored state, whose format this node has prepared. Throws if it cannot. */
   load(stored: Value | undefined): void {
     const { epoch: { env: { carriers, formats } }, id, type } = this.subject
+    this.carried = undefined
     if (stored?.format === type.format) return this.set(stored.bytes, type.read("state", stored, undefined))
     const given = stored === undefined
       ? type.declared.initial(id)

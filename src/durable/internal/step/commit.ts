@@ -19,6 +19,7 @@ import type { Input } from "./Input.js"
 import { checkLimits, type Fit } from "./limits.js"
 import type { Memory } from "./Memory.js"
 import type { Outbox } from "./Outbox.js"
+import { prepare } from "./prepared.js"
 import { loadRemovals } from "./removals.js"
 import { crashed, type Refused, type Result, succeeded } from "./Result.js"
 import type { Subject } from "./Subject.js"
@@ -76,6 +77,7 @@ export const commit = (actor: Stepper, input: Handled, draft: Draft, outcome: Ui
   invariant(actor.memory.row === row, "the stages before `apply` leave the actor as it is")
   if (fit._tag !== "Fit") return fit
   draft.enter("apply")
+  if (draft.deferral !== undefined) return prepare(actor, draft, fit, outcome)
   actor.memory.rowBytes = rowBytes
   apply(actor, input, draft, outcome, fit)
   return succeeded
@@ -137,7 +139,7 @@ const apply = ({ epoch, memory }: Stepper, input: Handled, draft: Draft, outcome
     sends,
     delivery: input.delivery,
     outcome: draft.isKeyUnused ? records.withUnusedKey(outcome) : outcome,
-    mayGrow: fit.mayGrow,
+    mayGrow: fit.growth > 0,
     onCommitted: isFollowed ? committed : undefined
   })
   // what a part submits now, such as the answer to a subscriber, is behind the step, and so cannot leave before it is durable

@@ -16,8 +16,8 @@ export interface Fit {
   readonly writes: ReadonlyArray<Row>
   /** An upper bound of its size in a commit. */
   readonly bytes: number
-  /** True if a full store may refuse it. */
-  readonly mayGrow: boolean
+  /** The most by which it makes the store grow. If that is positive, a full store may refuse it. */
+  readonly growth: number
 }
 
 /** After this time at a full outbox, a step that passes one send on is let through. */
@@ -38,7 +38,7 @@ export const checkLimits = (
   // this check comes last, because it takes the room that it finds
   const growth = growthOf(draft, memory.rowBytes)
   if (!capacity.take(growth)) return { _tag: "Refused", reason: "Full", detail: fullDetail, bytes: growth }
-  return { _tag: "Fit", writes, bytes, mayGrow: growth > 0 }
+  return { _tag: "Fit", writes, bytes, growth }
 }
 
 /** The JSON for SQL does not count against `maxStepBytes`. It may take the rest of a commit, and is cut beyond that. */

@@ -90,7 +90,7 @@ export const stateIn = (value: Uint8Array): ReadonlyArray<Owned> =>
     return state && { id, state }
   })
 
-export const statesOf = (store: ActorStoreService, type: string, sample?: number) =>
+const statesOf = (store: ActorStoreService, type: string, sample?: number) =>
   Stream.mapConcat(rowsOf(store, "actors", part(type), sample), ([, , value]) => stateIn(value))
 
 /** The number of rows that one actor adds to a sample. */

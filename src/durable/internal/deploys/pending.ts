@@ -1,0 +1,73 @@
+/**
+ * The stored values that a starting release must be able to read, with those of open transactions. After a crash of all hosts, nobody
+ * could apply a prepared step before the release is admitted. Its values are listed first, so one that is applied meanwhile is still seen.
+ */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import * as records from "../rows/records.js"
+import { actorKey, generationPrefix } from "../rows/rowKeys.js"
+import { type Draft, lockRow, notePrefixes, recordRow } from "../rows/transactions.js"
+import * as listings from "../stores/listings.js"
+import { type ActorStoreError, type ActorStoreService, afterAllKeys, type Range } from "../stores/types.js"
+
+/** Returns the values of the rows in these ranges. Few partitions have any, so all share one call of the store. */
+const valuesIn = (store: ActorStoreService, ranges: ReadonlyArray<Range>): Stream.Stream<Uint8Array, ActorStoreError> =>
+  ranges.length === 0 ? Stream.empty : Stream.unwrap(Effect.map(store.scan(ranges), (pages) => {
+    const rest = pages.flatMap(({ hasMore, rows }, i) => hasMore ? [{ ...ranges[i]!, after: rows.at(-1)![0] }] : [])
+    const values = pages.flatMap(({ rows }) => rows.map(([, value]) => value))
+    return Stream.concat(Stream.fromIterable(values), Stream.suspend(() => valuesIn(store, rest)))
+  }))
+
+const notesOf = (store: ActorStoreService, after: string) => {
+  const range = { table: "counters", after, before: after + afterAllKeys, limit: 16 } as const
+  const ranges = Array.from({ length: store.partitions }, (_, partition) => ({ ...range, partition }))
+  return Stream.unwrap(Effect.map(store.coordinate([], []), () => valuesIn(store, ranges)))
+}
+
+const draftsOf = (store: ActorStoreService) =>
+  Stream.map(notesOf(store, notePrefixes.Lock), (value) => lockRow.decode(value).draft)
+
+const contentsIn = ({ id, step, type }: Draft, tag: string): ReadonlyArray<listings.Owned> => {
+  const generation = step.collections.find(([, name]) => name === tag)?.[0]
+  return step.rows.flatMap(({ key, table, value }) => {
+    if (table !== "actors" || value === undefined) return []
+    if (tag === "") return key === actorKey(type, id) ? listings.stateIn(value) : []
+    if (generation === undefined || !key.startsWith(generationPrefix(generation))) return []
+    const { bytes, format } = records.collectionRow.decode(value)
+    return [{ id, state: { format, tag, bytes } }]
+  })
+}
+
+/** Like `contentsOf` of the listings. */
+export const contentsOf: typeof listings.contentsOf = (store, type, tag, sample) =>
+  Stream.concat(
+    Stream.mapConcat(draftsOf(store), (draft) => draft.type === type ? contentsIn(draft, tag) : []),
+    listings.contentsOf(store, type, tag, sample)
+  )
+
+type Pending = listings.Addressed & { readonly kind: keyof typeof listings.tableOf }
+
+const messagesInRecord = (value: Uint8Array): ReadonlyArray<Pending> => {
+  const { client } = recordRow.decode(value)
+  if (client._tag !== "Actor") return []
+  const { id, onAbort, onCommit, onFailure, parts, type } = client
+  const outcomes = [onCommit, onAbort, ...onFailure.map(([, message]) => message)]
+  return [...parts, ...outcomes.map((message) => ({ type, id, message }))].map((one) => ({ ...one, kind: "send" }))
+}
+
+const messagesInDraft = ({ step: { rows, sends } }: Draft): ReadonlyArray<Pending> => [
+  ...sends.flatMap(({ body }) => listings.messageInBody(body).map((one) => ({ ...one, kind: "send" } as const))),
+  ...rows.flatMap(({ key, table, value }) => {
+    if (value === undefined) return []
+    if (table === "counters" && key.startsWith(notePrefixes.Record)) return messagesInRecord(value)
+    const kind = table === "jobs" ? "job" : table === "reminders" ? "reminder" : undefined
+    return kind === undefined ? [] : listings.messageIn(kind, value).map((one): Pending => ({ ...one, kind }))
+  })
+]
+
+/** Lists the sends, the jobs and the reminders, and the messages that will become such. */
+export const pendingMessages = (store: ActorStoreService): Stream.Stream<Pending, ActorStoreError> =>
+  Stream.mapConcat(draftsOf(store), messagesInDraft).pipe(
+    Stream.concat(Stream.mapConcat(notesOf(store, notePrefixes.Record), messagesInRecord)),
+    Stream.concat(listings.storedMessages(store))
+  )

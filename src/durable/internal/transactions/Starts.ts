@@ -1,0 +1,170 @@
+/**
+ * The transactions that the actors of one partition have started with `self.transaction`. The step of the actor stores the record,
+ * so no key is needed. Nobody waits who could try again, so an attempt that was refused or has crashed is repeated like a job.
+ */
+import * as Effect from "effect/Effect"
+import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
+import { Ring } from "../../../actor/internal/Ring.js"
+import { lastSend } from "../../../protocols/durable-actors/Owner.js"
+import * as Protocol from "../../../protocols/transactions/Transactions.js"
+import * as Durations from "../../../time/Durations.js"
+import { briefOf } from "../errors.js"
+import type { Trouble } from "../Feature.js"
+import { type Delivery, sizeOf } from "../partition/Epoch.js"
+import { originOfResult } from "../rows/origins.js"
+import * as records from "../rows/records.js"
+import { actorKey, partitionOf } from "../rows/rowKeys.js"
+import type { ClientOf, Result } from "../rows/transactions.js"
+import { fullDetail } from "../runtime/Capacity.js"
+import { nameOf } from "../runtime/Waits.js"
+import { earlierSteps } from "../step/gate.js"
+import type { Outbox } from "../step/Outbox.js"
+import { acknowledge } from "./announce.js"
+import { attemptOf, obstacleTo } from "./attempts.js"
+import type { Ledger, Transition, Values } from "./Ledger.js"
+
+type Started = ClientOf<"Actor">
+
+/** More would only wait for each other's locks until they time out. */
+const maxRunning = 64
+/** A transaction that cannot begin looks again after this time. That is no attempt. */
+const obstacleMillis = 1_000
+/** One is reported when it has failed this often, or could not begin for this time. */
+const stuckFailures = 3
+const stuckMillis = 10_000
+
+/** The delays are those of a job, so `maxJobAttempts` gives both the same time. */
+const delayAfter = (failures: number): number => Math.min(60_000, 100 * 2 ** failures)
+
+const subjectOf = ({ parts }: Started): string =>
+  `the transaction of ${parts.map(({ message }) => message.tag).join(", ")}`
+
+export class Starts {
+  /** All of these have the names of records. */
+  private readonly due = new Ring<string>()
+  private readonly running = new Set<string>()
+  private readonly obstacles = new Map<string, string>()
+  private readonly fibers = new Map<string, AnyFiber>()
+
+  constructor(private readonly ledger: Ledger, private readonly outbox: Outbox) {
+    ledger.epoch.onClose.add(() => this.fibers.forEach((fiber) => interrupt(fiber)))
+  }
+
+  private clientOf(name: string): Started {
+    return this.ledger.state.records.get(name)!.client as Started // no other record is passed to this class
+  }
+
+  /** Continues a record that is durable. */
+  add(name: string): void {
+    const { failures } = this.clientOf(name)
+    if (this.ledger.state.records.get(name)!.running !== undefined) this.running.add(name)
+    else if (failures === 0) this.enqueue(name)
+    else this.after(name, Durations.sleep(delayAfter(failures)), () => this.enqueue(name))
+  }
+
+  private after<E>(name: string, wait: Effect.Effect<unknown, E>, then: (error?: string) => void): void {
+    const { fibers, ledger: { epoch } } = this
+    let hasEnded = false
+    const fiber = epoch.run(wait, (exit) => {
+      hasEnded = true
+      fibers.delete(name)
+      if (epoch.isOpen) then(exit._tag === "Success" ? undefined : briefOf(exit.cause))
+    })
+    if (fiber !== undefined && !hasEnded) fibers.set(name, fiber)
+  }
+
+  /** Like the call of a job, a transaction follows the earlier sends of its actor to the same actors. It takes no slot meanwhile. */
+  private enqueue(name: string): void {
+    const { epoch, epoch: { env: { settings, store, tasks }, owned } } = this.ledger
+    const { id, parts, type } = this.clientOf(name)
+    const [from, deadline] = [actorKey(type, id), tasks.now() + settings.timeout]
+    const sends = parts.filter(({ actor }) => owned !== undefined && lastSend(owned, from, actor) !== undefined)
+      .map(({ actor: key }) => ({ key, partition: partitionOf(key, store.partitions) }))
+      .map((callee) => earlierSteps(epoch, { from, callee, deadline, needsNoCommit: true }))
+    const proceed = (error?: string): void => {
+      if (error !== undefined) return this.putOff(name, error)
+      this.due.push(name)
+      this.fill()
+    }
+    if (sends.length === 0) proceed()
+    else this.after(name, Effect.all(sends), proceed)
+  }
+
+  private fill(): void {
+    while (this.running.size < maxRunning && this.due.length > 0 && this.ledger.epoch.status === "serving") {
+      this.begin(this.due.shift()!)
+    }
+  }
+
+  private begin(name: string): void {
+    const { ledger, ledger: { epoch }, outbox } = this
+    const client = this.clientOf(name)
+    const bytes = client.parts.reduce((sum, { actor, message }) => sum + 4 * actor.length + message.bytes.length, 0)
+    const obstacle = epoch.pauses.holdsJobsOf(actorKey(client.type, client.id))
+      ? "an operator has paused its actor or the store"
+      : obstacleTo(ledger, outbox, bytes)?.detail
+    if (obstacle !== undefined) return this.putOff(name, obstacle)
+    this.obstacles.delete(name)
+    this.running.add(name)
+    ledger.submit(Protocol.begin<Values>(ledger.state, attemptOf(epoch, name), client.parts, client)!, {
+      mayGrow: true
+    })
+  }
+
+  private putOff(name: string, obstacle: string): void {
+    this.obstacles.set(name, obstacle)
+    this.after(name, Durations.sleep(obstacleMillis), () => this.enqueue(name))
+  }
+
+  /** Ends an attempt, and with the last one the transaction. Returns false if the notice must come again. */
+  finish(notice: Delivery, ending: Transition, client: Started, result: Result): boolean {
+    const { ledger, ledger: { epoch, epoch: { env: { capacity, settings, tasks } } } } = this
+    const [name, { id, type }] = [ending.change.key, client]
+    const reason = result._tag === "Aborted" ? records.outcome.decode(result.reason.outcome) : undefined
+    const lastError = reason !== undefined && "detail" in reason ? briefOf(reason.detail) : undefined
+    const failures = client.failures + 1
+    const isHopeless = reason?._tag === "Refused" && reason.reason === "TooLarge"
+    const isRetried = lastError !== undefined && !isHopeless && failures < settings.maxJobAttempts
+    const onCommitted = (): void => {
+      acknowledge(epoch, notice)
+      if (isRetried) this.add(name)
+    }
+    if (isRetried) ledger.submit(Protocol.postpone<Values>(name, { ...client, failures, lastError }), { onCommitted })
+    else {
+      const message = result._tag === "Committed"
+        ? client.onCommit
+        : client.onFailure.find(([tag]) => tag === result.reason.tag)?.[1] ?? client.onAbort
+      // as the result of a job, it is tried again for minutes if its handler crashes
+      const origin = originOfResult(epoch.partition, epoch.unique(), undefined)
+      const sends = [epoch.sendOf(actorKey(type, id), { type, id, message, origin, trace: client.parts[0]!.trace })]
+      if (!capacity.take(sizeOf([], sends, new Uint8Array(0)))) {
+        epoch.decline(notice, "Full", fullDetail)
+        return false
+      }
+      ledger.submit(ending, { sends, mayGrow: true, onCommitted })
+    }
+    if (lastError !== undefined) {
+      const fate = isRetried ? `attempt ${failures} has failed` : "it is given up"
+      tasks.warn(
+        `transaction ${type} ${isRetried}`,
+        `${subjectOf(client)} of ${nameOf(type, id)}: ${fate}: ${lastError}`
+      )
+    }
+    this.running.delete(name)
+    this.fill()
+    return true
+  }
+
+  *troubles(): Iterable<Trouble> {
+    const { epoch: { env: { tasks, time }, pauses }, state } = this.ledger
+    for (const [name, { client }] of state.records) {
+      if (client._tag !== "Actor" || pauses.holdsAll) continue
+      const [age, obstacle] = [Math.max(0, time.now() - client.since), this.obstacles.get(name)]
+      const reason = obstacle !== undefined && age >= stuckMillis
+        ? `cannot begin: ${obstacle}`
+        : client.failures >= stuckFailures && `has failed ${client.failures} times: ${client.lastError}`
+      if (reason === false) continue
+      yield { type: client.type, id: client.id, reason: `${subjectOf(client)} ${reason}`, since: tasks.now() - age }
+    }
+  }
+}

@@ -1,0 +1,36 @@
+/** What each attempt of a transaction needs before it may begin. */
+import type { Attempt } from "../../../protocols/transactions/Types.js"
+import type { Membership } from "../hosts/Membership.js"
+import type { Epoch } from "../partition/Epoch.js"
+import type { Refusal } from "../rows/records.js"
+import { fullDetail } from "../runtime/Capacity.js"
+import { type Outbox, transactionsAccount } from "../step/Outbox.js"
+import type { Ledger } from "./Ledger.js"
+
+export const attemptOf = (epoch: Epoch, record: string): Attempt => (
+  { id: `${epoch.partition}.${epoch.unique()}`, record, home: epoch.partition }
+)
+
+export const hasEarlierHost = ({ others }: Pick<Membership, "others">): boolean =>
+  others.some(({ isEarlier }) => isEarlier)
+
+export const tooEarly = "transactions are refused while a host of Synod 0.4.0 or earlier runs; upgrade all hosts"
+
+/** True if every host reads the rows of transactions. This ends the time in which a deploy can go back to Synod 0.3.0. */
+export const isSupported = (membership: Membership): boolean => !hasEarlierHost(membership) && membership.upgrade()
+
+/** What the rows of a send take beside its body. */
+const sendBytes = 256
+
+/** Returns why no attempt can begin now. Otherwise it takes room in the store for the first send, whose parts have `bytes`. */
+export const obstacleTo = (
+  { epoch: { env: { capacity, driver, membership }, handover } }: Ledger,
+  outbox: Outbox,
+  bytes: number
+): { readonly reason: Refusal; readonly detail: string } | undefined => {
+  if (!isSupported(membership)) return { reason: "Unsupported", detail: tooEarly }
+  if (handover !== undefined && !driver.hasSuccessor) return { reason: "Unreachable", detail: "the last host stops" }
+  const shortage = outbox.shortage(() => [{ accounts: [transactionsAccount], bytes }])
+  if (shortage !== undefined) return { reason: "OutboxFull", detail: shortage.detail }
+  return capacity.take(sendBytes + bytes) ? undefined : { reason: "Full", detail: fullDetail }
+}

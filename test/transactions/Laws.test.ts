@@ -1,0 +1,193 @@
+/** All parts of a transaction commit or none does, and no call sees half of one. */
+import { Effect, Exit, Fiber, Random } from "effect"
+import { DurableActor } from "synod"
+import { describe, expect } from "vitest"
+import { call, notes, outcomeOf, puppet, range, story, together } from "../durable-actors/stage.js"
+import {
+  audit,
+  balanceOf,
+  credit,
+  debit,
+  leftovers,
+  line,
+  makeJudge,
+  move,
+  NotEnough,
+  operator,
+  patient,
+  transaction,
+  Wallet,
+  walletWith
+} from "./market.js"
+
+const crashes = { crashes: true }
+const sum = (numbers) => numbers.reduce((a, b) => a + b, 0)
+
+describe("a transaction", () => {
+  story("answers in the order of its parts, and the store then has them all", function*(stage) {
+    const a = yield* stage.host("a", [Wallet])
+    const answers = yield* a.run(transaction([credit("fees", 3), debit("zoe", 40), credit("bob", 37)]))
+    const stored = yield* a.run(
+      together(["fees", "zoe", "bob"], (id) => Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.stateJson))
+    )
+    expect([answers, stored.map(({ value }) => value)]).toEqual([[undefined, 60, undefined], ["103", "60", "137"]])
+    expect([yield* leftovers(stage), yield* stage.keys("keys")]).toEqual([[], []])
+  })
+
+  story("fails with the declared failure of a part, and leaves nothing behind", function*(stage) {
+    const a = yield* stage.host("a", [Wallet])
+    for (const poor of ["a", "m", "z"]) {
+      const parts = ["a", "m", "z"].map((id) => debit(id, id === poor ? 101 : 1))
+      expect(yield* Effect.flip(a.run(transaction(parts)))).toEqual(new NotEnough({ balance: 100 }))
+    }
+    expect([yield* leftovers(stage), yield* stage.keys("actors")]).toEqual([[], []])
+    expect(yield* a.run(audit("a", "m", "z"))).toEqual([100, 100, 100])
+  })
+
+  story("is aborted by a part that crashes, hangs, calls an actor, or is paused", function*(stage) {
+    const Rogue = puppet("Rogue", { crash: () => Effect.die("boom"), call: () => balanceOf("bob") }, {
+      hot: () => true
+    })
+    const a = yield* stage.host("a", [Wallet, Rogue])
+    const errorOf = (words, id = "r") => Effect.flip(a.run(transaction([debit("ann", 1), line(Rogue, id, words)])))
+    yield* a.run(Effect.flatMap(operator, (one) => one.pause({ type: "Rogue", id: "paused" })))
+    expect(yield* Effect.all([errorOf("crash"), errorOf("hang"), errorOf("call"), errorOf("pass", "paused")]))
+      .toMatchObject([
+        { _tag: "StepFailed", detail: expect.stringMatching(/boom/) },
+        { _tag: "StepFailed", detail: expect.stringMatching(/5000 ms \(transactionTimeout\)/) },
+        { _tag: "StepFailed", detail: expect.stringMatching(/cannot call Wallet.*self\.send/) },
+        { _tag: "Refused", reason: "Paused" }
+      ])
+    expect([yield* a.run(balanceOf("ann")), yield* leftovers(stage), yield* stage.keys("dead_letters")])
+      .toEqual([100, [], []])
+  }, crashes)
+
+  story("refuses a repeated actor and too many parts, and a handler cannot wait for one", function*(stage) {
+    const Eager = puppet("Eager", { move: () => move("ann", "bob", 1) })
+    const a = yield* stage.host("a", [Wallet, Eager])
+    expect(yield* Effect.flip(a.run(move("ann", "ann", 1)))).toMatchObject({
+      reason: "Unsupported",
+      detail: expect.stringMatching(/two parts for Wallet "ann"/)
+    })
+    expect(yield* outcomeOf(a.run(audit(...range(17).map(String))))).toBe("TooLarge")
+    expect([(yield* a.run(audit(...range(16).map(String)))).length, yield* a.run(audit())]).toEqual([16, []])
+    expect((yield* Effect.flip(a.run(call(Eager, "e", "move")))).detail).toMatch(/self\.transaction/)
+  }, crashes)
+
+  story("keeps calls waiting while it has a lock, and names that lock to those it delays too long", function*(stage) {
+    const { Judge, agree, waiting } = makeJudge()
+    const a = yield* stage.host("a", [Wallet, Judge], patient)
+    const open = yield* Effect.fork(a.run(transaction([debit("ann", 30), waiting])))
+    const read = yield* Effect.fork(Effect.delay(a.run(balanceOf("ann")), 100))
+    const hasty = yield* Effect.flip(Effect.delay(a.run(balanceOf("ann", { timeout: 1_000 })), 200))
+    expect(hasty.detail).toMatch(/the transaction \S+ has locked it for Debit, and has gone on to Judge "j"/)
+    yield* agree
+    expect([yield* Fiber.join(open), yield* Fiber.join(read)]).toEqual([[70, "yes"], 70])
+  })
+
+  story("ends without its caller", function*(stage) {
+    const { Judge, agree, waiting } = makeJudge()
+    const a = yield* stage.host("a", [Wallet, Judge], patient)
+    const buy = (timeout) => a.run(transaction([debit("ann", 30), waiting], { key: "order", timeout }))
+    expect(yield* outcomeOf(buy(500))).toBe("Deadline")
+    yield* agree
+    expect([yield* leftovers(stage), yield* a.run(balanceOf("ann")), yield* buy(500)]).toEqual([[], 70, [70, "yes"]])
+  })
+
+  story("ends a cycle through the ask of an ordinary handler", function*(stage) {
+    const Asker = puppet("Zeta", { read: () => Effect.map(Effect.delay(balanceOf("ann"), 200), String) })
+    const a = yield* stage.host("a", [Wallet, Asker])
+    const read = yield* Effect.fork(a.run(call(Asker, "z", "read")))
+    const cycle = Effect.delay(a.run(transaction([debit("ann", 1), line(Asker, "z", "note x")])), 50)
+    expect([yield* outcomeOf(cycle), yield* Fiber.join(read), yield* a.run(notes(Asker, "z"))])
+      .toEqual(["Overloaded", "100", ["100"]])
+  })
+})
+
+describe("a key", () => {
+  story("executes its transaction once, also for calls at the same moment and at a later owner", function*(stage) {
+    const a = yield* stage.host("a", [Wallet])
+    const buy = move("ann", "bob", 10, { key: "order" })
+    expect(yield* together(range(3), () => a.run(buy))).toEqual(range(3).map(() => [90, undefined]))
+    yield* a.stop
+    const b = yield* stage.host("b", [Wallet])
+    expect([yield* b.run(buy), yield* b.run(audit("ann", "bob"))]).toEqual([[90, undefined], [90, 110]])
+  })
+
+  story("is refused with other parts, and is separate for each caller", function*(stage) {
+    const a = yield* stage.host("a", [Wallet])
+    yield* a.run(move("ann", "bob", 10, { key: "order" }))
+    const others = [move("ann", "bob", 11, { key: "order" }), move("cy", "dan", 10, { key: "order" })]
+    expect(yield* Effect.forEach(others, (one) => outcomeOf(a.run(one)))).toEqual(["KeyReused", "KeyReused"])
+    expect(yield* a.run(move("ann", "bob", 10, { key: "order", caller: "ann" }))).toEqual([80, undefined])
+  })
+
+  story("keeps a declared failure, but not a refusal", function*(stage) {
+    const a = yield* stage.host("a", [Wallet])
+    const control = (how) => a.run(Effect.flatMap(operator, (one) => one[how]({ type: "Wallet", id: "bob" })))
+    const [large, small] = [move("ann", "bob", 150, { key: "large" }), move("ann", "bob", 1, { key: "small" })]
+    expect(yield* outcomeOf(a.run(large))).toBe("NotEnough")
+    yield* Effect.all([a.run(move("cy", "ann", 100)), control("pause")])
+    expect(yield* outcomeOf(a.run(small))).toBe("Paused")
+    yield* control("resume")
+    expect([yield* outcomeOf(a.run(large)), yield* a.run(small)]).toEqual(["NotEnough", [199, undefined]])
+  })
+
+  story("survives a release that changes which actors are hot", function*(stage) {
+    const Later = walletWith({ hot: (id) => id === "ann" })
+    const a = yield* stage.host("a", [Wallet])
+    yield* Effect.all([a.run(move("ann", "bob", 10, { key: "order" })), a.stop])
+    const b = yield* stage.host("b", [Later])
+    const again = transaction([debit("ann", 10, Later), credit("bob", 10, Later)], { key: "order" })
+    expect(yield* b.run(again)).toEqual([90, undefined])
+  })
+})
+
+describe("under contention", () => {
+  story("opposite transfers neither deadlock nor fail, and a busy actor is logged with the remedy", function*(stage) {
+    const [a, b] = yield* together(["a", "b"], (name) => stage.host(name, [Wallet]))
+    yield* Effect.sleep(5_000)
+    yield* together(range(60), (i) => i % 2 === 0 ? a.run(move("ann", "bob", 1)) : b.run(move("bob", "ann", 2)))
+    expect(yield* a.run(audit("ann", "bob"))).toEqual([130, 70])
+    expect(stage.logged(/transactions queue for the lock of Wallet "ann".*`hot`.*self\.send/)).not.toEqual([])
+  })
+
+  story("a hot actor is never locked", function*(stage) {
+    const a = yield* stage.host("a", [Wallet])
+    yield* together(range(60), (i) => a.run(transaction([credit("fees", 1), debit(`z${i}`, 1)])))
+    expect([yield* a.run(balanceOf("fees")), stage.logged(/queue for the lock/)]).toEqual([160, []])
+  })
+
+  story("each audit sees the exact sum while hosts are killed, and each transfer counts once", function*(stage) {
+    const ids = ["a", "b", "c", "fees"]
+    const hosts = yield* together(["a", "b"], (name) => stage.host(name, [Wallet]))
+    const x = yield* stage.caller("x", [Wallet])
+    const expected = Object.fromEntries(ids.map((id) => [id, 100]))
+    const transfer = (i) =>
+      Effect.gen(function*() {
+        const [from, to] = yield* Random.shuffle(ids)
+        // without a key, only the node repeats a call, so it gets all the time that it needs
+        const options = i % 2 === 0 ? { key: `t${i}` } : { timeout: "10 minutes" }
+        const exit = yield* Effect.exit(
+          Effect.retry(Effect.delay(x.run(move(from, to, 1, options)), 10), { times: 50 })
+        )
+        expect(Exit.isSuccess(exit)).toBe(true)
+        expected[from]--
+        expected[to]++
+      })
+    const audits = Effect.forever(
+      Effect.map(
+        Effect.option(Effect.delay(x.run(audit(...ids)), 20)),
+        ({ value = [400] }) => expect(sum(value)).toBe(400)
+      )
+    )
+    const kills = Effect.forever(Effect.gen(function*() {
+      const host = hosts[yield* Random.nextIntBetween(0, 2)]
+      yield* Effect.delay(host.kill, yield* Random.nextIntBetween(20, 200))
+      yield* stage.host(host, [Wallet])
+    }))
+    yield* Effect.raceFirst(Effect.forEach(range(60), transfer, { concurrency: 4 }), Effect.raceFirst(audits, kills))
+    for (const host of hosts) yield* stage.host(host, [Wallet])
+    expect([yield* x.run(audit(...ids)), yield* leftovers(stage)]).toEqual([Object.values(expected), []])
+  }, { seeds: 3 })
+})

@@ -1,0 +1,121 @@
+/** Transactions that handlers and jobs start take effect once. */
+import { Effect, Random } from "effect"
+import { describe, expect } from "vitest"
+import { call, message, notes, outcomeOf, puppet, range, story, together, work } from "../durable-actors/stage.js"
+import { audit, Credit, credit, debit, leftovers, line, move, operator, transaction, Wallet } from "./market.js"
+
+const later = (effect, millis = 2_000) => Effect.delay(effect, millis)
+
+const outcomes = {
+  onCommit: message("note paid"),
+  onAbort: message("note given up"),
+  onFailure: { NotEnough: message("note declined") }
+}
+const pay = (self, amount) => self.transaction([debit("ann", Number(amount)), credit("bob", Number(amount))], outcomes)
+
+const Order = puppet("Order", {
+  pay,
+  regret: (self) => (pay(self, 1), Effect.fail("no")),
+  fund: (self) => {
+    for (const _ of range(20)) self.send(Wallet, "ann", new Credit({ amount: 10 }))
+    pay(self, 300)
+  }
+})
+
+const control = (node, how, type, id) => node.run(Effect.flatMap(operator, (one) => one[how]({ type, id })))
+
+describe("self.transaction", () => {
+  story("follows the commit of its step, and sends the actor its outcome", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order])
+    for (const words of ["pay 60", "regret", "pay 60"]) yield* later(outcomeOf(a.run(call(Order, "o", words))))
+    expect([yield* later(a.run(notes(Order, "o"))), yield* a.run(audit("ann", "bob")), yield* leftovers(stage)])
+      .toEqual([["paid", "declined"], [40, 160], []])
+  })
+
+  story("follows the earlier sends of its actor", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order], { mailboxCapacity: 3 })
+    yield* a.run(call(Order, "o", "fund"))
+    expect(yield* later(a.run(notes(Order, "o")), 60_000)).toEqual(["paid"])
+  })
+
+  story("in a part starts only if that part's transaction commits", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order])
+    for (const amount of [999, 1]) {
+      yield* outcomeOf(a.run(transaction([line(Order, "o", "pay 5"), debit("cy", amount)])))
+    }
+    expect([yield* later(a.run(notes(Order, "o"))), yield* a.run(audit("ann"))]).toEqual([["paid"], [95]])
+  })
+
+  story("outlasts a short outage of a part, is listed meanwhile, and keeps its actor from a purge", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order])
+    yield* Effect.all([control(a, "pause", "Wallet", "bob"), a.run(call(Order, "o", "pay 1"))])
+    const { stuck } = yield* later(a.run(Effect.flatMap(operator, (one) => one.report())), 120_000)
+    expect(stuck).toMatchObject([{
+      id: "o",
+      reason: expect.stringMatching(/Debit, Credit has failed \d+ times: .*paused/)
+    }])
+    expect(yield* outcomeOf(control(a, "purge", "Order", "o"))).toBe("Conflict")
+    yield* control(a, "resume", "Wallet", "bob")
+    expect(yield* later(a.run(notes(Order, "o")), 70_000)).toEqual(["paid"])
+  })
+
+  story("is given up after maxJobAttempts", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order], { maxJobAttempts: 3 })
+    yield* Effect.all([control(a, "pause", "Wallet", "bob"), a.run(call(Order, "o", "pay 1"))])
+    expect([yield* later(a.run(notes(Order, "o")), 5_000), yield* a.run(audit("ann")), yield* leftovers(stage)])
+      .toEqual([["given up"], [100], []])
+  })
+
+  story("counts against the outbox of its actor", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order], { outboxCapacity: 2 })
+    yield* control(a, "pause", "Wallet", "bob")
+    expect(yield* Effect.forEach(range(3), () => outcomeOf(a.run(call(Order, "o", "pay 1"))))).toEqual([
+      "",
+      "",
+      "OutboxFull"
+    ])
+  })
+
+  story("takes effect once through kills", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order])
+    yield* together(range(80), (i) => a.run(call(Order, `o${i % 2}`, "pay 1")))
+    for (const _ of range(4)) {
+      yield* Effect.delay(a.kill, yield* Random.nextIntBetween(1, 120))
+      yield* stage.host(a, [Wallet, Order])
+    }
+    const seen = yield* later(together(["o0", "o1"], (id) => a.run(notes(Order, id))), 30_000)
+    expect([seen.flat(), yield* a.run(audit("ann", "bob"))]).toEqual([range(80).map(() => "paid"), [20, 180]])
+  }, { seeds: 3 })
+})
+
+describe("the transaction of a job", () => {
+  const workerOf = (job) => puppet("Worker", { start: (self) => self.run(work("job")), job })
+
+  story("takes effect once, whatever its attempts do before it", function*(stage) {
+    let attempts = 0
+    const Worker = workerOf(() =>
+      Effect.gen(function*() {
+        if (++attempts === 2) yield* move("ann", "cy", 1)
+        const answers = yield* Effect.all([move("ann", "bob", 10), move("ann", "bob", 10)])
+        return attempts < 3 ? yield* Effect.fail("again") : answers.map(([left]) => left).join()
+      })
+    )
+    const a = yield* stage.host("a", [Wallet, Worker])
+    yield* a.run(call(Worker, "w", "start"))
+    expect([yield* later(a.run(notes(Worker, "w"))), yield* a.run(audit("ann", "bob", "cy"))])
+      .toEqual([["90,80"], [79, 120, 101]])
+  })
+
+  story("runs again after a failure, and a later attempt does not repeat its success", function*(stage) {
+    let attempts = 0
+    const Worker = workerOf(() =>
+      Effect.gen(function*() {
+        yield* Effect.retry(Effect.delay(move("ann", "bob", 150), 400), { times: 9 })
+        return ++attempts < 2 ? yield* Effect.fail("again") : "done"
+      })
+    )
+    const a = yield* stage.host("a", [Wallet, Worker])
+    yield* Effect.all([a.run(call(Worker, "w", "start")), later(a.run(transaction([credit("ann", 500)])), 1_000)])
+    expect([yield* later(a.run(notes(Worker, "w")), 5_000), yield* a.run(audit("ann"))]).toEqual([["done"], [450]])
+  })
+})
