@@ -98,7 +98,7 @@ const features = {
     results: onCore("jobs", "reminders", "order"),
     order: onCore(),
     "dead-letters": onCore("jobs", "order"),
-    transactions: onCore("keys"),
+    transactions: onCore("keys", "quarantine"),
     deploys: onCore("collections", "jobs", "passes", "reminders"),
     operations: onCore(
       "deploys",

@@ -207,7 +207,11 @@ export const make = <
   unknown extends I ? unknown : { readonly [Name in keyof I]: IndexValue<I[Name]> }
 > => {
   // the runtime passes each function the values of its Schemas; the type system cannot express this
-  const declared = { ...options, name } as unknown as Declared
+  return declarationOf({ ...options, name } as unknown as Declared)
+}
+
+const declarationOf = (declared: Declared) => {
+  const { name } = declared
   const on = (handlers: Code["handlers"], jobs: Code["jobs"] = {}) => ({
     name,
     declared,

@@ -103,6 +103,16 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       const started = given === name ? cluster.start(name, whole) : given.restart({ layer: whole })
       return Effect.tap(started, (node) => node.run(DurableActors.ready))
     }
+    const copy = (source) =>
+      Effect.gen(function*() {
+        const archive = yield* Effect.provideService(all(source), ActorStore.ActorStore, store)
+        store = yield* blank
+        yield* Effect.provideService(
+          ActorArchive.importStream(Stream.fromIterable(archive)),
+          ActorStore.ActorStore,
+          store
+        )
+      })
     return {
       cluster,
       store,
@@ -115,15 +125,9 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       compute: (millis) => void (spent += millis),
       keys: (table) => keysOf(store, table),
       /** Copies the store into a new one, on which the later nodes run. Stop all nodes first. */
-      restore: Effect.gen(function*() {
-        const archive = yield* Effect.provideService(all(ActorArchive.exportStream), ActorStore.ActorStore, store)
-        store = yield* blank
-        yield* Effect.provideService(
-          ActorArchive.importStream(Stream.fromIterable(archive)),
-          ActorStore.ActorStore,
-          store
-        )
-      })
+      restore: copy(ActorArchive.exportStream),
+      /** The same with a backup, which may be taken while the nodes run. */
+      restoreBackup: copy(ActorArchive.backupStream())
     }
   })
 

@@ -76,6 +76,7 @@ const disturbances = {
     Effect.zipRight(Effect.all([a.kill, stage.restore]), stage.host("b", types, patient))
 }
 
+// github.com/dotnet/orleans/issues/8589: prepared state was unusable after a restart
 describe.each(Object.keys(disturbances))("after %s during its lock", (name) => {
   for (const isCommitted of [true, false]) {
     story(`a step has ${isCommitted ? "all its effects" : "no effect"}`, function*(stage) {
@@ -123,7 +124,7 @@ describe("a prepared step", () => {
     const a = yield* stage.host("a", [Shop, Judge], patient)
     yield* outcomeOf(a.run(transaction([line(Shop, "s", "everything"), waiting], { timeout: 500 })))
     // the backup is taken while the host runs, so later events may have been published and lost
-    yield* Effect.all([stage.restore, a.kill])
+    yield* Effect.all([stage.restoreBackup, a.kill])
     const b = yield* stage.host("b", [Shop, Judge], patient)
     yield* agree
     const { events } = yield* later(b.run(Effect.flatMap(operator, (one) => one.describe({ type: "Shop", id: "s" }))))
@@ -174,6 +175,7 @@ describe("a prepared step", () => {
     }
   }, crashes)
 
+  // github.com/yugabyte/yugabyte-db/issues/9388: a new index missed an open transaction
   story(
     "of an earlier release is in an index that is built meanwhile, also without an earlier state",
     function*(stage) {

@@ -1,6 +1,6 @@
 /** All parts of a transaction commit or none does, and no call sees half of one. */
-import { Effect, Exit, Fiber, Random } from "effect"
-import { DurableActor } from "synod"
+import { Duration, Effect, Exit, Fiber, Random } from "effect"
+import { ActorStore, DurableActor } from "synod"
 import { describe, expect } from "vitest"
 import { call, notes, outcomeOf, puppet, range, story, together } from "../durable-actors/stage.js"
 import {
@@ -34,6 +34,7 @@ describe("a transaction", () => {
     expect([yield* leftovers(stage), yield* stage.keys("keys")]).toEqual([[], []])
   })
 
+  // github.com/dotnet/orleans/issues/9825: one failed transaction broke the next
   story("fails with the declared failure of a part, and leaves nothing behind", function*(stage) {
     const a = yield* stage.host("a", [Wallet])
     for (const poor of ["a", "m", "z"]) {
@@ -144,6 +145,7 @@ describe("a key", () => {
 })
 
 describe("under contention", () => {
+  // github.com/dotnet/orleans/issues/5297 and 5454: locks queued in opposite orders, and ten transfers at once broke theirs
   story("opposite transfers neither deadlock nor fail, and a busy actor is logged with the remedy", function*(stage) {
     const [a, b] = yield* together(["a", "b"], (name) => stage.host(name, [Wallet]))
     yield* Effect.sleep(5_000)
@@ -190,4 +192,56 @@ describe("under contention", () => {
     for (const host of hosts) yield* stage.host(host, [Wallet])
     expect([yield* x.run(audit(...ids)), yield* leftovers(stage)]).toEqual([Object.values(expected), []])
   }, { seeds: 3 })
+})
+
+describe("only the verdict decides", () => {
+  const has = (batches, prefix) =>
+    batches.some(({ writes }) => writes.some(({ key, value }) => key.startsWith(prefix) && value !== undefined))
+
+  // github.com/dotnet/orleans/pull/10123: a durable commit was mistaken for a failure
+  const failures = { left: 3 }
+  story("an error of the store after the commit of the verdict aborts nothing", function*(stage) {
+    failures.left = 3
+    const a = yield* stage.host("a", [Wallet])
+    expect([yield* a.run(move("ann", "bob", 10)), failures.left, yield* a.run(audit("ann", "bob"))])
+      .toEqual([[90, undefined], 0, [90, 110]])
+  }, {
+    wrap: (store) => ({
+      ...store,
+      commit: (batches) =>
+        Effect.tap(store.commit(batches), () =>
+          has(batches, "!verdict/") && failures.left > 0 && failures.left--
+            ? Effect.fail(new ActorStore.ActorStoreError({ detail: "the connection broke" }))
+            : Effect.void)
+    })
+  })
+
+  const slowVerdicts = {
+    wrap: (store) => ({
+      ...store,
+      commit: (batches) => Effect.delay(store.commit(batches), has(batches, "!verdict/") ? 2_000 : 0)
+    })
+  }
+
+  // github.com/matrixorigin/matrixone/issues/15670: a lock was freed while its commit travelled
+  story("a lock outlasts every timeout while its verdict is on the way", function*(stage) {
+    const a = yield* stage.host("a", [Wallet], { transactionTimeout: 100, lostAfter: "1 minute" })
+    const open = yield* Effect.fork(a.run(move("ann", "bob", 10)))
+    const [millis, balance] = yield* Effect.delay(Effect.timed(a.run(balanceOf("ann"))), 500)
+    expect([Duration.toMillis(millis) > 1_000, balance, yield* Fiber.join(open)]).toEqual([true, 90, [90, undefined]])
+  }, slowVerdicts)
+
+  // github.com/citusdata/citus/issues/7366: a sum saw half a transfer
+  story("a reader of the store can see half of a transaction, and calls then wait for the rest", function*(stage) {
+    const a = yield* stage.host("a", [Wallet], { lostAfter: "1 minute" })
+    const stored = (id) => a.run(Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.stateJson))
+    yield* Effect.zipRight(Effect.fork(a.run(move("ann", "bob", 10))), Effect.sleep(500))
+    expect((yield* together(["ann", "bob"], stored)).map(({ value }) => value)).toEqual([undefined, "110"])
+    expect(yield* a.run(balanceOf("ann"))).toBe(90)
+  }, {
+    wrap: (store) => ({
+      ...store,
+      commit: (batches) => Effect.tap(store.commit(batches), () => Effect.sleep(has(batches, "!verdict/") ? 2_000 : 0))
+    })
+  })
 })

@@ -59,6 +59,37 @@ describe("self.transaction", () => {
     expect(yield* later(a.run(notes(Order, "o")), 70_000)).toEqual(["paid"])
   })
 
+  story("is not started again by a job that repeats its call", function*(stage) {
+    let attempts = 0
+    const Worker = puppet("Worker", {
+      start: (self) => self.run(work("job")),
+      job: () => Effect.flatMap(call(Order, "o", "pay 1"), () => ++attempts < 3 ? Effect.fail("again") : Effect.void)
+    })
+    const a = yield* stage.host("a", [Wallet, Order, Worker])
+    yield* a.run(call(Worker, "w", "start"))
+    expect([yield* later(a.run(notes(Order, "o")), 5_000), attempts]).toEqual([["paid"], 3])
+  })
+
+  story("is given up at once if a part has been quarantined", function*(stage) {
+    let [runs, hasCrashed] = [0, false]
+    const Poison = puppet("Poison", { crash: () => (runs++, hasCrashed = true, Effect.never) })
+    const Buyer = puppet("Buyer", {
+      buy: (self) => self.transaction([debit("ann", 1), line(Poison, "p", "crash")], outcomes)
+    })
+    const a = yield* stage.host("a", [Wallet, Poison, Buyer])
+    yield* a.run(call(Buyer, "b", "buy"))
+    for (const _ of range(30)) {
+      yield* Effect.sleep(500)
+      if (hasCrashed) {
+        yield* Effect.zipRight(
+          a.kill,
+          Effect.suspend(() => (hasCrashed = false, stage.host(a, [Wallet, Poison, Buyer])))
+        )
+      }
+    }
+    expect([yield* a.run(notes(Buyer, "b")), runs < 7, yield* a.run(audit("ann"))]).toEqual([["given up"], true, [100]])
+  })
+
   story("is given up after maxJobAttempts", function*(stage) {
     const a = yield* stage.host("a", [Wallet, Order], { maxJobAttempts: 3 })
     yield* Effect.all([control(a, "pause", "Wallet", "bob"), a.run(call(Order, "o", "pay 1"))])

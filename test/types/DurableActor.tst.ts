@@ -247,3 +247,34 @@ test("an initial state keeps its literals and tuples without as const", () => {
     initial: () => ({ status: "lost", range: [0, 1], lines: [] })
   })
 })
+
+test("a transaction has the answers of its parts in their order, and the failures of all", () => {
+  const Mailbox = DurableActor.make("Mailbox", { messages: [Mail], state: Schema.Int, initial: () => 0 })
+  const [add, mail] = [new Add({ by: 1 }), new Mail({ text: "" })]
+  expect(DurableActor.transaction([DurableActor.part(Plain, "a", add), DurableActor.part(Mailbox, "b", mail)])).type
+    .toBe<
+      Effect.Effect<
+        [number, void],
+        string | DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown,
+        DurableActors.DurableActors
+      >
+    >()
+  const all = DurableActor.transaction(["a", "b"].map((id) => DurableActor.part(Plain, id, add)))
+  expect<Effect.Effect.Success<typeof all>>().type.toBe<Array<number>>()
+  expect(DurableActor.part).type.not.toBeCallableWith(Plain, "a", mail)
+  expect(DurableActor.part).type.not.toBeCallableWith(Plain, "a", new Hidden())
+})
+
+test("the outcomes of self.transaction are messages of its actor, for the failures that its parts declare", () => {
+  class Closed extends Schema.TaggedError<Closed>()("Closed", {}) {}
+  class Enter extends Actor.Request("Enter", { success: Schema.Int, failure: Closed }) {}
+  const Room = DurableActor.make("Room", { messages: [Enter], state: Schema.Int, initial: () => 0 })
+  const [parts, hidden] = [[DurableActor.part(Room, "r", new Enter())], new Hidden()]
+  DurableActor.make("Guest", options).on((self) => {
+    const outcomes = { onCommit: hidden, onAbort: hidden }
+    expect(self.transaction).type.toBeCallableWith(parts, { ...outcomes, onFailure: { Closed: hidden } })
+    expect(self.transaction).type.not.toBeCallableWith(parts, { ...outcomes, onFailure: { Open: hidden } })
+    expect(self.transaction).type.not.toBeCallableWith(parts, { ...outcomes, onCommit: new Enter() })
+    return { Add: (n) => Actor.reply(n, n), Hidden: (n) => n }
+  })
+})

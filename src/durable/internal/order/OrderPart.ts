@@ -20,7 +20,7 @@ const fresh = { isComplete: true, isRetried: false, isForced: false }
 
 const passerOf = ({ input }: Draft): string => input.message?.tag ?? "a request of an operator"
 
-/** Returns the notes that change when a message of this class passes their letters. */
+/** Returns the notes that change when a message of this class passes their dead letters. */
 export const passedWith = (notes: ReadonlyArray<OrderNote>, tag: string): ReadonlyArray<OrderNote> =>
   notes.filter(({ passedBy }) => passedBy.length < maxPassedBy)
     .map((note) => ({ ...note, passedBy: [...note.passedBy, tag] }))
@@ -101,7 +101,7 @@ export class OrderPart implements StepPart {
     const earlier = ofSender.filter(({ letter }) => !own || isOlder(letter, own.letter))
     const all = [...new Set([...earlier, ...withdrawnBy(draft, notes)])].filter(({ origin }) => origin !== own?.origin)
     this.passed = passedWith(all, passerOf(draft))
-    // an operator may retry or discard these letters before a prepared step is applied, so their notes are written only then
+    // an operator may retry or discard these dead letters before a prepared step is applied, so their notes are written only then
     if (draft.deferral !== undefined) return
     const rows: ReadonlyArray<Row> = this.passed.map(writeOf)
     const fits = sizeOf(rows, [], done()) <= room

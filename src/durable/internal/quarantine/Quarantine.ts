@@ -2,10 +2,11 @@
  * Keeps a message that ends or blocks its process from taking down one host after the other. `Suspects` has the crash markers
  * in the store, and this file applies them to the items of mailboxes.
  */
+import { isDurable } from "../../../protocols/durable-actors/Types.js"
 import { type Actor, type Admission, type MailboxItem, refuse, taken, waitFor } from "../activation/types.js"
 import type { Feature, Partition } from "../Feature.js"
 import type { Environment } from "../partition/Environment.js"
-import { callIdOf } from "../partition/Epoch.js"
+import { callIdOf, type Delivery } from "../partition/Epoch.js"
 import { quarantined, type Suspect, Suspects } from "./Suspects.js"
 
 /** The markers of this many messages share one commit. */
@@ -20,6 +21,12 @@ const nameOf = (actor: Actor, item: MailboxItem): string =>
     : item.call === undefined
     ? item.identity().name
     : callIdOf(item.call.delivery.call)
+
+/**
+ * The first attempt of a node's call cannot have reached the last owner. The part of a transaction comes from an outbox, whose next
+ * owner makes a first attempt again.
+ */
+const isNew = ({ call: { isRetry, session } }: Delivery): boolean => !isRetry && !isDurable(session)
 
 export class Quarantine implements Feature {
   readonly suspects: Suspects
@@ -43,8 +50,7 @@ export class Quarantine implements Feature {
     const { epoch } = actor
     const { call, message, storedAs } = item
     if (this.suspects.hasAny(epoch)) this.screen(actor, item)
-    // the first attempt of a call cannot have reached the last owner
-    if (!epoch.inheritance.isUnclean || message === undefined || call?.delivery.call.isRetry === false) return
+    if (!epoch.inheritance.isUnclean || message === undefined || (call !== undefined && isNew(call.delivery))) return
     if (this.suspects.isEarly(epoch, storedAs === undefined ? 0 : epoch.env.time.now() - storedAs.dueAt)) {
       this.early.add(item)
     }

@@ -4,7 +4,6 @@
  * a locked actor.
  */
 import * as Schema from "effect/Schema"
-import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
 import { actor, Key, layoutOf, Trace, Value, withJson } from "./layouts.js"
 
 const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStruct, Tuple, UndefinedOr, Union } =
@@ -102,10 +101,26 @@ const Intents = Struct({
 })
 export type Intents = typeof Intents.Type
 
+/** The encoding depends on this order, so a further table goes to the end. */
+const Table = Schema.Literal(
+  "actors",
+  "answers",
+  "counters",
+  "dead_letters",
+  "events",
+  "expiry",
+  "jobs",
+  "keys",
+  "outbox",
+  "reminders",
+  "members",
+  "schemas"
+)
+
 /** A step that has passed all checks, and can be applied without code and without Schemas. */
 const PreparedStep = Struct({
   rows: List(
-    Struct({ table: Schema.Literal(...ownedTables, "members", "schemas"), key: Text, value: UndefinedOr(Bytes) })
+    Struct({ table: Table, key: Text, value: UndefinedOr(Bytes) })
   ),
   sends: List(Struct({ partition: Num, from: Text, to: Text, body: Bytes })),
   /** The names of the actor's collections after the step, by their generations. */

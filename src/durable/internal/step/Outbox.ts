@@ -52,7 +52,7 @@ export const chargeOfJob = (actorKey: string, className: string, bytes: number):
   bytes: overheadBytes + bytes
 })
 
-/** The account of the notes of all transactions. */
+/** The account of all that open transactions keep in memory. */
 export const transactionsAccount = "X"
 
 const total = ""

@@ -11,6 +11,7 @@ import * as Durations from "../../../time/Durations.js"
 import { briefOf } from "../errors.js"
 import type { Trouble } from "../Feature.js"
 import { type Delivery, sizeOf } from "../partition/Epoch.js"
+import { quarantined } from "../quarantine/Suspects.js"
 import { originOfResult } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
@@ -123,7 +124,9 @@ export class Starts {
     const reason = result._tag === "Aborted" ? records.outcome.decode(result.reason.outcome) : undefined
     const lastError = reason !== undefined && "detail" in reason ? briefOf(reason.detail) : undefined
     const failures = client.failures + 1
-    const isHopeless = reason?._tag === "Refused" && reason.reason === "TooLarge"
+    // each attempt is a new message, so a poisonous part would end its hosts again until the quarantine has recognized it
+    const isHopeless = reason?._tag === "Refused" &&
+      (reason.reason === "TooLarge" || reason.detail.endsWith(quarantined))
     const isRetried = lastError !== undefined && !isHopeless && failures < settings.maxJobAttempts
     const onCommitted = (): void => {
       acknowledge(epoch, notice)

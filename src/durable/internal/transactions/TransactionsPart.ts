@@ -27,10 +27,6 @@ export class TransactionsPart implements StepPart {
     private readonly onDurable: (entry: Entry) => void
   ) {}
 
-  get hasEffects(): boolean {
-    return this.started.length > 0
-  }
-
   start(client: ClientOf<"Actor">): void {
     const { epoch } = this.ledger
     const entry = entryOf(Protocol.postpone<Values>(epoch.unique(), client).change)
@@ -39,16 +35,15 @@ export class TransactionsPart implements StepPart {
       throw new RangeError(`the transaction has ${bytes} bytes, and the maximum is ${most} (maxStepBytes / 4)`)
     }
     this.started.push(entry)
+    // the keys decide before this part writes whether the step has changed anything
+    this.draft.rows.push(entry.row)
+    this.draft.charge(chargeOf(entry, this.draft.actor.key))
   }
 
   write(outcome: Uint8Array): Refused | undefined {
-    const { draft, draft: { actor, input }, started } = this
+    const { draft: { actor, input }, started } = this
     if (started.length > 0 && !isSupported(actor.epoch.env.membership)) return refusal("Unsupported", tooEarly)
     this.entries = started
-    for (const entry of started) {
-      draft.rows.push(entry.row)
-      draft.charge(chargeOf(entry, actor.key))
-    }
     return input instanceof PartItem ? this.vote(input.prepare, outcome) : undefined
   }
 
