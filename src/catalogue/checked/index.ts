@@ -11,6 +11,7 @@ import { failureDetectorEntry } from "./FailureDetector.js"
 import { actorSessionEntry } from "./internal/ActorSession.js"
 import { commitStoresEntry } from "./internal/CommitStores.js"
 import { durableActorsEntry } from "./internal/DurableActors.js"
+import { transactionsEntry } from "./internal/Transactions.js"
 import { lockEntry } from "./Lock.js"
 import { lockHandOverEntry } from "./LockHandOver.js"
 import { lockLeaseEntry } from "./LockLease.js"
@@ -44,6 +45,7 @@ export const models: ReadonlyArray<Entry> = [
   reliableLinkEntry,
   actorSessionEntry,
   durableActorsEntry,
+  transactionsEntry,
   lockEntry,
   lockLeaseEntry,
   lockHandOverEntry,
