@@ -9,7 +9,7 @@ import process from "node:process"
 const unrelated = [
   /^(lab|catalogue|server|swarm|cli|client|contract|gateway|http|postgres|(cluster|durable)\/internal\/admin)\//,
   /^services\/(?!internal\/(replica|cluster-node|timelines)\/|(DiskState|Raft|ReplicaOptions|ReplicatedStateMachine|StateMachine)\.ts)/,
-  /^protocols\/(?!(actor-session|durable-actors|failure-detector|raft|replication|paxos|multi-paxos|pbft)\/)/
+  /^protocols\/(?!(actor-session|durable-actors|failure-detector|raft|replication|transactions|paxos|multi-paxos|pbft)\/)/
 ]
 
 /** Returns the files of dist that Node.js loads for a module, their size, and the sources that are joined in them. */
