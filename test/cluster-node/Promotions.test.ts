@@ -1,6 +1,6 @@
 /** A standby is promoted, and some nodes on the shared log still reach the former primary. */
 import { expect, it } from "@effect/vitest"
-import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
+import { Clock, Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import * as Network from "synod/network/Network"
 import { LogGuard } from "synod/services/internal/timelines/LogGuard"
 import { going, id, quiet } from "../services/support.js"
@@ -68,6 +68,30 @@ for (const timeline of [1, 2]) {
   })
 }
 
+story("a running node that is led to a copy appends nothing there", function*({ a, b, former, uses }) {
+  uses.b = { ...serverOn(1), notes: new Map(former.notes) }
+  // in this model an append is not bound to a server, so the node first has to look
+  yield* Effect.sleep(500)
+  for (let i = 0; i < 60; i++) {
+    expect([yield* a.append(), yield* b.append()]).toEqual([1, expect.stringContaining("another server")])
+    yield* Effect.sleep(100)
+  }
+})
+
+for (const [event, timeline] of [["restart", 1], ["failover", 2]]) {
+  story(`after a ${event}, nodes append as soon as one of them has looked`, function*({ a, b, former, start, uses }) {
+    const next = { ...serverOn(timeline), notes: new Map(former.notes) }
+    // b looks at other times than a
+    yield* Effect.zipRight(b.stop, Effect.sleep(250))
+    const late = yield* Effect.zipLeft(start("b", former), Effect.sleep(1_010))
+    const movedAt = yield* Clock.currentTimeMillis
+    uses.a = uses.b = next
+    while (next.notes.size === former.notes.size) yield* Effect.sleep(10)
+    expect([yield* a.append(), yield* late.append()]).toEqual([timeline, timeline])
+    expect((yield* Clock.currentTimeMillis) - movedAt).toBeLessThan(400)
+  })
+}
+
 story("a server that only reads has no priority", function*({ a, former, start }) {
   former.isReadOnly = true
   const c = yield* start("c", { ...serverOn(2), notes: new Map(former.notes) })
@@ -91,5 +115,6 @@ story("nodes serve on the new primary although a member never answers", function
   const codec = { encode: () => {}, decode: () => {} }
   yield* network.join({ node: id("a"), channel: "synod/timelines", codec, receive: () => {} })
   const c = yield* start("c", uses.b = serverOn(2))
-  expect([yield* b.append(), yield* c.append()]).toEqual([2, 2])
+  // b has moved, and waits as long for a, but counts other heartbeats
+  expect([yield* c.append(), yield* Effect.delay(b.append(), 100)]).toEqual([2, 2])
 })

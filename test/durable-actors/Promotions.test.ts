@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { DurableActors, NodeId } from "synod"
 import { recover } from "synod/durable/internal/stores/archive/recover"
 import { makeMemory } from "synod/durable/internal/stores/memory"
-import { ActorStoreError } from "synod/durable/internal/stores/types"
+import { ActorStoreError, serverChanged } from "synod/durable/internal/stores/types"
 import { isReplaced } from "synod/services/internal/timelines/sides"
 import { describe, expect, it } from "vitest"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "./bank.js"
@@ -31,6 +31,7 @@ const serverOf = (timeline, writes = []) =>
       commit: logged("commit"),
       coordinate: (...given) =>
         Effect.map(logged("coordinate")(...given), (view) => ({ ...view, timeline: { ...timeline, started } })),
+      isRun: (bound) => bound.started === started,
       restart: () => started = ++starts,
       copy: (store = timeline.store) => serverOf({ ...timeline, store }, [...writes]),
       promote: (store = timeline.store) => serverOf({ store, number: timeline.number + 1 }, [...writes])
@@ -42,11 +43,18 @@ const withBank = (name, body) => {
   const uses = {}
   const services = {}
   const wrap = (store) => {
+    let bound
     const call = (method) => (...given) =>
       Effect.delay(
-        Effect.suspend(() =>
-          uses[store.node]?.[method](...given) ?? Effect.fail(new ActorStoreError({ detail: "connection refused" }))
-        ),
+        Effect.suspend(() => {
+          const server = uses[store.node]
+          if (server === undefined) return Effect.fail(new ActorStoreError({ detail: "connection refused" }))
+          // as in PostgreSQL, only a look at the members passes on a server that the node does not know yet
+          const isLook = method === "coordinate" && given.flat().length === 0
+          return isLook || bound === undefined || server.isRun(bound)
+            ? server[method](...given)
+            : Effect.fail(new ActorStoreError({ detail: serverChanged }))
+        }),
         2
       )
     const methods = Object.fromEntries(["commit", "coordinate", "get", "scan"].map((method) => [method, call(method)]))
@@ -54,6 +62,7 @@ const withBank = (name, body) => {
       ...store,
       ...methods,
       services: services[store.node] = { rivalry: () => undefined },
+      bindTo: (server) => bound = server,
       timelineOf: (view) => view.timeline
     }
   }
@@ -256,6 +265,34 @@ for (const [kind, copyOf] of Object.entries(copies)) {
     yield* c.restart()
     expect(yield* balances(c)).toEqual(all(100))
   })
+}
+
+for (const [kind, copyOf] of Object.entries(copies)) {
+  withBank(
+    `a running host that is led to ${kind} does not commit beside the others`,
+    function*({ a, b, former, uses }) {
+      const copy = yield* copyOf(former)
+      const writers = []
+      const noting = (name, server) => ({
+        ...server,
+        commit: (batches) =>
+          Effect.tap(
+            server.commit(batches),
+            () => batches.some(({ writes }) => writes.length > 0) && writers.push(name)
+          )
+      })
+      Object.assign(uses, { a: noting("original", former), b: noting("copy", copy) })
+      const each = [a, b].flatMap((node) => ids.map((id) => ({ id, node })))
+      yield* together(each, ({ id, node }) =>
+        node.run(outcomeOf(tell(Account, id, new Deposit({ amount: 1 })))).pipe(
+          Effect.delay(400),
+          Effect.forever,
+          Effect.timeoutOption(6_000)
+        ))
+      const turns = writers.filter((name, i) => name !== writers[i - 1])
+      expect(turns).toEqual(kind === "a promoted copy" ? ["original", "copy"].slice(-turns.length) : ["original"])
+    }
+  )
 }
 
 withBank("a server that restarts is no rival of itself", function*({ a, former, host, logged, uses }) {

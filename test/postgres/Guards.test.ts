@@ -17,6 +17,8 @@ class World {
   acks = []
   trace = []
   refusals = []
+  /** If set, a message takes up to one heartbeat, so that reports cross each other. */
+  isSlow = false
 
   constructor(private seed: number) {}
 
@@ -53,6 +55,7 @@ class World {
   point(host, server) {
     this.log(`${host.name} moves to ${server.id}`)
     host.server = server
+    host.stay = {}
   }
 
   stop({ name }) {
@@ -69,15 +72,16 @@ class World {
         mail.push(() => onEnd(to === name ? undefined : hosts.get(to)?.guard.answer(text)))
     }
     const tell = (to, side) => mail.push(() => hosts.get(to)?.guard.receive(name, side))
-    const guard = new Guard({ node: name, isHost: true, reset: "RESET", tell, directory: () => directory })
+    const guard = new Guard({ node: name, isHost: true, reset: "RESET", tell, hurry() {}, directory: () => directory })
     guard.hasJoined = true
     this.log(`${name} starts on ${server.id}`)
-    return hosts.set(name, { name, server, guard, rounds: 0 }).get(name)
+    return hosts.set(name, { name, server, guard, rounds: 0, stay: {} }).get(name)
   }
 
   on = (server) => [...this.hosts.values()].filter((host) => host.server === server)
 
   deliver() {
+    if (this.isSlow) return this.mail.splice(0, this.below(this.mail.length + 1)).forEach((one) => one())
     while (this.mail.length > 0) this.mail.splice(0).forEach((one) => one())
   }
 
@@ -103,14 +107,15 @@ class World {
     if (guard.obstacle === undefined || notes.length > 0) guard.onWrite(own, notes)
     const { isPlacing } = guard
     this.deliver()
-    if (guard.obstacle !== undefined || isPlacing) return
-    this.acks.push({ at: this.now, host, server, lacks: this.acks.length - server.data.size })
+    if (guard.obstacle !== undefined || isPlacing || guard.isFenced) return
+    this.acks.push({ at: this.now, host, server, stay: host.stay, lacks: this.acks.length - server.data.size })
     server.data.add(this.acks.length)
   }
 
   run(beats) {
     for (const end = this.now + beats; this.now < end;) {
       this.now++
+      if (this.isSlow) this.mail.splice(0).forEach((one) => one())
       const waiting = [...this.hosts.values()]
       while (waiting.length > 0) this.turn(waiting.splice(this.below(waiting.length), 1)[0])
     }
@@ -126,6 +131,15 @@ class World {
 
   get serving() {
     return this.acks.filter(({ at }) => at === this.now)
+  }
+
+  /** No host has gone on committing at its server after another server had begun to. */
+  expectNoOverlap() {
+    const late = this.acks.find(({ server, stay }, i) => {
+      const previous = this.acks.findLastIndex((ack, j) => j < i && ack.stay === stay)
+      return previous >= 0 && this.acks.slice(previous, i).some((ack) => ack.server !== server)
+    })
+    expect(late && `${late.host.name} at ${late.at}`, "a commit beside another server").toBeUndefined()
   }
 
   /** No server has acknowledged a write while it lacked an earlier one, and all hosts of this one serve. */
@@ -146,6 +160,7 @@ const law = (name, history) =>
       world.run(8)
       try {
         history(world, primary)
+        world.expectNoOverlap()
       } catch (cause) {
         throw new Error(`seed ${seed}: ${world.trace.join("; ")}`, { cause })
       }
@@ -208,6 +223,21 @@ law("a copy never serves beside its original, and its hosts do no harm there", (
   world.expectOneHistory(primary)
 })
 
+law("hosts that are led to copies commit there only when the others have stopped", (world, primary) => {
+  world.start(primary)
+  world.run(8)
+  world.isSlow = true
+  for (const host of world.on(primary).slice(world.below(2))) world.point(host, world.fork(primary))
+  world.run(world.below(3))
+  const stalled = world.below(2) === 0 ? world.servers : []
+  for (const mode of ["read-only", "up"]) {
+    for (const server of stalled) world.set(server, mode)
+    world.run(8)
+  }
+  world.run(20)
+  expect(new Set(world.serving.map((ack) => ack.server)).size).toBe(1)
+})
+
 law("after any faults, hosts that know each other serve on one server at most, and the others say why", (world) => {
   for (let i = 0; i < 14; i++) {
     const [server, host] = [world.pick(world.servers), world.pick([...world.hosts.values()])]
@@ -218,7 +248,6 @@ law("after any faults, hosts that know each other serve on one server at most, a
     ])()
     world.run(world.below(8))
     if (world.below(2) === 0) continue
-    // two servers on one timeline need some heartbeats to prove that neither is a restart of the other
     world.run(4)
     expect(new Set(world.serving.map((ack) => ack.server)).size).toBeLessThan(2)
   }

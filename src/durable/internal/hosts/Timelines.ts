@@ -9,6 +9,7 @@ import type { Timeline } from "../../../postgres/timeline.js"
 import type { Claim, View, Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
 import { Guard, type Sight } from "../../../services/internal/timelines/Guard.js"
+import { fenced } from "../../../services/internal/timelines/messages.js"
 import { isNote } from "../../../services/internal/timelines/notes.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import { identityIn, note, numberOf } from "../stores/lineage.js"
@@ -26,6 +27,9 @@ export class Timelines {
   /** The server that the rules have judged last. */
   private server: Timeline | undefined = undefined
   private hasFailed = false
+  private isLooking = false
+  /** The calls that have met the fence wait here, until the next heartbeat at most. A failure would cost them a longer pause. */
+  private readonly passage = Effect.unsafeMakeLatch()
 
   constructor(
     private readonly bare: ActorStoreService,
@@ -37,6 +41,7 @@ export class Timelines {
       isHost,
       reset: "synod actors recover",
       directory: () => this.endpoint?.directory,
+      hurry: () => this.look(),
       veto: (server) => bare.services?.serverProblem?.(server),
       tell: (to, side) => {
         if (this.endpoint?.reachable(to)) this.endpoint.send(to, messageOf(this.identity, side))
@@ -101,6 +106,13 @@ export class Timelines {
 
   beat(): void {
     this.rules.beat()
+    this.passage.unsafeOpen()
+  }
+
+  private look(): void {
+    if (this.isLooking) return
+    this.isLooking = true
+    this.tasks.run(this.observed([], []), () => this.isLooking = false)
   }
 
   /** The result of a call that was under way is withheld too. */
@@ -116,13 +128,23 @@ export class Timelines {
 
   /** A result of the previous server is withheld, because the present one may lack it. */
   private onServer<A>(call: () => Effect.Effect<A, ActorStoreError>): Effect.Effect<A, ActorStoreError> {
-    const guarded = this.guard(() => {
+    const { passage, rules } = this
+    const bound = this.guard(() => {
       const { server } = this
-      return Effect.flatMap(call(), (result) =>
-        server === undefined || server.started === this.server?.started
-          ? Effect.succeed(result)
-          : Effect.fail(new ActorStoreError({ detail: serverChanged })))
+      if (rules.isFenced) return Effect.fail(new ActorStoreError({ detail: fenced }))
+      return Effect.flatMap(
+        call(),
+        (result) =>
+          server === undefined || (server.started === this.server?.started && !rules.isFenced)
+            ? Effect.succeed(result)
+            : Effect.fail(new ActorStoreError({ detail: serverChanged }))
+      )
     })
+    const guarded = Effect.suspend(() =>
+      rules.isFenced && rules.obstacle === undefined
+        ? Effect.zipRight(Effect.zipRight(passage.close, passage.await), bound)
+        : bound
+    )
     // before the first heartbeat, nothing else would notice a new server
     return this.rules.hasJoined ? guarded : Effect.tapError(guarded, () => Effect.ignore(this.observed([], [])))
   }
@@ -132,7 +154,8 @@ export class Timelines {
     writes: ReadonlyArray<Write<Uint8Array>>,
     claims: ReadonlyArray<Claim>
   ): Effect.Effect<View<Uint8Array>, ActorStoreError> {
-    const guarded = this.guard(() => this.observed(writes, claims))
+    // a host that had taken partitions on a copy would miss those epochs at the original, and seal it
+    const guarded = this.guard(() => this.observed(writes, this.rules.isFenced ? [] : claims))
     const afterLook = () => Effect.zipRight(this.observed([], []), guarded)
     return Effect.suspend(() =>
       this.hasFailed || this.rules.obstacle !== undefined ? afterLook() : Effect.catchAll(guarded, (error) => {
@@ -144,7 +167,10 @@ export class Timelines {
 
   private observed(writes: ReadonlyArray<Write<Uint8Array>>, claims: ReadonlyArray<Claim>) {
     const call = this.rules.begin()
-    return Effect.tap(this.bare.coordinate(writes, claims), (view) => this.observe(view, call, writes.length > 0))
+    return this.bare.coordinate(writes, claims).pipe(
+      Effect.tap((view) => this.observe(view, call, writes.length > 0)),
+      Effect.tap(() => this.rules.isFenced ? Effect.void : this.passage.open)
+    )
   }
 
   private observe(view: View<Uint8Array>, call: number, hasWritten: boolean): Effect.Effect<void> {

@@ -12,7 +12,8 @@
  *   descend from the other one. Until the note is stored, `Evidence.ts` and `stragglers.ts` keep that knowledge.
  *
  * A host that starts on what may be a copy first asks at the addresses that the store lists. Until then it keeps apart from
- * the other nodes, because one of them may have its name.
+ * the other nodes, because one of them may have its name. A running host that finds itself on another server commits nothing
+ * there until the others have followed it or stopped (`Fence.ts`).
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
@@ -20,6 +21,7 @@ import type { Endpoint } from "../../../network/Network.js"
 import type { Address } from "../../../network/TcpOptions.js"
 import type { Timeline } from "../../../postgres/timeline.js"
 import { Evidence } from "./Evidence.js"
+import { Fence } from "./Fence.js"
 import { formerPrimary, twoServers, unchecked } from "./messages.js"
 import * as Notes from "./notes.js"
 import { isReplaced, isSameTimeline, makesWay, parseSide, type Side, standings } from "./sides.js"
@@ -41,6 +43,8 @@ interface Port {
   /** What an operator runs to lift the notes of a server. */
   readonly reset: string
   readonly tell: (to: NodeId, side: Side) => void
+  /** Looks at the server before the next heartbeat, because the commits of this host or another one wait for that. */
+  readonly hurry: () => void
   readonly directory: () => Endpoint<never>["directory"]
   /** Why another guard of this node refuses a server. This one then does too, so that both end up on the same server. */
   readonly veto?: (server: Timeline) => string | undefined
@@ -88,6 +92,10 @@ const isElsewhere = (report: Report, last: Observation): boolean | undefined => 
   return side.standing === standings.idle ? false : undefined
 }
 
+/** The report of an inquiry is kept under a name that no node can have, because the asker may have that of another node. */
+const askerOf = ({ host, started }: Side): string => `\0${host}/${started}`
+const isAsker = (name: string): boolean => name.startsWith("\0")
+
 interface Rival {
   readonly report: Report
   readonly since: number
@@ -123,6 +131,9 @@ export class Guard {
   private readonly asking = new Set<string>()
   /** The hosts of the first view whose server is still unknown, with their heartbeats. A copy lists those of its original. */
   private unplaced = new Map<NodeId, number>()
+  private readonly fence = new Fence()
+  /** True if nothing but the fence can keep this host from serving. */
+  private isFit = false
   /** The host for which this node makes way. */
   private rival: Rival | undefined = undefined
   private veto: string | undefined = undefined
@@ -136,15 +147,17 @@ export class Guard {
   constructor(private readonly port: Port) {}
 
   receive(from: NodeId, side: Side): void {
+    const [isNews, wasFenced] = [this.reports.get(from)?.side.started !== side.started, this.isFenced]
     this.record(from, side)
     if (side.wantsReply) this.tell(from, false)
+    if ((isNews && this.differsFrom(from)) || (wasFenced && !this.isFenced)) this.port.hurry()
   }
 
-  /** Answers an inquiry. The asker may have the name of another node, so its report is kept under one that no node can have. */
+  /** Answers an inquiry. */
   answer(question: string): string | undefined {
     const side = parseSide(question)
     if (side === undefined || this.last === undefined) return undefined
-    const asker = `\0${side.host}/${side.started}`
+    const asker = askerOf(side)
     this.record(asker, side)
     return JSON.stringify(this.sideFor(asker, this.last))
   }
@@ -179,9 +192,27 @@ export class Guard {
     return this.opposedSince !== undefined && this.now - this.opposedSince > settleBeats
   }
 
-  /** True while the server of a host of the first view is unknown. */
+  /** True while a host that starts or has moved does not know whether others serve on another server. */
   get isPlacing(): boolean {
+    return this.isStarting || this.isFenced
+  }
+
+  private get isStarting(): boolean {
     return this.unplaced.size > 0 || this.isInquiring
+  }
+
+  /** True while this host must not commit. A host that reports another server may only have missed a restart, so it gets time. */
+  get isFenced(): boolean {
+    if (!this.port.isHost || !this.hasJoined || this.servingSince !== undefined) return false
+    return this.fence.awaited.size > 0 ||
+      this.contenders.some(([, { side }]) => !this.isFit || side.standing !== standings.idle)
+  }
+
+  /** The hosts that have lately reported another server, unless that one has recorded its refusal. */
+  private get contenders(): ReadonlyArray<readonly [NodeId, Report]> {
+    return ([...this.reports] as Array<[NodeId, Report]>).filter(([node, { at, side }]) =>
+      this.differsFrom(node) && side.address !== null && !side.isRefused && this.now - at < settleBeats
+    )
   }
 
   private get isInquiring(): boolean {
@@ -202,8 +233,10 @@ export class Guard {
   /** Tells the hosts that have written no heartbeat to this node's server since the last call. They may use another one. */
   beat(): void {
     if (this.last === undefined) return
+    const wasFenced = this.isFenced
     this.now++
     this.judge(this.last)
+    if (wasFenced && !this.isFenced) this.port.hurry()
     this.inquire(this.last)
     const present = new Set<NodeId>()
     for (const [node, beat] of this.last.hosts()) {
@@ -215,6 +248,7 @@ export class Guard {
       if (this.beats.size > maxRemembered) this.beats.delete(node)
       else if (!present.has(node) || this.differsFrom(node)) this.tell(node)
     }
+    for (const node of this.fence.awaited.keys()) this.tell(node)
   }
 
   private tell(node: NodeId, wantsReply = true): void {
@@ -251,19 +285,20 @@ export class Guard {
     const report = this.reports.get(node)
     const outlived = report !== undefined && last.call > report.call ? report.side.started : 0
     const isFailover = this.port.isHost && last.isFailover && last.winner === undefined
-    return { ...this.sideOf(last), isFailover, outlived }
+    return { ...this.sideOf(last), isFailover, outlived, echo: report?.side.ticket ?? 0 }
   }
 
   private sideOf(last: Observation): Side {
     const [{ now, port, servingSince: since }, { identity, isFailover, own }] = [this, last]
     const lostTo = Notes.winnerAt(last, isFailover)?.started ?? 0
+    const resting = this.isFit ? "waiting" : "idle"
     return {
       ...own,
       identity,
       isFailover,
       host: port.node,
       address: port.isHost ? port.directory()?.address ?? { host: "", port: 0 } : null,
-      standing: standings[since === undefined ? "idle" : now - since < settleBeats ? "fresh" : "established"],
+      standing: standings[since === undefined ? resting : now - since < settleBeats ? "fresh" : "established"],
       isAccepted: port.isHost && Notes.isAccepted(last),
       isOpposed: !this.isUnopposed,
       isVetoed: this.veto !== undefined,
@@ -271,6 +306,8 @@ export class Guard {
       lostTo,
       silence: now - this.wroteAt,
       outlived: 0,
+      ticket: this.fence.ticket,
+      echo: 0,
       wantsReply: false
     }
   }
@@ -292,10 +329,16 @@ export class Guard {
     if (this.port.isHost && last.winner === undefined) this.gatherEvidence(last)
     const { isUnopposed } = this
     if (!this.isInquiring && isUnopposed) inquiries.clear()
-    const serves = this.port.isHost && this.hasJoined && !this.isPlacing && isUnopposed &&
-      now - this.wroteAt <= settleBeats
-    this.servingSince = serves ? this.servingSince ?? now : undefined
     this.opposedSince = isUnopposed ? undefined : this.opposedSince ?? now
+    const { fence, isFit: wasFit, port } = this
+    this.isFit = port.isHost && this.hasJoined && !this.isStarting && isUnopposed && now - this.wroteAt <= settleBeats
+    // others may rely on having heard that this host is idle
+    const isBack = this.isFit && !wasFit
+    if (isBack) fence.raise(this.contenders.map(([node]) => node).filter((node) => !isAsker(node)), now + settleBeats)
+    fence.lower({ ...last.own, identity: last.identity }, now, (node) => reports.get(node)?.side)
+    if (!this.isFit || fence.awaited.size > 0) this.servingSince = undefined
+    else if (!this.isFenced) this.servingSince ??= now
+    if (isBack) { for (const node of fence.awaited.keys()) this.tell(node) }
   }
 
   private gatherEvidence(last: Observation): void {
@@ -368,13 +411,15 @@ export class Guard {
         this.problem = this.rival = this.opposedSince = undefined
         this.evidence = new Evidence()
         this.unplaced.clear()
+        this.fence.awaited.clear()
+        this.reports.clear()
         this.inquiries.clear()
       }
       return []
     }
     const { notes, own } = sight
     const hasMoved = before !== undefined && before.own.started !== own.started
-    if (hasMoved) this.rival = undefined
+    if (hasMoved) this.onMove(before)
     if (this.used !== undefined && isReplaced(this.used, own)) this.followed = own
     const hasFollowed = this.followed !== undefined && isSameTimeline(this.followed, own)
     const isFailover = hasFollowed || Notes.recordsFailover(sight)
@@ -390,7 +435,8 @@ export class Guard {
     if (isFirst && this.now === 0 && Notes.mayBeCopy(sight)) this.keepApart(last)
     this.judge(last)
     // this cannot wait for the next heartbeat, because the node stops if the new primary lacks one of its commits
-    for (const node of (hasMoved ? this.beats : this.unplaced).keys()) this.tell(node)
+    const told = hasMoved ? new Set([...this.beats.keys(), ...this.fence.awaited.keys()]) : this.unplaced
+    for (const node of told.keys()) this.tell(node)
     // while the rival writes nothing, its server may just have failed, so calls only wait
     this.problem = this.refusal(this.rival && leadOf(this.rival) > 1 ? this.rival : undefined)
     this.noteUse(last)
@@ -398,6 +444,16 @@ export class Guard {
     if (newest > Math.max(own.number, replacement)) return [[Notes.replacedKeyOf(own), newest], ...due]
     if (winner !== undefined) return due
     return this.port.isHost ? this.notesFor(last, hasFollowed) : []
+  }
+
+  /** The new server may be an old copy, which does not list the hosts that this one must wait for. */
+  private onMove(from: Observation): void {
+    const { node, isHost } = this.port
+    this.rival = undefined
+    if (!isHost) return
+    const listed = from.hosts().map(([other]) => other)
+    const heard = [...this.reports].flatMap(([name, { side }]) => side.address === null ? [] : [name as NodeId])
+    this.fence.raise([...listed, ...heard].filter((one) => one !== node && !isAsker(one)), this.now + settleBeats)
   }
 
   private noteUse(last: Observation): void {

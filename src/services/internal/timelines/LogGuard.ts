@@ -14,6 +14,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { Log, SharedLogService } from "../../SharedLog.js"
 import { type LogError, LogOutcomeUnknown, LogUnavailable } from "../../SharedLogError.js"
 import { type Addresses, Guard } from "./Guard.js"
+import { fenced } from "./messages.js"
 import { mayBeCopy, type Note } from "./notes.js"
 import type { Server } from "./servers.js"
 import { Side } from "./sides.js"
@@ -46,6 +47,8 @@ export class LogGuard {
   private beats = 0
   private own: Timeline | undefined
   private isStarting = true
+  /** Open if the next look must not wait for its time. */
+  private readonly haste = Effect.unsafeMakeLatch()
   private readonly admission = Effect.unsafeMakeLatch()
   /** Waits until the node may publish its address and connect to others. */
   readonly admitted: Effect.Effect<void> = this.admission.await
@@ -55,6 +58,7 @@ export class LogGuard {
       node,
       isHost: hasNetwork,
       reset: server.reset,
+      hurry: () => this.haste.unsafeOpen(),
       directory: () => this.endpoint?.directory,
       tell: (to, side) => {
         const { endpoint } = this
@@ -69,7 +73,7 @@ export class LogGuard {
   readonly problemAt = (server: Timeline): string | undefined => this.guard.problemAt(server)
 
   private get obstacle(): string | undefined {
-    return this.guard.obstacle ??
+    return this.guard.obstacle ?? (this.guard.isFenced ? fenced : undefined) ??
       (this.isStarting ? "this node does not know yet which server the others use" : undefined)
   }
 
@@ -135,8 +139,9 @@ export class LogGuard {
       // a server that is read-only, or waits for its standby, still answers each look
       const probe = Effect.suspend(() => guard.obstacle === undefined ? this.write(this.server.probe) : Effect.void)
       // the heartbeats go on while the server is silent
-      for (const round of [look, beat, probe]) {
-        yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.zipRight(round, pause))))
+      const rest = Effect.zipRight(Effect.raceFirst(pause, this.haste.await), this.haste.close)
+      for (const round of [[look, rest], [beat, pause], [probe, pause]]) {
+        yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.all(round))))
       }
       yield* Effect.interruptible(Effect.raceFirst(Deferred.await(started), Durations.sleep(2 * lostAfter)))
     })

@@ -18,4 +18,6 @@ export const twoServers = (own: Witnessed, other: Witnessed, reset: string): str
   "To keep this server, stop the nodes of both; to test it as a copy, stop only its nodes and give them another " +
   `SYNOD_SECRET. In both cases, then run \`${reset}\` on this server`
 
+export const fenced = "this node waits until the other hosts have stopped committing on another server of PostgreSQL"
+
 export const unchecked = "a host has reached a restarted or different server of PostgreSQL, so this node checks its own"

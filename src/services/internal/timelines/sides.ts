@@ -10,8 +10,11 @@ export const isReplaced = (own: Timeline, other: Timeline): boolean =>
 export const isSameTimeline = (own: Timeline, other: Timeline): boolean =>
   other.store === own.store && other.number === own.number
 
-/** A node is idle if it is no host, still starts, has made way, or cannot write to its server. */
-export const standings = { idle: 0, fresh: 1, established: 2 } as const
+/**
+ * A node is idle if it is no host, still starts, has made way, or cannot write to its server. It is waiting if it would serve
+ * as soon as the hosts of other servers have stopped.
+ */
+export const standings = { idle: 0, waiting: 1, fresh: 2, established: 3 } as const
 
 /** It begins with the fields of a `Timeline`. */
 export const Side = Schema.Struct({
@@ -40,6 +43,9 @@ export const Side = Schema.Struct({
   lostTo: Schema.Number,
   /** The heartbeats since the sender's server has last confirmed a write. */
   silence: Schema.Number,
+  /** The ticket of the sender's `Fence`, and the last one that the sender has heard from the receiver. */
+  ticket: Schema.Number,
+  echo: Schema.Number,
   wantsReply: Schema.Boolean
 })
 export type Side = typeof Side.Type
