@@ -36,6 +36,19 @@ const storeOf = (node: string, port: number, schema: string) =>
 const serverOf = (options: Parameters<typeof start>[0]) =>
   Effect.acquireRelease(Effect.promise(() => start(options)), (one) => Effect.sync(one.stop))
 
+/** Returns a function that starts a host, which reaches its server through an address of its own. */
+const hostsOn = (server: Server, schema: string) =>
+  Effect.map(Layer.build(Network.layerMemory()), (network) => (node: string) =>
+    Effect.gen(function*() {
+      const name = yield* address(server.port)
+      const layer = Layer.provide(DurableActors.layer([Account]), storeOf(node, name.port, schema))
+      const context = yield* Effect.provide(Layer.build(layer), network)
+      const run = <A, E>(effect: Effect.Effect<A, E, DurableActors.DurableActors>) => Effect.provide(effect, context)
+      const moveTo = ({ port }: Server) => (name.leadTo(port), name.cut())
+      yield* run(DurableActors.ready)
+      return { health: run(DurableActors.health), moveTo, run }
+    }))
+
 describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concurrent: false }, () => {
   let former: Server
   beforeAll(async () => {
@@ -46,18 +59,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
 
   it.scopedLive("stops the host of a former primary, until it reaches the new one", () =>
     quiet(Effect.gen(function*() {
-      const network = yield* Layer.build(Network.layerMemory())
-      const hostOf = (node: string) =>
-        Effect.gen(function*() {
-          const name = yield* address(former.port)
-          const layer = Layer.provide(DurableActors.layer([Account]), storeOf(node, name.port, "bank"))
-          const context = yield* Effect.provide(Layer.build(layer), network)
-          const run = <A, E>(effect: Effect.Effect<A, E, DurableActors.DurableActors>) =>
-            Effect.provide(effect, context)
-          const moveTo = ({ port }: Server) => (name.leadTo(port), name.cut())
-          yield* run(DurableActors.ready)
-          return { health: run(DurableActors.health), moveTo, run }
-        })
+      const hostOf = yield* hostsOn(former, "bank")
       const [a, b] = [yield* hostOf("a"), yield* hostOf("b")]
       yield* a.run(tell(Account, "ann", new Deposit({ amount: 100 })))
       const promoted = yield* Effect.acquireRelease(
@@ -82,6 +84,57 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       yield* until(a.health, ({ isReady }) => isReady)
       expect(yield* a.run(ask(Account, "ann", new Balance()))).toBe(0)
     })))
+
+  it.scopedLive("lets a running host commit nothing on a copy while another one uses the original", () =>
+    quiet(Effect.gen(function*() {
+      const hostOf = yield* hostsOn(former, "led")
+      const [a, b] = [yield* hostOf("a"), yield* hostOf("b")]
+      const placement = "SELECT string_agg(right(owner, 1), '' ORDER BY partition) AS hosts FROM led.partitions"
+      yield* until(query(former, placement), ([{ hosts }]) => hosts === "babb")
+      const copy = yield* serverOf({ copyOf: former })
+      b.moveTo(copy)
+      const deposit = (id: string) => b.run(tell(Account, id, new Deposit({ amount: 1 }), { timeout: 5_000 }))
+      yield* Effect.forEach("abcdefgh", (id) => Effect.ignore(deposit(id)), { concurrency: "unbounded" })
+      yield* until(b.health, ({ problems }) => problems.some((problem) => problem.includes("another server")))
+      expect(yield* query(copy, "SELECT key FROM led.actors WHERE key <> 'marker'")).toEqual([])
+      expect(yield* a.run(ask(Account, "ann", new Balance(), { timeout: 30_000 }))).toBe(0)
+    })))
+
+  for (const behind of ["former", "promoted"] as const) {
+    it.scopedLive(`seals only the ${behind} server if that lacks a commit, although the pool reaches both`, () =>
+      Effect.gen(function*() {
+        const name = yield* address(former.port)
+        const layer = Layer.provide(storeOf("a", name.port, behind), Network.layerMemory())
+        const store = Context.get(yield* Layer.build(layer), ActorStore)
+        const { epoch } = (yield* store.coordinate([], [{ partition: 0, epoch: 0, owner: "1:a" }])).partitions[0]!
+        const promoted = yield* serverOf({ standbyOf: former })
+        yield* query(promoted, "SELECT pg_promote()")
+        const [stale, current] = behind === "former" ? [former, promoted] : [promoted, former]
+        const writes = [{ table: "actors", key: "ann", value: new Uint8Array(1) }] as const
+        const moveTo = ({ port }: Server) => (name.leadTo(port), name.cut())
+        const look = Effect.eventually(store.coordinate([], []))
+        const commitAt = (server: Server, sequence: number) =>
+          Effect.gen(function*() {
+            moveTo(server)
+            store.bindTo!(store.timelineOf!(yield* look))
+            const [verdict] = yield* Effect.eventually(store.commit([{ partition: 0, epoch, sequence, writes }]))
+            return verdict
+          })
+        const ownerAt = (server: Server) =>
+          Effect.map(query(server, `SELECT owner FROM ${behind}.partitions WHERE partition = 0`), ([row]) => row.owner)
+        expect(yield* commitAt(current, 1)).toBe("Committed")
+        // the store logs the loss before it seals, and that statement gets a connection to the other server
+        const switching = Logger.add(Logger.make(() => moveTo(current)))
+        yield* Effect.provide(Effect.timeoutOption(commitAt(stale, 2), 1_000), switching)
+        expect([yield* commitAt(current, 2), yield* ownerAt(current)]).toEqual(["Committed", "1:a"])
+        moveTo(stale)
+        yield* look
+        expect([yield* ownerAt(stale), yield* ownerAt(current)]).toEqual([
+          expect.stringContaining("rolled back"),
+          "1:a"
+        ])
+      }).pipe(Effect.provide(Logger.remove(Logger.defaultLogger))))
+  }
 
   it.scopedLive("binds the statements of a shared log, and stops the machines of a former primary", () =>
     quiet(Effect.gen(function*() {

@@ -33,7 +33,7 @@ import {
 } from "../../../../postgres/sql.js"
 import { ifOnServer, ifOnTimeline, otherServer, type Timeline, TimelineWatch } from "../../../../postgres/timeline.js"
 import { isImporter, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
-import type { Batch, Claim, Ownership, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
+import type { Batch, Claim, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { overheadBytes, ownedTables, sharedTables } from "../../../../protocols/durable-actors/Rows.js"
 import { checkCommit, checkCoordinate } from "../arguments.js"
 import { identityIn } from "../lineage.js"
@@ -71,8 +71,8 @@ interface Seen {
   readonly epoch: number
   readonly owner: string
   sequence: number
-  /** Whether a commit has found that the database lacks this. */
-  isLost?: boolean
+  /** The server that was found to lack this, if there is one. `at` is undefined if it does not tell its timeline. */
+  loss?: { readonly at: Timeline | undefined }
 }
 
 type Calls = Omit<ActorStoreService, "network" | "node">
@@ -120,7 +120,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       const view = yield* Effect.mapError(coordinate(writes, changes, at), counted)
       const found = identityIn(view)
       // another identity is another store, which has lost nothing. A node that has served stops when it sees one
-      const isLost = found === expected && view.partitions.some((one, i) => lacks(one, before[i]))
+      const isLost = found === expected && lacks(view, timelineOf(view), before)
       if (isLost && !view.partitions.every(({ owner }) => isImporter(owner))) return yield* seal(view, before)
       if (isLost || found < (expected ?? 0) || found > (identity ?? -1)) [identity, seen] = [found, []]
       for (const [partition, { epoch, owner }] of found === identity ? view.partitions.entries() : []) {
@@ -134,7 +134,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const seal = (view: View<Uint8Array>, known: typeof seen): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
     Effect.gen(function*() {
       yield* Effect.logError(lossNotice)
-      for (const one of known) if (one !== undefined) one.isLost = true // until no host has a partition
+      for (const one of known) if (one !== undefined) one.loss = { at: timelineOf(view) } // until no host has a partition
       const next = (epoch: number, partition: number) => Math.max(epoch, known[partition]?.epoch ?? 0) + 1
       const seals = view.partitions.flatMap(({ epoch, owner }, partition) =>
         isImporter(owner) ? [] : [{ partition, epoch, owner: rolledBack, next: next(epoch, partition) }]
@@ -145,12 +145,12 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const commit: Calls["commit"] = (batches, expected = 0) =>
     Effect.suspend(() => {
       if (expected !== (identity ?? expected)) return Effect.succeed(batches.map((): Verdict => "Fenced"))
-      const known = batches.map(seenOf)
+      const [known, at] = [batches.map(seenOf), boundTo()]
       const answer = run(codesOf(batches.length), statements.commit, waitMillis, ...argumentsOf(batches, known))
       return Effect.flatMap(answer, (codes) => {
         const verdicts = batches.map(({ sequence, writes }, i): Verdict => {
           const one = known[i]
-          if (one !== undefined && codes[i] === "L") one.isLost = true
+          if (one !== undefined && codes[i] === "L") one.loss = { at }
           if (codes[i] !== "W" && codes[i] !== "S") return "Fenced"
           if (one !== undefined && writes.length > 0) one.sequence = Math.max(one.sequence, sequence)
           return "Committed"
@@ -231,9 +231,21 @@ const codesOf = (batches: number) => (rows: Rows): string => {
   throw Columns.malformed(`to a commit does not have a verdict for each of its ${batches} batches`)
 }
 
-const lacks = ({ epoch, owner }: Ownership, known: Seen | undefined): boolean =>
-  known !== undefined &&
-  (known.isLost === true || epoch < known.epoch || (epoch === known.epoch && printable(owner) !== known.owner))
+/** A pool may reach two servers, and the loss of one must not seal the other. A seal that has begun outlasts a restart. */
+const lacks = (
+  view: View<Uint8Array>,
+  server: Timeline | undefined,
+  seen: ReadonlyArray<Seen | undefined>
+): boolean => {
+  const isSealing = view.partitions.some(({ owner }) => owner === rolledBack)
+  const isHere = (at: Timeline | undefined) => isSealing || !at || !server || at.started === server.started
+  return view.partitions.some(({ epoch, owner }, partition) => {
+    const known = seen[partition]
+    if (known === undefined) return false
+    return (known.loss !== undefined && isHere(known.loss.at)) || epoch < known.epoch ||
+      (epoch === known.epoch && printable(owner) !== known.owner)
+  })
+}
 
 const viewOf = (count: number) => (rows: Rows): View<Uint8Array> => {
   const answer = Columns.text(Columns.onlyRow(rows), "answer")
