@@ -67,6 +67,8 @@ class World {
     const { hosts, mail } = this
     const directory = {
       address: addressOf(name),
+      configured: () => [],
+      connected: () => [],
       hasTwin: () => false,
       inquire: (to, _, text, onEnd) =>
         mail.push(() => onEnd(to === name ? undefined : hosts.get(to)?.guard.answer(text)))

@@ -47,7 +47,8 @@ export const discover = (
     const self = NodeId.make(plan.id)
     const replica = yield* consensus.replicate(addresses)
     const codec = Codec.fromSchema(Schema.Boolean)
-    const { directory } = yield* network.join({ node: self, channel: "synod/addresses", codec, receive: () => {} })
+    const channel = "synod/addresses"
+    const { directory } = yield* network.join({ node: self, channel, codec, admitted, receive: () => {} })
     let absences = new Map<string, number>()
     const follow = Effect.tap(replica.status, ({ members }) => membership.set(members.map(({ node }) => node)))
     const round = Effect.gen(function*() {

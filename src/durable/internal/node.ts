@@ -395,6 +395,7 @@ const connect = (parts: Parts, lineage: Lineage, equalLimits: { readonly [option
       codec: markedCodec,
       onDisplaced: parts.onDisplaced,
       equalLimits,
+      admitted: timelines.admitted,
       onInquiry: (question) => timelines.answer(question),
       receive: (from, one) => timelines.receive(from, one) || receive(from, one)
     })

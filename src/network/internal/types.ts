@@ -92,6 +92,13 @@ export interface JoinOptions<M> {
    */
   readonly onInquiry?: (question: string) => string | undefined
   /**
+   * Until this ends, a network that has not begun to connect only makes and answers inquiries. So a process that may have the
+   * name of a running node can find that out before it takes the connections of that node.
+   *
+   * @internal
+   */
+  readonly admitted?: Effect.Effect<void> | undefined
+  /**
    * Options that must be equal at all nodes of this channel. A network between processes warns of a difference.
    *
    * @internal
@@ -129,6 +136,10 @@ export interface Directory {
    * channel, unless `isComplete` says that the list serves all channels.
    */
   readonly sweep: (isComplete?: boolean) => void
+  /** The nodes in the settings of the network. */
+  readonly configured: () => ReadonlyArray<readonly [NodeId, Address]>
+  /** The nodes that this one can send to, and that have joined this channel. */
+  readonly connected: () => ReadonlyArray<NodeId>
   /** True while peers report another process with the name of this node. One of the two is about to stop. */
   readonly hasTwin: () => boolean
   /** Asks `onInquiry` of the node at an address, without giving the name of this node. `onEnd` is called once. */

@@ -28,6 +28,9 @@ export class Timelines {
   private server: Timeline | undefined = undefined
   private hasFailed = false
   private isLooking = false
+  private readonly admission = Effect.unsafeMakeLatch()
+  /** Waits until the node may connect to others under its name. Undefined if it may at once. */
+  readonly admitted: Effect.Effect<void> | undefined
   /** The calls that have met the fence wait here, until the next heartbeat at most. A failure would cost them a longer pause. */
   private readonly passage = Effect.unsafeMakeLatch()
 
@@ -47,6 +50,7 @@ export class Timelines {
         if (this.endpoint?.reachable(to)) this.endpoint.send(to, messageOf(this.identity, side))
       }
     })
+    this.admitted = isHost && bare.timelineOf !== undefined ? this.admission.await : undefined
     this.store = bare.timelineOf === undefined ? bare : {
       ...bare,
       coordinate: (writes, claims) => this.coordinate(writes, claims),
@@ -91,13 +95,14 @@ export class Timelines {
     return this.rules.keepsApart
   }
 
+  /** True while this host must take no actors from that one. Behind the fence it could not serve them. */
   awaits(node: NodeId): boolean {
-    return this.rules.awaits(node)
+    return this.rules.awaits(node) || this.rules.isFenced
   }
 
   /** True if no message of the protocol may go to a node. It may come from a step that the node's server lacks. */
   withholds(node: NodeId): boolean {
-    return this.isSeparatedFrom(node) || this.keepsApart || this.awaits(node)
+    return this.isSeparatedFrom(node) || this.keepsApart || this.rules.awaits(node)
   }
 
   private isSeparatedFrom(node: NodeId): boolean {
@@ -181,6 +186,7 @@ export class Timelines {
     const server = this.server = sight?.own
     if (!this.tasks.isStopped) bare.bindTo?.(server)
     const notes = rules.observe(sight, call)
+    if (!rules.keepsApart) this.admission.unsafeOpen()
     if (rules.problem !== problem) this.tasks.run(rules.logChange("durable actors", problem))
     if (server !== undefined && hasWritten) rules.onWrite(server)
     if (server === undefined || notes.length === 0) return Effect.void

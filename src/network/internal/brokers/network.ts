@@ -31,6 +31,8 @@ export const makeBrokered = (
     listen: (host, onLink) =>
       Effect.sync(() => {
         host.port = anywhere.port
+        // each process with this name gets the requests for a link, and the first that answers has it
+        packets.takesOnlyInquiries = () => !host.admission.isGranted
         packets.onLink = (link) => {
           if (packets.links.size > host.limits.maxConnections) {
             host.ledger.refuse("unknown", "too-many-connections")
@@ -44,7 +46,7 @@ export const makeBrokered = (
           done()
         }
       }),
-    connect: (_host, peer, _address, onOpen) => packets.connect(addressOf(peer), onOpen)
+    connect: (_host, peer, _address, onOpen, isInquiry) => packets.connect(addressOf(peer), onOpen, isInquiry)
   }
   const { newPeers, peers, ...others } = options
   return makeLinked({

@@ -22,6 +22,12 @@ const enum Kind {
   Close
 }
 
+/**
+ * Added to the kind of each packet that the dialler of an inquiry sends. It may ask another process at its own address, and
+ * both then get the packets of both. Synod 0.4.0 answers no inquiry, and ignores such packets.
+ */
+const inquiring = 0x80
+
 const idBytes = 12
 const headerBytes = 1 + idBytes + 4
 
@@ -46,12 +52,13 @@ export class Packets {
   readonly links = new Map<string, PacketLink>()
   /** Accepts links. `undefined` if no links are accepted. */
   onLink: ((link: PacketLink) => void) | undefined
+  takesOnlyInquiries = (): boolean => false
 
   constructor(readonly carrier: Carrier) {}
 
-  connect(to: string, onOpen: () => void): PacketLink {
+  connect(to: string, onOpen: () => void, isInquiry = false): PacketLink {
     const id = randomBytes(idBytes)
-    const link = new PacketLink(this, id, to, onOpen)
+    const link = new PacketLink(this, id, to, onOpen, isInquiry)
     link.post(Kind.Open, Buffer.from(this.carrier.address()))
     return link
   }
@@ -61,10 +68,12 @@ export class Packets {
     if (packet.length < headerBytes) return
     const bytes = Buffer.from(packet.buffer, packet.byteOffset, packet.length)
     const id = bytes.subarray(1, 1 + idBytes)
-    const kind = bytes[0]
+    const [kind, isOfAsker] = [bytes[0]! & ~inquiring, bytes[0]! >= inquiring]
     const body = bytes.subarray(headerBytes)
-    if (kind === Kind.Open) return this.accept(id, body.toString())
-    this.links.get(id.toString("hex"))?.receive(kind!, bytes.readUInt32BE(1 + idBytes), body)
+    if (kind === Kind.Open) return this.accept(id, body.toString(), isOfAsker)
+    const link = this.links.get(id.toString("hex"))
+    if (link === undefined || (link.isInquiry && link.isAsker === isOfAsker)) return
+    link.receive(kind, bytes.readUInt32BE(1 + idBytes), body)
   }
 
   /** No process is at the other end of a link. */
@@ -77,9 +86,10 @@ export class Packets {
     for (const link of this.links.values()) link.abandon()
   }
 
-  private accept(id: Buffer, from: string): void {
+  private accept(id: Buffer, from: string, isInquiry: boolean): void {
     if (this.onLink === undefined || this.links.has(id.toString("hex"))) return
-    const link = new PacketLink(this, Buffer.from(id), from, undefined)
+    if (!isInquiry && this.takesOnlyInquiries()) return
+    const link = new PacketLink(this, Buffer.from(id), from, undefined, isInquiry)
     link.post(Kind.Accept, Buffer.from(this.carrier.address()))
     this.onLink(link)
   }
@@ -104,7 +114,8 @@ export class PacketLink extends Duplex {
     private readonly idBytes: Buffer,
     private to: string,
     /** Set at the side that dials. */
-    private readonly onOpen: (() => void) | undefined
+    private readonly onOpen: (() => void) | undefined,
+    readonly isInquiry: boolean
   ) {
     super({ readableHighWaterMark: mostPacketBytes })
     this.id = idBytes.toString("hex")
@@ -115,12 +126,16 @@ export class PacketLink extends Duplex {
     this.once("end", () => this.destroy())
   }
 
+  get isAsker(): boolean {
+    return this.isInquiry && this.onOpen !== undefined
+  }
+
   /** Sends a packet, or ends the link if the service is unavailable. */
   post(kind: Kind, body: Uint8Array): void {
     const { carrier } = this.packets
     if (headerBytes + body.length > carrier.maxBytes()) return this.abandon()
     const packet = Buffer.allocUnsafe(headerBytes + body.length)
-    packet[0] = kind
+    packet[0] = this.isAsker ? kind + inquiring : kind
     packet.set(this.idBytes, 1)
     packet.writeUInt32BE(this.sent, 1 + idBytes)
     packet.set(body, headerBytes)

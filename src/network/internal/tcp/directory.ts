@@ -58,6 +58,8 @@ export const directoryOf = (host: Host, channel: string): Directory => {
         if (book.hear(peer, at) || (isNews && !outbound.has(peer))) host.toDial(peer)
       }
     },
+    configured: () => [...book.configuredPeers()].map((peer) => [peer, book.of(peer)[0]!]),
+    connected: () => [...outbound.keys()].filter((peer) => peerSchemas.channelsOf(peer).includes(channel)),
     hasTwin: () => host.twins.isContested,
     inquire: (node, listed, text, onEnd) => {
       // a network with fixed peers dials no other node, and only at the addresses in its settings

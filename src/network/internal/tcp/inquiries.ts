@@ -42,7 +42,7 @@ export const inquire = (
 ): void => {
   const { ledger, limits, options, sockets } = host
   const { hello, onFrame } = Handshake.dial({ cluster: options.cluster, secret: options.secret, node }, node)
-  const socket = host.connect(host, node, address, () => socket.write(frame(hello)))
+  const socket = host.connect(host, node, address, () => socket.write(frame(hello)), true)
   const timer = setTimeout(() => socket.destroy(), limits.handshakeTimeoutMillis)
   let answer: string | undefined
   sockets.add(socket)

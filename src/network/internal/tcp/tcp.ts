@@ -22,6 +22,7 @@ import type { Endpoint, Identified, JoinOptions, NetworkService } from "../types
 import { ownVersion } from "../version.js"
 import { AddressBook } from "./addressBook.js"
 import * as Remembered from "./addressFile.js"
+import { Admission } from "./Admission.js"
 import { converse, type Link } from "./connection.js"
 import { Contacts } from "./contacts.js"
 import { keepDialled } from "./dialer.js"
@@ -77,6 +78,7 @@ export const makeLinked = <E>(
       process: Handshake.makeProcess(timeOfDay(yield* Effect.clock)),
       connect: wire.connect,
       hasAddresses: wire.hasAddresses,
+      admission: new Admission(),
       limits: { ...defaultLimits, ...options.limits },
       ledger,
       book: new AddressBook(() => Queue.unsafeOffer(changes, undefined)),
@@ -109,7 +111,8 @@ export const makeLinked = <E>(
     const disconnect = Effect.zipRight(FiberMap.clear(dials), close(host, stopListening))
     yield* Effect.forkScoped(Effect.flatMap(Deferred.await(lost), (detail) => giveWay(host, detail, disconnect)))
     // ends connections to an earlier address
-    const dial = (peer: NodeId) => FiberMap.run(dials, peer, keepDialled(host, peer))
+    const dial = (peer: NodeId) =>
+      FiberMap.run(dials, peer, Effect.zipRight(host.admission.granted, keepDialled(host, peer)))
     const meet = ([peer, address]: readonly [string, Address]) => {
       if (!isNodeId(peer) || peer === options.node) return Effect.void
       host.book.configure(peer, address)
@@ -275,7 +278,8 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
       resumeAll()
     })
 
-  return Effect.map(Effect.acquireRelease(acquire, leave), (inbox): Endpoint<M> => ({
+  const joined = Effect.zipLeft(Effect.acquireRelease(acquire, leave), host.admission.join(joining.admitted))
+  return Effect.map(joined, (inbox): Endpoint<M> => ({
     node,
     channel,
     send: (to, message) => {

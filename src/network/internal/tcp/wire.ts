@@ -7,6 +7,7 @@ import type { NodeId } from "../../../core/NodeId.js"
 import type { Address, TlsOptions } from "../../TcpOptions.js"
 import type { Deliveries, Inbox } from "../channels/inbox.js"
 import type { PeerSchemas } from "../channels/peerSchemas.js"
+import type { Admission } from "./Admission.js"
 import type { Link } from "./connection.js"
 import type { Contacts, Peers } from "./contacts.js"
 import type { Twins } from "./twins.js"
@@ -15,6 +16,7 @@ import type { Twins } from "./twins.js"
 export interface Host extends Peers {
   readonly connect: Wire<never>["connect"]
   readonly hasAddresses: boolean
+  readonly admission: Admission
   readonly contacts: Contacts
   readonly twins: Twins
   /** Why this node has left the network to another process with its name. */
@@ -45,5 +47,5 @@ export interface Wire<E> {
    */
   readonly listen: (host: Host, onLink: (link: Link) => void) => Effect.Effect<(done: () => void) => void, E>
   /** Opens a connection. `onOpen` is called when the handshake can start. */
-  readonly connect: (host: Host, peer: NodeId, address: Address, onOpen: () => void) => Link
+  readonly connect: (host: Host, peer: NodeId, address: Address, onOpen: () => void, isInquiry?: boolean) => Link
 }

@@ -147,10 +147,17 @@ export class Guard {
   constructor(private readonly port: Port) {}
 
   receive(from: NodeId, side: Side): void {
-    const [isNews, wasFenced] = [this.reports.get(from)?.side.started !== side.started, this.isFenced]
-    this.record(from, side)
+    const isNews = this.reports.get(from)?.side.started !== side.started
+    this.minding(() => this.record(from, side))
     if (side.wantsReply) this.tell(from, false)
-    if ((isNews && this.differsFrom(from)) || (wasFenced && !this.isFenced)) this.port.hurry()
+    if (isNews && this.differsFrom(from)) this.port.hurry()
+  }
+
+  /** Runs a change that may lift the fence. The next look then records that this server is served. */
+  private minding(change: () => void): void {
+    const { isFenced } = this
+    change()
+    if (isFenced && !this.isFenced) this.port.hurry()
   }
 
   /** Answers an inquiry. */
@@ -232,14 +239,15 @@ export class Guard {
 
   /** Tells the hosts that have written no heartbeat to this node's server since the last call. They may use another one. */
   beat(): void {
-    if (this.last === undefined) return
-    const wasFenced = this.isFenced
-    this.now++
-    this.judge(this.last)
-    if (wasFenced && !this.isFenced) this.port.hurry()
-    this.inquire(this.last)
+    const { last } = this
+    if (last === undefined) return
+    this.minding(() => {
+      this.now++
+      this.judge(last)
+    })
+    this.inquire(last)
     const present = new Set<NodeId>()
-    for (const [node, beat] of this.last.hosts()) {
+    for (const [node, beat] of last.hosts()) {
       if (this.beats.has(node) && this.beats.get(node) !== beat) present.add(node)
       this.beats.delete(node)
       this.beats.set(node, beat)
@@ -249,6 +257,10 @@ export class Guard {
       else if (!present.has(node) || this.differsFrom(node)) this.tell(node)
     }
     for (const node of this.fence.awaited.keys()) this.tell(node)
+    // a host that began on another server after the two had parted is in no list of this one
+    for (const node of this.port.directory()?.connected() ?? []) {
+      if (!this.beats.has(node) && (!this.reports.has(node) || this.differsFrom(node))) this.tell(node)
+    }
   }
 
   private tell(node: NodeId, wantsReply = true): void {
@@ -275,8 +287,7 @@ export class Guard {
     directory.inquire(node, address, JSON.stringify(this.sideFor(node, last)), (answer) => {
       this.asking.delete(key)
       const side = parseSide(answer)
-      if (side === undefined) onSilence?.()
-      else this.record(node, side)
+      this.minding(() => side === undefined ? onSilence?.() : this.record(node, side))
     })
   }
 
@@ -433,6 +444,7 @@ export class Guard {
     const isFirst = before === undefined && this.port.isHost
     this.place(sight, isFirst && (own.number > 1 || Notes.mayBeCopy(sight)))
     if (isFirst && this.now === 0 && Notes.mayBeCopy(sight)) this.keepApart(last)
+    else if (isFirst && notes.size > 0) this.askUnlisted(last)
     this.judge(last)
     // this cannot wait for the next heartbeat, because the node stops if the new primary lacks one of its commits
     const told = hasMoved ? new Set([...this.beats.keys(), ...this.fence.awaited.keys()]) : this.unplaced
@@ -466,11 +478,22 @@ export class Guard {
   }
 
   private keepApart(last: Observation): void {
-    if (this.port.directory() === undefined) return
-    for (const [node, address] of [...last.addresses(), ...Notes.formerAddresses(last)].slice(-maxRemembered)) {
+    const configured = this.port.directory()?.configured()
+    if (configured === undefined) return
+    const known = [...configured, ...last.addresses(), ...Notes.formerAddresses(last)]
+    for (const [node, address] of known.slice(-maxRemembered)) {
       this.inquiries.set(node, { address, isSettled: false })
     }
     this.inquire(last)
+  }
+
+  /** A peer in the settings that this server does not list may serve on another one. */
+  private askUnlisted(last: Observation): void {
+    const { fence, now, port } = this
+    const listed = new Set(last.hosts().map(([node]) => node))
+    const unlisted = port.directory()?.configured().filter(([node]) => !listed.has(node)) ?? []
+    fence.raise(unlisted.map(([node]) => node), now + settleBeats)
+    for (const [node, address] of unlisted) this.ask(node, address, last, () => fence.awaited.delete(node))
   }
 
   /** A host that never answers, as one of an earlier release, writes a heartbeat here or is removed as lost. */
