@@ -41,6 +41,7 @@ import { defaultSchema } from "../cluster/internal/plan.js"
 import * as NodeId from "../core/NodeId.js"
 import * as Sides from "../edition/Sides.js"
 import { configured } from "../network/internal/config.js"
+import { beforeJoining } from "../network/internal/tcp/Admission.js"
 import { Network } from "../network/Network.js"
 import { Backlog } from "../postgres/backlog.js"
 import { integer, onlyRow, reading, type Row } from "../postgres/columns.js"
@@ -118,9 +119,9 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
   return Layer.scoped(
     ActorStore,
     Effect.gen(function*() {
-      const client = yield* PgClient
+      const [client, network] = [yield* PgClient, yield* Network]
       const { found, partitions, trustedMillis } = yield* Effect.mapError(
-        awaitDatabase(open(client, schema, wanted), startMillis),
+        beforeJoining(network, awaitDatabase(open(client, schema, wanted), startMillis)),
         startFailure
       )
       if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
@@ -133,7 +134,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
       const now = yield* Durations.makeStopwatch
       return {
         node,
-        network: yield* Network,
+        network,
         prepareJson: prepareJson(client.withoutTransforms(), schema),
         ...callsOf(runner, { partitions, schema, timeoutMillis, now, apart: sessions })
       }

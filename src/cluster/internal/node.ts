@@ -11,6 +11,7 @@ import { provideMerge } from "../../edition/Layers.js"
 import * as Requests from "../../edition/Requests.js"
 import * as Codec from "../../network/Codec.js"
 import { FaultInjection } from "../../network/FaultInjection.js"
+import { beforeJoining } from "../../network/internal/tcp/Admission.js"
 import { Network, type NetworkListenError } from "../../network/Network.js"
 import { ClusterNode } from "../../services/internal/cluster-node/types.js"
 import type { Listing } from "../../services/internal/replica/members/machines.js"
@@ -130,8 +131,8 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
       const coordinated = yield* coordinate(node, bare, membership, journals, inventory)
       return { ...coordinated, findings: inventory.findings, isShared: false }
     }
-    const { sharedLogOf } = yield* onPostgres
-    const shared = yield* sharedLogOf(plan, store, limits)
+    const open = Effect.flatMap(onPostgres, ({ sharedLogOf }) => sharedLogOf(plan, store, limits))
+    const shared = yield* beforeJoining(node.network, open)
     const consensus: Listing = shared.consensus
     const { refresh } = yield* discover(node, consensus, membership, shared.guard.admitted)
     node.services.serverProblem = shared.guard.problemAt

@@ -225,6 +225,12 @@ export interface NetworkService {
   readonly stats: Effect.Effect<NetworkStats>
   /** Maximum size of a message in bytes. Absent if there is no limit. */
   readonly maxMessageBytes?: number | undefined
+  /**
+   * Announces an endpoint that may set `admitted`, and whose preparation takes time. Call the result when that has ended.
+   *
+   * @internal
+   */
+  readonly expectEndpoint?: () => () => void
 }
 
 /**

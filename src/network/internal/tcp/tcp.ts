@@ -147,6 +147,7 @@ export const makeLinked = <E>(
     yield* Effect.addFinalizer(() => finish(host))
     return {
       join: (joining) => join(host, joining),
+      expectEndpoint: host.admission.expect,
       stats: Effect.sync(() => ledger.snapshot()),
       maxMessageBytes: host.limits.maxFrameBytes
     }

@@ -1,8 +1,10 @@
 /** The code of a filter on the keys of a record can differ between releases. A key that is stored must outlast a narrower one. */
-import { Effect, Schema } from "effect"
+import { Context, Effect, Layer, Schema } from "effect"
 import { Codec, LogConsensus, MemoryLog, ReplicatedStateMachine, SharedLog } from "synod"
 import { expect } from "vitest"
 import { it } from "../../../simulated.js"
+import { quiet } from "../../support.js"
+import { cluster, memory, names } from "./upgrades.js"
 
 const recordOf = (limit: number) =>
   Schema.Record({
@@ -49,6 +51,34 @@ it.sim(
     expect(yield* under(wide, "d")).toEqual(["long", "b", "c", "d"])
   })
 )
+
+/** Each returns a function that starts a replica. */
+const grounds = {
+  Raft: Effect.flatMap(memory, ({ ground }) => Effect.map(cluster("Raft", ground), ({ start }) => start)),
+  "a shared log": Effect.map(
+    Effect.sync(() => MemoryLog.make()),
+    (log) => (node, machine) =>
+      Layer.build(LogConsensus.layer({ node, cluster: "keys" })).pipe(
+        Effect.flatMap((context) => Context.get(context, ReplicatedStateMachine.Consensus).replicate(machine)),
+        Effect.provideService(SharedLog.SharedLog, log.connect(node))
+      )
+  )
+}
+
+for (const [name, ground] of Object.entries(grounds)) {
+  it.sim(
+    `on ${name}, a replica stops if its filter has refused a key that the majority has stored`,
+    { seeds: 1 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const start = yield* ground
+      const [a, b, c] = yield* Effect.forEach(names, (node) => start(node, node === "c" ? narrow : wide))
+      yield* a.propose("long")
+      yield* Effect.sleep(15_000)
+      expect(yield* c.status).toMatchObject({ role: "stopped", problem: expect.stringMatching(/^its state differs/) })
+      expect(yield* keysAt(b)).toEqual(["long"])
+    })))
+  )
+}
 
 it("a codec that stores no state still leaves such a key out", () => {
   const codec = Codec.fromSchema(recordOf(3))
