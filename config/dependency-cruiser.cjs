@@ -163,6 +163,7 @@ const shared = {
     "gateway/"
   ],
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
+  "network/internal/tcp/Admission": ["cluster/", "durable/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
   "protocols/two-phase-commit/internal/(epochs|recovery)": ["services/internal/commit/", "catalogue/checked/"],
   "node/internal/identity/": [

@@ -5,7 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { frame, headerBytes } from "../../src/network/internal/tcp/frame.js"
-import { a, freePort, serviceOf, tcp, turn } from "./support.js"
+import { a, b, freePort, serviceOf, tcp, text, turn } from "./support.js"
 import { hello, impostor, impostorListener, listener, messages, naming, raw } from "./tcpSupport.js"
 
 // the only test of its file: it counts the handles of the whole thread
@@ -23,6 +23,8 @@ const noMoreThan = (open: ReadonlyArray<string>) =>
 it.scopedLive("1,000 short connections in each direction leave no socket and no timer behind", () =>
   Effect.gen(function*() {
     const { network, port } = yield* listener()
+    // the network begins to dial with its first endpoint, and the timer for that belongs to the handles before
+    yield* network.join({ node: b, channel: "idle", codec: text, receive: () => {} })
     // a broken session, an invalid message, a refusal, and an end before the handshake
     const accepted = Effect.all([
       impostor(port, messages(naming), new Uint8Array(headerBytes)),
