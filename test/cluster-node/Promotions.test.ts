@@ -68,12 +68,23 @@ for (const timeline of [1, 2]) {
   })
 }
 
-story("a running node that is led to a copy appends nothing there", function*({ a, b, former, uses }) {
-  uses.b = { ...serverOn(1), notes: new Map(former.notes) }
+story("a running node that is led to a copy appends nothing there", function*({ a, b, former, start, uses }) {
+  // b looks at other times than a
+  yield* Effect.zipRight(b.stop, Effect.sleep(250))
+  const late = yield* Effect.zipLeft(start("b", former), Effect.sleep(4_010))
+  const { own } = serverOn(1)
+  let hasLooked = false
+  uses.b = {
+    notes: new Map(former.notes),
+    get own() {
+      hasLooked = true
+      return own
+    }
+  }
   // in this model an append is not bound to a server, so the node first has to look
-  yield* Effect.sleep(500)
+  yield* Effect.repeat(Effect.sleep(10), { until: () => hasLooked })
   for (let i = 0; i < 60; i++) {
-    expect([yield* a.append(), yield* b.append()]).toEqual([1, expect.stringContaining("another server")])
+    expect([yield* a.append(), yield* late.append()]).toEqual([1, expect.stringContaining("another server")])
     yield* Effect.sleep(100)
   }
 })

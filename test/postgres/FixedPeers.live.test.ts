@@ -53,7 +53,7 @@ describe.skipIf(binaries() === undefined)("two servers of PostgreSQL", { concurr
   afterAll(() => original?.stop())
 
   for (const [kind, networksOf] of Object.entries(networks)) {
-    const test = it.scopedLive.skipIf(kind === "NATS" && spawnSync("nats-server", ["-v"]).status !== 0)
+    if (kind === "NATS" && spawnSync("nats-server", ["-v"]).status !== 0) continue
     const hostsOf = (schema: string, names: ReadonlyArray<string>) =>
       Effect.gen(function*() {
         const networkOf: (node: string, isTwin: boolean) => Layer.Layer<Network.Network, unknown> = yield* networksOf(
@@ -71,7 +71,7 @@ describe.skipIf(binaries() === undefined)("two servers of PostgreSQL", { concurr
 
     // on PostgreSQL a twin that asks a lone host gets its own packets too
     for (const names of kind === "PostgreSQL" ? [["a"], ["a", "b"]] : [["a", "b"]]) {
-      test(`${kind}: a host of a copy is refused, and takes no connection of its twin among ${names}`, () => {
+      it.scopedLive(`${kind}: a host of a copy is refused, and takes no connection of its twin among ${names}`, () => {
         const lines: Array<string> = []
         const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
         return Effect.gen(function*() {
@@ -87,7 +87,7 @@ describe.skipIf(binaries() === undefined)("two servers of PostgreSQL", { concurr
       })
     }
 
-    test(`${kind}: peers that are listed on neither server of the other do not both serve`, () =>
+    it.scopedLive(`${kind}: peers that are listed on neither server of the other do not both serve`, () =>
       Effect.gen(function*() {
         const hostOf = yield* hostsOf("unlisted", ["a", "b", "c"])
         yield* Effect.provide(tell(Account, "ann", new Deposit({ amount: 100 })), hostOf("a", original))
