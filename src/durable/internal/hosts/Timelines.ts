@@ -9,6 +9,7 @@ import type { Timeline } from "../../../postgres/timeline.js"
 import type { Claim, View, Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
 import { Guard, type Sight } from "../../../services/internal/timelines/Guard.js"
+import { fenced } from "../../../services/internal/timelines/messages.js"
 import { isNote } from "../../../services/internal/timelines/notes.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import { identityIn, note, numberOf } from "../stores/lineage.js"
@@ -26,6 +27,12 @@ export class Timelines {
   /** The server that the rules have judged last. */
   private server: Timeline | undefined = undefined
   private hasFailed = false
+  private isLooking = false
+  private readonly admission = Effect.unsafeMakeLatch()
+  /** Waits until the node may connect to others under its name. Undefined if it may at once. */
+  readonly admitted: Effect.Effect<void> | undefined
+  /** The calls that have met the fence wait here, until the next heartbeat at most. A failure would cost them a longer pause. */
+  private readonly passage = Effect.unsafeMakeLatch()
 
   constructor(
     private readonly bare: ActorStoreService,
@@ -37,11 +44,13 @@ export class Timelines {
       isHost,
       reset: "synod actors recover",
       directory: () => this.endpoint?.directory,
+      hurry: () => this.look(),
       veto: (server) => bare.services?.serverProblem?.(server),
       tell: (to, side) => {
         if (this.endpoint?.reachable(to)) this.endpoint.send(to, messageOf(this.identity, side))
       }
     })
+    this.admitted = isHost && bare.timelineOf !== undefined ? this.admission.await : undefined
     this.store = bare.timelineOf === undefined ? bare : {
       ...bare,
       coordinate: (writes, claims) => this.coordinate(writes, claims),
@@ -86,13 +95,14 @@ export class Timelines {
     return this.rules.keepsApart
   }
 
+  /** True while this host must take no actors from that one. Behind the fence it could not serve them. */
   awaits(node: NodeId): boolean {
-    return this.rules.awaits(node)
+    return this.rules.awaits(node) || this.rules.isFenced
   }
 
   /** True if no message of the protocol may go to a node. It may come from a step that the node's server lacks. */
   withholds(node: NodeId): boolean {
-    return this.isSeparatedFrom(node) || this.keepsApart || this.awaits(node)
+    return this.isSeparatedFrom(node) || this.keepsApart || this.rules.awaits(node)
   }
 
   private isSeparatedFrom(node: NodeId): boolean {
@@ -101,6 +111,13 @@ export class Timelines {
 
   beat(): void {
     this.rules.beat()
+    this.passage.unsafeOpen()
+  }
+
+  private look(): void {
+    if (this.isLooking) return
+    this.isLooking = true
+    this.tasks.run(this.observed([], []), () => this.isLooking = false)
   }
 
   /** The result of a call that was under way is withheld too. */
@@ -116,13 +133,23 @@ export class Timelines {
 
   /** A result of the previous server is withheld, because the present one may lack it. */
   private onServer<A>(call: () => Effect.Effect<A, ActorStoreError>): Effect.Effect<A, ActorStoreError> {
-    const guarded = this.guard(() => {
+    const { passage, rules } = this
+    const bound = this.guard(() => {
       const { server } = this
-      return Effect.flatMap(call(), (result) =>
-        server === undefined || server.started === this.server?.started
-          ? Effect.succeed(result)
-          : Effect.fail(new ActorStoreError({ detail: serverChanged })))
+      if (rules.isFenced) return Effect.fail(new ActorStoreError({ detail: fenced }))
+      return Effect.flatMap(
+        call(),
+        (result) =>
+          server === undefined || (server.started === this.server?.started && !rules.isFenced)
+            ? Effect.succeed(result)
+            : Effect.fail(new ActorStoreError({ detail: serverChanged }))
+      )
     })
+    const guarded = Effect.suspend(() =>
+      rules.isFenced && rules.obstacle === undefined
+        ? Effect.zipRight(Effect.zipRight(passage.close, passage.await), bound)
+        : bound
+    )
     // before the first heartbeat, nothing else would notice a new server
     return this.rules.hasJoined ? guarded : Effect.tapError(guarded, () => Effect.ignore(this.observed([], [])))
   }
@@ -132,7 +159,8 @@ export class Timelines {
     writes: ReadonlyArray<Write<Uint8Array>>,
     claims: ReadonlyArray<Claim>
   ): Effect.Effect<View<Uint8Array>, ActorStoreError> {
-    const guarded = this.guard(() => this.observed(writes, claims))
+    // a host that had taken partitions on a copy would miss those epochs at the original, and seal it
+    const guarded = this.guard(() => this.observed(writes, this.rules.isFenced ? [] : claims))
     const afterLook = () => Effect.zipRight(this.observed([], []), guarded)
     return Effect.suspend(() =>
       this.hasFailed || this.rules.obstacle !== undefined ? afterLook() : Effect.catchAll(guarded, (error) => {
@@ -144,7 +172,10 @@ export class Timelines {
 
   private observed(writes: ReadonlyArray<Write<Uint8Array>>, claims: ReadonlyArray<Claim>) {
     const call = this.rules.begin()
-    return Effect.tap(this.bare.coordinate(writes, claims), (view) => this.observe(view, call, writes.length > 0))
+    return this.bare.coordinate(writes, claims).pipe(
+      Effect.tap((view) => this.observe(view, call, writes.length > 0)),
+      Effect.tap(() => this.rules.isFenced ? Effect.void : this.passage.open)
+    )
   }
 
   private observe(view: View<Uint8Array>, call: number, hasWritten: boolean): Effect.Effect<void> {
@@ -155,6 +186,7 @@ export class Timelines {
     const server = this.server = sight?.own
     if (!this.tasks.isStopped) bare.bindTo?.(server)
     const notes = rules.observe(sight, call)
+    if (!rules.keepsApart) this.admission.unsafeOpen()
     if (rules.problem !== problem) this.tasks.run(rules.logChange("durable actors", problem))
     if (server !== undefined && hasWritten) rules.onWrite(server)
     if (server === undefined || notes.length === 0) return Effect.void
