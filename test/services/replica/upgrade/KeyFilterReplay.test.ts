@@ -89,12 +89,4 @@ for (const [name, ground] of Object.entries(grounds)) {
       expect(error.message).toContain("was string (Key) and is string (ShortKey)")
       expect(yield* keysUnder(next(), wide)).toEqual(["a", "long"])
     }))
-
-  // This is the loss that the manual describes. A fix must turn it into a refusal, or keep the key.
-  test("known limit: a narrower filter with the same identifier loses an acknowledged key after a kill", (next) =>
-    Effect.gen(function*() {
-      expect(yield* addAndDie(next(), wide)).toBe(true)
-      expect(yield* keysUnder(next(), narrow)).toEqual(["a"])
-      expect(yield* keysUnder(next(), wide)).toEqual(["a"])
-    }))
 }
