@@ -57,7 +57,11 @@ describe.skipIf(binaries() === undefined)("schemas in PostgreSQL", { concurrent:
       Effect.provide(Layer.provide(DurableActors.layer([Counter]), storeOf(as(user), schema))),
       quiet
     )
-  const statesOf = (schema: string) => query(`SELECT state FROM ${identifier(schema)}.actor_states`)
+  /** Both views must agree, also in a renamed or copied schema. */
+  const statesOf = (schema: string) =>
+    query(
+      `SELECT state FROM ${identifier(schema)}.actor_states JOIN ${identifier(schema)}.actor_states_exact USING (state)`
+    )
   const identityOf = (schema: string) =>
     Layer.build(storeOf(as("owner"), schema)).pipe(
       Effect.flatMap((context) => Context.get(context, ActorStore).coordinate([], [])),
@@ -113,6 +117,18 @@ describe.skipIf(binaries() === undefined)("schemas in PostgreSQL", { concurrent:
       const consensus = Layer.provide(LogConsensus.layer({ node: "a", cluster: "c" }), log)
       yield* quiet(Effect.provide(KeyValue.put("a", "b"), Layer.provide(KeyValue.layer, consensus)))
       yield* needsEach(rights, log)
+    }))
+
+  it.live("a host works without the exact views, which only their owner or a superuser adds", () =>
+    Effect.gen(function*() {
+      yield* migrate("inexact")
+      yield* grant([...rightsOnStore("inexact"), "CREATE ON SCHEMA inexact"])
+      const owners = query("SELECT viewowner FROM pg_views WHERE schemaname = 'inexact' AND viewname LIKE '%exact'")
+      for (const repair of [migrate("inexact"), add("inexact", 0, "synod")]) {
+        yield* query("DROP VIEW inexact.actor_states_exact, inexact.actor_rows_exact")
+        expect([yield* add("inexact", 0, "app"), yield* owners]).toEqual([0, []])
+        expect(yield* Effect.zipRight(repair, owners)).toEqual(["owner", "owner"])
+      }
     }))
 
   it.live("a network needs only CONNECT, and a participant also the rights of its work", () =>

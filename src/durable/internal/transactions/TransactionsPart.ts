@@ -8,6 +8,7 @@ import type { Deferral, Draft, StepPart } from "../step/Draft.js"
 import { chargeOfSend, type Outbox } from "../step/Outbox.js"
 import type { Refused } from "../step/Result.js"
 import { isSupported, tooEarly } from "./attempts.js"
+import { lockForSql, verdictForSql } from "./json.js"
 import { chargeOf, type Entry, entryOf, type Ledger, type Prepare, sendOf, type Values } from "./Ledger.js"
 import { PartItem } from "./PartItem.js"
 
@@ -67,7 +68,7 @@ export class TransactionsPart implements StepPart {
     const { change } = answer._tag === "Failure"
       ? Protocol.abort(received, { outcome, tag: typeof tag === "string" ? tag : undefined })
       : Protocol.commit(received, outcome, hasWrites)
-    const verdict = entryOf(change)
+    const verdict = verdictForSql(epoch.env, entryOf(change))
     draft.rows.push(verdict.row)
     this.entries = [...this.started, verdict]
     return undefined
@@ -85,7 +86,7 @@ export class TransactionsPart implements StepPart {
       const hasReserve = growth > 0 && store.usage !== undefined
       const draft = { type: type.name, id, step, hasReserve, isHot, next, since: time.now() }
       const transition = Protocol.prepare(received, answer, draft, hasWrites)
-      const [lock, send] = [entryOf(transition.change), sendOf(epoch, transition.prepare!)]
+      const [lock, send] = [lockForSql(this.draft, entryOf(transition.change)), sendOf(epoch, transition.prepare!)]
       const reserve: ReadonlyArray<Row> = hasReserve
         ? [{ table: "actors", key: reserveKey(key), value: new Uint8Array(growth) }]
         : []

@@ -20,6 +20,8 @@ import { refusedSetting } from "../../../../postgres/habits.js"
 import * as Schema from "../../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../../postgres/sql.js"
 import { ActorStoreError } from "../types.js"
+import { hasEnvelope, isCurrent, isNoteIn, isOfCollection, lastField, utf8 } from "./envelopes.js"
+import { addExactViews } from "./exact.js"
 import { failure } from "./store.js"
 
 /** Creates what is missing, and copies the rows that are older than the triggers. Continues an interrupted attempt. */
@@ -29,6 +31,7 @@ export const prepareJson = (sql: SqlClient, name: string): Effect.Effect<void, A
     yield* bounded(checkTriggers(sql))
     // the store has logged the warnings about the server, and a host repeats this call
     yield* bounded(Logger.withMinimumLogLevel(Schema.prepare(sql, layoutOf(name)), LogLevel.Error))
+    yield* bounded(addExactViews(sql, layoutOf(name)))
     while ((yield* bounded(sql.unsafe(`SELECT 1 FROM ${schema}.json_backfill`))).length > 0) {
       yield* bounded(sql.unsafe(`CALL ${schema}.backfill_json()`))
     }
@@ -103,13 +106,6 @@ const tables = (schema: string): ReadonlyArray<string> => [
   `CREATE TABLE ${schema}.json_backfill (partition int PRIMARY KEY, after text COLLATE "C" NOT NULL)`,
   `INSERT INTO ${schema}.json_backfill VALUES (-1, '')`
 ]
-
-/** Expressions over the column `value`, which fail for no bytes. A slice does not read the rest of a large value. */
-const hasEnvelope = "substring(value FOR 1) = decode('03', 'hex')"
-const utf8 =
-  "substring(value FROM 6 FOR ('x' || encode(substring(value FROM 2 FOR 4), 'hex'))::bit(32)::int & 1073741823)"
-
-const isOfCollection = "starts_with(c.row_key, '%r/')"
 
 const plpgsql = (head: string, body: string): string => `CREATE ${head} LANGUAGE plpgsql AS ${quoted(body)}`
 
@@ -197,7 +193,7 @@ const copy = (schema: string): string =>
         RETURN;
       END IF;
       c := changes[1];
-      field := CASE WHEN ${isOfCollection} THEN ',"value":'::bytea ELSE ',"state":' END;
+      field := ${lastField};
       IF position(field || '}'::bytea IN c.utf8) > 0 THEN reason := 'its JSON is too large for the step (maxStepBytes)'; END IF;
       c.utf8 := substring(c.utf8 FROM 0 FOR position(field IN c.utf8)) || '}'::bytea;
       head := coalesce(
@@ -311,19 +307,15 @@ const rebuild = (schema: string): string =>
 
 /** A row of a collection counts while its actor lists its generation. Each partition reports whether it is complete. */
 const views = (schema: string): ReadonlyArray<string> => {
-  const isCurrent = (row: string) =>
-    `NOT EXISTS (SELECT FROM ${schema}.json_errors AS e
-      WHERE e.is_stale AND e.partition = ${row}.partition AND e.row_key = ${row}.row_key)`
   const builds = `${schema}.counters, ${schema}.json_or_null(${utf8}) AS doc
-    WHERE partition = ANY(ARRAY(SELECT partition FROM ${schema}.partitions))
-      AND key > '~derived/' AND key < '~derived0' AND ${hasEnvelope}`
+    WHERE ${isNoteIn(schema, "~derived")}`
   return [
     `CREATE VIEW ${schema}.actor_states AS
-      SELECT type, id, state FROM ${schema}.json_states AS s WHERE ${isCurrent("s")}`,
+      SELECT type, id, state FROM ${schema}.json_states AS s WHERE ${isCurrent(schema, "s")}`,
     `CREATE VIEW ${schema}.actor_rows AS
       SELECT s.type, s.id, r.collection, r.key, r.value FROM ${schema}.json_states AS s JOIN ${schema}.json_rows AS r
         ON r.partition = s.partition AND r.generation = ANY(s.generations) AND r.type = s.type AND r.id = s.id
-      WHERE ${isCurrent("s")} AND ${isCurrent("r")}`,
+      WHERE ${isCurrent(schema, "s")} AND ${isCurrent(schema, "r")}`,
     `CREATE VIEW ${schema}.actor_errors AS
       SELECT type, id, collection, key, error, partition, row_key FROM ${schema}.json_errors
       UNION ALL SELECT doc->>'type', NULL, NULL, NULL, doc->>'obstacle', partition, NULL
