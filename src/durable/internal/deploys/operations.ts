@@ -16,7 +16,7 @@ import * as records from "../rows/records.js"
 import { keptPrefix } from "../rows/rowKeys.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
 import { canRead, jsonIn, stateKindOf } from "../schemas/manifests.js"
-import { messageIn, readable, rowsOf, storedMessages, tableOf } from "../stores/listings.js"
+import { messageIn, partIn, readable, rowsOf, storedMessages, tableOf } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { progressKey } from "./Conversion.js"
 import { requestKey } from "./Conversions.js"
@@ -133,6 +133,9 @@ export const isKeyOfDeploy = (name: string): boolean => keyPattern.test(name)
 export const discard = (node: Node, key: string): Effect.Effect<boolean, Refused | OutcomeUnknown> =>
   isKeyOfDeploy(key) ? discardStored(node, key) : removeDeadLetter(node, key, false)
 
+const partIsKept = "this send is a part of a transaction, and cannot be discarded, because the actors that the " +
+  "transaction has locked would never learn its end. To abort the transaction, pause the receiver of the send"
+
 /** Removes a waiting message or a kept state at the owner of its actor. */
 const discardStored = ({ caller, env }: Node, name: string): Effect.Effect<boolean, Refused | OutcomeUnknown> =>
   Effect.gen(function*() {
@@ -140,7 +143,7 @@ const discardStored = ({ caller, env }: Node, name: string): Effect.Effect<boole
     const [, word, digits, key] = keyPattern.exec(name)!
     const [kind, source] = [word as records.BodyOf<"Discard">["kind"], Number(digits)] // the pattern has these words
     if (source >= store.partitions) return false
-    const actor: { type: string; id: string; name?: string } | undefined = yield* Effect.gen(function*() {
+    const actor: { type: string; id: string; name?: string } | "part" | undefined = yield* Effect.gen(function*() {
       yield* store.coordinate([], [])
       if (kind === "reminder" && isByName(key!)) return yield* findReminder(store, source, key!)
       const [value] = yield* store.get([{
@@ -149,12 +152,14 @@ const discardStored = ({ caller, env }: Node, name: string): Effect.Effect<boole
         key: key!
       }])
       if (value === undefined) return undefined
+      if (kind === "send" && partIn(value).length > 0) return "part" as const
       const [found] = kind === "state"
         ? readable(() => key!.startsWith(keptPrefix("")) ? records.keptRow.decode(value) : undefined)
         : messageIn(kind, value)
       return found && { type: found.type, id: found.id }
     }).pipe(Effect.mapError(({ message }) => new Refused({ reason: "Unreachable", detail: message })))
     if (actor === undefined) return false
+    if (actor === "part") return yield* new Refused({ reason: "Unsupported", detail: partIsKept })
     // the key of a send has the partition of its receiver, and its number
     const [partition, row] = kind === "send"
       ? [Number(key!.split("/")[0]), `${sessionOf(source)}/${key!.split("/")[1]}`]

@@ -22,7 +22,7 @@ import {
   unescaped
 } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { messageIn, readable, type Row } from "../stores/listings.js"
+import { messageIn, partIn, readable, type Row } from "../stores/listings.js"
 import { afterAllKeys, type Range } from "../stores/types.js"
 import { inTime } from "./overview.js"
 import * as owners from "./owners.js"
@@ -81,7 +81,7 @@ export const storedIn = <A>(
   [partition, key, value]: Row,
   fields: A
 ) => {
-  const message = messageIn(kind, value)[0]?.message
+  const message = (messageIn(kind, value)[0] ?? (kind === "send" ? partIn(value)[0] : undefined))?.message
   return Effect.map(
     message === undefined ? Effect.succeed(null) : storedJson(env, "message", message),
     (json) => ({ key: `${kind}/${partition}/${key}`, tag: message?.tag ?? "", json, ...fields })

@@ -162,6 +162,14 @@ export const messageIn = (kind: keyof typeof tableOf, value: Uint8Array): Readon
     return message && { type: row.type, id: row.id, message }
   })
 
+/** Returns the part of a transaction that a row of an outbox carries to its next actor. */
+export const partIn = (value: Uint8Array): ReadonlyArray<Addressed> =>
+  readable(() => {
+    const stored = records.stored.decode(value)
+    const body = stored._tag === "Sent" ? records.body.decode(stored.body) : undefined
+    return body?._tag === "Prepare" ? body.parts[0] : undefined
+  })
+
 /** Lists the sends, the jobs and the reminders. */
 export const storedMessages = (store: ActorStoreService) =>
   Stream.flatMap(
