@@ -76,7 +76,8 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
   beforeAll(async () => {
     data = mkdtempSync(join(tmpdir(), "synod-inspector-"))
     const served = Effect.map(ActorAdmin.serve({ http: "127.0.0.1:0", tokens }), (server) => url = server.url)
-    const actors = ActorNode.layer([Note], { data, partitions: 4, timeout: "2 minutes", stepTimeout: "1 hour" })
+    const patience = { timeout: "2 minutes", stepTimeout: "1 hour", transactionTimeout: "1 hour" } as const
+    const actors = ActorNode.layer([Note], { data, partitions: 4, ...patience })
     node = ManagedRuntime.make(Layer.provideMerge(Layer.scopedDiscard(served), actors))
     await node.runPromise(DurableActors.ready)
     browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
@@ -250,6 +251,27 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     await page.goto(`${url}/ops#token=${reader}`)
     await sees("serving")
     await page.unrouteAll({ behavior: "wait" })
+  })
+
+  it("shows a lock that lasts, and the part that waits for it", async () => {
+    const part = (id: string, message: Write | Hang) => DurableActor.part(Note, id, message)
+    const write = (id: string) => part(id, new Write({ text: "t" }))
+    const run = (...parts) => node.runPromise(Effect.exit(DurableActor.transaction(parts)))
+    const first = run(write("tx1"), part("tx2", new Hang()))
+    await sees("gone on to Note \"tx2\"", "[aria-label='Lasting transactions']")
+    const second = run(write("tx1"))
+    await sees("1 locked actor · 1 waiting message")
+    await sees("2 open transactions", "header.heading")
+    await page.locator("[aria-label='Lasting transactions']").getByRole("link", { name: "tx1" }).click()
+    await sees("Its mailbox has 1 message", ".notice")
+    await follow("Transactions")
+    await sees("has locked it for Write", "tbody")
+    await follow("Sends")
+    await sees("(transaction)", "tbody")
+    expect(await page.locator("tbody").locator("a, button").count()).toBe(0)
+    await open("tx2")
+    await confirm("Interrupt")
+    expect([(await first)._tag, (await second)._tag]).toEqual(["Failure", "Success"])
   })
 
   it("explains a wrong link", async () => {

@@ -10,7 +10,8 @@ import { staged } from "../stage.mjs"
 const exceptions = {
   "they check the repository, and not an edition": "Architecture Tiers Variables benchmarks docs",
   "their source imports no Effect, so it is the same in both editions": "catalogue core inspector protocols",
-  "the command and its server are one bundle with Effect 3": "cli fuzz operations/Looks runbook server",
+  "the command and its server are one bundle with Effect 3": "cli fuzz operations/Looks runbook server " +
+    "transactions/Operators",
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
   "other parts of verify.mjs check the same in the package": "examples released shop swarm",
   "they are written with functions of Effect 3 that have no adapter; `test/edition` tests these parts":

@@ -3,7 +3,7 @@ import type { Description, Overview } from "../../contract/actors/data.js"
 import * as changes from "../changes.js"
 import { useReading } from "../data/reading.js"
 import type { Params } from "../data/routes.js"
-import { duration, visible } from "../data/text.js"
+import { counted, duration, visible } from "../data/text.js"
 import { ChangeButton, DialogButton } from "../parts/Change.js"
 import { Badge, Card, Empty, Heading, Loaded, Notice } from "../parts/layout.js"
 import { ActorName, Json } from "../parts/values.js"
@@ -54,12 +54,18 @@ const Summary = ({ actor, declared }: { actor: Description; declared: Overview["
 }
 
 const Troubles = ({ actor }: { actor: Description }) => {
-  const { problem, step } = actor.activity ?? {}
+  const { problem, step, transactions } = actor.activity ?? {}
+  const lock = transactions?.find(({ role }) => role === "lock")
   return (
     <>
       {problem && <Notice tone="bad" title="The actor cannot run">{visible(problem)}</Notice>}
       {actor.problems.map((text) => <Notice tone="warn" title="A part is missing">{visible(text)}</Notice>)}
-      {step && step.seconds >= notableSeconds && (
+      {lock && lock.seconds >= notableSeconds && (
+        <Notice tone="warn" title={`Locked for ${duration(lock.seconds)}`}>
+          {visible(lock.description)}. Its mailbox has {counted(lock.waiting, "message")}.
+        </Notice>
+      )}
+      {!lock && step && step.seconds >= notableSeconds && (
         <Notice
           tone="warn"
           title={`Busy for ${duration(step.seconds)}`}

@@ -5,6 +5,7 @@ import { linkTo, type Params } from "../data/routes.js"
 import { number } from "../data/text.js"
 import { DeadLetters } from "../DeadLetters.js"
 import { Card, Empty } from "../parts/layout.js"
+import { TransactionTable } from "../TransactionTable.js"
 import { Collection, Events, Jobs, Mailbox, Reminders, Sends, Steps } from "./lists.js"
 
 interface Tab {
@@ -25,10 +26,17 @@ const lengthOf = (
 
 const tabsOf = (actor: Description, cursor: string | undefined): ReadonlyArray<Tab> => {
   const { activity, collections, deadLetters, events, id, incoming, jobs, reminders, sends, type } = actor
+  const transactions = activity?.transactions ?? []
   return [
     { name: "steps", title: "Recent steps", count: activity?.recentSteps.length, body: <Steps {...actor} /> },
     { name: "mailbox", title: "Mailbox", count: activity?.mailbox.length, body: <Mailbox {...actor} /> },
     { name: "sends", title: "Sends", ...lengthOf(sends, incoming), body: <Sends {...actor} /> },
+    {
+      name: "transactions",
+      title: "Transactions",
+      count: activity === null ? undefined : transactions.length,
+      body: <TransactionTable rows={transactions} />
+    },
     { name: "jobs", title: "Jobs", ...lengthOf(jobs), body: <Jobs {...actor} /> },
     { name: "reminders", title: "Reminders", ...lengthOf(reminders), body: <Reminders {...actor} /> },
     { name: "events", title: "Events", ...lengthOf(events), body: <Events {...actor} /> },

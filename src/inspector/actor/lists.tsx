@@ -1,6 +1,7 @@
 /** The table of each tab of an actor. */
 import type { Input } from "../../contract/actors/api.js"
 import type { Description } from "../../contract/actors/data.js"
+import { isTransaction } from "../../contract/actors/troubles.js"
 import * as changes from "../changes.js"
 import { useReading } from "../data/reading.js"
 import { counted, duration, idText } from "../data/text.js"
@@ -55,7 +56,8 @@ export const Sends = (actor: Description) => (
       ["Direction", ({ direction }) => <Badge>{direction}</Badge>, "tight"],
       ["Actor", ({ id, type }) => <ActorLink type={type} id={id} />],
       message,
-      ["Actions", (send) => <ChangeButton {...changes.discard("send", send.receiver, send)} />, "actions"]
+      ["Actions", (send) =>
+        !isTransaction(send) && <ChangeButton {...changes.discard("send", send.receiver, send)} />, "actions"]
     ]}
   />
 )

@@ -8,6 +8,7 @@ import { counted, duration, number } from "../data/text.js"
 import { Badge, Card, Empty } from "../parts/layout.js"
 import { Table } from "../parts/tables.js"
 import { ActorLink, Cause } from "../parts/values.js"
+import { TransactionTable } from "../TransactionTable.js"
 
 const busiestShown = 5
 const lettersShown = 3
@@ -74,6 +75,19 @@ export const WaitingSends = ({ reports }: { reports: ReadonlyArray<HostReport> }
       )}
     </Card>
   )
+}
+
+export const LastingTransactions = ({ reports }: { reports: ReadonlyArray<HostReport> }) => {
+  const { lockCount, transactions, waiterCount } = troublesOf(reports)
+  const aside = `${counted(lockCount, "locked actor")} · ${counted(waiterCount, "waiting message")}`
+  return transactions.items.length === 0 && transactions.isComplete ?
+    null :
+    (
+      <Card title="Lasting transactions" aside={aside}>
+        <TransactionTable rows={transactions.items} />
+        {!transactions.isComplete && <footer>The list is incomplete.</footer>}
+      </Card>
+    )
 }
 
 export const Busiest = ({ reports }: { reports: ReadonlyArray<HostReport> }) => {

@@ -5,7 +5,7 @@ import { counted, duration, number } from "../data/text.js"
 import { Heading } from "../parts/layout.js"
 import { Chart } from "./Chart.js"
 import { Hosts, Partitions } from "./Hosts.js"
-import { Attention, Busiest, WaitingSends } from "./Notable.js"
+import { Attention, Busiest, LastingTransactions, WaitingSends } from "./Notable.js"
 import { Replicas } from "./Replicas.js"
 import { Services } from "./Services.js"
 
@@ -13,6 +13,8 @@ interface Props {
   readonly overview: Overview
   readonly samples: ReadonlyArray<Sample>
 }
+
+const transactionFigures = ["transactions", "committedTransactions", "abortedTransactions"]
 
 export const OverviewView = (props: Props) =>
   hasDurableActors(props.overview) ? <WithActors {...props} /> : <WithoutActors {...props.overview} />
@@ -32,7 +34,11 @@ const WithActors = ({ overview, samples }: Props) => {
   const facts = [
     counted(hosts.length, "host"),
     `${total("awake", "actor")} awake`,
-    `${total("sends", "send")} and ${total("jobs", "job")} unfinished`
+    `${total("sends", "send")} and ${total("jobs", "job")} unfinished`,
+    // the count stays in its place in a cluster that uses transactions, and is absent from any other
+    ...reports.some(({ figures }) => transactionFigures.some((name) => (figures[name] ?? 0) > 0))
+      ? [total("transactions", "open transaction")]
+      : []
   ]
   return (
     <>
@@ -73,6 +79,7 @@ const WithActors = ({ overview, samples }: Props) => {
         <Busiest reports={reports} />
       </div>
       <WaitingSends reports={reports} />
+      <LastingTransactions reports={reports} />
       <div class="thirds wide-first">
         <Hosts {...overview} />
         <Partitions {...overview} />

@@ -1,5 +1,6 @@
 /** The values of the application. */
 import { useMemo } from "preact/hooks"
+import { isTransaction } from "../../contract/actors/troubles.js"
 import type { Address } from "../data/api.js"
 import { linkTo } from "../data/routes.js"
 import { dateTime, idText, tokensOf, visible } from "../data/text.js"
@@ -15,13 +16,17 @@ export const ActorName = ({ id, type }: Address) => (
   </>
 )
 
-/** A damaged dead letter has no type. */
+/** A damaged dead letter has no type, and a transaction has no page. */
 export const ActorLink = ({ id, type }: Address) =>
-  type === "" ? <span class="quiet">unknown</span> : (
-    <a class="actor" href={linkTo("actor", { type, id })}>
-      <ActorName type={type} id={id} />
-    </a>
-  )
+  type === "" ?
+    <span class="quiet">unknown</span> :
+    isTransaction({ type }) ?
+    <ActorName type={type} id={id} /> :
+    (
+      <a class="actor" href={linkTo("actor", { type, id })}>
+        <ActorName type={type} id={id} />
+      </a>
+    )
 
 export const Time = ({ millis }: { millis: number }) => <time class="quiet">{dateTime(millis)}</time>
 

@@ -1,5 +1,5 @@
 /** The reports of `status` and `describe`, as lines for people. */
-import type { Description, Histogram, Overview, ServiceReport } from "../../../contract/actors/data.js"
+import type { Description, Histogram, OpenTransaction, Overview, ServiceReport } from "../../../contract/actors/data.js"
 import type { Members } from "../../../contract/actors/members.js"
 import { hasDurableActors } from "../../../contract/actors/services.js"
 import { troublesOf } from "../../../contract/actors/troubles.js"
@@ -67,6 +67,29 @@ const serviceRow = ({ data, isLive, isReady, name, problems, replica }: ServiceR
   data,
   problems.join("; ") || undefined
 ]
+
+const transactionHeadings = ["TRANSACTION", "ROLE", "ACTOR", "FOR", "WAITING", "DETAIL"]
+
+const transactionRow = ({ actor, description, id, role, seconds, waiting }: OpenTransaction): ReadonlyArray<Cell> => [
+  id,
+  role,
+  actor && nameOf(actor),
+  duration(seconds),
+  role === "lock" ? waiting : undefined,
+  description
+]
+
+const transactionLines = ({ hosts }: Overview): Lines => {
+  const { lockCount, transactionCount, transactions, waiterCount } = troublesOf(
+    hosts.flatMap(({ report }) => report ?? [])
+  )
+  const counts = `Open transactions: ${transactionCount}. Locked actors: ${lockCount}. ` +
+    `Messages that wait for their locks: ${waiterCount}.`
+  return [
+    ...transactionCount + lockCount === 0 ? [] : ["", counts],
+    ...section("Lasting transactions", transactions, transactionHeadings, transactionRow)
+  ]
+}
 
 const troubleLines = ({ hosts }: Overview): Lines => {
   const { paused, sends, slow, stuck } = troublesOf(hosts.flatMap(({ report }) => report ?? []))
@@ -149,6 +172,7 @@ export const overviewLines = (
       report && p99(report.stepSeconds)
     ]),
     ...troubleLines(overview),
+    ...transactionLines(overview),
     ...section(
       "Busiest actors",
       busiest.slice(0, 5),
@@ -179,6 +203,7 @@ export const descriptionLines = (actor: Description): Lines => {
       ["State", actor.isStored === null ? "unknown" : `${actor.state ?? "-"}${actor.isStored ? "" : " (not stored)"}`]
     ]),
     ...section("Problems", [...problem ? [problem] : [], ...actor.problems], [], (one) => [one]),
+    ...section("Transactions", actor.activity?.transactions ?? [], transactionHeadings, transactionRow),
     ...section("Collections", actor.collections, ["NAME", "ROWS"], ({ name, size }) => [word(name), size]),
     ...section("Sends", actor.sends, ["KEY", "TO", "MESSAGE"], (one) => [one.key, nameOf(one), message(one)]),
     ...section(
