@@ -136,7 +136,8 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
 
   it("keep their sums while two hosts commit and abort transfers", async () => {
     const postgresUrl = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
-    const options = { postgresUrl, secret: "shared", listen: "127.0.0.1:0", partitions: 4, ...patient }
+    // the hosts have random names, so with few partitions one of them could get none
+    const options = { postgresUrl, secret: "shared", listen: "127.0.0.1:0", partitions: 32, ...patient }
     const hosts = range(2).map(() => ManagedRuntime.make(ActorNode.layer([Wallet, Shelf], options)))
     /** Each transfer is also entered on two shelves, as 1 and as -1. */
     const books = (id: string, key: number, coins: number) =>
