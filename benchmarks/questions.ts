@@ -40,6 +40,15 @@ export const questions: { readonly [name: string]: Question } = {
     suite: "durable",
     cases: { "PostgreSQL, during a dump": { operations: 4_000 }, "PostgreSQL, a keyed ask of a sleeping actor": {} }
   },
+  "transactions": {
+    suite: "durable",
+    cases: {
+      "purchases on disk": {},
+      "purchases with a fee wallet on disk": {},
+      "purchases with a fee wallet in PostgreSQL": {}
+    },
+    layout: "list"
+  },
   "durable-idle": {
     suite: "durable",
     cases: { "an idle node of three": {} },

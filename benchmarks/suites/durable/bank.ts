@@ -1,4 +1,4 @@
-/** The client of all implementations of the transfer. It keeps its own books, and compares each balance with them. */
+/** The clients of all transfers and purchases. They keep their own books, and compare each balance with them. */
 import type { Round } from "../../harness/Suite.js"
 import { pause, randomBelow } from "./workload.js"
 
@@ -35,25 +35,53 @@ const keys = (): () => string => {
 
 const patienceMillis = 60_000
 
+const inParallel = async (inFlight: number, count: number, task: (i: number) => Promise<unknown>) => {
+  let next = 0
+  await Promise.all(Array.from({ length: inFlight }, async () => {
+    while (next < count) await task(next++)
+  }))
+}
+
 /**
- * A round makes `n` transfers between random accounts, and its checksum is `n`. Then it reads each account that it has
- * changed, the latest first, until the balance is right. The time includes the reads of the latest accounts, and runs
- * on to each other account whose deposit was still missing.
+ * Reads each of these accounts, the last first, until its balance is that of the books. Returns when the round has ended:
+ * after the reads of the last accounts, or later if the deposit of any other account was still missing.
+ */
+const untilBooked = async (
+  balance: (account: number) => Promise<number>,
+  books: Float64Array,
+  accounts: ReadonlyArray<number>,
+  inFlight: number
+): Promise<number> => {
+  let ended = performance.now()
+  const deadline = ended + patienceMillis
+  const ids = [...new Set(accounts.toReversed())]
+  await inParallel(inFlight, ids.length, async (i) => {
+    const id = ids[i]!
+    for (let isTimed = i < inFlight;; isTimed = true) {
+      const found = await balance(id)
+      if (isTimed) ended = performance.now()
+      if (found === books[id]) return
+      if (found > books[id]! || performance.now() > deadline) {
+        throw new Error(`account ${id} has ${found}, it must have ${books[id]}`)
+      }
+      await pause(5)
+    }
+  })
+  return ended
+}
+
+/**
+ * A round makes `n` transfers between random accounts, and its checksum is `n`. It lasts until each account that it has
+ * changed has the right balance.
  */
 export const transferring = (bank: Bank, { accounts, inFlight, isHot = false }: Traffic) => {
   const random = randomBelow(accounts * (accounts - 1))
   const nextKey = keys()
   const books = new Float64Array(accounts).fill(opening)
-  const inParallel = async (count: number, task: (i: number) => Promise<unknown>) => {
-    let next = 0
-    await Promise.all(Array.from({ length: inFlight }, async () => {
-      while (next < count) await task(next++)
-    }))
-  }
   return async (n: number): Promise<Round> => {
     const changed: Array<number> = []
     const began = performance.now()
-    await inParallel(n, (i) => {
+    await inParallel(inFlight, n, (i) => {
       const pair = random()
       const from = isHot ? 0 : pair % accounts
       const to = (from + 1 + Math.floor(pair / accounts)) % accounts
@@ -65,21 +93,72 @@ export const transferring = (bank: Bank, { accounts, inFlight, isHot = false }: 
       // the books show a server that ignores the key
       return i === 0 ? bank.transfer(order).then(() => bank.transfer(order)) : bank.transfer(order)
     })
-    let ended = performance.now()
-    const deadline = ended + patienceMillis
-    const ids = [...new Set(changed.toReversed())]
-    await inParallel(ids.length, async (i) => {
-      const id = ids[i]!
-      for (let isTimed = i < inFlight;; isTimed = true) {
-        const found = await bank.balance(String(id))
-        if (isTimed) ended = performance.now()
-        if (found === books[id]) return
-        if (found > books[id]! || performance.now() > deadline) {
-          throw new Error(`account ${id} has ${found}, it must have ${books[id]}`)
-        }
-        await pause(5)
-      }
-    })
+    const ended = await untilBooked((id) => bank.balance(String(id)), books, changed, inFlight)
     return { operations: n, checksum: String(n), wallSeconds: (ended - began) / 1_000 }
+  }
+}
+
+/** The id of the wallet that gets the fee of each purchase, if there is one. */
+export const feeWallet = "fees"
+
+/** The buyer pays the price. The broker gets the fee, and the seller the rest. */
+export interface Purchase {
+  /** The idempotency key. */
+  readonly key: string
+  readonly buyer: string
+  readonly seller: string
+  readonly broker: string
+  readonly price: number
+  readonly fee: number
+}
+
+export interface Market {
+  /** Resolves when the debit is durable. The credits may arrive later. */
+  readonly buy: (purchase: Purchase) => Promise<unknown>
+  readonly balance: (id: string) => Promise<number>
+}
+
+export interface Trade {
+  /** Their ids count from "0". The fee wallet is a further one. */
+  readonly wallets: number
+  readonly inFlight: number
+  /** Whether the broker is always the fee wallet. Otherwise it is random too. */
+  readonly hasFeeWallet: boolean
+}
+
+/**
+ * A round makes `n` purchases among three different wallets, and lasts until all their credits have arrived. It reads
+ * every wallet, and its checksum is the money that has appeared or vanished in their sum.
+ */
+export const purchasing = (market: Market, { hasFeeWallet, inFlight, wallets }: Trade) => {
+  const random = randomBelow(wallets)
+  const nextKey = keys()
+  const books = new Float64Array(wallets + 1).fill(opening)
+  const idOf = (wallet: number) => wallet === wallets ? feeWallet : String(wallet)
+  const other = (...taken: Array<number>): number => {
+    const wallet = random()
+    return taken.includes(wallet) ? other(...taken) : wallet
+  }
+  return async (n: number): Promise<Round> => {
+    const changed = [...books.keys()]
+    const began = performance.now()
+    await inParallel(inFlight, n, (i) => {
+      const buyer = random()
+      const seller = other(buyer)
+      const broker = hasFeeWallet ? wallets : other(buyer, seller)
+      const [price, fee] = [100 + i % 9, 3]
+      books[buyer]! -= price
+      books[seller]! += price - fee
+      books[broker]! += fee
+      changed.push(buyer, seller, broker)
+      const purchase = { key: nextKey(), buyer: idOf(buyer), seller: idOf(seller), broker: idOf(broker), price, fee }
+      // the books show a server that ignores the key
+      return i === 0 ? market.buy(purchase).then(() => market.buy(purchase)) : market.buy(purchase)
+    })
+    const found = new Float64Array(books.length)
+    const read = async (wallet: number) => found[wallet] = await market.balance(idOf(wallet))
+    const ended = await untilBooked(read, books, changed, inFlight)
+    const surplus = found.reduce((sum, balance) => sum + balance - opening, 0)
+    return { operations: n, checksum: String(surplus), wallSeconds: (ended - began) / 1_000 }
   }
 }

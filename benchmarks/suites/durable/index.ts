@@ -5,6 +5,7 @@ import { arrivals, counters, transfers, type Workload } from "./clients.js"
 import { idle } from "./idle.js"
 import { hint, peerVersion, startRestate, startWorkerd } from "./peers.js"
 import { postgresGroups } from "./postgres/index.js"
+import { purchaseGroups } from "./purchases/index.js"
 import { rowGroups } from "./rows/index.js"
 import { failover as killing, type Program, start } from "./synod.js"
 import type { Shape } from "./workload.js"
@@ -169,6 +170,7 @@ export const durable: Suite = {
     failover,
     idle,
     ...postgresGroups,
+    ...purchaseGroups,
     ...rowGroups
   ]
 }

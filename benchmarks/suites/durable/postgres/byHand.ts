@@ -2,10 +2,10 @@
  * The transfer without actors. It locks both accounts in the order of their ids, checks the balance, moves the amount,
  * and stores the key with the order and its answer. A repeated key undoes all that, and gets the first answer.
  */
-import { Pool } from "pg"
+import type { Pool } from "pg"
 import type { Started } from "../../../harness/Suite.js"
-import * as Postgres from "../../commit/postgres.js"
 import { opening, type Order, type Traffic, transferring } from "../bank.js"
+import { inTransaction, startPool, uniqueViolation } from "./sql.js"
 
 const lock = "SELECT id, balance FROM accounts WHERE id IN ($1, $2) ORDER BY id FOR NO KEY UPDATE"
 
@@ -34,23 +34,14 @@ const tables = (accounts: number) => `
 type Way = (pool: Pool, order: Order) => Promise<number | null>
 
 /** The rule is in the application. It takes four round trips. */
-const transaction: Way = async (pool, { amount, from, key, to }) => {
-  const client = await pool.connect()
-  try {
-    await client.query("BEGIN")
+const transaction: Way = (pool, { amount, from, key, to }) =>
+  inTransaction(pool, async (client) => {
     const { rows } = await client.query({ name: "lock", text: lock }, [from, to])
     const { balance } = rows.find(({ id }) => id === from)
     const answer = amount > 0 && amount <= balance ? balance - amount : null
     await client.query({ name: "write", text: write }, [from, to, amount, key, answer])
-    await client.query("COMMIT")
     return answer
-  } catch (error) {
-    await client.query("ROLLBACK")
-    throw error
-  } finally {
-    client.release()
-  }
-}
+  })
 
 /** The rule is in the database. It takes one round trip. */
 const routine: Way = async (pool, { amount, from, key, to }) => {
@@ -58,14 +49,8 @@ const routine: Way = async (pool, { amount, from, key, to }) => {
   return (await pool.query({ name: "transfer", text }, [from, to, amount, key])).rows[0].answer
 }
 
-const uniqueViolation = "23505"
-
 export const start = async (way: "transaction" | "routine", traffic: Traffic): Promise<Started> => {
-  const { host, port, stop, username } = await Postgres.start({ fsync: true })
-  // further connections only contend for a hot row
-  const max = traffic.isHot === true ? 8 : 32
-  const pool = new Pool({ host, port, user: username, database: "postgres", max, idleTimeoutMillis: 0 })
-  await pool.on("error", () => {}).query(tables(traffic.accounts))
+  const { balance, pool, stop } = await startPool(tables(traffic.accounts), traffic.isHot === true)
   const transfer = (order: Order) =>
     ({ routine, transaction })[way](pool, order).catch(async (error) => {
       if (error.code !== uniqueViolation) throw error
@@ -73,7 +58,5 @@ export const start = async (way: "transaction" | "routine", traffic: Traffic): P
       if (first === undefined) throw new Error(`the key ${order.key} belongs to another transfer`)
       return first.answer
     })
-  const balance = async (id: string): Promise<number> =>
-    (await pool.query({ name: "balance", text: "SELECT balance FROM accounts WHERE id = $1" }, [id])).rows[0].balance
-  return { run: transferring({ transfer, balance }, traffic), stop: () => pool.end().finally(stop) }
+  return { run: transferring({ transfer, balance }, traffic), stop }
 }
