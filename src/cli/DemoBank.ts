@@ -4,7 +4,7 @@ import { CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { integer } from "./internal/arguments/options.js"
-import { play } from "./internal/demo/bank.js"
+import { complaint, play } from "./internal/demo/bank.js"
 import { inTime, perform, prepare } from "./internal/demo/stage.js"
 import { printJson, printLine } from "./Output.js"
 
@@ -44,18 +44,21 @@ const audit = (accounts: number, seed: number, json: boolean) =>
   Effect.gen(function*() {
     const { bar, elapsed, setups, tell } = yield* prepare("bank", json)
     const report = yield* Effect.scoped(play({ setups, accounts, seed, tell }))
-    const { deposited, repeatedOrders, total, transfers, wrongAccounts } = report
+    const { audits, deposited, repeatedOrders, total, transfers } = report
     bar.done()
     if (json) printJson({ ...report, elapsedMillis: Math.round(elapsed()) })
     else printLine(`${transfers} transfers; clients repeated an order ${repeatedOrders} times, with the same key`)
-    if (wrongAccounts > 0) {
-      return yield* new CheckFailed({ message: `${wrongAccounts} accounts are wrong: ${total} of ${deposited} cents` })
-    }
-    if (!json) printLine(`no cent was lost: the bank has ${total} of ${deposited}, and each account is right`)
+    const message = complaint(report)
+    if (message !== undefined) return yield* new CheckFailed({ message })
+    if (json) return
+    printLine(
+      `each of ${audits} audits found the exact sum of its group, while money moved in it`
+    )
+    printLine(`no cent was lost: the bank has ${total} of ${deposited}, and each account is right`)
   })
 
 /**
- * The command. The exit status is 1 if an account is wrong, or if the demo does not end in time. With `--inspect`
+ * The command. The exit status is 1 if an account or a single audit is wrong, or if the demo does not end in time. With `--inspect`
  * it runs until a signal stops it.
  *
  * @category commands

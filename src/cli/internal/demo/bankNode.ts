@@ -15,36 +15,52 @@ import * as Raft from "../../../services/Raft.js"
 import * as Storage from "../../../storage/Storage.js"
 import type { Instruction, Order, Receipt, Setup } from "./bankProcess.js"
 
+class NotEnough extends Schema.TaggedError<NotEnough>()("NotEnough", {}) {}
 class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
-class Balance extends Actor.Request("Balance", { success: Schema.Int }) {}
-/** Answers with the amount that has left the account. */
-class Transfer
-  extends Actor.Request("Transfer", { payload: { to: Schema.String, amount: Schema.Int }, success: Schema.Int })
+class Withdraw
+  extends Actor.Request("Withdraw", { payload: { amount: Schema.Int }, success: Schema.Int, failure: NotEnough })
 {}
+class Balance extends Actor.Request("Balance", { success: Schema.Int }) {}
 
 const Account = DurableActor.make("Account", {
-  messages: [Deposit, Transfer, Balance],
+  messages: [Deposit, Withdraw, Balance],
   state: Schema.Int,
   initial: () => 0
-}).on((self) => ({
+}).on({
   Deposit: (balance, { amount }) => Actor.reply(amount, balance + amount),
-  Balance: (balance) => Actor.reply(balance, balance),
-  Transfer: (balance, { amount, to }) => {
-    if (amount > balance) return Actor.reply(0, balance)
-    self.send(Account, to, new Deposit({ amount }))
-    return Actor.reply(amount, balance - amount)
-  }
-}))
+  Withdraw: (balance, { amount }) =>
+    amount > balance ? Effect.fail(new NotEnough()) : Actor.reply(amount, balance - amount),
+  Balance: (balance) => Actor.reply(balance, balance)
+})
 
-const execute = ({ account, amount, key, to }: Order) =>
-  Effect.flatMap(DurableActor.ref(Account, account), (ref) => {
-    const request = amount === 0
-      ? new Balance()
-      : to === undefined
-      ? new Deposit({ amount })
-      : new Transfer({ to, amount })
-    return DurableActor.ask(ref, request, { key })
-  })
+const ask = (account: string, request: Deposit | Balance, key?: string) =>
+  Effect.flatMap(DurableActor.ref(Account, account), (ref) => DurableActor.ask(ref, request, { key }))
+
+const transfer = (from: string, to: string, amount: number, key: string) =>
+  DurableActor.transaction([
+    DurableActor.part(Account, from, new Withdraw({ amount })),
+    DurableActor.part(Account, to, new Deposit({ amount }))
+  ], { key }).pipe(Effect.as(amount), Effect.catchTag("NotEnough", () => Effect.succeed(0)))
+
+/** Separate asks could read the payer of a transfer before it, and its receiver after it. A transaction sees one moment. */
+const audit = (accounts: ReadonlyArray<string>) =>
+  Effect.map(
+    DurableActor.transaction(accounts.map((account) => DurableActor.part(Account, account, new Balance()))),
+    (balances) => balances.reduce((sum, balance) => sum + balance, 0)
+  )
+
+const execute = (order: Order): Effect.Effect<number, unknown, DurableActors.DurableActors> => {
+  switch (order._tag) {
+    case "Deposit":
+      return ask(order.account, new Deposit({ amount: order.amount }), order.key)
+    case "Transfer":
+      return transfer(order.from, order.to, order.amount, order.key)
+    case "Balance":
+      return ask(order.account, new Balance())
+    case "Audit":
+      return audit(order.accounts)
+  }
+}
 
 const tell = (receipt: Receipt): void => void process.send?.(receipt, () => {})
 

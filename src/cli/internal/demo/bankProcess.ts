@@ -16,13 +16,20 @@ export interface Setup {
   readonly directory: string
 }
 
-/** A transfer if it has `to`, a question for the balance if `amount` is 0, and otherwise a deposit. */
-export interface Order {
-  readonly account: string
-  readonly amount: number
-  readonly to?: string
-  readonly key?: string
-}
+/** Each order is answered with a number of cents. */
+export type Order =
+  | { readonly _tag: "Deposit"; readonly account: string; readonly amount: number; readonly key: string }
+  /** The answer is the amount, or 0 if the payer has too little. */
+  | {
+    readonly _tag: "Transfer"
+    readonly from: string
+    readonly to: string
+    readonly amount: number
+    readonly key: string
+  }
+  | { readonly _tag: "Balance"; readonly account: string }
+  /** The answer is the sum of their balances. */
+  | { readonly _tag: "Audit"; readonly accounts: ReadonlyArray<string> }
 
 /** An order with its number, or the time for which the process blocks its event loop. */
 export type Instruction = readonly [number: number, order: Order] | { readonly blockMillis: number }
