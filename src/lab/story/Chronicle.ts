@@ -5,6 +5,7 @@
 import type { JournalRecord, JournalService, StepRecord } from "../../durable/internal/journal/Journal.js"
 import { nameOf } from "./scenes.js"
 import { changesOf, show } from "./values.js"
+import { lockIn, withVerdicts } from "./verdicts.js"
 
 interface Slot {
   record: JournalRecord
@@ -65,7 +66,7 @@ export class Chronicle implements JournalService {
       if (record._tag === "Job") startedJobs.add(record.key)
       if (record._tag === "Step" && fate === undefined && isSubmitted(record)) confirmed.set(identityOf(record), record)
     }
-    return this.slots.map(({ fate, record }) => {
+    const all = this.slots.map(({ fate, record }): JournalRecord => {
       // only a committed job starts
       if (record._tag !== "Step" || fate === undefined || record.jobs.some(({ key }) => startedJobs.has(key))) {
         return record
@@ -76,6 +77,7 @@ export class Chronicle implements JournalService {
         (changesOf(record.before, record.after).length > 0 && changesOf(record.before, other.before).length === 0))
       return { ...record, fate: isLost ? "lost" : fate }
     })
+    return withVerdicts(all)
   }
 
   private put(given: JournalRecord, fate: Slot["fate"], earlier: Slot | undefined): void {
@@ -94,7 +96,9 @@ export class Chronicle implements JournalService {
     const time = beganAt ?? now
     if (record._tag !== "Step") return record._tag === "Job" ? { ...record, time, node } : { ...record, time }
     const reminders = record.reminders.map((one) => ({ ...one, due: one.due - record.time + time }))
-    return { ...record, time, node, reminders, from: this.senders.get(record.id) ?? record.from }
+    // the sender of a part is its attempt, whose name says nothing
+    const from = (record.part === undefined ? this.senders.get(record.id) : undefined) ?? record.from
+    return { ...record, time, node, reminders, from }
   }
 
   /** Half of the room stays with the latest records, and a quarter with faults and with the actors that had trouble. */
@@ -121,6 +125,9 @@ export class Chronicle implements JournalService {
     const troubled = new Set(trouble.map(({ record }) => subjectOf(record)))
     keep(trouble, 0.6)
     keep(slots.filter(({ record }) => troubled.has(subjectOf(record))), 0.75)
+    // without its verdict, a prepared step would seem to wait for one
+    const locks = new Set([...kept].flatMap(({ record }) => lockIn(record) ?? []))
+    keep(slots.filter(({ record }) => record._tag === "Note" && locks.has(lockIn(record) ?? "")), Infinity)
     for (const slot of slots) slot.isForgotten = !kept.has(slot)
     this.forgotten += slots.length - kept.size
     this.slots = slots.filter((slot) => kept.has(slot))

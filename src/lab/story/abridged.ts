@@ -74,10 +74,12 @@ const isMeant = (failure: string, { details, record }: Scene): boolean =>
   (record._tag === "Job" ? [record.key] : details.join().match(/(?<=→ ")(?=[^"]*\d)[^"\s]{6,}(?=")/g) ?? [])
     .some((id) => isNamedIn(failure, { type: "key", id }))
 
+const ordinaryFates = new Set<unknown>(["unconfirmed", "prepared", "dropped"])
+
 /** Whether code of the application has failed, or has run more than once. */
 const isGrave = ({ isUnusual, record }: Scene): boolean =>
   isUnusual &&
-  (record._tag === "Note" ? record.kind === "dead letter" : record._tag === "Job" || record.fate !== "unconfirmed")
+  (record._tag === "Note" ? record.kind === "dead letter" : record._tag === "Job" || !ordinaryFates.has(record.fate))
 
 /** Of many scenes of one kind at one actor, it keeps the first two and the last two. */
 const thinned = (scenes: Scenes): Scenes => {

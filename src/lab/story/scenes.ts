@@ -62,7 +62,9 @@ const sceneOfNote = (record: NoteRecord): Scene => ({
 const fates = {
   lost: "LOST: this step was never committed, so only what its handler did outside remains",
   unconfirmed: "UNCONFIRMED: its node never saw the commit, so this step may or may not have taken effect",
-  unfinished: "UNFINISHED: the handler did not return before its node or the run ended"
+  unfinished: "UNFINISHED: the handler did not return before its node or the run ended",
+  prepared: "PREPARED: this step takes effect only if its transaction commits, and its actor has not heard the verdict",
+  dropped: "DROPPED: its transaction has aborted, so only what its handler did outside remains"
 }
 
 const on = ({ node }: StepRecord | JobRecord): string => node === undefined ? "" : ` on ${plain(node)}`
@@ -91,20 +93,25 @@ class Narrator {
       cause,
       text: `${record.hasBegun === true ? "finishes" : "handles"} ${message}${earlier === undefined ? "" : " again"}${
         originOf(record, from, cause)
-      }${key === undefined ? "" : ` with the key ${show(key)}`}${
+      }${record.part === undefined ? "" : " in a transaction"}${key === undefined ? "" : ` with the key ${show(key)}`}${
         (fate ?? earlier?.record.fate) === undefined ? "" : on(record)
       }${record.remark ?? ""}`,
       details: [
         ...deedsOf(record),
         ...fate === "unfinished" ? [] : [...effects, ...endOf(record, effects)],
+        ...fate === undefined ? voteOf(record) : [],
         ...fate === undefined ? [] : [fates[fate]]
       ],
       isUnusual: fate !== undefined || outcome === "crashed" || (earlier ?? record.remark) !== undefined,
       isRead
     }
-    if (fate !== undefined || outcome === "crashed" || outcome === "refused") this.undone.set(identity, scene)
-    else this.undone.delete(identity)
-    if (fate !== "lost") { for (const send of record.sends) this.sendersOf(send.to, send.message).push(scene) }
+    // a part that is dropped or crashes has ended, and an equal message after it belongs to another transaction
+    const hasEnded = fate === "dropped" || (fate === undefined && record.part !== undefined)
+    if (!hasEnded && (fate !== undefined || outcome === "crashed" || outcome === "refused")) {
+      this.undone.set(identity, scene)
+    } else this.undone.delete(identity)
+    const sends = fate === "lost" || fate === "dropped" ? [] : record.sends
+    for (const send of sends) this.sendersOf(send.to, send.message).push(scene)
     return scene
   }
 
@@ -206,6 +213,12 @@ const effectsOf = (record: StepRecord): ReadonlyArray<string> => {
       ({ job, name }) => `adds the job ${show(job)}${name === undefined ? "" : ` as ${show(name)}`}`
     )
   ]
+}
+
+const voteOf = ({ outcome, part }: StepRecord): ReadonlyArray<string> => {
+  if (part === undefined) return []
+  if (outcome !== "succeeded") return ["the transaction aborts"]
+  return [part.isLast ? "the transaction commits" : "is locked until the verdict"]
 }
 
 const endOf = ({ answer, detail, outcome }: StepRecord, effects: ReadonlyArray<string>): ReadonlyArray<string> => {

@@ -128,3 +128,16 @@ describe("a story", () => {
     )
   })
 })
+
+it("a chronicle that keeps a prepared step keeps its verdict", () => {
+  const chronicle = new Chronicle(() => ({ time: 0, node: "n" }), 10_000)
+  const actor = { type: "Wallet", id: "a" }
+  const part = { attempt: "1", isLast: false }
+  const note = { _tag: "Note", time: 0, kind: "call", who: actor, text: "" } as const
+  const step = { _tag: "Step", actor, part, outcome: "succeeded", message: { _tag: "Add" }, reminders: [], jobs: [] }
+  chronicle.add(step as never)
+  for (let i = 0; i < 8; i++) chronicle.add(note)
+  chronicle.add({ ...note, verdict: { attempt: "1", isCommitted: true } })
+  for (let i = 0; i < 100; i++) chronicle.add(note)
+  expect(chronicle.records()[0]).toEqual(expect.objectContaining({ part, fate: undefined }))
+})

@@ -43,6 +43,8 @@ export interface StepRecord extends Step, Sized {
   readonly key?: string | undefined
   /** The name of the reminder that fires. */
   readonly reminder?: string | undefined
+  /** Set for a part of a transaction. The last part decides. An earlier one that succeeds is only prepared. */
+  readonly part?: { readonly attempt: string; readonly isLast: boolean } | undefined
   /** Whether an earlier record has told its beginning. */
   readonly hasBegun?: boolean
   /** What is unusual about it, such as a late arrival. */
@@ -51,9 +53,10 @@ export interface StepRecord extends Step, Sized {
   readonly cause?: Cause.Cause<unknown>
   /**
    * Only the reader of a whole run knows this. A `lost` step has not taken effect, and an `unconfirmed` one may have. The
-   * handler of an `unfinished` one has never returned.
+   * handler of an `unfinished` one has never returned. A `prepared` one waits for the verdict on its transaction, and a `dropped`
+   * one has not taken effect, because its transaction has aborted.
    */
-  readonly fate?: "lost" | "unconfirmed" | "unfinished" | undefined
+  readonly fate?: "lost" | "unconfirmed" | "unfinished" | "prepared" | "dropped" | undefined
   readonly node?: string | undefined
 }
 
@@ -85,6 +88,8 @@ export interface NoteRecord extends Sized {
   readonly value?: unknown
   /** Whether a long story should keep it. A dead letter always is. */
   readonly isUnusual?: boolean
+  /** Set if the actor `who` learns what becomes of its prepared step. Another node may have prepared that. */
+  readonly verdict?: { readonly attempt: string; readonly isCommitted: boolean }
 }
 
 export type JournalRecord = StepRecord | JobRecord | NoteRecord
@@ -96,7 +101,7 @@ export interface JournalService {
   readonly begin?: (record: StepRecord) => void
   /** A message of an actor leaves its node. Its steps have this `id`, but their node does not know the sender. */
   readonly sent?: (id: string, from: Address) => void
-  /** The store has confirmed a step that `add` has got. */
+  /** The store has confirmed a step that `add` has got, or the lock of a prepared one. */
   readonly confirm?: (record: StepRecord) => void
 }
 

@@ -1,7 +1,6 @@
 /** What an activation knows of its actor: the row and the state after its last step, which may not be durable yet. */
 import type { Epoch } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
-import type { Recording } from "./Recording.js"
 import { State } from "./State.js"
 import type { Subject } from "./Subject.js"
 
@@ -28,7 +27,7 @@ export class Memory {
   /** The monotonic time before which no stored message that has failed is tried again. */
   retriesRestUntil = 0
   /** Set while a step that this activation has prepared waits. `hasScope` is true if its handler has returned an Effect. */
-  prepared: { readonly recording: Recording | undefined; readonly hasScope: boolean } | undefined = undefined
+  prepared: { readonly hasScope: boolean } | undefined = undefined
 
   constructor(actor: Subject, onResize: (bytes: number) => void) {
     this.state = new State(actor, onResize)

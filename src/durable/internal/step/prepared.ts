@@ -71,11 +71,13 @@ export const prepare = ({ epoch, memory }: Stepper, draft: Draft, fit: Fit, outc
   const stored = oversizeOf(draft, step) ?? draft.deferral!(step, growth)
   if ("_tag" in stored) return stored
   const { apply, sends, writes } = stored
-  draft.recording?.submit(draft, draft.change.next?.[0] ?? memory.state.own, outcome)
+  const { recording } = draft
+  recording?.submit(draft, draft.change.next?.[0] ?? memory.state.own, outcome)
   memory.state.restore()
   memory.isDeleted = false
-  memory.prepared = { recording: draft.recording, hasScope: draft.origin !== undefined }
-  memory.ticket = epoch.step({ writes, sends, delivery: draft.input.delivery, mayGrow: true })
+  memory.prepared = { hasScope: draft.origin !== undefined }
+  const onCommitted = recording && (() => recording.confirm())
+  memory.ticket = epoch.step({ writes, sends, delivery: draft.input.delivery, mayGrow: true, onCommitted })
   apply()
   return succeeded
 }
@@ -102,7 +104,6 @@ export const applyPrepared = (actor: Stepper, step: PreparedStep, ending: Ending
     invariant(own !== undefined, "a feature replaces only a row that the step writes")
     restored.rows.push(own = { ...own, value: records.actorRow.encode(restored.row) })
   }
-  const { recording } = memory.prepared ?? {}
   const sends: ReadonlyArray<Send> = step.sends
   memory.row = restored.row
   memory.isDeleted = step.isDeleted
@@ -110,7 +111,6 @@ export const applyPrepared = (actor: Stepper, step: PreparedStep, ending: Ending
   if (step.isDeleted && own !== undefined) epoch.env.capacity.reopen()
   epoch.env.counters.steps++
   const onCommitted = (): void => {
-    recording?.confirm()
     for (const part of parts) part.committed?.()
     ending.onCommitted()
   }

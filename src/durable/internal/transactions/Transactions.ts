@@ -97,7 +97,7 @@ export class Transactions implements Feature, Participants {
     })
   }
 
-  private noteEnd(actor: Actor, draft: StoredDraft, { isCommitted }: records.BodyOf<"Settle">): void {
+  private noteEnd(actor: Actor, draft: StoredDraft, { id: attempt, isCommitted }: records.BodyOf<"Settle">): void {
     const { epoch: { env: { journal, tasks, time } }, id, mailbox, name, type } = actor
     journal?.add({
       _tag: "Note",
@@ -106,7 +106,8 @@ export class Transactions implements Feature, Participants {
       who: { type: type.name, id },
       text: `${isCommitted ? "applies" : "drops"} its step of ${draft.step.tag}, whose transaction has ` +
         (isCommitted ? "committed" : "aborted"),
-      isUnusual: !isCommitted
+      isUnusual: !isCommitted,
+      verdict: { attempt, isCommitted }
     })
     if (mailbox.calls < convoyLength) return
     const remedy = draft.isHot

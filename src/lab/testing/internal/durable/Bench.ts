@@ -14,6 +14,7 @@ import type { ActorStore } from "../../../../durable/internal/stores/types.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { linesOf } from "../../../story/text.js"
+import { withVerdicts } from "../../../story/verdicts.js"
 import { assertionIn } from "../Failures.js"
 import { DateClock, showInDate } from "./dates.js"
 import { ManualClock } from "./ManualClock.js"
@@ -229,7 +230,11 @@ export class Bench implements JournalService {
 
   private withStory(text: string): string {
     const omitted = this.records.length - shownRecords
-    return [text, ...omitted > 0 ? [`(${omitted} earlier records)`] : [], ...linesOf(this.records.slice(-shownRecords))]
+    return [
+      text,
+      ...omitted > 0 ? [`(${omitted} earlier records)`] : [],
+      ...linesOf(withVerdicts(this.records.slice(-shownRecords)))
+    ]
       .join("\n  ")
   }
 

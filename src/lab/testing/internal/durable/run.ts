@@ -14,6 +14,7 @@ import { type Options as NodeOptions, type Settings, settingsOf } from "../../..
 import { assertKnown } from "../../../../durable/internal/stores/options.js"
 import type { Behavior, Code, Type } from "../../../../durable/internal/types.js"
 import { tagOf } from "../../../../edition/Schemas.js"
+import { withVerdicts } from "../../../story/verdicts.js"
 import { Bench } from "./Bench.js"
 import { type Contents, remindersOf, rowsOf, stateOf, write } from "./contents.js"
 import { DateClock } from "./dates.js"
@@ -87,8 +88,9 @@ const handleOf = (bench: Bench, type: Type<never>, id: string): object => {
     Effect.map(
       settle,
       () =>
-        bench.records.flatMap((one) =>
-          one._tag === "Step" && one.outcome === "succeeded" && one.actor.type === type.name && one.actor.id === id
+        withVerdicts(bench.records).flatMap((one) =>
+          one._tag === "Step" && one.outcome === "succeeded" && one.fate === undefined &&
+            one.actor.type === type.name && one.actor.id === id
             ? of(one)
             : []
         )
