@@ -37,7 +37,7 @@ export interface ControlsService {
   holdGiveUp(epoch: HeldBy, jobKey: string, release: Release): boolean
   /** Returns the time at which an attempt of a job counts as failed, for its Schedule. `count` includes this failure. */
   timeOfFailure(earlier: records.Failures | undefined, count: number): number
-  /** Returns how often the running reminder or send counts as having failed before. The check leaves out attempts that fail alike. */
+  /** Returns how often a reminder, a send or a transaction counts as having failed before. The check leaves out equal attempts. */
   earlierFailures(): number
 
   /** Returns a wait between the handler of a step and its commit, if there is to be one. */

@@ -122,7 +122,7 @@ export class Starts {
     const [name, { id, type }] = [ending.change.key, client]
     const reason = result._tag === "Aborted" ? records.outcome.decode(result.reason.outcome) : undefined
     const lastError = reason !== undefined && "detail" in reason ? briefOf(reason.detail) : undefined
-    const failures = client.failures + 1
+    const failures = (epoch.env.controls?.earlierFailures() ?? client.failures) + 1
     const isHopeless = reason?._tag === "Refused" && reason.reason === "TooLarge"
     const isRetried = lastError !== undefined && !isHopeless && failures < settings.maxJobAttempts
     const onCommitted = (): void => {
