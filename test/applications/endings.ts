@@ -53,7 +53,8 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
     const { actors, clients } = application
     const pick = pickerOf(seed)
     const links = { delay: { _tag: "Uniform", min: 1, max: pick(5, 80) } }
-    const cluster = yield* Nodes.make({ links, allowsDefect: (defect) => String(defect).includes("boom") })
+    const isPlanned = (defect) => /boom|a part of a transaction cannot call/.test(String(defect))
+    const cluster = yield* Nodes.make({ links, allowsDefect: isPlanned })
     const store = yield* makeMemory({ node: NodeId.make("store"), network: {}, partitions: partitions.length })
     const [ledger, hosts, requests] = [new Map(), new Map(), yield* Queue.unbounded()]
     let [unfinished, countdown, isolated] = [0, Infinity, undefined]
@@ -171,6 +172,14 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
         if ((yield* rowsOf(store, table)).length > 0) {
           return undefined
         }
+      }
+      if (
+        (yield* rowsOf(store, "counters")).some(([key]) =>
+          key.startsWith("!")
+        )
+      ) {
+        // a transaction is open. One that always crashes is given up after twelve minutes
+        return yield* Effect.as(Effect.sleep(5_000), undefined)
       }
       for (const host of hosts.values()) {
         if ((yield* host.run(running)) > 0) {

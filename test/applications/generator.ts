@@ -53,9 +53,16 @@ const themes = [
   { step: "send call remind repeat cancel run cancelJob row publish delete fail crash", job: "call request notify" }
 ]
 
-export const planOf = (seed: number): Plan => {
+/** The first client of these begins with a transaction. */
+const transactionThemes = [
+  { step: "send send start start fail crash", isTransacting: true },
+  { step: "call call send start", isTransacting: true },
+  { step: "run run cancelJob send", job: "transact transact call fail", isTransacting: true },
+  { step: "row publish delete remind cancel fail write", isTransacting: true }
+]
+
+export const planOf = (seed: number, theme = themes[seed % themes.length]): Plan => {
   const pick = pickerOf(seed)
-  const theme = themes[seed % themes.length]
   const isSymmetric = pick(true, false, false, false) && theme.job?.includes("call") !== true
   let [left, count] = [isSymmetric ? 1 : pick(2, 3, 4), 0]
   const leaf = (...actions): Script => ({ name: `s${count++}`, actions })
@@ -75,12 +82,19 @@ export const planOf = (seed: number): Plan => {
     retries: pick(0, 0, 1),
     next: script("step", to, size)
   })
+  const parts = (size?) =>
+    pick(["a", "b"], ["b", "a"], ["c", "b"], ["c", "a", "b"]).map((to) => ({ to, next: script("step", to, size) }))
+  const transact = (size?): Action => ({ ...call("a", 0), does: "transact", parts: parts(size) })
   const action = (does, place, at): Action => {
     const [other, name] = [at === "a" ? "b" : "a", pick("x", "y", "z")]
     const to = does === "send" || place === "job" ? pick(at, other) : other
     switch (does) {
       case "call":
         return call(to)
+      case "transact":
+        return transact()
+      case "start":
+        return { does, parts: parts(), onCommit: leaf(), onAbort: leaf() }
       case "both":
         if (isSymmetric) return call(to)
         left--
@@ -103,7 +117,7 @@ export const planOf = (seed: number): Plan => {
         return { does }
     }
   }
-  const first = call("a", isSymmetric ? 1 : pick(1, 2, 2, 3))
+  const first = theme.isTransacting ? transact(1) : call("a", isSymmetric ? 1 : pick(1, 2, 2, 3))
   const second = isSymmetric ? undefined : { ...call(pick("a", "a", "b"), left), retries: 0 }
   const ann = second !== undefined && pick(true, false) ? leaf(first, second) : leaf(first)
   const reminder = { does: "remind", name: "x", after: 200, next: leaf() }
@@ -116,6 +130,9 @@ export const planOf = (seed: number): Plan => {
     jobs: { attempts: pick(1, 2, 2, 5), timeout: pick(undefined, 4_000), hasOnGiveUp: pick(true, true, false) }
   }
 }
+
+export const transactionPlanOf = (seed: number): Plan =>
+  planOf(seed, transactionThemes[seed % transactionThemes.length])
 
 /** `by` is the client that has caused it, and `seen` is what a job has seen. `at` is a time of its sender. */
 const fields = {
@@ -137,12 +154,19 @@ const timesOf = (notes, name) => notes.filter((note) => note.startsWith(`${name}
 const write = ({ as }, { by, script: own }, script = as ?? own) =>
   Effect.asVoid(ledger.update("all", (all = []) => timesOf(all, script) < 2 ? [...all, `${script} ${by}`] : all))
 
+const partsOf = ({ parts }, context) =>
+  parts.map((one) => DurableActor.part(context.types[one.to], one.to, new Ask(lineOf(one, context))))
+
 const call = (action, context) => {
   const { hasKey, how = "ask", next, retries = 0, timeout, to } = action
   const message = new (how === "ask" ? Ask : Tell)(lineOf(action, context))
   const options = hasKey ? { key: `${next.name} ${context.by}` } : {}
   return DurableActor.ref(context.types[to], to).pipe(
-    Effect.flatMap((ref) => Reflect.get(DurableActor, how)(ref, message, options)),
+    Effect.flatMap((ref) =>
+      action.parts === undefined
+        ? Reflect.get(DurableActor, how)(ref, message, options)
+        : DurableActor.transaction(partsOf(action, context), options)
+    ),
     (once) => timeout === undefined ? once : Effect.timeoutFail(once, { duration: timeout, onTimeout: () => "late" }),
     Effect.retry({ times: retries }),
     Effect.match({ onSuccess: (answer) => String(answer ?? "told"), onFailure: (error) => error._tag ?? error })
@@ -159,6 +183,12 @@ const inWindow = ({ from, to }, millis) => millis >= from && millis < to ? "insi
 /** Each may return an Effect. If its result is a text, the script has seen that. */
 const actions = {
   call,
+  transact: call,
+  start: (action, context) =>
+    context.self.transaction(partsOf(action, context), {
+      onCommit: new Tell(lineOf({ next: action.onCommit }, context)),
+      onAbort: new Tell(lineOf({ next: action.onAbort }, context))
+    }),
   both: ({ calls }, context) =>
     Effect.map(Effect.forEach(calls, (one) => call(one, context), { concurrency: 2 }), String),
   send: (action, context) => context.self.send(context.types[action.to], action.to, new Tell(lineOf(action, context))),

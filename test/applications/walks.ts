@@ -18,9 +18,9 @@ import { check, type Code, execute, get, Go, go, Next, next, put, Refuse, tell, 
 export type Walk = Pick<Counterexample, "moves" | "violations" | "world">
 
 /** A walk has up to two faults and 40 moves. */
-export const walkerOf = <R>(options: ActorCheck.Options<R>) => {
+export const walkerOf = <R>(options: ActorCheck.Options<R>, settings = {}) => {
   const names = options.actors.map(({ name }) => name)
-  const application = { ...applicationOf(options), keptEvents: names, outwardTypes: names }
+  const application = { ...applicationOf(options), keptEvents: names, outwardTypes: names, ...settings }
   const scope = Effect.runSync(Scope.make())
   onTestFinished(() => Effect.runSync(Scope.close(scope, Exit.void)))
   const prepared = Effect.runSync(Scope.extend(prepare(application), scope))

@@ -61,5 +61,5 @@ export const wrapsOwnError = (rejection: unknown): boolean =>
 export const isPassedOn = (error: unknown): boolean =>
   chainOf(error).flatMap((one) => chainOf({ cause: Object(one)[causeOfRejection] ?? one })).some((one) =>
     injections.has(Object(one)) || one instanceof OutcomeUnknown || one instanceof StepFailed ||
-    (one instanceof Refused && (one.reason === "Unreachable" || one.reason === "Deadlock"))
+    (one instanceof Refused && ["Unreachable", "Deadlock", "Overloaded"].includes(one.reason))
   )

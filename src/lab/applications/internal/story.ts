@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import type { JobRecord, JournalRecord, NoteRecord, StepRecord } from "../../../durable/internal/journal/Journal.js"
 import { nameOf } from "../../story/scenes.js"
 import { show } from "../../story/text.js"
+import { withVerdicts } from "../../story/verdicts.js"
 import { startTime } from "./Application.js"
 import { keyOf, type Task } from "./rules/cells.js"
 import type { Deed, Move } from "./rules/Move.js"
@@ -17,7 +18,7 @@ export const recordsOf = ({ isEnd, loop, moves }: Counterexample): ReadonlyArray
     story.tell(move)
   }
   if (isEnd && loop === undefined) story.add(noteOf("time", "the run", "ends, because nothing is left to do"))
-  return story.records
+  return withVerdicts(story.records)
 }
 
 const noteOf = (kind: NoteRecord["kind"], who: NoteRecord["who"], text: string, isUnusual = false): NoteRecord => ({

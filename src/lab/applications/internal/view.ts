@@ -7,7 +7,8 @@ import { type Cells, keyOf, type Kind } from "./rules/cells.js"
 import { unpack } from "./tasks/Task.js"
 import type { View } from "./types.js"
 
-export const isVisible = (kind: Kind): boolean => kind === "actor" || kind === "table" || kind === "events"
+export const isVisible = (kind: Kind): boolean =>
+  kind === "actor" || kind === "table" || kind === "events" || kind === "decided"
 
 export interface Visible {
   readonly kind: Kind
@@ -17,8 +18,20 @@ export interface Visible {
 
 const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => a < b ? -1 : 1
 
+/** Claims see all parts of a transaction from its decision on, also those whose actors have not heard of it. */
+const withDecided = (cells: ReadonlyArray<Visible>): ReadonlyArray<Visible> =>
+  cells.filter(({ kind }) => kind === "decided").reduce((all: ReadonlyArray<Visible>, { name, value }) => {
+    const { actor, events, stored } = value as Cells["decided"] // it has that kind
+    return [
+      ...all.filter((cell) => cell.kind !== "actor" || cell.name !== name),
+      { kind: "actor", name, value: { actor, stored } },
+      { kind: "events", name, value: events }
+    ]
+  }, cells)
+
 /** Each result is a new copy, which a claim may change. The Schemas of the types give the results their types. */
-export const viewOf = (application: Application, cells: ReadonlyArray<Visible>, viewed?: Set<string>): View => {
+export const viewOf = (application: Application, visible: ReadonlyArray<Visible>, viewed?: Set<string>): View => {
+  const cells = withDecided(visible)
   const all = <K extends Kind>(kind: K, name?: string) =>
     cells.filter((cell) => cell.kind === kind && (name === undefined || cell.name === name))
       .map(({ value }) => value as Cells[K])

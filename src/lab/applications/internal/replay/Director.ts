@@ -27,6 +27,7 @@ import {
 } from "../tasks/Task.js"
 import type { LiveCall } from "./Holds.js"
 import { demand, LiveTask } from "./LiveTask.js"
+import { LiveTransactions } from "./LiveTransactions.js"
 import { resendOn } from "./resend.js"
 import type { Stage } from "./Stage.js"
 
@@ -36,6 +37,7 @@ type EventOf<Tag> = Extract<Event, { readonly _tag: Tag }>
 export class Director {
   readonly tables = new Map<string, Cells["table"]>()
   readonly tasks = new Map<string, LiveTask>()
+  readonly transactions: LiveTransactions
   hasCycle = false
   hasCrashedJob = false
   hasFailedClient = false
@@ -51,7 +53,9 @@ export class Director {
   /** Starts or resumes the task whose answers follow. */
   private action: () => void = constVoid
 
-  constructor(private readonly stage: Stage) {}
+  constructor(private readonly stage: Stage) {
+    this.transactions = new LiveTransactions(stage, (name, pending) => this.callOf(name, pending))
+  }
 
   follow(event: Event): void {
     switch (event._tag) {
@@ -87,6 +91,8 @@ export class Director {
         return this.resend(event)
       case "Sleep":
         return this.putToSleep(event.actor)
+      default:
+        return this.transactions.follow(event)
     }
   }
 
@@ -156,6 +162,8 @@ export class Director {
                 : send.from.endsWith(retryLaneOf("")))
             })
         ).release
+      case "Part":
+        return this.transactions.partOf(source.transaction).release
       case "Reminder":
         return this.firingOf(actor, source.name)
     }

@@ -58,6 +58,8 @@ export class Holds implements ControlsService {
   /** The activations of former owners. */
   readonly stranded = new Set<object>()
   readonly calls = new Map<Wait, LiveCall>()
+  /** Set while a transaction ends: the number of its earlier attempts that the check has left out. */
+  skippedAttempts: number | undefined = undefined
   /** What the next call of each fiber must wait for before it leaves. */
   private readonly gates = new Map<unknown, Effect.Effect<void, unknown>>()
 
@@ -109,13 +111,14 @@ export class Holds implements ControlsService {
   }
 
   earlierFailures(): number {
-    return earlierFailuresOf(this.scene.task.input)
+    return this.skippedAttempts ?? earlierFailuresOf(this.scene.task.input)
   }
 
   /** Timeouts and the delays of a supervision belong to their task. */
   run<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
     const { scene, scene: { task } } = this
-    if (task.input === undefined) return effect
+    // what follows a commit, such as the start of a transaction, belongs to the node
+    if (task.input === undefined || (task.commits === undefined && task.step?.outcome === "succeeded")) return effect
     return Effect.withClock(effect, scene.clockOf((duration) => task.sleep(duration, false)))
   }
 
@@ -143,7 +146,9 @@ export class Holds implements ControlsService {
     const { input, isStray } = this.scene.task
     // a job calls without a commit while it believes in its lease
     const isLeased = input?._tag === "Job" && (isStray || this.stalled.has(partition))
-    if (!isLeased) this.gates.set(Fibers.current(), wait())
+    // a transaction has a gate for each part
+    const earlier = this.gates.get(Fibers.current())
+    if (!isLeased) this.gates.set(Fibers.current(), earlier === undefined ? wait() : Effect.zipRight(earlier, wait()))
     return Effect.void
   }
 

@@ -10,6 +10,7 @@ import * as records from "../../../../durable/internal/rows/records.js"
 import * as rowKeys from "../../../../durable/internal/rows/rowKeys.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { show } from "../../../story/text.js"
+import { withVerdicts } from "../../../story/verdicts.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { canonical, type Cells, keyOf, type Kind } from "../rules/cells.js"
 import type { Deed, Move } from "../rules/Move.js"
@@ -128,7 +129,8 @@ const cellsOf = (stage: Stage, actor: Address): ReadonlyArray<Visible> => {
   const rows = rowsOf(stage, "actors", rowKeys.partitionOf(key, store.partitions))
   const value = new Map(rows).get(key)
   const stored = value === undefined ? {} : storedOf(records.actorRow.decode(value), rows)
-  const events = stage.records.flatMap((one) => one._tag === "Step" && keyOf(one.actor) === name ? one.events : [])
+  const events = withVerdicts(stage.records)
+    .flatMap((one) => one._tag === "Step" && one.fate === undefined && keyOf(one.actor) === name ? one.events : [])
     .map((event) => textOfBytes(types.get(actor.type)!.type.write("event", "", event).bytes))
   return [
     ...canonical(stored) === "{}" ? [] : [{ kind: "actor", name, value: { actor, stored } } as const],
@@ -145,18 +147,19 @@ const confirm = (
 ) => {
   const { application, env, hosting } = stage
   const model = world.map((cell) => cells[cell]!)
-  const real: ReadonlyArray<Visible> = [
+  const read = (): ReadonlyArray<Visible> => [
     ...actorsOf(moves).flatMap((actor) => cellsOf(stage, actor)),
     ...Array.from(director.tables, ([name, value]) => ({ kind: "table", name, value } as const))
   ]
-  for (const { kind, name } of [...model, ...real].filter(({ kind }) => isVisible(kind))) {
+  let real = read()
+  for (const { kind, name } of [...model, ...real].filter(({ kind }) => isVisible(kind) && kind !== "decided")) {
     const [one, other] = [model, real].map((all) => all.find((cell) => cell.kind === kind && cell.name === name)?.value)
     demand(canonical(one) === canonical(other), `the ${kind} ${name} has another value`)
   }
   const all = <K extends Kind>(kind: K) => model.flatMap((cell) => cell.kind === kind ? [cell.value as Cells[K]] : [])
   const stored = (table: Table) => [...hosting.partitions.keys()].flatMap((one) => rowsOf(stage, table, one))
   const left = {
-    sends: [hosting.outbox.watch(), all("sends").flatMap(({ queue }) => queue).length],
+    sends: [hosting.outbox.watch() - director.transactions.sends, all("sends").flatMap(({ queue }) => queue).length],
     jobs: [stored("jobs").length, all("task").filter(({ input, stray }) => input._tag === "Job" && !stray).length],
     reminders: [
       stored("reminders").filter(([, value]) => records.reminderRow.decode(value).message !== undefined).length,
@@ -176,6 +179,9 @@ const confirm = (
     ["no crashes", env.counters.crashes > 0 || stage.holds.held.wake.length > 0 || director.hasCrashedJob],
     ["no failed clients", director.hasFailedClient]
   ])
+  // claims see all parts from the decision on, and the store has them once the verdict has spread
+  for (const { actor } of all("decided")) director.transactions.settle(actor)
+  if (all("decided").length > 0) real = read()
   for (const { name } of violations) {
     const claims = application.claims.filter((claim) => claim.name === name)
     const truths = claims.map((claim) =>

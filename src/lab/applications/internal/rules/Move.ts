@@ -48,6 +48,20 @@ export type Event =
   /** An operator retries a dead letter. That of a job becomes `task`. */
   | { readonly _tag: "Resend"; readonly actor: Address; readonly letter: Letter; readonly task?: string }
   | { readonly _tag: "Sleep"; readonly actor: Address }
+  | TransactionEvent
+
+export type TransactionEvent =
+  & { readonly transaction: string }
+  & (
+    /** A call arrives at the record of its transaction, which begins if it `isNew`. */
+    | { readonly _tag: "Transact"; readonly call: string; readonly pending: Pending; readonly isNew: boolean }
+    /** The next part has not begun in time. */
+    | { readonly _tag: "Expire"; readonly detail: string }
+    /** A locked actor learns the verdict. */
+    | { readonly _tag: "Settle"; readonly actor: Address }
+    /** The record learns it. If the transaction `isGivenUp`, all further attempts fail as this one did. */
+    | { readonly _tag: "Finish"; readonly isGivenUp: boolean }
+  )
 
 /** What a task does before its end. Without a text, a step begins. */
 export interface Deed {

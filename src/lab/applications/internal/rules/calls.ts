@@ -8,6 +8,7 @@ import { type Cells, keyOf, type Pending } from "./cells.js"
 import type { Move } from "./Move.js"
 import { answer, beginStep, encoded, keyNameOf, requireIdle } from "./steps.js"
 import { detach, isBehind, messageOf, noteEffect, stallOf, textOfCall, waitsOf } from "./tasks.js"
+import { transact } from "./transactions.js"
 
 const refusal = (reason: Refusal & ("Deadlock" | "KeyReused" | "Unreachable"), detail: string): string =>
   encoded(reason === "Deadlock" ? { _tag: "Refused", reason, detail } : { _tag: "Refused", reason, detail })
@@ -36,13 +37,15 @@ const repeated = (move: Move, { call, from }: Pending, first: Cells["key"]): str
 
 /** The moves of a call. */
 export const deliverCall = (move: Move, name: string, pending: Pending): void => {
-  const { asker, call, from, identity, isNotice } = pending
+  const { asker, call, from, identity, isNotice, outcomes, transaction } = pending
+  // a caller that gives up now is like one that gave up before its call arrived
+  if (transaction !== undefined) return move.end("impossible")
   const decline = (outcome: string, isCycle = false): void => {
     move.events.push({ _tag: "Decline", call: name, pending, isCycle })
     move.set("call", name, undefined)
     answer(move, pending, outcome)
   }
-  move.isOptional = asker === undefined && isNotice !== true
+  move.isOptional = (asker ?? outcomes) === undefined && isNotice !== true
   const fault = asker && move.fault(isBehind(move, name) ? ["Refused"] : ["Refused", "OutcomeUnknown"])
   if (fault !== undefined) {
     const isLost = fault === "Refused"
@@ -55,6 +58,7 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
       isLost ? refusal("Unreachable", "the owner of the actor is out of reach") : undefined
     )
   }
+  if (call.parts !== undefined) return transact(move, name, pending)
   const key = keyNameOf(pending)
   const stall = stallOf(move, call.to)
   const first = key === undefined || isBehind(move, name) ? undefined : move.get("key", key)

@@ -1,5 +1,5 @@
 /** A state of an application is a set of cells. Each has a kind, a name and a JSON value. */
-import type { Address, Call, Entry, Input, Packed, Read, Reminder, Stored } from "../tasks/Task.js"
+import type { Address, Call, Entry, Input, Outcomes, Packed, Read, Reminder, StepInput, Stored } from "../tasks/Task.js"
 
 /** A message that may run more than once gets an `identity` when its handler first calls. Derived keys begin with it. */
 interface Identified {
@@ -41,6 +41,21 @@ export interface Pending extends Identified {
   /** The task and the number of its wait. Without one, the call of a notice must arrive, and any other may be lost. */
   readonly asker?: readonly [task: string, wait: number] | undefined
   readonly isNotice?: boolean | undefined
+  /** Set for a transaction that a step has started. It must arrive too. */
+  readonly outcomes?: Outcomes | undefined
+  /** Set once the call has arrived at the record of this transaction, and only waits for its result. */
+  readonly transaction?: string | undefined
+}
+
+/** A transaction that has begun. One with a key has the name of that key. */
+export interface Transaction extends Pick<Pending, "call" | "from" | "outcomes"> {
+  /** The names of the calls that wait for it. */
+  readonly callers: Readonly<Record<string, true>>
+  /** The answers of the parts that are prepared, in the order in which they have run. */
+  readonly answers: ReadonlyArray<string>
+  readonly hasWrites: boolean
+  /** The encoded outcome for its callers, from the decision on. */
+  readonly outcome?: string | undefined
 }
 
 export interface Scheduled extends Reminder, Identified {
@@ -56,6 +71,13 @@ export interface Scheduled extends Reminder, Identified {
 export type Source =
   | { readonly _tag: "Call"; readonly name: string; readonly pending: Pending }
   | { readonly _tag: "Send"; readonly from: Address; readonly send: Send }
+  | {
+    readonly _tag: "Part"
+    readonly transaction: string
+    readonly from: Address | string
+    readonly call: Call
+    readonly isLast: boolean
+  }
   | { readonly _tag: "Reminder"; readonly name: string }
   | { readonly _tag: "Wake"; readonly hasFailed?: boolean }
 
@@ -78,6 +100,8 @@ export interface Task extends Identified {
   readonly beforeJump?: number | undefined
 }
 
+export type Step = Task & { readonly input: StepInput; readonly source: Source }
+
 export interface Cells {
   actor: { readonly actor: Address; readonly stored: Stored }
   events: ReadonlyArray<string>
@@ -88,13 +112,18 @@ export interface Cells {
   /** A send stays in its queue until its step commits. */
   sends: { readonly from: Address; readonly to: Address; readonly queue: ReadonlyArray<Send> }
   call: Pending
+  transaction: Transaction
+  /** An actor whose step is prepared. It takes no message until the verdict. */
+  lock: { readonly transaction: string; readonly step: Step }
+  /** What a locked actor will store, because its transaction has committed. Claims see it already. */
+  decided: { readonly actor: Address; readonly stored: Stored; readonly events: ReadonlyArray<string> }
   /** The task of a step has the name of its actor, which takes no other message meanwhile. */
   task: Task
   /** The jobs of an actor whose attempts wait, by the names of their tasks. They share its host. */
   attempts: Readonly<Record<string, true>>
   /**
    * An actor whose commits no longer reach the store. It goes on with this state until its failover. `handled` has the key or the
-   * name of each call that it has handled since, the queue of each send, and each job that it has cancelled.
+   * name of each call that it has handled since, the queue of each send, each transaction, and each job that it has cancelled.
    */
   stalled: {
     readonly actor: Address
@@ -103,7 +132,7 @@ export interface Cells {
     readonly handled: ReadonlyArray<string>
   }
   /** The outcome is undefined for a dead letter. */
-  key: { readonly message: Packed; readonly outcome: string | undefined }
+  key: { readonly message: Packed; readonly parts?: Call["parts"]; readonly outcome: string | undefined }
   /** The oldest is the first. */
   letters: { readonly actor: Address; readonly all: ReadonlyArray<Letter> }
   /** The actors of a queried type that have taken a step. */

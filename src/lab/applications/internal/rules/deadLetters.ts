@@ -34,6 +34,7 @@ const letterOf = ({ reminders }: StepInput, source: Source): Letter | undefined 
   const from = senderOf(source)
   const sender = typeof from === "object" ? from : undefined
   if (source._tag === "Call") return { message: source.pending.call.message, sender }
+  if (source._tag === "Part") return { message: source.call.message, sender }
   const { isResult, jobName, letter, message } = source.send
   if (letter !== undefined) return letter
   return isResult === true ? { message, isResult, jobMark: jobName && jobMarkOf(jobName) } : { message, sender }

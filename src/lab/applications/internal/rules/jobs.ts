@@ -103,7 +103,7 @@ export const commitJobs = (move: Move, actor: Address, end: StepEnd): void => {
     move.set("task", name, undefined)
     const at = move.records.findLastIndex(({ _tag }) => _tag === "Step")
     const step = move.records[at]
-    if (step?._tag === "Step") {
+    if (step?._tag === "Step" && keyOf(step.actor) === keyOf(actor)) {
       move.records[at] = { ...step, cancelledJobs: [...step.cancelledJobs, unescaped(name.slice(prefix.length + 2))] }
     }
   }

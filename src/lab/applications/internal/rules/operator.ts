@@ -9,6 +9,7 @@ import { messageOf, queueOf, setQueue, stallOf } from "./tasks.js"
 export const resend = (move: Move, _: string, { actor, all }: Cells["letters"]): void => {
   const { forceResends } = move.application
   if (move.get("count", "resends") === undefined || stallOf(move, actor) !== undefined) return move.end("impossible")
+  if (move.get("lock", keyOf(actor)) !== undefined) return move.end("impossible")
   const [index, { identity, ...letter }] = move.choose(
     [...all.entries()].filter(([, { isResent }]) => isResent !== true)
   )

@@ -11,8 +11,9 @@ import type { Move } from "./Move.js"
 import { resend } from "./operator.js"
 import { endRead, resultOfRead, textOfRead } from "./queries.js"
 import { firingOf, nextReminders, waitOf } from "./reminders.js"
-import { beginStep, encoded, failOver, putToSleep, remindersOf, requireIdle, settle } from "./steps.js"
+import { beginStep, encoded, failOver, isBusy, putToSleep, remindersOf, requireIdle, settle } from "./steps.js"
 import { arrive, drop, endOf, noteEffect, ownerOf, proceed, stallOf, waitsOf } from "./tasks.js"
+import { continueTransaction, learnVerdict } from "./transactions.js"
 
 /** The moves that lead to the first states. */
 export const begin = (move: Move, faults: number): void => {
@@ -50,7 +51,7 @@ const valueOf = (move: Move, task: Task, wait: Wait): string | undefined => {
   const { type } = move.application.types.get(wait.to.type)!
   needEvents(move.application, type.name)
   if (stallOf(move, wait.to) !== undefined) return move.end("impossible") // the answer waits for a commit
-  if (move.get("task", keyOf(wait.to)) === undefined) requireIdle(move, wait.to)
+  if (!isBusy(move, wait.to)) requireIdle(move, wait.to)
   const events = move.get("events", keyOf(wait.to)) ?? []
   const { after = events.length } = wait
   const first = 1 + Math.max(purgedEvents(move, keyOf(wait.to), after), events.length - type.keptEvents)
@@ -137,6 +138,8 @@ export const rules: Rules = {
   call: deliverCall,
   letters: resend,
   task: continueTask,
+  transaction: continueTransaction,
+  decided: learnVerdict,
   stalled: (move, _, { actor }) => {
     move.note("fault", actor, "moves to another host")
     failOver(move, actor)
@@ -156,8 +159,8 @@ export const rules: Rules = {
     requireIdle(move, actor)
     beginStep(move, actor, { _tag: "Reminder", name }, all[name]!.identity)
   },
-  wake: (move, name, { actor, identity, status }) => {
-    if (move.get("task", name) !== undefined) return move.end("impossible")
+  wake: (move, _, { actor, identity, status }) => {
+    if (isBusy(move, actor)) return move.end("impossible")
     if (status === "due") return beginStep(move, actor, { _tag: "Wake" })
     if (status === "failed") return beginStep(move, actor, { _tag: "Wake", hasFailed: true }, identity)
     move.spend("faults")

@@ -11,17 +11,16 @@ import {
   type StepInput,
   textOfBytes
 } from "../tasks/Task.js"
-import { canonical, keyOf, laneOf, type Pending, type Source, type Task } from "./cells.js"
+import { canonical, keyOf, laneOf, type Pending, type Source, type Step } from "./cells.js"
 import { addStamps } from "./clock.js"
 import { afterCommit } from "./deadLetters.js"
 import { commitJobs, endAttempt, loseAttempts } from "./jobs.js"
 import type { Move } from "./Move.js"
+import { type Effects, endPart, startTransactions } from "./parts.js"
 import { amongReads } from "./queries.js"
 import { afterStep, firingOf, nextReminders } from "./reminders.js"
 import { afterFailure, postpone, requireNoHold, retriedBy } from "./retries.js"
 import { drop, noteEffect, proceed, queueOf, setQueue, stallOf, textOfCall, waitsOf } from "./tasks.js"
-
-type Step = Task & { readonly input: StepInput; readonly source: Source }
 
 export const encoded = (outcome: records.Outcome): string => textOfBytes(records.outcome.encode(outcome))
 
@@ -38,9 +37,13 @@ export const putToSleep = (move: Move, actor: Address): void => {
   move.set("wake", keyOf(actor), singletons.includes(actor.id) ? { actor, status: "due" } : undefined)
 }
 
+/** Whether an actor is in a step, or waits for the verdict on one. */
+export const isBusy = (move: Move, actor: Address): boolean =>
+  (move.get("task", keyOf(actor)) ?? move.get("lock", keyOf(actor))) !== undefined
+
 /** Goes on only if the actor can take a message. If it must wake first, that is the whole move. */
 export const requireIdle = (move: Move, actor: Address): void => {
-  if (move.get("task", keyOf(actor)) !== undefined) return move.end("impossible")
+  if (isBusy(move, actor)) return move.end("impossible")
   if (declaredOf(move, actor).onWake === undefined) return
   if ((move.get("wake", keyOf(actor))?.status ?? "due") !== "due") return
   beginStep(move, actor, { _tag: "Wake" })
@@ -49,6 +52,7 @@ export const requireIdle = (move: Move, actor: Address): void => {
 
 const itemOf = (source: Source): Item => {
   if (source._tag === "Send") return { _tag: "Send", ...source.send }
+  if (source._tag === "Part") return { _tag: "Call", call: source.call }
   if (source._tag !== "Call") return source
   const { call } = source.pending
   return { _tag: "Call", call: { ...call, key: call.key && { ...call.key, text: "" } } }
@@ -124,6 +128,8 @@ const stall = (move: Move, name: string, end: StepEnd): void => {
       ? laneOf(source.from, actor)
       : source._tag === "Call"
       ? keyNameOf(source.pending) ?? call!
+      : source._tag === "Part"
+      ? source.transaction
       : [],
     end.cancelledJobs.map((job) => `job ${name} :${job}`)
   )
@@ -173,24 +179,40 @@ const hasBacklog = (move: Move, actor: Address, { jobs, sends }: StepEnd): boole
     )
 }
 
+const hasWaited = ({ tape }: Step): boolean => tape!.some((entry) => typeof entry === "object")
+
+/** The second run of a handler that has touched nothing else looks like its first. */
+const isVisible = (move: Move, step: Step): boolean => hasWaited(step) || move.runner.hasOutputs(step.input, step.tape!)
+
 const commit = (move: Move, name: string, end: StepEnd): void => {
-  const { beforeJump, identity, input, input: { actor }, source, tape } = move.get("task", name) as Step // it has the name of an actor
-  const { application: { keptEvents, maxReminders, outwardTypes } } = move
-  const { crash, events, jobs, sends, stored } = end
-  // the second run of a handler that has touched nothing else looks like its first
-  const hasWaited = tape!.some((entry) => typeof entry === "object")
-  const isVisible = hasWaited || move.runner.hasOutputs(input, tape!)
-  const faults = [...isVisible ? ["failover"] : [], ...outwardTypes.includes(actor.type) ? ["stall"] : []]
+  const step = move.get("task", name) as Step // it has the name of an actor
+  const { input: { actor }, source } = step
+  // after a step that locks it, an actor does nothing more at its lost host
+  const mayStall = !(source._tag === "Part" && !source.isLast && end.vote!.isYes)
+  const isOutward = move.application.outwardTypes.includes(actor.type)
+  const faults = [...isVisible(move, step) ? ["failover"] : [], ...isOutward && mayStall ? ["stall"] : []]
   const fault = stallOf(move, actor) !== undefined ? "stall" : faults.length > 0 ? move.fault(faults) : undefined
   if (fault !== undefined) {
     move.records.splice(move.records.findLastIndex(({ _tag }) => _tag === "Step"))
-    return fault === "stall" ? stall(move, name, end) : failOver(move, actor)
+    return fault === "stall" && mayStall ? stall(move, name, end) : failOver(move, actor)
   }
   move.events.push({ _tag: "End", task: name })
+  if (source._tag === "Part") return endPart(move, step, end, effects)
+  takeEffect(move, step, end)
+  // a cancelled job may be the asker
+  const { source: last } = move.get("task", name)!
+  move.set("task", name, undefined)
+  if (last?._tag === "Call") answer(move, last.pending, end.outcome)
+}
+
+const takeEffect = (move: Move, step: Step, end: StepEnd): void => {
+  const { beforeJump, identity, input, input: { actor }, source } = step
+  const [name, { keptEvents, maxReminders }] = [keyOf(actor), move.application]
+  const { crash, events, jobs, sends, stored, transactions } = end
   const fired = source._tag === "Reminder" ? source.name : undefined
   const retried = retriedBy(end)
   if (fired !== undefined && retried === undefined && maxReminders < Infinity) {
-    const isIdle = !isVisible && !move.isTimed && sends.length + jobs.length === 0 &&
+    const isIdle = !isVisible(move, step) && !move.isTimed && sends.length + jobs.length + transactions.length === 0 &&
       canonical(stored) === canonical(input.stored)
     if (!isIdle && move.count(`reminders ${name}`) > maxReminders) return move.end("cut")
   }
@@ -204,7 +226,7 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
   }
   const set = afterStep(move, before, end, fired, source._tag === "Wake", beforeJump)
   const all = retried === undefined ? set : { ...set, [retried]: afterFailure(move, name, set[retried]!) }
-  const isBeat = fired !== undefined && maxReminders === Infinity && !hasWaited &&
+  const isBeat = fired !== undefined && maxReminders === Infinity && !hasWaited(step) &&
     canonical([stored, all]) === canonical([input.stored, before])
   if (isBeat && hasBacklog(move, actor, end)) {
     move.runner.findings.bounds.add(`${placeOf(input)} does not repeat while two of its sends, jobs or results wait`)
@@ -235,12 +257,11 @@ const commit = (move: Move, name: string, end: StepEnd): void => {
     move.report("crashes", `${placeOf(input)} crashes: ${crash}`)
   }
   if (source._tag === "Call") commitCall(move, source, end)
-  // a cancelled job may be the asker
   commitJobs(move, actor, end)
-  const { source: last } = move.get("task", name)!
-  move.set("task", name, undefined)
-  if (last?._tag === "Call") answer(move, last.pending, end.outcome)
+  startTransactions(move, actor, end)
 }
+
+export const effects: Effects = { answer, takeEffect }
 
 /** Lets the end of a task take effect. */
 export const settle = (move: Move, name: string, end: End | undefined): void => {

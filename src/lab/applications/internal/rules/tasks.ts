@@ -9,13 +9,14 @@ import {
   type End,
   type Entry,
   isDetached,
+  messagesOf,
   type Output,
   type Packed,
   type Question,
   type Run,
   unpack
 } from "../tasks/Task.js"
-import { type Cells, keyOf, laneOf, rowOf, type Send, type Source, type Task } from "./cells.js"
+import { type Cells, keyOf, laneOf, type Pending, rowOf, type Send, type Source, type Task } from "./cells.js"
 import { timeFor } from "./clock.js"
 import type { Move } from "./Move.js"
 import { beginRead, endRead } from "./queries.js"
@@ -25,6 +26,7 @@ export const outside = "the service"
 export const ownerOf = ({ input }: Task): Address | string => input._tag === "Client" ? input.name : input.actor
 
 export const senderOf = (source: Source | undefined): Address | string | undefined => {
+  if (source?._tag === "Part") return source.from
   if (source?._tag !== "Send") return source?._tag === "Call" ? source.pending.from : undefined
   return source.send.letter === undefined ? source.from : source.send.letter.sender ?? "an operator"
 }
@@ -34,8 +36,9 @@ export const messageOf = ({ application }: Move, { type: name }: Address, messag
   return type.read("message", unpack(type, message), undefined) as Tagged // it is a message class
 }
 
-export const textOfCall = (move: Move, { message, to }: Call): string =>
-  `${show(messageOf(move, to, message))} to ${keyOf(to)}`
+export const textOfCall = (move: Move, call: Call): string =>
+  (call.parts === undefined ? "" : "a transaction of ") +
+  messagesOf(call).map(({ message, to }) => `${show(messageOf(move, to, message))} to ${keyOf(to)}`).join(" and ")
 
 export const waitsOf = ({ runner }: Pick<Move, "runner">, { input, tape }: Task): Run["waits"] =>
   tape === undefined ? [] : runner.run(input, tape).waits
@@ -125,27 +128,47 @@ const makeCall = (move: Move, task: string, wait: number, given: Call): void => 
   const { key, to } = given
   const call = key?.isDerived === true ? { ...given, key: { ...key, text: identityOf(move, task) + key.text } } : given
   move.set("call", name, { call, from, asker: [task, wait] })
-  if (typeof from !== "string") {
-    move.deed(task, `calls ${keyOf(to)} with ${show(messageOf(move, to, call.message))}, and waits`)
+  if (typeof from === "string") return
+  move.deed(
+    task,
+    call.parts === undefined
+      ? `calls ${keyOf(to)} with ${show(messageOf(move, to, call.message))}, and waits`
+      : `asks for ${textOfCall(move, call)}, and waits`
+  )
+  if (move.get("task", task)!.stray === undefined) putBehindSends(move, name, from, call)
+}
+
+/** Lets a call wait for the sends that its actor has made to the same actors. */
+export const putBehindSends = (move: Move, name: string, from: Address, call: Call): void => {
+  for (const { to } of messagesOf(call)) {
+    const queue = queueOf(move, from, to)
+    const last = queue.at(-1)
+    if (last === undefined) continue
+    setQueue(move, from, to, [...queue.slice(0, -1), { ...last, blocks: [...last.blocks ?? [], name] }])
   }
-  const queue = queueOf(move, from, to)
-  const last = queue.at(-1)
-  if (last === undefined || typeof from === "string" || move.get("task", task)!.stray !== undefined) return
-  setQueue(move, from, to, [...queue.slice(0, -1), { ...last, blocks: [...last.blocks ?? [], name] }])
 }
 
 /** Whether a call still waits for an earlier send or commit of its actor. */
 export const isBehind = (move: Move, name: string): boolean => {
   const { asker, call, from } = move.get("call", name)!
   if (typeof from !== "string" && asker?.[0] === keyOf(from) && stallOf(move, from) !== undefined) return true
-  return queueOf(move, from, call.to).some(({ blocks, letter }) =>
+  return messagesOf(call).flatMap(({ to }) => queueOf(move, from, to)).some(({ blocks, letter }) =>
     letter?.sender !== undefined || blocks?.includes(name)
   )
 }
 
+/** A transaction goes on without its caller. */
+const leave = (move: Move, name: string, { transaction }: Pending): void => {
+  const running = move.get("transaction", transaction!)
+  const others = Object.entries(running?.callers ?? {}).filter(([other]) => other !== name)
+  move.set("transaction", transaction!, running && { ...running, callers: Object.fromEntries(others) })
+  move.set("call", name, undefined)
+}
+
 /** Takes a call from its asker. It may still arrive, unless it `isLost` or has never left. */
-export const detach = (move: Move, name: string, { message, to }: Call, isLost = false): void => {
-  const pending = move.get("call", name)
+export const detach = (move: Move, name: string, call: Call, isLost = false): void => {
+  const [{ message, to }, pending] = [call, move.get("call", name)]
+  if (pending?.transaction !== undefined) return leave(move, name, pending)
   let late: string | undefined = `late ${keyOf(to)} ${message[0]}`
   if (pending === undefined) {
     const { source } = move.get("task", keyOf(to))!
@@ -156,7 +179,7 @@ export const detach = (move: Move, name: string, { message, to }: Call, isLost =
     const hasLeft = !isBehind(move, name)
     if (!hasLeft && typeof from !== "string") {
       const freed = (send: Send) => ({ ...send, blocks: send.blocks?.filter((other) => other !== name) })
-      setQueue(move, from, to, queueOf(move, from, to).map(freed))
+      for (const one of messagesOf(call)) setQueue(move, from, one.to, queueOf(move, from, one.to).map(freed))
     }
     move.set("call", name, undefined)
     late = hasLeft && !isLost ? move.add("call", late, { ...pending, asker: undefined }) : undefined

@@ -95,7 +95,7 @@ export class Judge {
       if (kind === "problem") found.push({ name: `no ${name}`, reason: String(value) })
       if (!isEnd || runner.application.allow.includes("deadlocks")) continue
       const task = taskIn({ kind, value })
-      const reason = task && obstacleOf(runner, task)
+      const reason = kind === "lock" ? `${name} stays locked by a transaction` : task && obstacleOf(runner, task)
       if (reason !== undefined) found.push({ name: "no deadlocks", reason })
     }
     return found

@@ -52,7 +52,33 @@ export interface NewReminder extends Reminder {
   readonly isRepetition: boolean
 }
 
+/** A message for one actor in a transaction. */
+interface Part {
+  readonly to: Address
+  readonly message: Packed
+  readonly isHot: boolean
+}
+
+/** The messages of which an actor gets one when the transaction that it has started ends. */
+export interface Outcomes {
+  readonly onCommit: Packed
+  readonly onAbort: Packed
+  readonly onFailure: ReadonlyArray<readonly [tag: string, message: Packed]>
+}
+
+/** How a part has ended. `outcome` is what an ask would have got, and `tag` is that of a declared failure. */
+export interface Vote {
+  readonly isYes: boolean
+  readonly outcome: string
+  readonly hasWrites?: boolean
+  readonly tag?: string | undefined
+}
+
 export interface Call {
+  /** Set for a transaction, in the order of its caller. `to` and `message` are then the same for all transactions. */
+  readonly parts?: ReadonlyArray<Part> | undefined
+  /** True for one part, as its actor gets it. */
+  readonly isPart?: true
   readonly to: Address
   readonly message: Packed
   readonly isAsk: boolean
@@ -60,6 +86,9 @@ export interface Call {
   /** A task knows only the end of a derived key. The rules put the name of its message or job before it. */
   readonly key?: { readonly text: string; readonly isDerived: boolean } | undefined
 }
+
+/** Returns the messages of a call, each with its actor. */
+export const messagesOf = (call: Call): ReadonlyArray<Pick<Call, "message" | "to">> => call.parts ?? [call]
 
 /** What a step handles. */
 export type Item =
@@ -171,6 +200,9 @@ export interface StepEnd {
   readonly cancelledJobs: ReadonlyArray<string>
   /** Those among them that `onWake` only starts again. Each stays if it is equal to its successor, or its result waits. */
   readonly renewedJobs: ReadonlyArray<string>
+  readonly transactions: ReadonlyArray<{ readonly call: Call; readonly outcomes: Outcomes }>
+  /** Set if the step is a part of a transaction. */
+  readonly vote: Vote | undefined
   readonly outcome: string | undefined
   /** What the key of the call keeps, if it is used up. */
   readonly key: "outcome" | "dead letter" | undefined

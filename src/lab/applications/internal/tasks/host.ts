@@ -29,9 +29,11 @@ import { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
 import { isOrderByChance, pageOf } from "./pages.js"
 import { storeOfQueries, unsupported } from "./queries.js"
 import type { Sandbox } from "./Sandbox.js"
-import { bytesOf, pack, type Wait } from "./Task.js"
+import { bytesOf, messagesOf, pack, type Wait } from "./Task.js"
+import { callOfBegin } from "./transactions.js"
 
-const settings = settingsOf({})
+/** In production the store limits a step. A check assumes that each one fits. */
+const settings = settingsOf({ maxStepBytes: 2 ** 30 })
 
 export const node = NodeId.make("check")
 
@@ -128,6 +130,7 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
     unknown: part<Environment["unknown"]>({ typeOf: (name) => types.get(name)!.type }),
     membership: part<Environment["membership"]>({
       isUpgraded: true,
+      others: [],
       upgrade: constTrue,
       notes: new Map(),
       tripwire: new Tripwire()
@@ -148,6 +151,7 @@ export const hostingOf = (sandbox: Sandbox, env: Environment): Hosting<Features>
 
 export const waitOf = (body: records.Body): Wait | undefined => {
   if (body._tag === "Poll") return { _tag: "Poll", to: { type: body.type, id: body.id }, after: body.after }
+  if (body._tag === "Begin") return { _tag: "Call", call: callOfBegin(body) }
   if (body._tag !== "Message") return undefined
   const { caller, id, isAsk, key: given, message, type } = body
   // the message stands in for its digest, in which a symmetry could not exchange names
@@ -160,22 +164,27 @@ export const waitOf = (body: records.Body): Wait | undefined => {
 /** Returns the node as the user's code gets it. It can only call and query. */
 export const nodeOf = (
   sandbox: Sandbox,
-  { formats, reads, releases, tasks, types }: Environment,
+  { formats, membership, reads, releases, tasks, types, unique }: Environment,
   onOutcome: (wait: Wait, outcome: records.Outcome) => void
 ): Node => {
   const part = partOf(sandbox)
   const call = ({ body, timeout }: OutgoingCall): Effect.Effect<records.Outcome, Refused | OutcomeUnknown> =>
     Effect.gen(function*() {
-      const wait = waitOf(records.body.decode(body))
+      const request = records.body.decode(body)
+      const wait = waitOf(request)
       if (wait === undefined) throw sandbox.refuse(unsupported)
-      if (wait._tag === "Call") {
-        const [{ timeouts }, place] = [sandbox.findings, `${wait.call.to.type}.${wait.call.message[0]}`]
+      for (const { message, to } of wait._tag === "Call" ? messagesOf(wait.call) : []) {
+        const [{ timeouts }, place] = [sandbox.findings, `${to.type}.${message[0]}`]
         timeouts.set(place, Math.min(timeout, timeouts.get(place) ?? Infinity))
       }
       const text = yield* sandbox.wait(wait)
       if (text === undefined) return yield* new OutcomeUnknown({ reason: "Deadline" })
       const outcome = records.outcome.decode(bytesOf(text))
       onOutcome(wait, outcome)
+      // the rules have compared the parts with those of the key's first transaction
+      if (outcome._tag === "Transacted" && request._tag === "Begin") {
+        return { ...outcome, fingerprints: request.fingerprints }
+      }
       if (outcome._tag !== "Refused" || outcome.reason === "Unknown") return outcome
       return yield* new Refused({ reason: outcome.reason, detail: outcome.detail })
     })
@@ -185,6 +194,8 @@ export const nodeOf = (
   return part<Node>({
     env: part<Environment>({
       formats,
+      membership,
+      unique,
       releases,
       scheduler,
       settings,

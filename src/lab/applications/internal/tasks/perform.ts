@@ -12,6 +12,7 @@ import { textOf } from "../../../../durable/internal/errors.js"
 import type { JournalRecord, StepRecord } from "../../../../durable/internal/journal/Journal.js"
 import { DurableActors } from "../../../../durable/internal/node.js"
 import { assertListed, type Environment } from "../../../../durable/internal/partition/Environment.js"
+import * as records from "../../../../durable/internal/rows/records.js"
 import { Tasks } from "../../../../durable/internal/runtime/Tasks.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
 import * as Clocks from "../../../../edition/Clocks.js"
@@ -25,7 +26,7 @@ import { beginJob, type JobParts } from "./job.js"
 import { Sandbox } from "./Sandbox.js"
 import { Sources } from "./Sources.js"
 import { beginStep, rowsOf } from "./step.js"
-import { type Detachable, type End, type Entry, type Input, pack, type Run } from "./Task.js"
+import { type Detachable, type End, type Entry, type Input, messagesOf, pack, type Run } from "./Task.js"
 
 export interface Setup extends Pick<JobParts, "limits"> {
   readonly application: Application
@@ -131,8 +132,11 @@ const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, t
   const now = () => sandbox.lastTime ?? (input._tag === "Step" ? input.now : startTime)
   const env = environmentOf(sandbox, { tasks, types, rows, now, journal: { add } })
   const node = nodeOf(sandbox, env, (wait, outcome) => {
-    if (wait._tag !== "Call" || outcome._tag !== "Failure") return
-    declared.add(textOf(types.get(wait.call.to.type)!.type.read("failure", outcome.value, undefined)))
+    const abort = outcome._tag === "Transacted" && outcome.result._tag === "Aborted" ? outcome.result : undefined
+    const own = abort === undefined ? outcome : records.outcome.decode(abort.reason.outcome)
+    if (wait._tag !== "Call" || own._tag !== "Failure") return
+    const { to } = messagesOf(wait.call)[abort?.position ?? 0]!
+    declared.add(textOf(types.get(to.type)!.type.read("failure", own.value, undefined)))
   })
   sources.outside = outsideOf(sandbox, env, { isDetached: true })
   const context = Context.add(

@@ -1,7 +1,7 @@
 /** Compares the runs of one task at other times, and with another order of its fibers. */
 import { inspect, isDeepStrictEqual } from "node:util"
 import type { Application } from "../Application.js"
-import { type Address, type Call, type Input, type Packed, type Run, unpack } from "./Task.js"
+import { type Address, type Call, type Input, messagesOf, type Packed, type Run, unpack } from "./Task.js"
 
 /** Each has many digits, and the two in the middle take the same branch. */
 export const probeFractions = [Math.PI / 1e5, Math.LOG10E, Math.PI / 7, 1 - Math.E / 1e5]
@@ -16,8 +16,18 @@ const texts = new WeakMap<Run, string>()
 
 const textOfRun = (application: Application, input: Input, run: Run): string => {
   const { end, outputs, question, records, waits } = run
-  const decoded = (one: { readonly _tag: string; readonly call?: Call }) =>
-    one.call ? { ...one.call, message: messageOf(application, one.call.to, one.call.message) } : one
+  const decodedCall = (call: Call) => ({
+    ...call,
+    parts: undefined,
+    message: messagesOf(call).map(({ message, to }) => [to, messageOf(application, to, message)])
+  })
+  const decoded = (one: { readonly _tag: string; readonly call?: Call }) => one.call ? decodedCall(one.call) : one
+  const started = end?._tag === "Step" && input._tag === "Step" &&
+    end.transactions.map(({ call, outcomes: { onAbort, onCommit, onFailure } }) => [
+      decodedCall(call),
+      onFailure.map(([tag]) => tag),
+      [onCommit, onAbort, ...onFailure.map(([, one]) => one)].map((one) => messageOf(application, input.actor, one))
+    ])
   const steps = records.filter((record) => record._tag === "Step").map((step) => [
     [step.outcome, step.after, step.answer, step.rows, step.sends, step.events, step.isDeleted],
     [step.cancelledReminders, step.reminders.map(({ message, name }) => [name, message])],
@@ -25,7 +35,15 @@ const textOfRun = (application: Application, input: Input, run: Run): string => 
   ])
   const result = end?._tag === "Succeeded" && input._tag === "Job" && end.result &&
     messageOf(application, input.actor, end.result)
-  const all = [end?._tag, result, question, steps, outputs.map(decoded), waits.map(([, wait]) => decoded(wait))]
+  const all = [
+    end?._tag,
+    result,
+    question,
+    steps,
+    started,
+    outputs.map(decoded),
+    waits.map(([, wait]) => decoded(wait))
+  ]
   return inspect(all, {
     depth: null,
     maxArrayLength: null,
@@ -73,13 +91,16 @@ const isOnlyShifted = (
     one.every((part, i) => part === two[i] || (i % 2 === 1 && hasMoved(Number(part), Number(two[i]))))
 }
 
+const actorsOf = (call: Call): ReadonlyArray<Address> => messagesOf(call).map(({ to }) => to)
+
 /** A stored clock makes all times equal, so it would hide that these differ between two attempts. */
 export const namesOf = ({ end, outputs, records, waits }: Run): unknown => [
   [...outputs, ...waits.map(([, wait]) => wait)].map((one) =>
-    "call" in one ? [one.call.to, one.call.key] : "key" in one && one.key
+    "call" in one ? [actorsOf(one.call), one.call.key] : "key" in one && one.key
   ),
   end?._tag === "Step" &&
   [end.sends.map(({ to }) => to), end.jobs.map(({ name }) => name), end.cancelledJobs, Object.keys(end.reminders)],
+  end?._tag === "Step" && end.transactions.map(({ call }) => actorsOf(call)),
   records.map((record) => record._tag === "Step" && record.rows.map(({ key }) => key))
 ]
 
@@ -112,9 +133,12 @@ export const unordered = ({ end, outputs, waits }: Run): unknown => [
       ...end,
       sends: sorted(end.sends, ({ to }) => to),
       jobs: sorted(end.jobs),
+      transactions: sorted(end.transactions),
       cancelledJobs: sorted(end.cancelledJobs)
     }
     : end,
   sorted(outputs),
-  sorted(waits.map(([, wait]) => wait._tag === "Call" ? [wait.call.to, wait.call.message] : wait))
+  sorted(
+    waits.map(([, wait]) => wait._tag === "Call" ? messagesOf(wait.call).map(({ message, to }) => [to, message]) : wait)
+  )
 ]

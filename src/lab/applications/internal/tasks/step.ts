@@ -34,6 +34,7 @@ import {
   textOfBytes,
   unpack
 } from "./Task.js"
+import { partItemOf, transactionsIn } from "./transactions.js"
 
 const delivery: Delivery = {
   from: node,
@@ -89,11 +90,11 @@ export const rowsOf = (type: ActorType, input: StepInput): Map<string, Uint8Arra
 
 const itemOf = (
   actor: Activation,
-  { keys, reminders }: Features,
+  features: Features,
   input: StepInput,
   onKey: (key: StepEnd["key"]) => void
 ): MailboxItem | undefined => {
-  const { epoch, type } = actor
+  const [{ epoch, type }, { keys, reminders }] = [actor, features]
   const { item } = input
   if (item._tag === "Wake") {
     const wake = item.hasFailed === true ? type.declared.onWake?.() : undefined
@@ -123,7 +124,8 @@ const itemOf = (
     }
     return new SendItem(epoch, delivery, { ...body, isAsk: false, origin })
   }
-  const { caller, isAsk, key } = item.call
+  const { caller, isAsk, isPart, key } = item.call
+  if (isPart === true) return partItemOf(features, epoch, delivery, { ...body, caller })
   // only a call that names its actor is told that its key has stayed unused
   const origin = key?.isDerived === true ? originOfCall("sender") : undefined
   const call = new CallItem(epoch, delivery, { ...body, isAsk, caller, origin })
@@ -199,6 +201,7 @@ const effectsOf = (
       name: key.split("/")[2],
       job: pack(records.jobRow.decode(value).job)
     })),
+    ...transactionsIn(writes),
     outcome: epoch.outcome && textOfBytes(epoch.outcome),
     isDeadLetter: written("dead_letters").length > 0
   }

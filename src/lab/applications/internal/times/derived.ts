@@ -12,7 +12,8 @@ export type Derived = "rounded" | "computed"
 
 /** An answer such as the seconds until a retry ends at its client, unless an actor has asked. */
 const keptBy = (application: Application, input: Input, run: Run) => {
-  const isOfClient = input._tag === "Step" && input.item._tag === "Call" && input.item.call.key?.isDerived !== true
+  const isOfClient = input._tag === "Step" && input.item._tag === "Call" && input.item.call.key?.isDerived !== true &&
+    input.item.call.isPart !== true
   const records = run.records.map((one) => one._tag === "Step" && isOfClient ? { ...one, answer: undefined } : one)
   return shapeOf(application, input, { ...run, records }, true)
 }

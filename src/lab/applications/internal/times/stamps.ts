@@ -5,7 +5,17 @@ import { outcome, type Value } from "../../../../durable/internal/rows/records.j
 import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
 import type { Kind } from "../../../../durable/internal/schemas/manifests.js"
 import { type Application, startTime } from "../Application.js"
-import { bytesOf, type Entry, type Input, pack, type Packed, textOfBytes, unpack, type Wait } from "../tasks/Task.js"
+import {
+  bytesOf,
+  type Entry,
+  type Input,
+  messagesOf,
+  pack,
+  type Packed,
+  textOfBytes,
+  unpack,
+  type Wait
+} from "../tasks/Task.js"
 import type { View } from "../types.js"
 import { probeMillis, yearMillis } from "./samples.js"
 
@@ -97,15 +107,27 @@ export const restampedEntry = (
   if (entry.value === undefined) return entry
   if (wait?._tag === "Table") return { ...entry, value: JSON.stringify(restamp(JSON.parse(entry.value))) }
   if (wait?._tag !== "Call" && wait?._tag !== "Poll") return entry
-  const { type } = types.get((wait._tag === "Call" ? wait.call : wait).to.type)!
-  const copy = (kind: Kind, value: Value) => unpack(type, copier(type, restamp)(kind, pack(value)))
-  const one = outcome.decode(bytesOf(entry.value))
-  const other = one._tag === "Success" || one._tag === "Failure"
-    ? { ...one, value: copy(one._tag === "Success" ? "success" : "failure", one.value) }
-    : one._tag === "Events"
-    ? { ...one, values: one.values.map((value) => copy("event", value)) }
-    : one
-  return { ...entry, value: textOfBytes(outcome.encode(other)) }
+  const actors = wait._tag === "Call" ? messagesOf(wait.call) : [wait]
+  const restamped = (bytes: Uint8Array, position: number): Uint8Array => {
+    const one = outcome.decode(bytes)
+    if (one._tag === "Transacted") {
+      const { result: given } = one
+      const result = given._tag === "Committed"
+        ? { ...given, answers: given.answers.map(restamped) }
+        : { ...given, reason: { ...given.reason, outcome: restamped(given.reason.outcome, given.position) } }
+      return outcome.encode({ ...one, result })
+    }
+    const { type } = types.get(actors[position]!.to.type)!
+    const copy = (kind: Kind, value: Value) => unpack(type, copier(type, restamp)(kind, pack(value)))
+    return outcome.encode(
+      one._tag === "Success" || one._tag === "Failure"
+        ? { ...one, value: copy(one._tag === "Success" ? "success" : "failure", one.value) }
+        : one._tag === "Events"
+        ? { ...one, values: one.values.map((value) => copy("event", value)) }
+        : one
+    )
+  }
+  return { ...entry, value: textOfBytes(restamped(bytesOf(entry.value), 0)) }
 }
 
 export const restampedInput = ({ types }: Application, input: Input, restamp: Restamp): Input => {

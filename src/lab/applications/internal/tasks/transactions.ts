@@ -1,0 +1,64 @@
+/** Translates between the transactions of production and those of the model, which have no hashes and no names of attempts. */
+import type { Features } from "../../../../durable/internal/features.js"
+import type { Delivery, Epoch, Row } from "../../../../durable/internal/partition/Epoch.js"
+import * as records from "../../../../durable/internal/rows/records.js"
+import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
+import { type ClientOf, type Part, transactionType } from "../../../../durable/internal/rows/transactions.js"
+import { entriesIn } from "../../../../durable/internal/transactions/Ledger.js"
+import { PartItem } from "../../../../durable/internal/transactions/PartItem.js"
+import { type Call, pack, type StepEnd, textOfBytes } from "./Task.js"
+
+const callOf = (parts: ReadonlyArray<Part>): Call => ({
+  to: { type: transactionType, id: "" },
+  message: ["transaction", ""],
+  parts: parts.map(({ id, isHot, message, type }) => ({ to: { type, id }, message: pack(message), isHot })),
+  isAsk: true,
+  caller: parts[0]!.caller
+})
+
+export const callOfBegin = ({ isAnonymous, key: { isDerived, text }, parts }: records.BodyOf<"Begin">): Call => {
+  const call = callOf(parts)
+  if (isAnonymous) return call
+  // the parts stand in for their digest, in which a symmetry could not exchange names
+  const end = () =>
+    text.slice(text.lastIndexOf("/transaction/")).replace(/=[\w-]+$/, () => `=${JSON.stringify(call.parts)}`)
+  return { ...call, key: { text: isDerived ? end() : text, isDerived } }
+}
+
+export const startedBy = (
+  { onAbort, onCommit, onFailure, parts }: ClientOf<"Actor">
+): StepEnd["transactions"][number] => ({
+  call: callOf(parts),
+  outcomes: {
+    onCommit: pack(onCommit),
+    onAbort: pack(onAbort),
+    onFailure: onFailure.map(([tag, message]) => [tag, pack(message)])
+  }
+})
+
+/** A task runs each part as the only one, so its step is an ordinary one. The rules keep it back until the verdict. */
+export const partItemOf = (
+  { transactions }: Features,
+  epoch: Epoch,
+  delivery: Delivery,
+  { caller, id, message, type }: Pick<Part, "caller" | "id" | "message" | "type">
+): PartItem => {
+  const address = { type, id, actor: actorKey(type, id) }
+  const part = { ...address, position: 0, isHot: false, message, caller, origin: undefined, trace: undefined }
+  const prepare = { id: "task", record: "", home: 0, parts: [part], prepared: [], hasWrites: false }
+  const call = { ...delivery.call, body: records.body.encode({ _tag: "Prepare", ...prepare }) }
+  return new PartItem(transactions, epoch, { ...delivery, call }, prepare)
+}
+
+export const transactionsIn = (writes: ReadonlyArray<Row>): Pick<StepEnd, "transactions" | "vote"> => {
+  const changes = writes.flatMap(entriesIn).map(({ change }) => change)
+  const [result] = changes.flatMap((change) => change._tag === "Verdict" ? change.note!.result : [])
+  return {
+    transactions: changes.flatMap((change) =>
+      change._tag === "Record" && change.note?.client._tag === "Actor" ? startedBy(change.note.client) : []
+    ),
+    vote: result?._tag === "Committed"
+      ? { isYes: true, outcome: textOfBytes(result.answers[0]!), hasWrites: result.hasWrites }
+      : result && { isYes: false, outcome: textOfBytes(result.reason.outcome), tag: result.reason.tag }
+  }
+}
