@@ -123,7 +123,7 @@ export class Starts {
     const [name, { id, type }] = [ending.change.key, client]
     const reason = result._tag === "Aborted" ? records.outcome.decode(result.reason.outcome) : undefined
     const lastError = reason !== undefined && "detail" in reason ? briefOf(reason.detail) : undefined
-    const failures = client.failures + 1
+    const failures = (epoch.env.controls?.earlierFailures() ?? client.failures) + 1
     // each attempt is a new message, so a poisonous part would end its hosts again until the quarantine has recognized it
     const isHopeless = reason?._tag === "Refused" &&
       (reason.reason === "TooLarge" || reason.detail.endsWith(quarantined))
