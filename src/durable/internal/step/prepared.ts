@@ -53,7 +53,10 @@ const stepOf = (draft: Draft, { writes }: Fit): PreparedStep => ({
 
 /** Applying a step adds a few rows, such as the deletions of the jobs that it cancels. It must never be too large for that. */
 const oversizeOf = (draft: Draft, { rows, sends }: PreparedStep): Refused | undefined => {
-  const [bytes, most] = [sizeOf(rows, sends, new Uint8Array(0)), draft.actor.epoch.env.settings.maxStepBytes >> 2]
+  const [bytes, most] = [
+    sizeOf(rows, sends, new Uint8Array(0)),
+    Math.floor(draft.actor.epoch.env.settings.maxStepBytes / 4)
+  ]
   if (bytes <= most) return undefined
   const advice = draft.bytesWithState > 0
     ? ". It includes the actor's migration, so run DurableActors.migrate first"

@@ -31,7 +31,7 @@ export class TransactionsPart implements StepPart {
   start(client: ClientOf<"Actor">): void {
     const { epoch } = this.ledger
     const entry = entryOf(Protocol.postpone<Values>(epoch.unique(), client).change)
-    const [bytes, most] = [entry.row.value!.length, epoch.env.settings.maxStepBytes >> 2]
+    const [bytes, most] = [entry.row.value!.length, Math.floor(epoch.env.settings.maxStepBytes / 4)]
     if (bytes > most) {
       throw new RangeError(`the transaction has ${bytes} bytes, and the maximum is ${most} (maxStepBytes / 4)`)
     }
@@ -51,7 +51,7 @@ export class TransactionsPart implements StepPart {
   private vote(received: Prepare, outcome: Uint8Array): Refused | undefined {
     const { draft, draft: { actor: { epoch, type }, hasWrites } } = this
     const bytes = received.prepared.reduce((sum, { answer }) => sum + answer.length, outcome.length)
-    const most = epoch.env.settings.maxStepBytes >> 2
+    const most = Math.floor(epoch.env.settings.maxStepBytes / 4)
     if (bytes > most) {
       return refusal("TooLarge", `the answers have ${bytes} bytes, and the maximum is ${most} (maxStepBytes / 4)`)
     }

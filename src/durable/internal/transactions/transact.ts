@@ -177,7 +177,7 @@ export const transact = (node: Node, given: ReadonlyArray<unknown>, options: Cal
       fingerprints: parts.map(fingerprintOf),
       parts: parts.map(({ part }) => part)
     } as const
-    const [body, most] = [records.body.encode(begin), settings.maxStepBytes >> 2]
+    const [body, most] = [records.body.encode(begin), Math.floor(settings.maxStepBytes / 4)]
     if (body.length > most) return tooLarge("the transaction", body.length, most, "bytes")
     const request = { node, parts, begin, deadline: tasks.now() + timeout }
     if (origin !== undefined) return inJob(request, body, origin, derived!)
