@@ -71,13 +71,15 @@ const maxTurns = 400_000
 /** The seeds in which the expression of each bug has run. */
 const reached = new Map(bugs.map(({ name }) => [name, new Set()]))
 
-const violationOf = async (seed, some) => {
+/** With a `feature`, the seed runs the joints of durable actors. */
+const violationOf = async (seed, some, { feature, law } = some[0]) => {
   const on = new Set(some.map(({ name }) => name))
   globalThis.plantedBugs = { has: (name) => on.has(name) && reached.get(name).add(seed).size > 0 }
+  const joints = feature && { profile: "durable", scenario: "joints", feature }
   const [{ violations }] = await runPromise(
-    runRange({ from: seed, to: seed }, { maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
+    runRange({ from: seed, to: seed }, { ...joints, maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
   )
-  return violations[0]
+  return violations.find(({ property }) => property === (law ?? property))
 }
 
 const cpuSeconds = () => process.cpuUsage().user / 1e6
@@ -105,15 +107,21 @@ const blame = async (seed, some, violation) => {
   }
 }
 
-/** Most runs pass, so one run has all bugs that the seed can meet. */
-const attempt = async (seed, candidates) => {
-  const some = candidates.filter(({ needs }) => isDrawnBy(seed, needs))
+const attemptTogether = async (seed, some) => {
   if (some.length === 0) return
   for (const bug of some) hidden.set(bug, hidden.get(bug) + 1)
   const violation = await violationOf(seed, some)
-  const other = violation && await violationOf(seed, [])
+  const other = violation && await violationOf(seed, [], { feature: some[0].feature })
   if (other === undefined) return blame(seed, some, violation)
   console.log(`seed ${seed} fails without a planted bug: ${other.property}: ${other.detail.slice(0, 300)}`)
+}
+
+/** Most runs pass, so one run has all bugs that the seed can meet. One with a law runs alone, because others could hide that law. */
+const attempt = async (seed, candidates) => {
+  const isAlone = ({ feature, law }) => (feature ?? law) !== undefined
+  const drawn = candidates.filter(({ needs }) => needs === undefined || isDrawnBy(seed, needs))
+  await attemptTogether(seed, drawn.filter((bug) => !isAlone(bug)))
+  for (const bug of drawn.filter(isAlone)) await attemptTogether(seed, [bug])
 }
 
 // a saved seed only saves time: after a change of the swarm, the search goes on without it

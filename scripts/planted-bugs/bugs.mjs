@@ -1,5 +1,6 @@
 // Faults that Synod has had. `at` is a text of the file, in which «» mark the expression that has fixed the fault, and
 // `bug` replaces that expression. `needs` names what a seed must draw to meet the fault, or after "no" must not draw.
+// With a `feature`, the bug is sought in the joints of durable actors instead. With a `law`, only that law counts as finding it.
 // The expression must run in each seed, and not only when its module is loaded.
 const actor = "src/actor/internal"
 const replica = "src/services/internal/replica"
@@ -495,6 +496,55 @@ export const bugs = [
     at: "if («!isIndependent(youngest)»)",
     bug: "true",
     needs: ["actors", "lifetimes"]
+  },
+  // Synod has never had the following faults. They show that the judges of transactions and fences can fail.
+  {
+    name: "reading-part-takes-no-lock",
+    file: "src/durable/internal/transactions/TransactionsPart.ts",
+    at: "return «{ writes, sends: [send], apply: () => ledger.follow(lock) }»",
+    bug: "{ writes: hasWrites ? writes : [], sends: [send], apply: () => hasWrites && ledger.follow(lock) }",
+    feature: "transactions",
+    law: "transactions and calls are strictly serializable"
+  },
+  {
+    name: "committed-part-is-dropped",
+    file: "src/protocols/transactions/Transactions.ts",
+    at: "return «isCommitted» ? {",
+    bug: "false",
+    feature: "transactions",
+    law: "a committed step stays"
+  },
+  {
+    name: "aborted-part-is-applied",
+    file: "src/protocols/transactions/Transactions.ts",
+    at: "isCommitted: «result._tag === \"Committed\"»",
+    bug: "true",
+    feature: "transactions",
+    law: "all parts commit or none"
+  },
+  {
+    name: "failure-is-told-as-a-commit",
+    file: "src/durable/internal/transactions/Starts.ts",
+    at: "const message = «result._tag === \"Committed\"»",
+    bug: "true",
+    feature: "transactions",
+    law: "an outcome is the right one"
+  },
+  {
+    name: "reserve-stays",
+    file: "src/durable/internal/transactions/Transactions.ts",
+    at: "...«draft.hasReserve» ?",
+    bug: "false",
+    feature: "transactions",
+    law: "work ends"
+  },
+  {
+    name: "next-owner-forgets-the-fences",
+    file: "src/durable/internal/fences/Fences.ts",
+    at: "=> «key.startsWith(fencePrefix)»",
+    bug: "false",
+    feature: "fences",
+    law: "a step agrees with the model"
   }
 ]
 

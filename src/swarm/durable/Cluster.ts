@@ -17,7 +17,8 @@ import type { Stage } from "./Setting.js"
 import { Stubborn } from "./Stubborn.js"
 
 /** The crashes that the application plants or the operator causes, and those with which the runtime enforces a limit. */
-const expectedCrash = /planted|is a view|by the operator|stepTimeout|maxStepBytes|outboxCapacity|maxOutboxBytes/
+const expectedCrash =
+  /planted|is a view|by the operator|stepTimeout|transactionTimeout|maxStepBytes|outboxCapacity|maxOutboxBytes/
 
 export class Cluster {
   readonly nodes = new Map<string, Nodes.Node<DurableActors>>()

@@ -48,7 +48,7 @@ export interface Setting {
   /** How often a stored message may crash before it becomes a dead letter. */
   readonly attempts: 1 | 5
   readonly maxCommitBytes: number
-  readonly options: ReturnType<typeof drawOptions>
+  readonly options: ReturnType<typeof drawOptions> & { readonly transactionTimeout?: number }
 }
 
 export interface Stage extends Pick<Run, "allows" | "count" | "draws" | "now" | "tell" | "used" | "violation"> {

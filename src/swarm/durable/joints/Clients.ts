@@ -12,9 +12,9 @@ import type { Fleet } from "./Fleet.js"
 import type { History } from "./History.js"
 import { describe, type Plan, type Step, type Way } from "./Plan.js"
 import { caller } from "./setting.js"
-import { type Answer, type Release, releaseWithMigration } from "./Specimen.js"
+import { type Answer, type Declined, type Release, releaseWithMigration } from "./Specimen.js"
 
-type Failure = DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown
+export type Failure = DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown
 
 /** `again` means that the call must be repeated. `answer` is the step that has answered an ask. */
 type Result = "again" | "KeyReused" | { readonly answer: Step | undefined }
@@ -60,7 +60,7 @@ export class Clients {
     })
   }
 
-  private repeat<R>(attempt: Effect.Effect<Result, never, R>): Effect.Effect<Exclude<Result, "again">, never, R> {
+  repeat<R>(attempt: Effect.Effect<Result, never, R>): Effect.Effect<Exclude<Result, "again">, never, R> {
     const { tempo } = this.stage.setting
     return Effect.gen(function*() {
       for (let millis = tempo >> 3;; millis = Math.min(2 * millis, 2 * tempo)) {
@@ -74,7 +74,8 @@ export class Clients {
   private attempt(release: Release, plan: Plan, way: Way, timeout: number | undefined) {
     return Effect.flatMap(DurableActor.ref(release.type, plan.actor), (ref) => {
       const [message, options, since] = [release.messageOf(plan.id, 0), { ...plan.key, timeout }, this.history.clock]
-      const call: Effect.Effect<Answer | void, Answer | Failure> = way === "ask"
+      this.history.noteCall(plan)
+      const call: Effect.Effect<Answer | void, Declined | Failure> = way === "ask"
         ? DurableActor.ask(ref, message, options)
         : way === "tell"
         ? DurableActor.tell(ref, message, options)
@@ -100,7 +101,8 @@ export class Clients {
     return { answer: step }
   }
 
-  private explain(plan: Plan, error: Failure, since: number): Result {
+  /** Reports a failure that nothing in the run explains. */
+  explain(plan: Plan, error: Failure, since: number): Result {
     const { history, stage: { tell, violation } } = this
     const reason = error._tag === "StepFailed" ? error._tag : error.reason
     tell(`the call of plan ${plan.id} fails: ${error.message}`)
@@ -112,7 +114,7 @@ export class Clients {
     return "again"
   }
 
-  private isExplained(plan: Plan, error: Failure, since: number): boolean {
+  isExplained(plan: Plan, error: Failure, since: number): boolean {
     const { fleet, history } = this
     const hasKey = plan.key !== undefined || plan.way === "nested"
     if (error._tag === "OutcomeUnknown") return hasKey

@@ -5,7 +5,7 @@ import * as Actor from "../../../actor/Actor.js"
 import type { DurableActors } from "../../../durable/DurableActors.js"
 import type { Part, Run } from "./Feature.js"
 import { type Context, describe, type Host, type Plan, textOf } from "./Plan.js"
-import type { Answer, Perform, State } from "./Specimen.js"
+import type { Answer, Declined, Perform, State } from "./Specimen.js"
 
 type Needs = DurableActors | Scope
 
@@ -70,7 +70,7 @@ export class Handlers {
     plan: Plan,
     { cause, detail }: Pick<Perform, "cause" | "detail">,
     reply: (answer: Answer, next: State) => A
-  ): A | Effect.Effect<A, Answer, Needs> {
+  ): A | Effect.Effect<A, Declined, Needs> {
     const { history, stage: { now, tell, violation } } = this.run
     const { process, release, self, state: before } = given
     const found = before["last"] ?? 0
@@ -92,6 +92,6 @@ export class Handlers {
     const succeed = () => reply(end(), plan.stamps ? state : before)
     const rest = performFrom({ ...given, state, step }, 0)
     if (!fails) return rest === undefined ? succeed() : Effect.map(rest, succeed)
-    return Effect.flatMap(rest ?? Effect.void, () => Effect.fail(end()))
+    return Effect.flatMap(rest ?? Effect.void, () => Effect.fail<Declined>({ _tag: "Declined", ...end() }))
   }
 }

@@ -35,6 +35,8 @@ export class History {
   readonly proofs: Array<{ readonly step: Step; readonly at: number }> = []
   /** The calls of clients that have succeeded, with the step that has answered an ask. */
   readonly calls: Array<{ readonly plan: Plan; readonly answer: Step | undefined }> = []
+  /** The time of the first call for each plan. */
+  readonly calledAt = new Map<Plan, number>()
   readonly deadLetters: Array<Letter> = []
   readonly checks: Array<(replay: Replay) => Iterable<Finding>> = []
   /** The actors that must begin no job now. */
@@ -56,6 +58,10 @@ export class History {
     this.prove(step.cause)
     this.onStep?.(step)
     return step
+  }
+
+  noteCall(plan: Plan): void {
+    if (!this.calledAt.has(plan)) this.calledAt.set(plan, this.now())
   }
 
   prove(id: number): void {

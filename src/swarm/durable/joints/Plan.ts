@@ -5,8 +5,8 @@ import type { SelfWith } from "../../../declare/internal/types.js"
 import type { Process } from "../../../lab/testing/internal/Process.js"
 import type { Perform, Release, Rows, State } from "./Specimen.js"
 
-/** How the message of a plan reaches its actor. A `nested` call comes from a handler or a job. */
-export type Way = "ask" | "execute" | "tell" | "view" | "nested" | "send" | "reminder" | "job" | "wake"
+/** How the message of a plan reaches its actor. A `nested` call comes from a handler or a job, and a `part` from a transaction. */
+export type Way = "ask" | "execute" | "tell" | "view" | "nested" | "part" | "send" | "reminder" | "job" | "wake"
 
 export interface Action {
   readonly text: string

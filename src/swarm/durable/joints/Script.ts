@@ -22,6 +22,8 @@ const deletion: Action = { text: "delete", changes: "deletion", perform: ({ self
 
 const maxDepth = 2
 
+const depthOf = ({ parent }: Plan): number => parent === undefined ? 0 : depthOf(parent) + 1
+
 export class Script {
   readonly plans: Array<Plan> = []
   /** The disturbances of the present round. The plans themselves bring about deletions and dead letters. */
@@ -62,10 +64,14 @@ export class Script {
   /** Draws a message that a step causes. */
   child(parent: Plan, actor: string, way: Way): Plan {
     const plan = this.plain(actor, way, parent)
-    let depth = 0
-    for (let above = plan.parent; above !== undefined; above = above.parent) depth++
     // such a message comes at no fixed time, so it must not change the answers of a script that runs twice
-    return this.design.isRepeated || depth > maxDepth ? plan : this.fill(plan, this.draws.between(0, 2))
+    return this.design.isRepeated || depthOf(plan) > maxDepth ? plan : this.fill(plan, this.draws.between(0, 2))
+  }
+
+  /** Draws a part of a transaction. With `isHeard`, its caller is certain to get the answer. */
+  part(actor: string, parent: Plan | undefined, isHeard: boolean): Plan {
+    const plan = this.plain(actor, "part", parent)
+    return depthOf(plan) > maxDepth ? plan : this.fill(plan, this.draws.between(0, 3), isHeard)
   }
 
   /** Draws a request that only reads. */
@@ -91,10 +97,10 @@ export class Script {
     return Array.from({ length: count }, () => this.draws.pick(this.weighted).draw?.(plan) ?? []).flat()
   }
 
-  private fill(plan: Plan, count: number): Plan {
+  private fill(plan: Plan, count: number, isHeard = plan.way === "ask"): Plan {
     const { design, draws, themes } = this
     const { actions, way } = plan
-    const isAnswered = way === "ask" || way === "nested"
+    const isAnswered = way === "ask" || way === "nested" || way === "part"
     const onlyReads = isAnswered && draws.chance(0.25)
     const insert = (action: Action) => actions.splice(draws.between(0, actions.length), 0, action)
     const has = (change: Action["changes"]) => actions.some(({ changes }) => changes === change)
@@ -103,7 +109,7 @@ export class Script {
     }
     if (draws.chance(0.08)) insert(wait(draws.size(1, design.tempo)))
     // the job that makes a nested call may be cancelled before it gets the answer
-    const isProven = way === "ask" || has("send")
+    const isProven = isHeard || has("send")
     plan.deletes = isProven && !onlyReads && draws.chance(themes.includes("deletion") ? 0.2 : 0.02)
     if (plan.deletes) insert(deletion)
     plan.stamps = !onlyReads && (has("state") || !isProven || draws.chance(0.5))

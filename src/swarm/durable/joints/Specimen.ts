@@ -14,11 +14,15 @@ import type { Design } from "./setting.js"
 /** `last` is the stamp. `prepared` is set by the first wake. */
 export type State = Record<string, number | undefined>
 
-const Answer = Schema.Struct({ step: Schema.Int, seen: Schema.String })
+const answer = { step: Schema.Int, seen: Schema.String }
+const Answer = Schema.Struct(answer)
 export type Answer = typeof Answer.Type
+/** The declared failure. A transaction of a handler chooses its outcome by the tag. */
+const Declined = Schema.TaggedStruct("Declined", answer)
+export type Declined = typeof Declined.Type
 
 const payload = { plan: Schema.Int, cause: Schema.Int, detail: Schema.optional(Schema.String) }
-const answers = { success: Answer, failure: Answer }
+const answers = { success: Answer, failure: Declined }
 
 export class Perform extends Actor.Request("Perform", { payload, ...answers }) {}
 /** The same message in the later releases. Its further field changes the stored format, and must not change a key. */
@@ -45,7 +49,7 @@ export interface Release extends Edition {
 
 /** What one feature adds to the declaration. */
 export interface Declaration
-  extends Pick<Declared, "collections" | "events" | "jobOptions" | "jobs" | "keptEvents" | "order">
+  extends Pick<Declared, "collections" | "events" | "hot" | "jobOptions" | "jobs" | "keptEvents" | "order">
 {
   /** The names of optional integers in the state. */
   readonly fields?: ReadonlyArray<string>
@@ -99,6 +103,7 @@ const declare = (number: number, design: Design, features: ReadonlyArray<Declari
     indexes: merged(({ indexes }) => indexes),
     ...merged(({ events, keptEvents }) => events && { events, keptEvents }),
     ...merged(({ order }) => order && { order }),
+    ...merged(({ hot }) => hot && { hot }),
     ...design.hasWake && { onWake: () => new Wake() },
     ...design.attempts < 5 && { supervision: supervisions[design.attempts] },
     ...number === releaseWithMigration && {

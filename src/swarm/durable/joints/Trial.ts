@@ -221,8 +221,12 @@ export class Trial {
   private readonly unfinishedWork: Effect.Effect<string | undefined> = Effect.gen(this, function*() {
     const { design, history } = this.run
     yield* retryDeadLetters(this.run)
-    for (const actor of design.actors) {
-      const work = yield* this.storedWorkOf(actor)
+    const looks = [
+      ...this.active.flatMap(({ pending }) => pending ? [pending] : []),
+      ...design.actors.map((actor) => this.storedWorkOf(actor))
+    ]
+    for (const look of looks) {
+      const work = yield* look
       if (work !== undefined) return work
     }
     const replay = yield* this.inspect

@@ -14,6 +14,7 @@ import { type Failure, obstacleOf } from "../Operator.js"
 import { retryDeadLetters } from "./deadLetters.js"
 import type { Disturbance } from "./Disturbance.js"
 import type { Run } from "./Feature.js"
+import { outlastLocks } from "./features/locks.js"
 import type { Episode, History } from "./History.js"
 import { slowCommitMillis } from "./Lags.js"
 import { describe, type Step, wait } from "./Plan.js"
@@ -333,7 +334,7 @@ export const columns: Readonly<Record<Disturbance, Column>> = {
     isPossible: hasSharedStore
   },
   "full store": {
-    strike: beside((run, step) => whileFull(run, linger(run, step))),
+    strike: beside((run, step) => whileFull(run, Effect.zipRight(linger(run, step), outlastLocks(run)))),
     // a client records such an episode when its call is refused
     hasHit: ({ actor }, episodes) => episodes.some((one) => one.kind === "full store" && one.actor === actor),
     isPossible: canFill

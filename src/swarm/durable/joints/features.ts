@@ -3,6 +3,7 @@ import type { Feature } from "./Feature.js"
 import { collections } from "./features/collections.js"
 import { deploys } from "./features/deploys.js"
 import { events } from "./features/events.js"
+import { fences } from "./features/fences.js"
 import { indexes } from "./features/indexes.js"
 import { jobs } from "./features/jobs.js"
 import { keys } from "./features/keys.js"
@@ -11,6 +12,7 @@ import { quarantine } from "./features/quarantine.js"
 import { reminders } from "./features/reminders.js"
 import { sends } from "./features/sends.js"
 import { state } from "./features/state.js"
+import { transactions } from "./features/transactions.js"
 
 export const features: ReadonlyArray<Feature> = [
   state,
@@ -23,5 +25,7 @@ export const features: ReadonlyArray<Feature> = [
   collections,
   indexes,
   quarantine,
-  deploys
+  deploys,
+  transactions,
+  fences
 ]

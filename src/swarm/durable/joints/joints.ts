@@ -14,6 +14,8 @@ import { rareEvents as ofLetters } from "./deadLetters.js"
 import { disturbances } from "./Disturbance.js"
 import { features } from "./features.js"
 import { rareEvents as ofCopies } from "./features/keptStates.js"
+import { rareEvents as ofLocks } from "./features/locks.js"
+import { rareEvents as ofTransactions } from "./features/transactions.js"
 import type { History } from "./History.js"
 import { describe } from "./Plan.js"
 import { caller, designOf, drawSetting } from "./setting.js"
@@ -26,7 +28,16 @@ export const cells = features.flatMap(({ laws, name: feature }) =>
   disturbances.map((disturbance) => ({ feature, disturbance, law: laws[disturbance] }))
 )
 
-export const rareEvents = [...ofColumns, ...ofCopies, ...ofHandovers, ...ofLetters, ...ofTroubles, ...ofVictim]
+export const rareEvents = [
+  ...ofColumns,
+  ...ofCopies,
+  ...ofHandovers,
+  ...ofLetters,
+  ...ofLocks,
+  ...ofTransactions,
+  ...ofTroubles,
+  ...ofVictim
+]
 
 export interface Focus {
   /** A row of the table. Most actions then use that feature. */

@@ -1,6 +1,6 @@
 /**
  * The model of the order between two actors, and of which messages have passed a dead letter. A sender's messages are its sends,
- * and the calls of its handlers and jobs.
+ * and the calls and transactions of its handlers and jobs.
  */
 import type { DeadLetter } from "../../../durable/DurableActors.js"
 import type { Finding } from "../judges/Chains.js"
@@ -11,8 +11,10 @@ import type { Replay, Window } from "./Replay.js"
 /** A listing names this many of the messages that have passed a dead letter. */
 const maxPassedBy = 10
 
-const senderOf = ({ parent, way }: Plan): string | undefined =>
-  way === "send" || way === "nested" ? parent?.actor : undefined
+const isCall = ({ way }: Plan): boolean => way === "nested" || way === "part"
+
+const senderOf = (plan: Plan): string | undefined =>
+  plan.way === "send" || isCall(plan) ? plan.parent?.actor : undefined
 
 const isOfPair = (plan: Plan, other: Plan): boolean => other.actor === plan.actor && senderOf(other) === senderOf(plan)
 
@@ -38,7 +40,7 @@ const rivalsOf = ({ history: { steps } }: Run, plan: Plan): ReadonlyArray<Step> 
   const attempts = steps.filter((step) => step.plan === plan)
   return steps.filter((step) =>
     isOfPair(plan, step.plan) && step.plan !== plan &&
-    attempts.some((own) => step.id > own.id && (step.plan.way === "nested" || isSentLater(step, own)))
+    attempts.some((own) => step.id > own.id && (isCall(step.plan) || isSentLater(step, own)))
   )
 }
 

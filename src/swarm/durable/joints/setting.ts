@@ -114,7 +114,8 @@ export const drawSetting = (
       maxRemindersPerSecond: undefined,
       maxRunningJobs: sometimes(0.2, 2, 4),
       maxJobAttempts: 3,
-      tracing: draws.chance(0.1)
+      tracing: draws.chance(0.1),
+      transactionTimeout: draws.size(tempo / 2, 4 * tempo)
     }
   }
 }

@@ -251,9 +251,12 @@ class Jobs implements Part {
     if (cancelledBy === startedBy) return attempts.length > 0 ? "a job that its own step cancels never runs" : undefined
     const provenAt = replay.provenAt(cancelledBy)
     const { design: { tempo }, history } = this.run
+    const next = replay.stepsAt(job.result.actor).find(({ id }) => id > cancelledBy.id)
+    // another owner may have applied a prepared step
+    const isAppliedThere = cancelledBy.plan.way !== "part" || next?.activation === cancelledBy.activation
     // an attempt whose partition has moved learns of it by a report, even if the partition has come back to its host
     const isAtOwner = ({ after, process }: Attempt) =>
-      process === cancelledBy.process &&
+      isAppliedThere && process === cancelledBy.process &&
       !history.between(after, cancelledBy.id).some(({ kind }) => moves.includes(kind))
     if (attempts.some((one) => isAtOwner(one) && one.end && one.end.at > provenAt)) {
       return "a cancelled job is interrupted"
@@ -263,7 +266,6 @@ class Jobs implements Part {
       return "a cancellation reaches an attempt at a former owner"
     }
     // the cancellation has taken effect when the next step of the actor begins
-    const next = replay.stepsAt(job.result.actor).find(({ id }) => id > cancelledBy.id)
     const bound = Math.min(provenAt, next?.beganAt ?? Infinity)
     const ends = attempts.filter(({ end }) => end !== undefined && end.at <= bound)
     const hadEnded = (job.isGuarded && ends.length >= maxAttempts) || ends.some(({ end }) => end?.outcome === "success")
