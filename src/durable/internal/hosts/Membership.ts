@@ -46,6 +46,8 @@ const soonForgotten = ({ forgotten, sessions }: Owned<V>): number => {
 
 export const tooEarly = "collections cannot be written while a host of Synod 0.3.0 runs; upgrade all hosts"
 
+const maxVersioned = 1_024
+
 export class Membership {
   /** Whether the store has the row `#format`, or a partition with the mark. */
   isUpgraded = false
@@ -62,6 +64,8 @@ export class Membership {
   /** The time of day at which it catches up with the stamps of calls. */
   caughtUpAt = 0
   private lastBeat = 0
+  /** The ids of the hosts that have published their version, the oldest first. */
+  private readonly versioned = new Set<string>()
 
   constructor(
     private readonly tasks: Tasks,
@@ -112,6 +116,14 @@ export class Membership {
     return [...writes, ...this.tripwire.writes(id)]
   }
 
+  /** The others remove the notes of a silent host. If it returns, it lacks them for a round, and would look like one of 0.4.0. */
+  private withVersion(host: Host): Host {
+    const { versioned } = this
+    if (host.isEarlier) return versioned.has(host.id) ? { ...host, isEarlier: false } : host
+    if (versioned.add(host.id).size > maxVersioned) versioned.delete(versioned.keys().next().value!)
+    return host
+  }
+
   /** Returns the view for the protocol. The round before this one began at the monotonic time `since`. */
   observe(view: View<V>, since: number): View<V> {
     const heartbeats: Array<Heartbeat> = []
@@ -127,7 +139,7 @@ export class Membership {
       else earlier.set(key, nodeOf(row.id))
     }
     const others = hostsIn(view, this.notes).filter(({ id }) => nodeOf(id) !== this.node)
-    this.others = others.filter(({ id }) => isLater(id) || !this.isUpgraded)
+    this.others = others.filter(({ id }) => isLater(id) || !this.isUpgraded).map((host) => this.withVersion(host))
     this.observer.onHosts(this.others)
     this.tripwire.observe(this.notes, this.others)
     this.time.observe(heartbeats, since)
