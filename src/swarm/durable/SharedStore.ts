@@ -153,6 +153,11 @@ export class SharedStore {
     return this.look((memory) => memory.scan(ranges))?.flatMap(({ rows }) => rows) ?? []
   }
 
+  /** The rows of the hosts, and their shared numbers. */
+  get members(): ReadonlyArray<readonly [key: string, value: Uint8Array]> {
+    return this.look((memory) => memory.coordinate([], []))?.members ?? []
+  }
+
   /** The epoch of each partition. */
   get epochs(): ReadonlyArray<number> {
     return this.look((memory) => memory.coordinate([], []))?.partitions.map(({ epoch }) => epoch) ?? []

@@ -14,7 +14,7 @@ import type { Fleet } from "./Fleet.js"
 import type { History } from "./History.js"
 import type { Lags } from "./Lags.js"
 import type { AnyModel, Model } from "./Model.js"
-import type { Action, Host, Plan } from "./Plan.js"
+import type { Action, Host, Plan, Step } from "./Plan.js"
 import type { Gap, Replay } from "./Replay.js"
 import type { Script, Source } from "./Script.js"
 import type { Design } from "./setting.js"
@@ -64,6 +64,8 @@ export interface Part extends Source {
   readonly observe?: (actor: string) => Effect.Effect<unknown>
   /** Returns the actions that start and cancel work of this duration, which a handover must let finish. */
   readonly keepBusy?: (plan: Plan, millis: number) => { readonly start: Action; readonly cancel: Action }
+  /** Lets the actor start work that soon locks an actor for a while. Returns the step that has taken the lock, if one has. */
+  readonly lock?: (actor: string) => Effect.Effect<Step | undefined>
   readonly jobsAt?: (host: Host) => JobHandlers
   /** Looks at an actor from the outside, or makes a series of calls, beside the load and the disturbances. */
   readonly probe?: (actor: string) => Effect.Effect<unknown> | undefined

@@ -38,6 +38,10 @@ export class History {
   /** The time of the first call for each plan. */
   readonly calledAt = new Map<Plan, number>()
   readonly deadLetters: Array<Letter> = []
+  /** What each restored store had: the number of stored events of each actor, and what it adds to the numbers of later ones. */
+  readonly restores: Array<
+    { readonly clock: number; readonly events: ReadonlyMap<string, number>; readonly offset: number }
+  > = []
   readonly checks: Array<(replay: Replay) => Iterable<Finding>> = []
   /** The actors that must begin no job now. */
   readonly paused = new Set<string>()

@@ -48,6 +48,12 @@ export class Victim {
     )
   )
 
+  /** Often begins a slow transaction, if the seed has any. Its result is a step that is now prepared. */
+  drawLock(): Effect.Effect<Step | undefined> | undefined {
+    const lock = this.parts.find((part) => part.lock !== undefined)?.lock
+    return lock !== undefined && this.run.stage.draws.chance(0.4) ? lock(this.actor) : undefined
+  }
+
   /** Uses the features without a change of the state, and looks at the result before a later step can repair it. */
   private readonly useQuietly = Effect.suspend(() => {
     // the messages that other actions store would soon change the state

@@ -14,6 +14,7 @@ import { type Failure, obstacleOf } from "../Operator.js"
 import { retryDeadLetters } from "./deadLetters.js"
 import type { Disturbance } from "./Disturbance.js"
 import type { Run } from "./Feature.js"
+import { noteRestoredEvents } from "./features/events.js"
 import { outlastLocks } from "./features/locks.js"
 import type { Episode, History } from "./History.js"
 import { slowCommitMillis } from "./Lags.js"
@@ -52,9 +53,11 @@ const backlog = ({ clients, design: { actors, tempo }, history, script, stage: {
   return { calls: [clients.call(slow), ...others], step }
 }
 
-/** Returns a `strike` that does its harm during the load, while a step runs or commits. */
-const beside = (harm: (run: Run, step: Step) => Effect.Effect<unknown>): Column["strike"] => (run, load) => {
-  const { calls, step } = run.stage.draws.chance(0.3) ? backlog(run) : { calls: [], step: ambush(run) }
+/** Returns a `strike` that does its harm during the load, while a step runs, commits or is prepared. */
+const beside = (harm: (run: Run, step: Step) => Effect.Effect<unknown>): Column["strike"] => (run, load, victim) => {
+  const { calls, step } = run.stage.draws.chance(0.3)
+    ? backlog(run)
+    : { calls: [], step: victim.drawLock() ?? ambush(run) }
   const strike = Effect.flatMap(step, (found = run.history.steps.at(-1)) => found ? harm(run, found) : Effect.void)
   return together([load, ...calls, strike])
 }
@@ -221,10 +224,11 @@ const rollBack: Column["strike"] = (run, load, victim) =>
  * No client calls during the backup, because nothing could tell whether it holds such a call. Sends, jobs and reminders go
  * on. The calls after the backup are lost with their keys, and are made again.
  */
-const restore = (run: Run, load: Effect.Effect<void>) =>
+const restore = (run: Run, load: Effect.Effect<void>, victim: Victim) =>
   Effect.gen(function*() {
     const { clients, design, fleet, history, script, stage: { draws, tell, violation } } = run
     yield* load
+    yield* victim.drawLock() ?? Effect.void
     const [end, rewind] = [history.open("restore"), history.mark()]
     let pieces: Iterable<Uint8Array> = []
     yield* operate(run, () => Effect.map(download, (all) => pieces = all))
@@ -240,6 +244,7 @@ const restore = (run: Run, load: Effect.Effect<void>) =>
       fleet.store!.replace(ActorArchive.importStream(Stream.fromIterable(pieces), { paused }))
     )
     if (error !== undefined) return violation("a backup can be restored", error)
+    noteRestoredEvents(run)
     fleet.isHalted = false
     for (const node of fleet.cluster.names) fleet.revive(node)
     const from = history.clock

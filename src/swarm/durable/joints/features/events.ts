@@ -3,6 +3,9 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as DurableActor from "../../../../durable/DurableActor.js"
+import { actorRow } from "../../../../durable/internal/rows/records.js"
+import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
+import { eventOffsetKey, noteIn } from "../../../../durable/internal/stores/lineage.js"
 import { together } from "../../../workloads/callers.js"
 import type { Finding } from "../../judges/Chains.js"
 import { minute } from "../../Setting.js"
@@ -21,8 +24,18 @@ interface Subscription {
   lost: DurableActor.EventsLost | undefined
 }
 
+/** Call it after a restore, before a node starts. */
+export const noteRestoredEvents = ({ design: { actors }, fleet, history }: Run): void => {
+  const [rows, notes] = [new Map(fleet.store!.rowsOf("actors")), fleet.store!.members]
+  const events = new Map(actors.map((actor) => {
+    const row = rows.get(actorKey("Specimen", actor))
+    return [actor, row === undefined ? 0 : actorRow.decode(row).lastEvent]
+  }))
+  history.restores.push({ clock: history.clock, events, offset: noteIn({ members: notes }, eventOffsetKey) })
+}
+
 class Events implements Part {
-  readonly model = new Model<number, { readonly event: number; readonly by: Step }>("never")
+  readonly model = new Model<number, { readonly event: number; readonly by: Step; readonly returned: number }>("never")
   /** For each actor, the numbers that `publish` has returned, also in steps that were lost. */
   private readonly numbers = new Map<string, Array<{ readonly number: number; readonly step: number }>>()
   /** For each actor, the numbers that subscribers have got. A restore may have lost their events. */
@@ -47,13 +60,19 @@ class Events implements Part {
         return number
       },
       expect: (step, seen) => {
-        const [last, previous] = [...this.model.draft].at(-1) ?? [0, undefined]
+        const { draft } = this.model
+        const [stored, previous] = [...draft].at(-1) ?? [0, undefined]
+        const last = previous?.by === step ? previous.returned : stored
         const restore = this.run.history.episodes.findLast(({ kind, to }) => kind === "restore" && to < step.id)
         // the first event after a restore may have any number above all earlier ones
         const number = restore === undefined || (previous?.by.id ?? 0) > restore.to
           ? last + 1
           : Math.max(Number(seen), ...numbers.map((one) => one.step <= restore.to ? one.number + 1 : 0))
-        this.model.draft.set(number, { event, by: step })
+        // a step that a backup has only as a prepared one gets new numbers when it is applied
+        const later = this.run.history.restores.findLast(({ clock, events }) =>
+          step.plan.way === "part" && step.id <= clock && (events.get(actor) ?? 0) <= draft.size
+        )
+        draft.set(later === undefined ? number : later.offset + draft.size + 1, { event, by: step, returned: number })
         return number
       }
     }

@@ -199,22 +199,43 @@ class Transactions implements Part {
 
   /** Each transaction has several plans, which would start ever more transactions. So those far from a client start none. */
   readonly draw = (plan: Plan): ReadonlyArray<Action> => {
-    const { design, script, script: { draws } } = this.run
+    const { design, script: { draws } } = this.run
     const chance = plan.parent === undefined && plan.way !== "part" ? 0.4 : plan.parent?.parent === undefined ? 0.15 : 0
     if (design.isRepeated || !draws.chance(chance)) return []
     const source = draws.pick(["job", "handler", "handler"])
-    const parts = this.drawParts(draws.pick(design.actors), source, plan)
+    return [this.start(plan, source, this.drawParts(draws.pick(design.actors), source, plan))]
+  }
+
+  /** Each part is slow, so the first one stays prepared while the next one runs. */
+  readonly lock = (actor: string) =>
+    Effect.gen(this, function*() {
+      const { clients, design, history, script, script: { draws }, stage: { setting: { options } } } = this.run
+      const [plan, millis] = [script.plain(actor, "ask"), options.transactionTimeout! >> 1]
+      const parts = design.actors.slice(0, draws.between(2, 3)).map((one) => script.part(one, plan, false))
+      for (const part of parts) Object.assign(part, { stamps: true, actions: [...part.actions, wait(millis)] })
+      plan.actions.push(this.start(plan, "handler", parts))
+      yield* clients.call(plan)
+      for (let looks = 0; looks < 16; looks++) {
+        const [first, second] = history.steps.filter((step) => parts.includes(step.plan))
+        if (second !== undefined) return first
+        yield* Effect.sleep(millis >> 2)
+      }
+      return undefined
+    })
+
+  private start(plan: Plan, source: "handler" | "job", parts: ReadonlyArray<Plan>): Action {
+    const { script, script: { draws } } = this.run
     const text = `start a ${source} transaction of the plans ${parts.map(({ id }) => id)}`
     if (source === "job") {
       this.add({ source, parts })
       const job = (cause: number) => new Transact({ plan: parts[0]!.id, cause })
-      return [{ text, changes: "other", perform: ({ self, step }) => self.run(job(step.id)) }]
+      return { text, changes: "other", perform: ({ self, step }) => self.run(job(step.id)) }
     }
     // an outcome is stored and retried as the result of a job is
     const outcome = () => script.child(plan, plan.actor, "job")
     const outcomes = { onCommit: outcome(), onAbort: outcome(), onFailure: draws.chance(0.7) ? outcome() : undefined }
     const transaction = this.add({ source, parts, outcomes })
-    return [{
+    return {
       text,
       changes: "other",
       perform: ({ release, self, step }) => {
@@ -226,7 +247,7 @@ class Transactions implements Part {
         })
       },
       expect: (step) => void this.model.draft.set(transaction, step)
-    }]
+    }
   }
 
   // ---- The judges
