@@ -35,7 +35,13 @@ export class History {
   readonly proofs: Array<{ readonly step: Step; readonly at: number }> = []
   /** The calls of clients that have succeeded, with the step that has answered an ask. */
   readonly calls: Array<{ readonly plan: Plan; readonly answer: Step | undefined }> = []
+  /** The time of the first call for each plan. */
+  readonly calledAt = new Map<Plan, number>()
   readonly deadLetters: Array<Letter> = []
+  /** What each restored store had: the number of stored events of each actor, and what it adds to the numbers of later ones. */
+  readonly restores: Array<
+    { readonly clock: number; readonly events: ReadonlyMap<string, number>; readonly offset: number }
+  > = []
   readonly checks: Array<(replay: Replay) => Iterable<Finding>> = []
   /** The actors that must begin no job now. */
   readonly paused = new Set<string>()
@@ -56,6 +62,10 @@ export class History {
     this.prove(step.cause)
     this.onStep?.(step)
     return step
+  }
+
+  noteCall(plan: Plan): void {
+    if (!this.calledAt.has(plan)) this.calledAt.set(plan, this.now())
   }
 
   prove(id: number): void {
