@@ -72,10 +72,10 @@ const maxTurns = 400_000
 const reached = new Map(bugs.map(({ name }) => [name, new Set()]))
 
 /** With a `feature`, the seed runs the joints of durable actors. */
-const violationOf = async (seed, some, { feature, law } = some[0]) => {
+const violationOf = async (seed, some, { disturbance, feature, law } = some[0]) => {
   const on = new Set(some.map(({ name }) => name))
   globalThis.plantedBugs = { has: (name) => on.has(name) && reached.get(name).add(seed).size > 0 }
-  const joints = feature && { profile: "durable", scenario: "joints", feature }
+  const joints = feature && { profile: "durable", scenario: "joints", feature, disturbance }
   const [{ violations }] = await runPromise(
     runRange({ from: seed, to: seed }, { ...joints, maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
   )
@@ -111,7 +111,7 @@ const attemptTogether = async (seed, some) => {
   if (some.length === 0) return
   for (const bug of some) hidden.set(bug, hidden.get(bug) + 1)
   const violation = await violationOf(seed, some)
-  const other = violation && await violationOf(seed, [], { feature: some[0].feature })
+  const other = violation && await violationOf(seed, [], { ...some[0], law: undefined })
   if (other === undefined) return blame(seed, some, violation)
   console.log(`seed ${seed} fails without a planted bug: ${other.property}: ${other.detail.slice(0, 300)}`)
 }

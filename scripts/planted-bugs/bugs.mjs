@@ -1,6 +1,7 @@
 // Faults that Synod has had. `at` is a text of the file, in which «» mark the expression that has fixed the fault, and
 // `bug` replaces that expression. `needs` names what a seed must draw to meet the fault, or after "no" must not draw.
-// With a `feature`, the bug is sought in the joints of durable actors instead. With a `law`, only that law counts as finding it.
+// With a `feature`, the bug is sought in the joints of durable actors, where a `disturbance` comes in each round.
+// With a `law`, only that law counts as finding it.
 // The expression must run in each seed, and not only when its module is loaded.
 const actor = "src/actor/internal"
 const replica = "src/services/internal/replica"
@@ -537,6 +538,15 @@ export const bugs = [
     bug: "false",
     feature: "transactions",
     law: "work ends"
+  },
+  {
+    name: "refused-part-waits-for-room",
+    file: "src/durable/internal/transactions/PartItem.ts",
+    at: "if («!this.epoch.isNext(this.delivery)»)",
+    bug: "reason === \"Full\" || !this.epoch.isNext(this.delivery)",
+    feature: "transactions",
+    disturbance: "full store",
+    law: "a full store holds no lock"
   },
   {
     name: "next-owner-forgets-the-fences",
