@@ -79,7 +79,7 @@ describe("the transactions of clients", () => {
     const ann = Effect.orElse(transaction([add("b", -11), add("a", 11)]), () => move("a", "b", 1))
     const { story } = await gives(bank({ ann }, { always: { same: (v) => v.stateOf(Wallet, "a") === 10 } }), "violated")
     expect(story.slice(0, story.indexOf("")).join("\n")).toMatchInlineSnapshot(`
-      "1. ann begins a transaction of Add { by: -11 } to Wallet "b" and Add { by: 11 } to Wallet "a"
+      "1. ann begins a transaction of Add { by: 11 } to Wallet "a" and Add { by: -11 } to Wallet "b"
       2. Wallet "a" handles Add { by: 11 } from ann in a transaction
            state: 10 → 21; DROPPED: its transaction has aborted, so only what its handler did outside remains
       3. Wallet "b" handles Add { by: -11 } from ann in a transaction
@@ -98,7 +98,7 @@ describe("the transactions of clients", () => {
     gives(
       bank({ ann: move("a", "b", 1, "k"), bob: move("a", "b", 2, "k") }, calm),
       "violated",
-      /no failed clients.*belongs to another message/,
+      /no failed clients.*belongs to a transaction with other parts/,
       repeated
     ))
 

@@ -39,7 +39,9 @@ describe("a transaction", () => {
     const a = yield* stage.host("a", [Wallet])
     for (const poor of ["a", "m", "z"]) {
       const parts = ["a", "m", "z"].map((id) => debit(id, id === poor ? 101 : 1))
-      expect(yield* Effect.flip(a.run(transaction(parts)))).toEqual(new NotEnough({ balance: 100 }))
+      expect(yield* Effect.flip(a.run(transaction(parts)))).toSatisfy((error) =>
+        error instanceof NotEnough && error.balance === 100
+      )
     }
     expect([yield* leftovers(stage), yield* stage.keys("actors")]).toEqual([[], []])
     expect(yield* a.run(audit("a", "m", "z"))).toEqual([100, 100, 100])

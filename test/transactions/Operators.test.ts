@@ -27,7 +27,8 @@ story("status and describe show a lock, its record, and who waits for it", funct
   expect(description).toMatch(lock)
   expect(description).toMatch(/Mailbox +2: Balance \(ask\), Balance \(ask\)/)
   yield* Effect.all([judge.agree, Fiber.join(first), Fiber.join(reads)])
-  expect(`${yield* statusAt(b)}${yield* described(b, "ann")}`).not.toMatch(/transaction/i)
+  expect(`${yield* statusAt(b)}${yield* described(b, "ann")}`.match(/.*transaction.*/gi))
+    .toEqual([expect.stringMatching(/Debit .*succeeded: it takes effect only if its transaction commits/)])
 })
 
 story("status says if it lists only some of the lasting transactions", function*(stage) {

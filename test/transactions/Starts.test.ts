@@ -1,8 +1,22 @@
 /** Transactions that handlers and jobs start take effect once. */
-import { Effect, Random } from "effect"
+import { Effect, Fiber, Random, Stream } from "effect"
+import { Actor, DurableActors } from "synod"
 import { describe, expect } from "vitest"
 import { call, message, notes, outcomeOf, puppet, range, story, together, work } from "../durable-actors/stage.js"
-import { audit, Credit, credit, debit, leftovers, line, move, operator, transaction, Wallet } from "./market.js"
+import {
+  audit,
+  Credit,
+  credit,
+  debit,
+  leftovers,
+  line,
+  move,
+  operator,
+  part,
+  transaction,
+  Wallet,
+  walletWith
+} from "./market.js"
 
 const later = (effect, millis = 2_000) => Effect.delay(effect, millis)
 
@@ -52,7 +66,7 @@ describe("self.transaction", () => {
     const { stuck } = yield* later(a.run(Effect.flatMap(operator, (one) => one.report())), 120_000)
     expect(stuck).toMatchObject([{
       id: "o",
-      reason: expect.stringMatching(/Debit, Credit has failed \d+ times: .*paused/)
+      reason: expect.stringMatching(/\(Debit, Credit\) has failed \d+ times: .*paused/)
     }])
     expect(yield* outcomeOf(control(a, "purge", "Order", "o"))).toBe("Conflict")
     yield* control(a, "resume", "Wallet", "bob")
@@ -70,25 +84,62 @@ describe("self.transaction", () => {
     expect([yield* later(a.run(notes(Order, "o")), 5_000), attempts]).toEqual([["paid"], 3])
   })
 
-  story("is given up at once if a part has been quarantined", function*(stage) {
-    let [runs, hasCrashed] = [0, false]
-    const Poison = puppet("Poison", { crash: () => (runs++, hasCrashed = true, Effect.never) })
-    const Buyer = puppet("Buyer", {
-      buy: (self) => self.transaction([debit("ann", 1), line(Poison, "p", "crash")], outcomes)
-    })
-    const a = yield* stage.host("a", [Wallet, Poison, Buyer])
-    yield* a.run(call(Buyer, "b", "buy"))
-    for (const _ of range(30)) {
-      yield* Effect.sleep(500)
-      if (hasCrashed) {
-        yield* Effect.zipRight(
-          a.kill,
-          Effect.suspend(() => (hasCrashed = false, stage.host(a, [Wallet, Poison, Buyer])))
-        )
+  story(
+    "is given up at once if a part has been quarantined, and no other transaction runs that part",
+    function*(stage) {
+      let [runs, hasCrashed] = [0, false]
+      const Poison = puppet("Poison", { crash: () => (runs++, hasCrashed = true, Effect.never) })
+      const Buyer = puppet("Buyer", {
+        buy: (self) => self.transaction([debit("ann", 1), line(Poison, "p", "crash")], outcomes)
+      })
+      const a = yield* stage.host("a", [Wallet, Poison, Buyer])
+      yield* a.run(call(Buyer, "b", "buy"))
+      for (const _ of range(30)) {
+        yield* Effect.sleep(500)
+        if (hasCrashed) {
+          yield* Effect.zipRight(
+            a.kill,
+            Effect.suspend(() => (hasCrashed = false, stage.host(a, [Wallet, Poison, Buyer])))
+          )
+        }
       }
+      expect([yield* a.run(notes(Buyer, "b")), runs < 7, yield* a.run(audit("ann"))]).toEqual([["given up"], true, [
+        100
+      ]])
+      const again = transaction([line(Poison, "p", "crash")], { key: "again" })
+      expect([yield* outcomeOf(a.run(again)), hasCrashed]).toEqual(["Unsupported", false])
     }
-    expect([yield* a.run(notes(Buyer, "b")), runs < 7, yield* a.run(audit("ann"))]).toEqual([["given up"], true, [100]])
+  )
+
+  story("keeps a migration unfinished while it has messages of the earlier version", function*(stage) {
+    const migration = { from: Order, state: (all) => all, message: (one) => one }
+    const Next = puppet("Order", { pay }, { version: 2, migration })
+    const a = yield* stage.host("a", [Wallet, Order])
+    yield* Effect.all([control(a, "pause", "Wallet", "bob"), a.run(call(Order, "o", "pay 1")), a.stop])
+    const b = yield* stage.host("b", [Wallet, Next])
+    const migrating = yield* Effect.fork(b.run(Stream.runDrain(DurableActors.migrate(Next))))
+    expect(yield* later(b.run(DurableActors.migrationStatus(Next)), 10_000))
+      .toMatchObject({ isFinished: false, obstacles: ["a transaction with Tell for Order \"o\" has not ended"] })
+    yield* Effect.zipRight(control(b, "resume", "Wallet", "bob"), Fiber.join(migrating))
+    expect(yield* b.run(notes(Next, "o"))).toEqual(["paid"])
   })
+
+  for (const [limit, ending] of [[Infinity, "paid"], [10_000, "given up"]]) {
+    story(`waits for a release that reads its parts, with deadLetterUnknownAfter ${limit}`, function*(stage) {
+      class Bonus extends Actor.Message("Bonus", {}) {}
+      const Later = walletWith({ messages: [...Wallet.declared.messages, Bonus] }, { Bonus: (balance) => balance + 1 })
+      const Giver = puppet("Giver", { give: (self) => self.transaction([part(Later, "bob", new Bonus())], outcomes) })
+      const options = { maxJobAttempts: 4, deadLetterUnknownAfter: limit }
+      const a = yield* stage.host("a", [Wallet, Giver], options)
+      yield* a.stop
+      const b = yield* stage.host("b", [Later, Giver], options)
+      yield* Effect.all([control(b, "pause", "Wallet", "bob"), b.run(call(Giver, "g", "give")), b.stop])
+      const c = yield* stage.host("c", [Wallet, Giver], options)
+      yield* Effect.zipRight(control(c, "resume", "Wallet", "bob"), later(c.stop, 20_000))
+      const d = yield* stage.host("d", [Later, Giver], options)
+      expect(yield* later(d.run(notes(Giver, "g")), 5_000)).toEqual([ending])
+    })
+  }
 
   story("is given up after maxJobAttempts", function*(stage) {
     const a = yield* stage.host("a", [Wallet, Order], { maxJobAttempts: 3 })
@@ -135,6 +186,19 @@ describe("the transaction of a job", () => {
     yield* a.run(call(Worker, "w", "start"))
     expect([yield* later(a.run(notes(Worker, "w"))), yield* a.run(audit("ann", "bob", "cy"))])
       .toEqual([["90,80"], [79, 120, 101]])
+  })
+
+  story("takes effect once if the next attempt lists its parts in another order", function*(stage) {
+    let attempts = 0
+    const parts = [debit("ann", 1), debit("bob", 2)]
+    const Worker = workerOf(() =>
+      ++attempts === 1
+        ? Effect.zipRight(transaction(parts), Effect.fail("again"))
+        : Effect.map(transaction(parts.toReversed()), String)
+    )
+    const a = yield* stage.host("a", [Wallet, Worker])
+    yield* a.run(call(Worker, "w", "start"))
+    expect([yield* later(a.run(notes(Worker, "w"))), yield* a.run(audit("ann", "bob"))]).toEqual([["98,99"], [99, 98]])
   })
 
   story("runs again after a failure, and a later attempt does not repeat its success", function*(stage) {

@@ -6,19 +6,20 @@ import { ask } from "../durable-actors/bank.js"
 import { puppet, request } from "../durable-actors/stage.js"
 
 export class NotEnough extends Schema.TaggedError<NotEnough>()("NotEnough", { balance: Schema.Int }) {}
-export class Debit
+class Debit
   extends Actor.Request("Debit", { payload: { amount: Schema.Int }, success: Schema.Int, failure: NotEnough })
 {}
 export class Credit extends Actor.Message("Credit", { amount: Schema.Int }) {}
-export class Balance extends Actor.Request("Balance", { success: Schema.Int }) {}
+class Balance extends Actor.Request("Balance", { success: Schema.Int }) {}
 
-export const walletWith = (options = {}) =>
+export const walletWith = (options = {}, handlers = {}) =>
   DurableActor.make("Wallet", { messages: [Debit, Credit, Balance], state: Schema.Int, initial: () => 100, ...options })
     .on({
       Debit: (balance, { amount }) =>
         amount > balance ? Effect.fail(new NotEnough({ balance })) : Actor.reply(balance - amount, balance - amount),
       Credit: (balance, { amount }) => balance + amount,
-      Balance: (balance) => Actor.reply(balance, balance)
+      Balance: (balance) => Actor.reply(balance, balance),
+      ...handlers
     })
 
 export const Wallet = walletWith({ hot: (id) => id === "fees" })
@@ -35,7 +36,7 @@ export const line = (type, id, words) => part(type, id, request(words))
 
 /** A type whose parts go last, and wait until the test decides. The earlier parts are prepared and locked meanwhile. */
 export const makeJudge = () => {
-  const decision = Deferred.unsafeMake(undefined)
+  const decision = Effect.runSync(Deferred.make())
   const Judge = puppet("Judge", { wait: () => Deferred.await(decision), no: () => Effect.fail("no") }, {
     hot: () => true
   })

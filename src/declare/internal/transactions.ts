@@ -1,6 +1,5 @@
 /** The parts of a transaction over durable actors. `DurableActor` exports their types. */
 import type { Tagged } from "./messages.js"
-import type { Declared } from "./types.js"
 
 /**
  * A message for one actor in a transaction. Its answer is `A`, and its declared failure `E`.
@@ -15,14 +14,6 @@ export interface Part<out A = unknown, out E = unknown> {
   /** These fields exist in the type only. */
   readonly _A?: () => A
   readonly _E?: () => E
-}
-
-export class PartImpl implements Part<never, never> {
-  readonly type: string
-
-  constructor(readonly declared: Declared, readonly id: string, readonly message: Tagged) {
-    this.type = declared.name
-  }
 }
 
 export type AnswersOf<Parts extends ReadonlyArray<Part>> = {

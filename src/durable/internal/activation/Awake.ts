@@ -6,6 +6,11 @@ import { Recency } from "./Recency.js"
 /** One round looks at no more than this many actors that cannot sleep. */
 const maxBusy = 64
 
+/** The finalizers of a prepared step must learn whether it is dropped, and slow ones would delay its end. */
+const isKeptAwake = (actor: Activation): boolean =>
+  (actor.memory.prepared !== undefined && actor.attempts.resources?.hasFinalizers === true) ||
+  actor.services.features.some((feature) => feature.keepsAwake?.(actor))
+
 export class Awake {
   /** The memory of states and caches. */
   bytes = 0
@@ -39,7 +44,7 @@ export class Awake {
     for (let actor = actors.oldest; actor !== undefined; actor = actors.oldest) {
       const isCrowded = actors.size > maxAwakeActors || this.bytes > maxAwakeBytes
       if (!isCrowded && actor.lastUsed + sleepAfter > now) return actor.lastUsed + sleepAfter - now
-      if (actor.canSleep && !actor.services.features.some((feature) => feature.keepsAwake?.(actor))) this.stop(actor)
+      if (actor.canSleep && !isKeptAwake(actor)) this.stop(actor)
       else {
         // it gets another turn behind the others
         actors.delete(actor)

@@ -135,6 +135,8 @@ export interface Actor extends Subject {
   readonly refusal: records.Refusal
   readonly mailbox: MailboxView
   readonly memory: {
+    /** Set while its last step is prepared, and neither applied nor dropped. */
+    readonly prepared: object | undefined
     /** The row after the last step, which may not be durable yet, and the sequence number of that step. */
     readonly row: records.ActorRow
     readonly ticket: number

@@ -29,12 +29,15 @@ export interface OutgoingCall {
   readonly body: Uint8Array
   readonly timeout: number
   readonly blocked?: Blocked | undefined
+  /** True for the verdict of a transaction. Waiting calls depend on it, so it does not count against `maxCalls`. */
+  readonly isVerdict?: boolean
 }
 
 interface Waiting {
   readonly callee: string | undefined
   readonly from: string | undefined
   readonly blocked: OutgoingCall["blocked"]
+  readonly isVerdict: boolean
   readonly partition: number
   readonly body: Uint8Array
   sequence: number
@@ -71,6 +74,7 @@ export class Caller {
   problem: Refused | undefined = undefined
   readonly durations = new Histogram()
   private readonly waiting = new Map<number, Waiting>()
+  private verdicts = 0
   private readonly counts = new Map<string, number>()
   private onIdle: (() => void) | undefined = undefined
 
@@ -99,7 +103,7 @@ export class Caller {
   }
 
   private begin(
-    { blocked, body, callee, from, partition, timeout }: OutgoingCall,
+    { blocked, body, callee, from, isVerdict = false, partition, timeout }: OutgoingCall,
     asker: Asker | undefined,
     resume: Waiting["resume"]
   ): void {
@@ -110,7 +114,8 @@ export class Caller {
     if (rivalry !== undefined) {
       return resume(this.failure({ body, callee }, new Refused({ reason: "Unreachable", detail: rivalry })))
     }
-    if (this.waiting.size >= maxCalls) {
+    const size = this.waiting.size - this.verdicts
+    if (size >= maxCalls && !isVerdict) {
       return resume(
         this.failure(
           { body, callee },
@@ -119,11 +124,12 @@ export class Caller {
       )
     }
     const count = callee === undefined ? 0 : this.counts.get(callee) ?? 0
-    if (count >= 8 * (maxCalls - this.waiting.size)) {
-      const detail = `${count} of ${this.waiting.size} calls wait for ${unescaped(callee!)} (maxCalls)`
+    if (callee !== undefined && count >= 8 * (maxCalls - size)) {
+      const detail = `${count} of ${size} calls wait for ${unescaped(callee)} (maxCalls)`
       return resume(this.failure({ body, callee }, new Refused({ reason: "Overloaded", detail })))
     }
     if (callee !== undefined) this.counts.set(callee, count + 1)
+    if (isVerdict) this.verdicts++
     const beganAt = tasks.now()
     const sequence = nextSequence(driver.state, partition)
     const waiting: Waiting = {
@@ -133,6 +139,7 @@ export class Caller {
       body,
       sequence,
       blocked,
+      isVerdict,
       beganAt,
       deadline: beganAt + timeout,
       resume,
@@ -160,7 +167,8 @@ export class Caller {
   private remove(waiting: Waiting): boolean {
     waiting.blocked?.probes.delete(waiting.probe!)
     const isThere = this.waiting.delete(this.keyOf(waiting))
-    const { callee } = waiting
+    const { callee, isVerdict } = waiting
+    if (isThere && isVerdict) this.verdicts--
     if (isThere && callee !== undefined) {
       this.durations.add(this.env.tasks.now() - waiting.beganAt)
       const count = this.counts.get(callee)! - 1

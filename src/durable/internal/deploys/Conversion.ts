@@ -14,17 +14,21 @@ import type { RowLocks } from "../partition/RowLocks.js"
 import { pageRows, Pass, type Site as PassSite, type Work } from "../passes/Pass.js"
 import * as records from "../rows/records.js"
 import { part } from "../rows/rowKeys.js"
+import type { Client } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { type Addressed, messageIn, messageInBody, readable } from "../stores/listings.js"
 import type { Page } from "../stores/types.js"
+import { messagesOf } from "./pending.js"
 
 export const progressKey = (type: string): string => `~migration/${part(type)}`
 
 export interface Site extends PassSite {
   readonly locks: RowLocks
   readonly jobs: JobRunner
+  /** Returns the open transactions that the actors of the partition have started. */
+  readonly started: () => ReadonlyArray<Client>
 }
 
 const tables = ["actors", "reminders", "dead_letters"] as const
@@ -233,9 +237,12 @@ export class Conversion {
     return false
   }
 
-  /** Converts the jobs. A send is converted where it arrives, so this only waits for it. Both may become dead letters, and a result a reminder. */
+  /**
+   * Converts the jobs. A send or a part of a transaction is converted where it arrives, so this only waits for it. Jobs and sends may
+   * become dead letters, and a result a reminder.
+   */
   private outbox(): Work {
-    const { site: { epoch, jobs }, type } = this
+    const { site: { epoch, jobs, started }, type } = this
     const { driver } = epoch.env
     const again = { table: tables.indexOf("reminders"), after: "" }
     return Effect.gen(this, function*() {
@@ -247,6 +254,11 @@ export class Conversion {
       const sends = [...driver.state.lanes].flatMap(([, { calls, source }]) =>
         source === epoch.partition ? [...calls].flatMap(([, { body }]) => messageInBody(body)) : []
       )
+      // the outcome of a transaction becomes a send, so both are listed at one moment
+      for (const one of started().flatMap(messagesOf)) {
+        if ((yield* this.message(one)) === undefined) continue
+        this.note(`a transaction with ${one.message.tag} for ${nameOf(type.name, one.id)} has not ended`)
+      }
       for (const send of sends) {
         if ((yield* this.message(send)) === undefined) continue
         this.note(`the send of ${send.message.tag} to ${nameOf(type.name, send.id)} has not arrived`)

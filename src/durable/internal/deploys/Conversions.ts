@@ -34,12 +34,16 @@ export class Conversions implements Feature {
 
   constructor(
     private readonly host: Host,
-    private readonly features: { readonly collections: Collections; readonly jobs: Jobs }
+    private readonly features: {
+      readonly collections: Collections
+      readonly jobs: Jobs
+      readonly transactions: { started(epoch: Epoch): ReturnType<Site["started"]> }
+    }
   ) {}
 
   /** Lets the conversions of a partition follow the requests. */
   heartbeat({ epoch, locks }: Partition): void {
-    const { features: { collections, jobs }, host, turns } = this
+    const { features: { collections, jobs, transactions }, host, turns } = this
     const { membership, releases, types } = host.env
     const runs = cached(this.runs, epoch, () => {
       epoch.onClose.add(() => runs.forEach(({ fiber }) => fiber && interrupt(fiber)))
@@ -54,7 +58,8 @@ export class Conversions implements Feature {
       runs.delete(type)
       if (earlier?.fiber !== undefined) interrupt(earlier.fiber)
       if (request !== undefined) {
-        this.begin({ collections, epoch, host, jobs: jobs.runner, locks, turns }, type, request, runs)
+        const started = () => transactions.started(epoch)
+        this.begin({ collections, epoch, host, jobs: jobs.runner, locks, started, turns }, type, request, runs)
       }
     }
   }

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as records from "../rows/records.js"
 import { actorKey, generationPrefix } from "../rows/rowKeys.js"
-import { type Draft, lockRow, notePrefixes, recordRow } from "../rows/transactions.js"
+import { type Client, type Draft, lockRow, notePrefixes, recordRow } from "../rows/transactions.js"
 import * as listings from "../stores/listings.js"
 import { type ActorStoreError, type ActorStoreService, afterAllKeys, type Range } from "../stores/types.js"
 
@@ -47,13 +47,15 @@ export const contentsOf: typeof listings.contentsOf = (store, type, tag, sample)
 
 type Pending = listings.Addressed & { readonly kind: keyof typeof listings.tableOf }
 
-const messagesInRecord = (value: Uint8Array): ReadonlyArray<Pending> => {
-  const { client } = recordRow.decode(value)
+/** Returns the parts and the outcomes of a transaction that an actor has started. */
+export const messagesOf = (client: Client): ReadonlyArray<Pending> => {
   if (client._tag !== "Actor") return []
   const { id, onAbort, onCommit, onFailure, parts, type } = client
   const outcomes = [onCommit, onAbort, ...onFailure.map(([, message]) => message)]
   return [...parts, ...outcomes.map((message) => ({ type, id, message }))].map((one) => ({ ...one, kind: "send" }))
 }
+
+const messagesInRecord = (value: Uint8Array) => messagesOf(recordRow.decode(value).client)
 
 const messagesInDraft = ({ step: { rows, sends } }: Draft): ReadonlyArray<Pending> => [
   ...sends.flatMap(({ body }) => listings.messageInBody(body).map((one) => ({ ...one, kind: "send" } as const))),

@@ -19,6 +19,7 @@ const stepsPerActor = 16
 /** The actors of one generation. There are two. */
 const maxActors = 2_000
 const rateMillis = 5_000
+const onlyPrepared = "it takes effect only if its transaction commits"
 
 const rateOf = ({ rate, steps }: Entry, now: number): number =>
   rate * Math.exp(((steps.at(-1)?.time ?? now) - now) / rateMillis)
@@ -32,7 +33,8 @@ export class History implements Feature {
 
   onAttempt(actor: Actor, item: MailboxItem, result: Result, millis: number, now: number): void {
     this.durations.add(millis)
-    this.add(actor, summaryOf(item, result, millis, now))
+    const step = summaryOf(item, result, millis, now)
+    this.add(actor, actor.memory.prepared === undefined ? step : { ...step, detail: onlyPrepared })
   }
 
   add({ id, key, type }: Pick<Subject, "id" | "key"> & { readonly type: { readonly name: string } }, step: Step): void {

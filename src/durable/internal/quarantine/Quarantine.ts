@@ -2,6 +2,7 @@
  * Keeps a message that ends or blocks its process from taking down one host after the other. `Suspects` has the crash markers
  * in the store, and this file applies them to the items of mailboxes.
  */
+import { Buffer } from "node:buffer"
 import { isDurable } from "../../../protocols/durable-actors/Types.js"
 import { type Actor, type Admission, type MailboxItem, refuse, taken, waitFor } from "../activation/types.js"
 import type { Feature, Partition } from "../Feature.js"
@@ -14,10 +15,14 @@ const markedAtOnce = 32
 /** A repeated reminder that was quarantined leaves out its times for this long. */
 const pauseMillis = 86_400_000
 
-/** A name that the item also has at the next owner. */
+const isPart = (item: MailboxItem): boolean => item.transactionTimeout !== undefined
+
+/** A name that the item also has at the next owner. A part of a transaction keeps it when its transaction is repeated. */
 const nameOf = (actor: Actor, item: MailboxItem): string =>
   item.source === "wake"
     ? `wake ${actor.key}`
+    : isPart(item)
+    ? `part ${actor.key} ${item.message!.tag} ${Buffer.from(item.message!.bytes).toString("base64")}`
     : item.call === undefined
     ? item.identity().name
     : callIdOf(item.call.delivery.call)
@@ -83,6 +88,7 @@ export class Quarantine implements Feature {
     if (verdict === "wait") return waitFor("the quarantine", (resume) => void (proceed = resume))
     if (item.call !== undefined) {
       epoch.env.tasks.log(`${subject} cannot run: ${quarantined}`)
+      if (isPart(item)) this.marked.delete(item) // its marker stays for the repetitions
       return refuse("Unsupported", `${subject} cannot run: ${quarantined}`)
     }
     // the marker must stay unless the message has gone for good, or the message would run again

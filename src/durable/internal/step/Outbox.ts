@@ -32,7 +32,9 @@ const kinds: Readonly<Record<string, { readonly multiple: number; readonly descr
   t: { multiple: 1, describe: (key) => `the sends to ${describeActor(key)}` },
   T: { multiple: 16, describe: (type) => `the sends to actors of ${unescaped(type)}` },
   J: { multiple: 16, describe: (name) => `the jobs ${name}` },
-  X: { multiple: 1, describe: () => "the open transactions" }
+  W: { multiple: 1, describe: () => "the waiting transactions of actors" },
+  X: { multiple: 1, describe: () => "the running transactions" },
+  L: { multiple: 16, describe: () => "the locks of transactions" }
 }
 
 export const chargeOfSend = ({ body, from, to }: Pick<Send, "body" | "from" | "to">): Charge => ({
@@ -52,8 +54,8 @@ export const chargeOfJob = (actorKey: string, className: string, bytes: number):
   bytes: overheadBytes + bytes
 })
 
-/** The account of all that open transactions keep in memory. */
-export const transactionsAccount = "X"
+/** A transaction frees its memory only by passing through these, so a full account must not block the next one. */
+export const transactionAccounts = { waiting: "W", running: "X", locks: "L" } as const
 
 const total = ""
 const maxMarks = 128
@@ -145,8 +147,7 @@ export class Outbox {
       if (relay !== undefined && (account === `T${part(relay.type)}` || (isShrinking && account.startsWith("f")))) {
         continue
       }
-      let used = 0
-      for (const sums of this.epochs.values()) used += sums.get(account) ?? 0
+      const used = this.usedBy(account)
       const { describe, multiple } = kinds[account[0]!]!
       const share = relay === undefined
         ? multiple * free
@@ -165,10 +166,26 @@ export class Outbox {
       : { detail: `${limit}, and ${this.largest()}` }
   }
 
+  /**
+   * Like `shortage`, for an account whose growth frees other memory. It always gets the `fraction` of `maxOutboxBytes`, also while the
+   * node is beyond that limit, as it can be after a takeover.
+   */
+  shortageBeyond(fraction: number, account: string): { readonly detail: string } | undefined {
+    return this.usedBy(account) < fraction * this.env.settings.maxOutboxBytes
+      ? undefined
+      : this.shortage(() => [{ accounts: [account], bytes: 0 }])
+  }
+
+  private usedBy(account: string): number {
+    let used = 0
+    for (const sums of this.epochs.values()) used += sums.get(account) ?? 0
+    return used
+  }
+
   private largest(): string {
     const sums = new Map<string, number>()
     for (const accounts of this.epochs.values()) {
-      for (const [name, bytes] of accounts) if (/^[TJX]/.test(name)) sums.set(name, (sums.get(name) ?? 0) + bytes)
+      for (const [name, bytes] of accounts) if (/^[TJWXL]/.test(name)) sums.set(name, (sums.get(name) ?? 0) + bytes)
     }
     const [name, bytes] = [...sums].reduce((a, b) => b[1] > a[1] ? b : a)
     return `${kinds[name[0]!]!.describe(name.slice(1))} take ${bytes}`

@@ -9,7 +9,7 @@ import { type Delivery, type Row, sizeOf } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import type { ClientOf, Result } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
-import type { Outbox } from "../step/Outbox.js"
+import { type Outbox, transactionAccounts } from "../step/Outbox.js"
 import { acknowledge } from "./announce.js"
 import { attemptOf, obstacleTo } from "./attempts.js"
 import type { Ledger, Transition, Values } from "./Ledger.js"
@@ -43,7 +43,9 @@ export class Calls {
       if (outcome !== undefined) return void epoch.step({ delivery, outcome })
       const client = { _tag: "Call", ...call, since: env.time.now() } as const
       const transition = Protocol.begin<Values>(ledger.state, attemptOf(epoch, name), parts, client)
-      const obstacle = transition && obstacleTo(ledger, outbox, delivery.call.body.length)
+      const bytes = delivery.call.body.length
+      const shortage = outbox.shortage(() => [{ accounts: [transactionAccounts.running], bytes }])
+      const obstacle = transition && obstacleTo(ledger, shortage, bytes)
       if (obstacle !== undefined) return epoch.decline(delivery, obstacle.reason, obstacle.detail)
       if (transition !== undefined) ledger.submit(transition, { mayGrow: true })
       this.waiting.set(name, [...this.callersOf(name), delivery])

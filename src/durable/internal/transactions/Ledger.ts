@@ -6,7 +6,7 @@ import * as records from "../rows/records.js"
 import { actorKey, addressOf, partitionOf } from "../rows/rowKeys.js"
 import * as rows from "../rows/transactions.js"
 import { nameOf } from "../runtime/Waits.js"
-import { type Charge, type Outbox, transactionsAccount } from "../step/Outbox.js"
+import { type Charge, type Outbox, transactionAccounts } from "../step/Outbox.js"
 
 export interface Values extends Types.Vocabulary {
   readonly Part: rows.Part
@@ -73,11 +73,22 @@ export const sendOf = ({ env }: Epoch, prepare: Prepare): Send => {
 /** What each note takes beside its row. */
 const overheadBytes = 512
 
+/**
+ * What a running transaction claims for the lock and the send of each part. Without that claim a burst would begin more transactions
+ * than can get their locks, and they would abort each other.
+ */
+const claimedBytes = 3_072
+
 /** A note is in memory until its transaction ends, so it counts against `maxOutboxBytes`. */
-export const chargeOf = ({ row }: Entry, actor?: string): Charge => ({
-  accounts: [transactionsAccount, ...actor === undefined ? [] : [`f${actor}`]],
-  bytes: overheadBytes + row.value!.length
-})
+export const chargeOf = ({ change, row }: Entry, starter?: string): Charge => {
+  const bytes = overheadBytes + row.value!.length
+  if (change._tag !== "Record") return { accounts: [transactionAccounts.locks], bytes }
+  const { client, running } = change.note!
+  const own = starter === undefined ? [] : [`f${starter}`]
+  if (running === undefined) return { accounts: [transactionAccounts.waiting, ...own], bytes }
+  const parts = client._tag === "Call" ? client.fingerprints : client.parts
+  return { accounts: [transactionAccounts.running], bytes: bytes + parts.length * claimedBytes }
+}
 
 export const nameOfActor = (key: string): string => {
   const { id, type } = addressOf(key)

@@ -60,10 +60,10 @@ export class PartItem extends Item implements WaitingCall {
     this.abort({ _tag: "Crashed", detail: `${this.message.tag} for ${actor.name} crashed: ${textOf(cause)}` })
   }
 
-  /** After `Unknown` a caller would wait for a host of another release. A transaction cannot, because it has locks. */
+  /** After `Unknown` a caller would wait for a host of another release. An attempt cannot, because it has locks. */
   onDeclined(reason: records.Refusal, detail: string): void {
     if (!this.epoch.isNext(this.delivery)) return this.epoch.decline(this.delivery, "Overloaded", outOfTurn)
-    this.abort({ _tag: "Refused", reason: reason === "Unknown" ? "Unsupported" : reason, detail } as records.Outcome) // it is one of two
+    this.abort({ _tag: "Refused", reason, detail } as records.Outcome) // it is one of two
   }
 
   private abort(outcome: records.Outcome): void {

@@ -18,8 +18,9 @@ import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import type { ClientOf, Result } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { nameOf } from "../runtime/Waits.js"
+import type { Settings } from "../settings.js"
 import { earlierSteps } from "../step/gate.js"
-import type { Outbox } from "../step/Outbox.js"
+import { type Outbox, transactionAccounts } from "../step/Outbox.js"
 import { acknowledge } from "./announce.js"
 import { attemptOf, obstacleTo } from "./attempts.js"
 import type { Ledger, Transition, Values } from "./Ledger.js"
@@ -30,15 +31,23 @@ type Started = ClientOf<"Actor">
 const maxRunning = 64
 /** A transaction that cannot begin looks again after this time. That is no attempt. */
 const obstacleMillis = 1_000
+const maxDelayMillis = 60_000
+const dayMillis = 86_400_000
+/** No record has this name. */
+const allDue = ""
 /** One is reported when it has failed this often, or could not begin for this time. */
 const stuckFailures = 3
 const stuckMillis = 10_000
 
 /** The delays are those of a job, so `maxJobAttempts` gives both the same time. */
-const delayAfter = (failures: number): number => Math.min(60_000, 100 * 2 ** failures)
+const delayAfter = (failures: number): number => Math.min(maxDelayMillis, 100 * 2 ** failures)
+
+/** A send would wait out a backlog or a rollback. So until a transaction has this age, such a refusal uses none of its attempts. */
+const patienceOf = (refusal: records.Refusal, { deadLetterUnknownAfter }: Settings): number =>
+  refusal === "Unknown" ? deadLetterUnknownAfter : refusal === "Overloaded" || refusal === "OutboxFull" ? dayMillis : 0
 
 const subjectOf = ({ parts }: Started): string =>
-  `the transaction of ${parts.map(({ message }) => message.tag).join(", ")}`
+  `the transaction (${parts.map(({ message }) => message.tag).join(", ")})`
 
 export class Starts {
   /** All of these have the names of records. */
@@ -92,45 +101,54 @@ export class Starts {
   }
 
   private fill(): void {
-    while (this.running.size < maxRunning && this.due.length > 0 && this.ledger.epoch.status === "serving") {
-      this.begin(this.due.shift()!)
+    const { due, ledger, ledger: { epoch }, outbox, running } = this
+    while (running.size < maxRunning && due.length > 0 && epoch.status === "serving") {
+      const name = due.shift()!
+      const client = this.clientOf(name)
+      if (epoch.pauses.holdsJobsOf(actorKey(client.type, client.id))) {
+        this.putOff(name, "an operator has paused its actor or the store")
+        continue
+      }
+      const bytes = client.parts.reduce((sum, { actor, message }) => sum + 4 * actor.length + message.bytes.length, 0)
+      const obstacle = obstacleTo(ledger, outbox.shortageBeyond(1 / 8, transactionAccounts.running), bytes)
+      if (obstacle !== undefined) return this.stall(name, obstacle.detail)
+      this.obstacles.delete(name)
+      running.add(name)
+      const transition = Protocol.begin<Values>(ledger.state, attemptOf(epoch, name), client.parts, client)!
+      ledger.submit(transition, { mayGrow: true })
     }
   }
 
-  private begin(name: string): void {
-    const { ledger, ledger: { epoch }, outbox } = this
-    const client = this.clientOf(name)
-    const bytes = client.parts.reduce((sum, { actor, message }) => sum + 4 * actor.length + message.bytes.length, 0)
-    const obstacle = epoch.pauses.holdsJobsOf(actorKey(client.type, client.id))
-      ? "an operator has paused its actor or the store"
-      : obstacleTo(ledger, outbox, bytes)?.detail
-    if (obstacle !== undefined) return this.putOff(name, obstacle)
-    this.obstacles.delete(name)
-    this.running.add(name)
-    ledger.submit(Protocol.begin<Values>(ledger.state, attemptOf(epoch, name), client.parts, client)!, {
-      mayGrow: true
-    })
+  /** This obstacle probably holds for all that are due. So they share one timer, and also go on when a running one ends. */
+  private stall(name: string, obstacle: string): void {
+    this.obstacles.set(name, obstacle)
+    this.due.push(name)
+    if (!this.fibers.has(allDue)) this.after(allDue, Durations.sleep(obstacleMillis), () => this.fill())
   }
 
-  private putOff(name: string, obstacle: string): void {
+  private putOff(name: string, obstacle: string, millis = obstacleMillis): void {
     this.obstacles.set(name, obstacle)
-    this.after(name, Durations.sleep(obstacleMillis), () => this.enqueue(name))
+    this.after(name, Durations.sleep(millis), () => this.enqueue(name))
   }
 
   /** Ends an attempt, and with the last one the transaction. Returns false if the notice must come again. */
   finish(notice: Delivery, ending: Transition, client: Started, result: Result): boolean {
-    const { ledger, ledger: { epoch, epoch: { env: { capacity, settings, tasks } } } } = this
+    const { ledger, ledger: { epoch, epoch: { env: { capacity, settings, tasks, time } } } } = this
     const [name, { id, type }] = [ending.change.key, client]
     const reason = result._tag === "Aborted" ? records.outcome.decode(result.reason.outcome) : undefined
     const lastError = reason !== undefined && "detail" in reason ? briefOf(reason.detail) : undefined
-    const failures = (epoch.env.controls?.earlierFailures() ?? client.failures) + 1
-    // each attempt is a new message, so a poisonous part would end its hosts again until the quarantine has recognized it
+    const [age, earlier] = [time.now() - client.since, epoch.env.controls?.earlierFailures() ?? client.failures]
+    const isWaiting = reason?._tag === "Refused" && age < patienceOf(reason.reason, settings) &&
+      earlier < settings.maxJobAttempts
+    const failures = earlier + Number(!isWaiting)
+    // the quarantine lets a part run again after some minutes, and it would then end another host
     const isHopeless = reason?._tag === "Refused" &&
       (reason.reason === "TooLarge" || reason.detail.endsWith(quarantined))
-    const isRetried = lastError !== undefined && !isHopeless && failures < settings.maxJobAttempts
+    const isRetried = isWaiting || (lastError !== undefined && !isHopeless && failures < settings.maxJobAttempts)
     const onCommitted = (): void => {
       acknowledge(epoch, notice)
-      if (isRetried) this.add(name)
+      if (isWaiting) this.putOff(name, lastError!, Math.min(maxDelayMillis, Math.max(obstacleMillis, age / 10)))
+      else if (isRetried) this.add(name)
     }
     if (isRetried) ledger.submit(Protocol.postpone<Values>(name, { ...client, failures, lastError }), { onCommitted })
     else {
@@ -147,7 +165,11 @@ export class Starts {
       ledger.submit(ending, { sends, mayGrow: true, onCommitted })
     }
     if (lastError !== undefined) {
-      const fate = isRetried ? `attempt ${failures} has failed` : "it is given up"
+      const fate = isWaiting
+        ? "it waits"
+        : isRetried
+        ? `attempt ${failures} has failed`
+        : "it is given up"
       tasks.warn(
         `transaction ${type} ${isRetried}`,
         `${subjectOf(client)} of ${nameOf(type, id)}: ${fate}: ${lastError}`
@@ -164,7 +186,7 @@ export class Starts {
       if (client._tag !== "Actor" || pauses.holdsAll) continue
       const [age, obstacle] = [Math.max(0, time.now() - client.since), this.obstacles.get(name)]
       const reason = obstacle !== undefined && age >= stuckMillis
-        ? `cannot begin: ${obstacle}`
+        ? `waits: ${obstacle}`
         : client.failures >= stuckFailures && `has failed ${client.failures} times: ${client.lastError}`
       if (reason === false) continue
       yield { type: client.type, id: client.id, reason: `${subjectOf(client)} ${reason}`, since: tasks.now() - age }

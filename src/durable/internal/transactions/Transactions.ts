@@ -13,7 +13,7 @@ import { type Delivery, type Epoch, removal } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
 import { originOfCall } from "../rows/origins.js"
 import type * as records from "../rows/records.js"
-import { type Draft as StoredDraft, type Reason, reserveKey } from "../rows/transactions.js"
+import { type ClientOf, type Draft as StoredDraft, type Reason, reserveKey } from "../rows/transactions.js"
 import type { Draft } from "../step/Draft.js"
 import { encodeMessage } from "../step/messages.js"
 import type { Restored, RestoredPart } from "../step/prepared.js"
@@ -23,7 +23,7 @@ import type { TransactionOutcomes } from "../types.js"
 import { acknowledge, acknowledgeRepetition, announce } from "./announce.js"
 import { hasEarlierHost } from "./attempts.js"
 import { Calls } from "./Calls.js"
-import { describeLock, entriesIn, type Entry, entryOf, Ledger } from "./Ledger.js"
+import { describeLock, entriesIn, type Entry, entryOf, Ledger, nameOfActor } from "./Ledger.js"
 import { type Participants, PartItem } from "./PartItem.js"
 import { encodeParts, flawOf } from "./parts.js"
 import { Starts } from "./Starts.js"
@@ -111,12 +111,13 @@ export class Transactions implements Feature, Participants {
     })
     if (mailbox.calls < convoyLength) return
     const remedy = draft.isHot
-      ? "Only one hot actor of a transaction can go last. Give the others their messages with self.send instead"
+      ? "Only one hot actor of a transaction can go last. Use self.send for the messages to the others, if those cannot fail"
       : `If it is the only busy actor of its transactions, let \`hot\` of ${type.name} return true for it. Otherwise ` +
-        "give it its message with self.send"
+        "use self.send for its message, if that cannot fail"
     tasks.warn(
       `convoy ${type.name}`,
-      `transactions queue for the lock of ${name}: ${mailbox.calls} wait, and each holds it for several commits. ${remedy}`
+      `transactions queue for the lock of ${name}: ${mailbox.calls} wait. The last one has held it for ` +
+        `${Math.round(time.now() - draft.since)} ms, while it went on to ${nameOfActor(draft.next)}. ${remedy}`
     )
   }
 
@@ -180,12 +181,13 @@ export class Transactions implements Feature, Participants {
     }
   }
 
-  /** True if the actor has started a transaction whose outcome it has not been sent yet. */
+  /** Returns the transactions that actors have started, and whose outcomes they have not been sent yet. */
+  started(epoch: Epoch): ReadonlyArray<ClientOf<"Actor">> {
+    return [...this.ledgers.of(epoch).state.records].flatMap(([, { client }]) => client._tag === "Actor" ? client : [])
+  }
+
   hasStarted(epoch: Epoch, { id, type }: { readonly type: string; readonly id: string }): boolean {
-    for (const [, { client }] of this.ledgers.of(epoch).state.records) {
-      if (client._tag === "Actor" && client.type === type && client.id === id) return true
-    }
-    return false
+    return this.started(epoch).some((client) => client.type === type && client.id === id)
   }
 
   /** Any next owner can finish a transaction. But the last host has none, and one of Synod 0.4.0 could not load the partition. */

@@ -5,7 +5,7 @@ import * as records from "../rows/records.js"
 import { type ClientOf, reserveKey } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import type { Deferral, Draft, StepPart } from "../step/Draft.js"
-import { chargeOfSend, type Outbox } from "../step/Outbox.js"
+import { type Outbox, transactionAccounts } from "../step/Outbox.js"
 import type { Refused } from "../step/Result.js"
 import { isSupported, tooEarly } from "./attempts.js"
 import { lockForSql, verdictForSql } from "./json.js"
@@ -90,7 +90,7 @@ export class TransactionsPart implements StepPart {
       if (bytes > maxStepBytes) {
         return refusal("TooLarge", `the lock has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`)
       }
-      const shortage = outbox.shortage(() => [chargeOf(lock), chargeOfSend(send)])
+      const shortage = outbox.shortageBeyond(1 / 4, transactionAccounts.locks)
       if (shortage !== undefined) return refusal("OutboxFull", shortage.detail)
       if (!capacity.take(sizeOf(reserve, [send], nothing))) return refusal("Full", fullDetail)
       return { writes, sends: [send], apply: () => ledger.follow(lock) }

@@ -20,7 +20,12 @@ export const announce = (ledger: Ledger, caller: Caller, verdict: Verdict): void
 
   const tell = (notice: Notice<Values>, failures: number): void => {
     const partition = notice._tag === "Finish" ? notice.home : partitionOf(notice.actor, store.partitions)
-    const call = caller.send({ partition, body: records.body.encode(notice), timeout: settings.timeout })
+    const call = caller.send({
+      partition,
+      body: records.body.encode(notice),
+      timeout: settings.timeout,
+      isVerdict: true
+    })
     const delay = Math.min(maxRetryMillis, backoffAfter(failures))
     // the next owner announces the verdict again, so this one must not keep its node from stopping
     const onClose = (): void => void (fiber && interrupt(fiber))

@@ -4,7 +4,6 @@ import type { Membership } from "../hosts/Membership.js"
 import type { Epoch } from "../partition/Epoch.js"
 import type { Refusal } from "../rows/records.js"
 import { fullDetail } from "../runtime/Capacity.js"
-import { type Outbox, transactionsAccount } from "../step/Outbox.js"
 import type { Ledger } from "./Ledger.js"
 
 export const attemptOf = (epoch: Epoch, record: string): Attempt => (
@@ -25,12 +24,11 @@ const sendBytes = 256
 /** Returns why no attempt can begin now. Otherwise it takes room in the store for the first send, whose parts have `bytes`. */
 export const obstacleTo = (
   { epoch: { env: { capacity, driver, membership }, handover } }: Ledger,
-  outbox: Outbox,
+  shortage: { readonly detail: string } | undefined,
   bytes: number
 ): { readonly reason: Refusal; readonly detail: string } | undefined => {
   if (!isSupported(membership)) return { reason: "Unsupported", detail: tooEarly }
   if (handover !== undefined && !driver.hasSuccessor) return { reason: "Unreachable", detail: "the last host stops" }
-  const shortage = outbox.shortage(() => [{ accounts: [transactionsAccount], bytes }])
   if (shortage !== undefined) return { reason: "OutboxFull", detail: shortage.detail }
   return capacity.take(sendBytes + bytes) ? undefined : { reason: "Full", detail: fullDetail }
 }

@@ -1,7 +1,10 @@
 /** Checks and encodes the parts of a transaction. A caller and a handler use the same rules. */
-import { PartImpl } from "../../../declare/internal/transactions.js"
+import type { Tagged } from "../../../declare/internal/messages.js"
+import type { Part as GivenPart } from "../../../declare/internal/transactions.js"
+import type { Declared } from "../../../declare/internal/types.js"
+import { reuseOf } from "../keys/KeyTable.js"
 import { assertListed, type Environment } from "../partition/Environment.js"
-import type { Value } from "../rows/records.js"
+import type { Key, Value } from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
 import type { Part } from "../rows/transactions.js"
 import { nameOf } from "../runtime/Waits.js"
@@ -10,6 +13,14 @@ import { maxNameLength } from "../settings.js"
 
 /** Each further actor keeps all earlier ones locked for one more commit. */
 const maxParts = 16
+
+export class PartImpl implements GivenPart<never, never> {
+  readonly type: string
+
+  constructor(readonly declared: Declared, readonly id: string, readonly message: Tagged) {
+    this.type = declared.name
+  }
+}
 
 export interface Encoded {
   readonly type: ActorType
@@ -38,6 +49,13 @@ export const encodeParts = (
     return { type, message: own, part }
   })
 }
+
+export const reusedKey = (key: Pick<Key, "isDerived" | "text">): string =>
+  key.isDerived
+    ? reuseOf({ key, message: { tag: "transaction" } })
+    : `the key ${
+      JSON.stringify(key.text)
+    } belongs to a transaction with other parts; give each new transaction a new key`
 
 /** Returns why these parts cannot form a transaction. That can depend on data, as when a buyer is also the seller. */
 export const flawOf = (

@@ -22,14 +22,13 @@ import {
 } from "../calls/calls.js"
 import { Refused, StepFailed } from "../errors.js"
 import { digestOf, isSameMessage } from "../keys/digest.js"
-import { reuseOf } from "../keys/KeyTable.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
 import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
 import { type Fingerprint, type Result, type Transacted, transactionType } from "../rows/transactions.js"
 import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import { hasEarlierHost, tooEarly } from "./attempts.js"
-import { type Encoded, encodeParts, flawOf } from "./parts.js"
+import { type Encoded, encodeParts, flawOf, reusedKey } from "./parts.js"
 
 type Answers = Effect.Effect<ReadonlyArray<unknown>, unknown>
 
@@ -65,7 +64,7 @@ interface Request {
 /** The owner of the key may lack the types of the parts. So it returns the fingerprints, and the caller compares them. */
 const compared = ({ begin, deadline, node, parts }: Request, { fingerprints: first, result }: Transacted) => {
   const own = begin.fingerprints
-  const detail = () => reuseOf({ key: begin.key, message: { tag: "transaction" } })
+  const detail = () => reusedKey(begin.key)
   const reused = Effect.suspend(() => Effect.fail(new Refused({ reason: "KeyReused", detail: detail() })))
   if (first.length !== own.length || first.some(({ actor }, i) => actor !== own[i]!.actor)) return reused
   const outcomes = outcomesIn(result)
@@ -136,6 +135,11 @@ const inJob = (request: Request, body: Uint8Array, origin: Origin, derived: Deri
   )
 }
 
+/** The order of the list changes nothing that a transaction does, so its key and its result must not depend on it either. */
+const sorted = (parts: ReadonlyArray<Encoded>): ReadonlyArray<Encoded> =>
+  parts.toSorted((a, b) => a.part.actor < b.part.actor ? -1 : 1)
+    .map((one, position) => ({ ...one, part: { ...one.part, position } }))
+
 const inHandler =
   "a handler cannot wait for a transaction, whose parts may need its actor. Use self.transaction, or a job"
 
@@ -149,7 +153,8 @@ export const transact = (node: Node, given: ReadonlyArray<unknown>, options: Cal
     if (origin?.isOfStep === true) throw new Error(inHandler)
     const span = settings.tracing ? Spans.realSpan(Fibers.spanOf(fiber)) : undefined
     const { caller, key: name } = options ?? {}
-    const parts = encodeParts(env, given, { caller, origin: origin?.ofCalls, trace: span && Spans.toTrace(span) })
+    const listed = encodeParts(env, given, { caller, origin: origin?.ofCalls, trace: span && Spans.toTrace(span) })
+    const parts = sorted(listed)
     const flaw = flawOf(parts.map(({ part }) => part))
     const oversize = flaw === undefined ? oversizeOf(options) : Effect.fail(new Refused(flaw))
     if (oversize !== undefined || parts.length === 0) return oversize ?? Effect.succeed([])
@@ -180,9 +185,12 @@ export const transact = (node: Node, given: ReadonlyArray<unknown>, options: Cal
     const [body, most] = [records.body.encode(begin), Math.floor(settings.maxStepBytes / 4)]
     if (body.length > most) return tooLarge("the transaction", body.length, most, "bytes")
     const request = { node, parts, begin, deadline: tasks.now() + timeout }
-    if (origin !== undefined) return inJob(request, body, origin, derived!)
-    return exchange(request, body).pipe(
+    const answers = origin !== undefined ? inJob(request, body, origin, derived!) : exchange(request, body).pipe(
       Effect.flatMap((outcome) => compared(request, outcome)),
       Effect.flatMap((outcomes) => answersOf(request, outcomes))
+    )
+    return Effect.map(
+      answers,
+      (all) => listed.map(({ part }) => all[parts.findIndex((one) => one.part.actor === part.actor)])
     )
   })

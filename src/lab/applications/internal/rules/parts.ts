@@ -4,10 +4,10 @@
  * somebody could tell the difference.
  */
 import { digestOf, isSameMessage } from "../../../../durable/internal/keys/digest.js"
-import { reuseOf } from "../../../../durable/internal/keys/KeyTable.js"
 import * as records from "../../../../durable/internal/rows/records.js"
 import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
 import type { Result } from "../../../../durable/internal/rows/transactions.js"
+import { reusedKey } from "../../../../durable/internal/transactions/parts.js"
 import { inOrder } from "../../../../protocols/transactions/Transactions.js"
 import { placeOf } from "../tasks/perform.js"
 import { type Address, bytesOf, type Call, type StepEnd, textOfBytes, type Vote } from "../tasks/Task.js"
@@ -54,7 +54,7 @@ const areSame = (move: Move, parts: Call["parts"] = [], first: Call["parts"] = [
 /** Returns the outcome of a call whose key belongs to a transaction with other parts. */
 export const refusalOf = (move: Move, { key, parts }: Call, first: Call["parts"]): string | undefined => {
   if (areSame(move, parts, first)) return undefined
-  const detail = reuseOf({ key: key!, message: { tag: "transaction" } })
+  const detail = reusedKey(key!)
   return textOfBytes(records.outcome.encode({ _tag: "Refused", reason: "KeyReused", detail }))
 }
 

@@ -1,0 +1,96 @@
+/** A limit refuses new transactions, and never keeps the accepted ones from ending. */
+import { Effect, Fiber } from "effect"
+import { describe, expect } from "vitest"
+import { call, message, notes, outcomeOf, puppet, range, story, together } from "../durable-actors/stage.js"
+import { balanceOf, credit, debit, line, makeJudge, move, operator, transaction, Wallet } from "./market.js"
+
+const later = (effect, millis) => Effect.delay(effect, millis)
+const outcomes = { onCommit: message("note paid"), onAbort: message("note given up") }
+const pay = (self, i) => self.transaction([debit(`a${i}`, 1), credit("shop", 1)], outcomes)
+const Order = puppet("Order", { pay, payAll: (self) => range(60).forEach((i) => pay(self, i)) })
+
+const order = (node, i) => outcomeOf(node.run(call(Order, `o${i}`, `pay ${i}`)))
+const moved = (node, i) => outcomeOf(node.run(Effect.as(move(`a${i}`, `b${i}`, 1), "moved")))
+const control = (node, how, id) => node.run(Effect.flatMap(operator, (one) => one[how]({ type: "Wallet", id })))
+const count = (list, wanted) => list.filter((one) => one === wanted).length
+
+describe("maxOutboxBytes", () => {
+  const options = { maxOutboxBytes: 40_000 }
+
+  story("lets a burst of self.transaction end", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order], options)
+    const answers = yield* together(range(40), (i) => order(a, i))
+    expect(answers).toContain("OutboxFull")
+    expect(yield* later(a.run(balanceOf("shop")), 20_000)).toBe(100 + count(answers, ""))
+  })
+
+  story("lets the transactions of one step end, although they exceed it", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order], options)
+    yield* a.run(call(Order, "o", "payAll"))
+    expect(yield* later(a.run(balanceOf("shop")), 20_000)).toBe(160)
+  })
+
+  story("lets callers pass a backlog, which ends when its cause has gone", function*(stage) {
+    const a = yield* stage.host("a", [Wallet, Order], options)
+    yield* control(a, "pause", "shop")
+    const answers = yield* Effect.forEach(range(40), (i) => later(order(a, i), 20))
+    expect([answers.includes("OutboxFull"), yield* later(moved(a, "x"), 500)]).toEqual([true, "moved"])
+    yield* control(a, "resume", "shop")
+    expect(yield* later(a.run(balanceOf("shop")), 20_000)).toBe(100 + count(answers, ""))
+  })
+
+  story("admits no more calls than can get their locks", function*(stage) {
+    const a = yield* stage.host("a", [Wallet], options)
+    expect(new Set(yield* together(range(60), (i) => moved(a, i)))).toEqual(new Set(["moved", "OutboxFull"]))
+  })
+})
+
+story("verdicts arrive while their callers take all of maxCalls", function*(stage) {
+  const a = yield* stage.host("a", [Wallet], { maxCalls: 8 })
+  const answers = yield* together(range(8), (i) => Effect.replicateEffect(moved(a, i), 3))
+  expect(count(answers.flat(), "moved")).toBe(24)
+})
+
+story("a transaction that only queues for a lock uses none of its attempts", function*(stage) {
+  const Slow = puppet("Slow", { wait: () => Effect.sleep(200) }, { hot: () => true })
+  const Payer = puppet("Payer", {
+    pay: (self) => self.transaction([credit("shop", 1), line(Slow, "s", "wait")], outcomes)
+  })
+  const a = yield* stage.host("a", [Wallet, Slow, Payer], { transactionTimeout: 500, maxJobAttempts: 2 })
+  yield* together(range(12), () => a.run(call(Payer, "p", "pay")))
+  expect(count(yield* later(a.run(notes(Payer, "p")), 15_000), "paid")).toBe(12)
+})
+
+story("the waiting transactions of an actor do not keep their parts from sending", function*(stage) {
+  const Own = puppet("Own", {
+    pay: (self) => self.transaction([line(Own, "o", "mail"), credit("shop", 1)], outcomes),
+    mail: (self) => self.send(Own, "other", message("pass"))
+  })
+  const a = yield* stage.host("a", [Wallet, Own], { outboxCapacity: 4, maxJobAttempts: 5 })
+  yield* together(range(4), () => a.run(call(Own, "o", "pay")))
+  expect(yield* later(a.run(notes(Own, "o")), 10_000)).toEqual(["paid", "paid", "paid", "paid"])
+})
+
+story("a full store refuses self.transaction, and a deletion frees it", function*(stage) {
+  const Shop = puppet("Shop", { delete: (self) => self.delete() })
+  const a = yield* stage.host("a", [Wallet, Order, Shop])
+  for (const size of [2_000, 200, 20]) {
+    const text = "x".repeat(size)
+    for (let i = 0; (yield* outcomeOf(a.run(call(Shop, `${size}.${i}`, `note ${text}`)))) !== "Full";) i++
+  }
+  const answers = yield* Effect.forEach(range(50), (i) => order(a, i))
+  expect(count(answers, "Full")).toBeGreaterThan(45)
+  for (const i of range(4)) yield* a.run(call(Shop, `2000.${i}`, "delete"))
+  expect(yield* later(a.run(balanceOf("shop")), 20_000)).toBe(100 + count(answers, ""))
+}, { maxBytes: 15_000 })
+
+story("a locked actor with finalizers stays awake, so they learn of an abort", function*(stage) {
+  const exits = []
+  const { Judge, refuse, waiting } = makeJudge()
+  const Shop = puppet("Shop", { hold: () => Effect.addFinalizer((exit) => Effect.sync(() => exits.push(exit._tag))) })
+  const a = yield* stage.host("a", [Shop, Judge], { maxAwakeActors: 2 })
+  const open = yield* Effect.fork(outcomeOf(a.run(transaction([line(Shop, "s", "hold"), waiting]))))
+  yield* later(together(range(5), (i) => a.run(call(Shop, `x${i}`, "pass"))), 100)
+  yield* later(refuse, 1_000)
+  expect([yield* Fiber.join(open), exits]).toEqual(["no", ["Failure"]])
+})
