@@ -13,6 +13,7 @@ import {
   metric,
   notes,
   outcomeOf,
+  post,
   puppet,
   range,
   request,
@@ -446,3 +447,16 @@ describe("a job", () => {
     { crashes: true }
   )
 })
+
+story("a send that waited for room is no longer listed once it is a dead letter", function*(stage) {
+  const Shop = shop({ delete: (self) => self.delete() })
+  const a = yield* stage.host("a", [Shop])
+  yield* a.run(post(Shop, "ballast", `note ${"b".repeat(4_000)}`))
+  yield* a.run(call(Shop, "y", `send down ${"d".repeat(5_000)}`))
+  const waiting = (millis) =>
+    Effect.map(reportAfter(a, millis), ({ stuck }) => stuck.filter(({ reason }) => /a send of Tell waits/.test(reason)))
+  expect(yield* waiting(20_000)).toMatchObject([x])
+  yield* a.run(call(Shop, "ballast", "delete"))
+  while ((yield* a.run(deadLetters)).length === 0) yield* Effect.sleep(200)
+  expect(yield* waiting(0)).toEqual([])
+}, { crashes: true, maxBytes: 13_000 })
