@@ -39,6 +39,33 @@ describe("maxOutboxBytes", () => {
     expect(yield* later(a.run(balanceOf("shop")), 20_000)).toBe(100 + count(answers, ""))
   })
 
+  story("keeps the backlog for one actor from refusing the transactions of others", function*(stage) {
+    const Giver = puppet("Giver", { give: (self, id) => self.transaction([credit(id, 1)], outcomes) })
+    const a = yield* stage.host("a", [Wallet, Giver], options)
+    const give = (i, id) => outcomeOf(a.run(call(Giver, `g${i}`, `give ${id}`)))
+    yield* control(a, "pause", "shop")
+    expect(yield* Effect.forEach(range(30), (i) => give(i, "shop"))).toContain("OutboxFull")
+    expect([yield* give("x", "ann"), yield* later(a.run(balanceOf("ann")), 2_000)]).toEqual(["", 101])
+  })
+
+  story("lets the parts of a backlog send and start further transactions", function*(stage) {
+    const Own = puppet("Own", {
+      pay: (self) => range(40).forEach(() => self.transaction([line(Own, "o", "next")], outcomes)),
+      next: (self) => (pay(self, "x"), ["p", "q"].forEach((id) => self.send(Own, id, message("pass"))))
+    })
+    const a = yield* stage.host("a", [Wallet, Own], options)
+    yield* a.run(call(Own, "o", "pay"))
+    expect(yield* later(a.run(balanceOf("shop")), 20_000)).toBe(140)
+  })
+
+  story("lets neither callers nor one busy lock keep other transactions from running", function*(stage) {
+    const { Judge, waiting } = makeJudge()
+    const a = yield* stage.host("a", [Wallet, Order, Judge], options)
+    yield* Effect.fork(together(range(20), () => outcomeOf(a.run(transaction([debit("busy", 1), waiting])))))
+    expect([yield* later(moved(a, "x"), 100), yield* order(a, 1), yield* later(a.run(balanceOf("shop")), 500)])
+      .toEqual(["moved", "", 101])
+  })
+
   story("admits no more calls than can get their locks", function*(stage) {
     const a = yield* stage.host("a", [Wallet], options)
     expect(new Set(yield* together(range(60), (i) => moved(a, i)))).toEqual(new Set(["moved", "OutboxFull"]))
@@ -61,28 +88,42 @@ story("a transaction that only queues for a lock uses none of its attempts", fun
   expect(count(yield* later(a.run(notes(Payer, "p")), 15_000), "paid")).toBe(12)
 })
 
-story("the waiting transactions of an actor do not keep their parts from sending", function*(stage) {
+story("waiting transactions do not keep each other's parts from sending", function*(stage) {
   const Own = puppet("Own", {
-    pay: (self) => self.transaction([line(Own, "o", "mail"), credit("shop", 1)], outcomes),
+    pay: (self, to) => range(4).forEach(() => self.transaction([line(Own, to, "mail"), credit("shop", 1)], outcomes)),
     mail: (self) => self.send(Own, "other", message("pass"))
   })
-  const a = yield* stage.host("a", [Wallet, Own], { outboxCapacity: 4, maxJobAttempts: 5 })
-  yield* together(range(4), () => a.run(call(Own, "o", "pay")))
-  expect(yield* later(a.run(notes(Own, "o")), 10_000)).toEqual(["paid", "paid", "paid", "paid"])
+  const a = yield* stage.host("a", [Wallet, Own], { outboxCapacity: 4 })
+  yield* together([["x", "pay y"], ["y", "pay x"]], ([id, words]) => a.run(call(Own, id, words)))
+  expect(yield* later(a.run(balanceOf("shop")), 10_000)).toBe(108)
 })
 
-story("a full store refuses self.transaction, and a deletion frees it", function*(stage) {
+describe("a store with a maximum", () => {
   const Shop = puppet("Shop", { delete: (self) => self.delete() })
-  const a = yield* stage.host("a", [Wallet, Order, Shop])
-  for (const size of [2_000, 200, 20]) {
-    const text = "x".repeat(size)
-    for (let i = 0; (yield* outcomeOf(a.run(call(Shop, `${size}.${i}`, `note ${text}`)))) !== "Full";) i++
+  const types = [Wallet, Order, Shop]
+  const fill = function*(node) {
+    for (const size of [2_000, 200, 20]) {
+      const text = "x".repeat(size)
+      for (let i = 0; (yield* outcomeOf(node.run(call(Shop, `${size}.${i}`, `note ${text}`)))) !== "Full";) i++
+    }
   }
-  const answers = yield* Effect.forEach(range(50), (i) => order(a, i))
-  expect(count(answers, "Full")).toBeGreaterThan(45)
-  for (const i of range(4)) yield* a.run(call(Shop, `2000.${i}`, "delete"))
-  expect(yield* later(a.run(balanceOf("shop")), 20_000)).toBe(100 + count(answers, ""))
-}, { maxBytes: 15_000 })
+
+  story("refuses self.transaction while it is full, also after a restart", function*(stage) {
+    const a = yield* stage.host("a", types)
+    yield* fill(a)
+    const b = yield* Effect.zipRight(a.stop, stage.host("b", types))
+    expect(count(yield* later(together(range(20), (i) => order(b, i)), 2_000), "Full")).toBeGreaterThan(17)
+  }, { maxBytes: 15_000 })
+
+  story("is not filled by a backlog", function*(stage) {
+    const a = yield* stage.host("a", types)
+    yield* later(control(a, "pause", "shop"), 2_000)
+    const answers = yield* Effect.forEach(range(90), (i) => later(order(a, i), 20))
+    yield* control(a, "resume", "shop")
+    expect(new Set(answers)).toEqual(new Set(["", "Full"]))
+    expect(yield* later(a.run(balanceOf("shop")), 10_000)).toBe(100 + count(answers, ""))
+  }, { maxBytes: 15_000 })
+})
 
 story("a locked actor with finalizers stays awake, so they learn of an abort", function*(stage) {
   const exits = []

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { expect } from "vitest"
 import { outcomeOf, range, story, together } from "../durable-actors/stage.js"
-import { credit, transaction, Wallet } from "./market.js"
+import { credit, debit, transaction, Wallet, walletWith } from "./market.js"
 
 // The others remove the notes of a silent host, and its next heartbeat brings it back without them.
 story("a host that has lost its notes is not taken for one of Synod 0.4.0", function*({ host, store }) {
@@ -16,3 +16,13 @@ story("a host that has lost its notes is not taken for one of Synod 0.4.0", func
   const calls = together(range(20), (i) => Effect.delay(outcomeOf(transaction([credit(`w${i}`, 1)])), 100 * i))
   expect(yield* b.run(calls)).not.toContain("Unsupported")
 })
+
+story("releases that disagree about `hot` do not deadlock", function*(stage) {
+  const [First, Second] = ["ann", "bob"].map((hot) => walletWith({ hot: (id) => id === hot }))
+  const hosts = [[yield* stage.host("a", [First]), First], [yield* stage.host("b", [Second]), Second]]
+  yield* Effect.sleep(5_000)
+  const pay = ([host, type]) =>
+    host.run(transaction([debit("ann", 1, type), credit("bob", 1, type)], { timeout: 1_000 }))
+  const answers = yield* together(range(20), (i) => pay(hosts[i % 2]))
+  expect(answers.map(([left]) => left).toSorted()).toEqual(range(20).map((i) => 80 + i))
+}, { seeds: 3 })

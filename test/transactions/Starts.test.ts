@@ -1,6 +1,6 @@
 /** Transactions that handlers and jobs start take effect once. */
-import { Effect, Fiber, Random, Stream } from "effect"
-import { Actor, DurableActors } from "synod"
+import { Effect, Fiber, Random, Schema, Stream } from "effect"
+import { Actor, DurableActor, DurableActors } from "synod"
 import { describe, expect } from "vitest"
 import { call, message, notes, outcomeOf, puppet, range, story, together, work } from "../durable-actors/stage.js"
 import {
@@ -66,7 +66,7 @@ describe("self.transaction", () => {
     const { stuck } = yield* later(a.run(Effect.flatMap(operator, (one) => one.report())), 120_000)
     expect(stuck).toMatchObject([{
       id: "o",
-      reason: expect.stringMatching(/\(Debit, Credit\) has failed \d+ times: .*paused/)
+      reason: expect.stringMatching(/\(Debit, Credit\) waits: .*paused/)
     }])
     expect(yield* outcomeOf(control(a, "purge", "Order", "o"))).toBe("Conflict")
     yield* control(a, "resume", "Wallet", "bob")
@@ -88,7 +88,10 @@ describe("self.transaction", () => {
     "is given up at once if a part has been quarantined, and no other transaction runs that part",
     function*(stage) {
       let [runs, hasCrashed] = [0, false]
-      const Poison = puppet("Poison", { crash: () => (runs++, hasCrashed = true, Effect.never) })
+      const Poison = puppet("Poison", {
+        slow: () => Effect.sleep(7_000),
+        crash: () => (runs++, hasCrashed = true, Effect.never)
+      })
       const Buyer = puppet("Buyer", {
         buy: (self) => self.transaction([debit("ann", 1), line(Poison, "p", "crash")], outcomes)
       })
@@ -106,8 +109,10 @@ describe("self.transaction", () => {
       expect([yield* a.run(notes(Buyer, "b")), runs < 7, yield* a.run(audit("ann"))]).toEqual([["given up"], true, [
         100
       ]])
-      const again = transaction([line(Poison, "p", "crash")], { key: "again" })
-      expect([yield* outcomeOf(a.run(again)), hasCrashed]).toEqual(["Unsupported", false])
+      const again = outcomeOf(a.run(transaction([line(Poison, "p", "crash")], { key: "again" })))
+      const [, behindSlow] = yield* together([a.run(call(Poison, "p", "slow")), later(again, 10)], (one) => one)
+      expect([behindSlow, yield* again, yield* again, hasCrashed])
+        .toEqual(["Overloaded", "Unsupported", "Unsupported", false])
     }
   )
 
@@ -141,11 +146,36 @@ describe("self.transaction", () => {
     })
   }
 
-  story("is given up after maxJobAttempts", function*(stage) {
-    const a = yield* stage.host("a", [Wallet, Order], { maxJobAttempts: 3 })
-    yield* Effect.all([control(a, "pause", "Wallet", "bob"), a.run(call(Order, "o", "pay 1"))])
-    expect([yield* later(a.run(notes(Order, "o")), 5_000), yield* a.run(audit("ann")), yield* leftovers(stage)])
-      .toEqual([["given up"], [100], []])
+  story("is given up after maxJobAttempts crashes, and outlasts a longer pause", function*(stage) {
+    const Broken = puppet("Broken", { crash: () => Effect.die(new Error("a bug")) })
+    const Buyer = puppet("Buyer", {
+      pay,
+      buy: (self) => self.transaction([debit("cy", 1), line(Broken, "b", "crash")], outcomes)
+    })
+    const a = yield* stage.host("a", [Wallet, Broken, Buyer], { maxJobAttempts: 3 })
+    yield* control(a, "pause", "Wallet", "bob")
+    yield* together(["pay 1", "buy"], (words) => a.run(call(Buyer, "o", words)))
+    yield* later(control(a, "resume", "Wallet", "bob"), 20_000)
+    expect([yield* later(a.run(notes(Buyer, "o")), 5_000), yield* a.run(audit("ann", "cy")), yield* leftovers(stage)])
+      .toEqual([["given up", "paid"], [99, 100], []])
+  }, { crashes: true })
+
+  story("waits for the migration that makes one of its parts too large", function*(stage) {
+    const Old = puppet("Room")
+    const New = puppet("Room", {}, {
+      version: 2,
+      collections: { posts: DurableActor.map(Schema.Int, Schema.String) },
+      migration: { from: Old, state: () => [], message: (one) => one, collections: { posts: (all) => all.entries() } }
+    })
+    const Buyer = puppet("Buyer", {
+      buy: (self) => self.transaction([line(New, "r", "note hi"), credit("bob", 1)], outcomes)
+    })
+    const a = yield* stage.host("a", [Old, Wallet], { maxStepBytes: 40_000 })
+    for (const _ of range(12)) yield* a.run(call(Old, "r", `note ${"x".repeat(1_000)}`))
+    const b = yield* Effect.zipRight(a.stop, stage.host("b", [New, Wallet, Buyer], { maxStepBytes: 40_000 }))
+    yield* b.run(call(Buyer, "b", "buy"))
+    yield* later(b.run(Stream.runDrain(DurableActors.migrate(New))))
+    expect(yield* later(b.run(notes(Buyer, "b")))).toEqual(["paid"])
   })
 
   story("counts against the outbox of its actor", function*(stage) {

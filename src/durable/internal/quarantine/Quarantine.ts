@@ -88,7 +88,6 @@ export class Quarantine implements Feature {
     if (verdict === "wait") return waitFor("the quarantine", (resume) => void (proceed = resume))
     if (item.call !== undefined) {
       epoch.env.tasks.log(`${subject} cannot run: ${quarantined}`)
-      if (isPart(item)) this.marked.delete(item) // its marker stays for the repetitions
       return refuse("Unsupported", `${subject} cannot run: ${quarantined}`)
     }
     // the marker must stay unless the message has gone for good, or the message would run again
@@ -101,6 +100,9 @@ export class Quarantine implements Feature {
   }
 
   onEnd({ epoch }: Actor, item: MailboxItem): void {
-    if (this.suspects.hasAny(epoch)) this.suspects.clear(this.marked.get(item))
+    if (!this.suspects.hasAny(epoch)) return
+    const suspect = this.marked.get(item)
+    // a part that has not run proves nothing about its repetitions, which share its marker
+    if (!isPart(item) || suspect?.status !== "inherited") this.suspects.clear(suspect)
   }
 }

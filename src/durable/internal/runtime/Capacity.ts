@@ -6,6 +6,7 @@ import type { ActorStoreService, Usage } from "../stores/types.js"
 import type { Tasks } from "./Tasks.js"
 
 const pollMillis = 10_000
+const assumedRoom = 4 * 2 ** 20
 const warnAbove = 0.8
 const repeatMillis = 600_000
 
@@ -35,6 +36,7 @@ export class Capacity {
   private room = Infinity
   /** What the store had left when it was last asked. */
   private free = 0
+  private isMeasured = false
   private refusal = { at: -Infinity, bytes: 0 }
   private readonly refusedSends = new Map<string, number>()
   private polled = { at: -Infinity, commits: -1 }
@@ -59,6 +61,13 @@ export class Capacity {
   /** Whether the store has room to spare for a write that can wait. */
   canSpare(bytes: number): boolean {
     return !this.isScarce && 2 * bytes <= this.free
+  }
+
+  /** Like `canSpare`, for a write that should not wait for the first measurement of the store. */
+  canHold(bytes: number): boolean {
+    return this.isMeasured
+      ? this.canSpare(bytes)
+      : !this.isTight && (this.store.usage === undefined || bytes <= assumedRoom)
   }
 
   /** Takes room for a step, or gives it back if `bytes` is negative. Returns false if there is not enough. */
@@ -113,6 +122,7 @@ export class Capacity {
   private observe(usage: Usage | undefined): void {
     const now = this.tasks.now()
     const fill = this.fill = usage === undefined ? 0 : usage.bytes / usage.maxBytes
+    this.isMeasured = true
     this.free = usage === undefined ? Infinity : usage.maxBytes - usage.bytes
     const age = now - this.refusal.at
     // a store may measure its size again only when it refuses a batch

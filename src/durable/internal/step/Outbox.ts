@@ -22,7 +22,7 @@ export interface Charge {
 /** What each send and job takes beside its message. */
 const overheadBytes = 512
 
-const describeActor = (key: string): string => {
+export const describeActor = (key: string): string => {
   const { id, type } = addressOf(key)
   return nameOf(type, id)
 }
@@ -32,8 +32,9 @@ const kinds: Readonly<Record<string, { readonly multiple: number; readonly descr
   t: { multiple: 1, describe: (key) => `the sends to ${describeActor(key)}` },
   T: { multiple: 16, describe: (type) => `the sends to actors of ${unescaped(type)}` },
   J: { multiple: 16, describe: (name) => `the jobs ${name}` },
-  W: { multiple: 1, describe: () => "the waiting transactions of actors" },
-  X: { multiple: 1, describe: () => "the running transactions" },
+  x: { multiple: 1, describe: () => "the transactions of callers that need one of these actors" },
+  X: { multiple: 2, describe: () => "the transactions of callers" },
+  S: { multiple: 1, describe: () => "the running transactions of actors" },
   L: { multiple: 16, describe: () => "the locks of transactions" }
 }
 
@@ -54,8 +55,8 @@ export const chargeOfJob = (actorKey: string, className: string, bytes: number):
   bytes: overheadBytes + bytes
 })
 
-/** A transaction frees its memory only by passing through these, so a full account must not block the next one. */
-export const transactionAccounts = { waiting: "W", running: "X", locks: "L" } as const
+/** A transaction frees its memory only by way of locks, so those have their own account. */
+export const transactionAccounts = { called: "X", ofActor: "x", started: "S", locks: "L" } as const
 
 const total = ""
 const maxMarks = 128
@@ -166,17 +167,7 @@ export class Outbox {
       : { detail: `${limit}, and ${this.largest()}` }
   }
 
-  /**
-   * Like `shortage`, for an account whose growth frees other memory. It always gets the `fraction` of `maxOutboxBytes`, also while the
-   * node is beyond that limit, as it can be after a takeover.
-   */
-  shortageBeyond(fraction: number, account: string): { readonly detail: string } | undefined {
-    return this.usedBy(account) < fraction * this.env.settings.maxOutboxBytes
-      ? undefined
-      : this.shortage(() => [{ accounts: [account], bytes: 0 }])
-  }
-
-  private usedBy(account: string): number {
+  usedBy(account: string): number {
     let used = 0
     for (const sums of this.epochs.values()) used += sums.get(account) ?? 0
     return used
@@ -185,7 +176,7 @@ export class Outbox {
   private largest(): string {
     const sums = new Map<string, number>()
     for (const accounts of this.epochs.values()) {
-      for (const [name, bytes] of accounts) if (/^[TJWXL]/.test(name)) sums.set(name, (sums.get(name) ?? 0) + bytes)
+      for (const [name, bytes] of accounts) if (/^[TJXSL]/.test(name)) sums.set(name, (sums.get(name) ?? 0) + bytes)
     }
     const [name, bytes] = [...sums].reduce((a, b) => b[1] > a[1] ? b : a)
     return `${kinds[name[0]!]!.describe(name.slice(1))} take ${bytes}`

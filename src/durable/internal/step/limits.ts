@@ -2,8 +2,6 @@
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { type Row, sizeOf } from "../partition/Epoch.js"
 import { fitted, jsonBytesOf } from "../partition/json.js"
-import { senderIn } from "../rows/origins.js"
-import { notePrefixes } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { nameOf } from "../runtime/Waits.js"
 import { reservedBytes } from "../settings.js"
@@ -58,13 +56,9 @@ const checkOutbox = (memory: Memory, outbox: Outbox, draft: Draft): Refused | Cr
   const { actor: { epoch, id, key, type }, charges, input, sends } = draft
   const { settings: { outboxCapacity }, tasks } = epoch.env
   const added = sends.length + charges.length
-  // a part of a transaction that an actor has started frees that transaction's room, as the step of a send does
-  const starter = input.transactionTimeout === undefined ? undefined : senderIn(input.call!.body.origin)
-  const relay = input.source === "send" || starter !== undefined
-    ? { type: type.name, bytes: input.delivery!.call.body.length }
-    : undefined
-  // the actor's own jobs, transactions and sends to itself are in its outbox until their step ends, so that needs room beyond it
-  const capacity = input.call === undefined || starter === key ? 2 * outboxCapacity : outboxCapacity
+  const relay = input.source === "send" ? { type: type.name, bytes: input.delivery!.call.body.length } : undefined
+  // the result of a job and a send to the actor itself are in its outbox until their step ends, so they need room beyond it
+  const capacity = input.call === undefined ? 2 * outboxCapacity : outboxCapacity
   const isFull = added + outbox.countOf(epoch, key) > capacity
   // actors in a cycle may wait for each other, and a step that takes one send and adds one leaves the total as it is
   const isStuck = relay !== undefined && added === 1 &&
@@ -95,8 +89,7 @@ const growthOf = (draft: Draft, rowBytes: number): number => {
   let [bytes, addedRows] = [0, 2 * sends.length]
   for (const row of writes) {
     const { key, table, value } = row
-    // a full store accepts these rows, but a transaction that it accepted could not begin
-    if (table === "counters" && !key.startsWith(notePrefixes.Record)) continue
+    if (table === "counters") continue // a full store accepts them
     const replaced = (table === "actors" && key === actor.key ? rowBytes : draft.bytesReplacedBy(row)) ?? 0
     bytes += (value === undefined ? 0 : key.length + value.length) - (replaced === 0 ? 0 : key.length + replaced)
     addedRows += Number(value !== undefined) - Number(replaced > 0)

@@ -51,6 +51,8 @@ const stepOf = (draft: Draft, { writes }: Fit): PreparedStep => ({
   intents: draft.parts.reduce((all, part) => ({ ...all, ...part?.intents?.() }), noIntents)
 })
 
+export const migrateFirst = ". It includes the actor's migration, so run DurableActors.migrate first"
+
 /** Applying a step adds a few rows, such as the deletions of the jobs that it cancels. It must never be too large for that. */
 const oversizeOf = (draft: Draft, { rows, sends }: PreparedStep): Refused | undefined => {
   const [bytes, most] = [
@@ -58,9 +60,7 @@ const oversizeOf = (draft: Draft, { rows, sends }: PreparedStep): Refused | unde
     Math.floor(draft.actor.epoch.env.settings.maxStepBytes / 4)
   ]
   if (bytes <= most) return undefined
-  const advice = draft.bytesWithState > 0
-    ? ". It includes the actor's migration, so run DurableActors.migrate first"
-    : ""
+  const advice = draft.bytesWithState > 0 ? migrateFirst : ""
   const detail = `the step has ${bytes} bytes, and the maximum in a transaction is ${most} (maxStepBytes / 4)${advice}`
   return { _tag: "Refused", reason: "TooLarge", detail }
 }

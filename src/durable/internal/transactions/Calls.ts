@@ -9,10 +9,10 @@ import { type Delivery, type Row, sizeOf } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import type { ClientOf, Result } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
-import { type Outbox, transactionAccounts } from "../step/Outbox.js"
+import type { Outbox } from "../step/Outbox.js"
 import { acknowledge } from "./announce.js"
 import { attemptOf, obstacleTo } from "./attempts.js"
-import type { Ledger, Transition, Values } from "./Ledger.js"
+import { accountsOfCall, type Ledger, type Transition, type Values } from "./Ledger.js"
 
 const isFailure = (result: Result): boolean =>
   result._tag === "Aborted" && records.outcome.decode(result.reason.outcome)._tag === "Failure"
@@ -44,7 +44,7 @@ export class Calls {
       const client = { _tag: "Call", ...call, since: env.time.now() } as const
       const transition = Protocol.begin<Values>(ledger.state, attemptOf(epoch, name), parts, client)
       const bytes = delivery.call.body.length
-      const shortage = outbox.shortage(() => [{ accounts: [transactionAccounts.running], bytes }])
+      const shortage = outbox.shortage(() => [{ accounts: accountsOfCall(call.fingerprints), bytes }])
       const obstacle = transition && obstacleTo(ledger, shortage, bytes)
       if (obstacle !== undefined) return epoch.decline(delivery, obstacle.reason, obstacle.detail)
       if (transition !== undefined) ledger.submit(transition, { mayGrow: true })

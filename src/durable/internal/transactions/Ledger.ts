@@ -3,10 +3,10 @@ import * as Protocol from "../../../protocols/transactions/Transactions.js"
 import type * as Types from "../../../protocols/transactions/Types.js"
 import type { Epoch, Row, Send } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
-import { actorKey, addressOf, partitionOf } from "../rows/rowKeys.js"
+import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import * as rows from "../rows/transactions.js"
-import { nameOf } from "../runtime/Waits.js"
-import { type Charge, type Outbox, transactionAccounts } from "../step/Outbox.js"
+import { type Charge, describeActor, type Outbox, transactionAccounts } from "../step/Outbox.js"
+import type { Backlog, Started } from "./Backlog.js"
 
 export interface Values extends Types.Vocabulary {
   readonly Part: rows.Part
@@ -79,36 +79,41 @@ const overheadBytes = 512
  */
 const claimedBytes = 3_072
 
-/** A note is in memory until its transaction ends, so it counts against `maxOutboxBytes`. */
-export const chargeOf = ({ change, row }: Entry, starter?: string): Charge => {
+export const accountsOfCall = (fingerprints: ReadonlyArray<rows.Fingerprint>): Charge["accounts"] => [
+  transactionAccounts.called,
+  ...fingerprints.map(({ actor }) => transactionAccounts.ofActor + actor)
+]
+
+/** The notes of a running transaction are in memory, so they count against `maxOutboxBytes`. */
+const chargeOf = ({ change, row }: Entry): Charge | undefined => {
   const bytes = overheadBytes + row.value!.length
   if (change._tag !== "Record") return { accounts: [transactionAccounts.locks], bytes }
   const { client, running } = change.note!
-  const own = starter === undefined ? [] : [`f${starter}`]
-  if (running === undefined) return { accounts: [transactionAccounts.waiting, ...own], bytes }
-  const parts = client._tag === "Call" ? client.fingerprints : client.parts
-  return { accounts: [transactionAccounts.running], bytes: bytes + parts.length * claimedBytes }
+  if (client._tag === "Call") {
+    return { accounts: accountsOfCall(client.fingerprints), bytes: bytes + client.fingerprints.length * claimedBytes }
+  }
+  if (running === undefined) return undefined
+  return { accounts: [transactionAccounts.started], bytes: bytes + client.parts.length * claimedBytes }
 }
 
-export const nameOfActor = (key: string): string => {
-  const { id, type } = addressOf(key)
-  return nameOf(type, id)
+export const startedIn = ({ change, row }: Entry): Started | undefined => {
+  const client = change._tag === "Record" ? change.note?.client : undefined
+  return client?._tag !== "Actor" ? undefined : {
+    starter: actorKey(client.type, client.id),
+    actors: client.parts.map(({ actor }) => actor),
+    bytes: overheadBytes + row.value!.length
+  }
 }
 
 export const describeLock = ({ draft, id }: Types.Lock<Values>): string =>
-  `the transaction ${id} has locked it for ${draft.step.tag}, and has gone on to ${nameOfActor(draft.next)}`
-
-const starterOf = (change: Change): string | undefined =>
-  change._tag === "Record" && change.note?.client._tag === "Actor"
-    ? actorKey(change.note.client.type, change.note.client.id)
-    : undefined
+  `the transaction ${id} has locked it for ${draft.step.tag}, and has gone on to ${describeActor(draft.next)}`
 
 export class Ledger {
   state = Protocol.empty<Values>()
-  /** By the keys of their rows. A transaction that an actor has started also counts against its `outboxCapacity`. */
-  private readonly charges = new Map<string, { readonly charge: Charge; readonly starter: string | undefined }>()
+  /** What each note takes of the memory, by the key of its row. */
+  private readonly charges = new Map<string, (sign: 1 | -1) => void>()
 
-  constructor(readonly epoch: Epoch, private readonly outbox: Outbox) {
+  constructor(readonly epoch: Epoch, private readonly outbox: Outbox, readonly backlog: Backlog) {
     for (const [key, value] of epoch.inheritance.notes) {
       for (const entry of entriesIn({ table: "counters", key, value })) this.follow(entry, true)
     }
@@ -120,15 +125,17 @@ export class Ledger {
   /** Call it when the row of an entry has been submitted. */
   follow(entry: Entry, isInherited = false): void {
     const { change, row } = entry
-    const { epoch, outbox } = this
+    const { backlog, epoch, outbox } = this
     this.state = Protocol.fold(this.state, change)
     this.release(row.key)
     if (change.note !== undefined) {
-      const starter = starterOf(change)
-      const charge = chargeOf(entry, starter)
-      this.charges.set(row.key, { charge, starter })
-      if (starter === undefined) outbox.count(epoch, charge, 1)
-      else outbox.hold(epoch, starter, charge, 1)
+      const [charge, started] = [chargeOf(entry), startedIn(entry)]
+      const count = (sign: 1 | -1): void => {
+        if (charge !== undefined) outbox.count(epoch, charge, sign)
+        if (started !== undefined) backlog.count(started, epoch.inheritance.notes.has(row.key), sign)
+      }
+      this.charges.set(row.key, count)
+      count(1)
     }
     if (change._tag !== "Lock") return
     const { key, note } = change
@@ -137,11 +144,8 @@ export class Ledger {
   }
 
   private release(key: string): void {
-    const { charge, starter } = this.charges.get(key) ?? {}
-    if (charge === undefined) return
+    this.charges.get(key)?.(-1)
     this.charges.delete(key)
-    if (starter === undefined) this.outbox.count(this.epoch, charge, -1)
-    else this.outbox.hold(this.epoch, starter, charge, -1)
   }
 
   /** Submits a transition that is no step of an actor. `step` has what else takes effect with it. */

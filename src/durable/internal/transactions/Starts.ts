@@ -21,11 +21,14 @@ import { nameOf } from "../runtime/Waits.js"
 import type { Settings } from "../settings.js"
 import { earlierSteps } from "../step/gate.js"
 import { type Outbox, transactionAccounts } from "../step/Outbox.js"
+import { migrateFirst } from "../step/prepared.js"
 import { acknowledge } from "./announce.js"
 import { attemptOf, obstacleTo } from "./attempts.js"
+import { corrected } from "./hot.js"
 import type { Ledger, Transition, Values } from "./Ledger.js"
 
 type Started = ClientOf<"Actor">
+type Refusal = Extract<records.Outcome, { readonly _tag: "Refused" }>
 
 /** More would only wait for each other's locks until they time out. */
 const maxRunning = 64
@@ -33,6 +36,7 @@ const maxRunning = 64
 const obstacleMillis = 1_000
 const maxDelayMillis = 60_000
 const dayMillis = 86_400_000
+const crowded = { detail: "other transactions of actors take an eighth of maxOutboxBytes while they run" }
 /** No record has this name. */
 const allDue = ""
 /** One is reported when it has failed this often, or could not begin for this time. */
@@ -42,9 +46,12 @@ const stuckMillis = 10_000
 /** The delays are those of a job, so `maxJobAttempts` gives both the same time. */
 const delayAfter = (failures: number): number => Math.min(maxDelayMillis, 100 * 2 ** failures)
 
-/** A send would wait out a backlog or a rollback. So until a transaction has this age, such a refusal uses none of its attempts. */
-const patienceOf = (refusal: records.Refusal, { deadLetterUnknownAfter }: Settings): number =>
-  refusal === "Unknown" ? deadLetterUnknownAfter : refusal === "Overloaded" || refusal === "OutboxFull" ? dayMillis : 0
+/** A send would outlast these refusals. So until a transaction has the returned age, they use none of its attempts. */
+const patienceOf = ({ detail, reason }: Refusal, { deadLetterUnknownAfter }: Settings): number => {
+  if (reason === "Unknown") return deadLetterUnknownAfter
+  const isPassing = ["Full", "OutboxFull", "Overloaded", "Paused"].includes(reason) || detail.endsWith(migrateFirst)
+  return isPassing ? dayMillis : 0
+}
 
 const subjectOf = ({ parts }: Started): string =>
   `the transaction (${parts.map(({ message }) => message.tag).join(", ")})`
@@ -110,7 +117,9 @@ export class Starts {
         continue
       }
       const bytes = client.parts.reduce((sum, { actor, message }) => sum + 4 * actor.length + message.bytes.length, 0)
-      const obstacle = obstacleTo(ledger, outbox.shortageBeyond(1 / 8, transactionAccounts.running), bytes)
+      // callers cannot take this share, and a backlog cannot take theirs
+      const hasRoom = outbox.usedBy(transactionAccounts.started) < epoch.env.settings.maxOutboxBytes / 8
+      const obstacle = obstacleTo(ledger, hasRoom ? undefined : crowded, bytes)
       if (obstacle !== undefined) return this.stall(name, obstacle.detail)
       this.obstacles.delete(name)
       running.add(name)
@@ -138,7 +147,7 @@ export class Starts {
     const reason = result._tag === "Aborted" ? records.outcome.decode(result.reason.outcome) : undefined
     const lastError = reason !== undefined && "detail" in reason ? briefOf(reason.detail) : undefined
     const [age, earlier] = [time.now() - client.since, epoch.env.controls?.earlierFailures() ?? client.failures]
-    const isWaiting = reason?._tag === "Refused" && age < patienceOf(reason.reason, settings) &&
+    const isWaiting = reason?._tag === "Refused" && age < patienceOf(reason, settings) &&
       earlier < settings.maxJobAttempts
     const failures = earlier + Number(!isWaiting)
     // the quarantine lets a part run again after some minutes, and it would then end another host
@@ -150,7 +159,8 @@ export class Starts {
       if (isWaiting) this.putOff(name, lastError!, Math.min(maxDelayMillis, Math.max(obstacleMillis, age / 10)))
       else if (isRetried) this.add(name)
     }
-    if (isRetried) ledger.submit(Protocol.postpone<Values>(name, { ...client, failures, lastError }), { onCommitted })
+    const next = { ...client, parts: corrected(client.parts, result) ?? client.parts, failures, lastError }
+    if (isRetried) ledger.submit(Protocol.postpone<Values>(name, next), { onCommitted })
     else {
       const message = result._tag === "Committed"
         ? client.onCommit

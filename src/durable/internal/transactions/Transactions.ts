@@ -16,14 +16,17 @@ import type * as records from "../rows/records.js"
 import { type ClientOf, type Draft as StoredDraft, type Reason, reserveKey } from "../rows/transactions.js"
 import type { Draft } from "../step/Draft.js"
 import { encodeMessage } from "../step/messages.js"
+import { describeActor } from "../step/Outbox.js"
 import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { assertKnown } from "../stores/options.js"
 import type { TransactionOutcomes } from "../types.js"
 import { acknowledge, acknowledgeRepetition, announce } from "./announce.js"
 import { hasEarlierHost } from "./attempts.js"
+import { Backlog } from "./Backlog.js"
 import { Calls } from "./Calls.js"
-import { describeLock, entriesIn, type Entry, entryOf, Ledger, nameOfActor } from "./Ledger.js"
+import { disagreement, isMisplaced } from "./hot.js"
+import { describeLock, entriesIn, type Entry, entryOf, Ledger } from "./Ledger.js"
 import { type Participants, PartItem } from "./PartItem.js"
 import { encodeParts, flawOf } from "./parts.js"
 import { Starts } from "./Starts.js"
@@ -40,8 +43,9 @@ export class Transactions implements Feature, Participants {
   readonly requests: RequestHandlers = {
     Begin: ({ epoch }, delivery, body) => this.calls.of(epoch).begin(delivery, body),
     Prepare: ({ epoch }, delivery, prepare) => {
-      const { id, type } = prepare.parts[0]!
-      this.host.offer(epoch, type, id, new PartItem(this, epoch, delivery, prepare))
+      const [part, item] = [prepare.parts[0]!, new PartItem(this, epoch, delivery, prepare)]
+      if (epoch.status === "serving" && isMisplaced(epoch.env, part)) item.onDeclined("Overloaded", disagreement)
+      else this.host.offer(epoch, part.type, part.id, item)
     },
     Settle: ({ epoch }, delivery, notice) => this.settle(epoch, delivery, notice),
     Finish: (partition, delivery, notice) => this.finish(partition, delivery, notice)
@@ -49,7 +53,8 @@ export class Transactions implements Feature, Participants {
 
   constructor(private readonly host: Host, keys: Keys, private readonly caller: Caller) {
     const { outbox } = host
-    this.ledgers = new PerEpoch((epoch) => new Ledger(epoch, outbox))
+    const backlog = new Backlog(host.env, outbox)
+    this.ledgers = new PerEpoch((epoch) => new Ledger(epoch, outbox, backlog))
     this.calls = new PerEpoch((epoch) => new Calls(this.ledgers.of(epoch), keys.tables.of(epoch), outbox))
     this.starts = new PerEpoch((epoch) => new Starts(this.ledgers.of(epoch), outbox))
   }
@@ -117,7 +122,7 @@ export class Transactions implements Feature, Participants {
     tasks.warn(
       `convoy ${type.name}`,
       `transactions queue for the lock of ${name}: ${mailbox.calls} wait. The last one has held it for ` +
-        `${Math.round(time.now() - draft.since)} ms, while it went on to ${nameOfActor(draft.next)}. ${remedy}`
+        `${Math.round(time.now() - draft.since)} ms, while it went on to ${describeActor(draft.next)}. ${remedy}`
     )
   }
 

@@ -9,7 +9,7 @@ import { type Outbox, transactionAccounts } from "../step/Outbox.js"
 import type { Refused } from "../step/Result.js"
 import { isSupported, tooEarly } from "./attempts.js"
 import { lockForSql, verdictForSql } from "./json.js"
-import { chargeOf, type Entry, entryOf, type Ledger, type Prepare, sendOf, type Values } from "./Ledger.js"
+import { type Entry, entryOf, type Ledger, type Prepare, sendOf, startedIn, type Values } from "./Ledger.js"
 import { PartItem } from "./PartItem.js"
 
 const refusal = (reason: Refused["reason"], detail: string): Refused => ({ _tag: "Refused", reason, detail })
@@ -30,6 +30,10 @@ export class TransactionsPart implements StepPart {
 
   start(client: ClientOf<"Actor">): void {
     const { epoch } = this.ledger
+    const { outboxCapacity } = epoch.env.settings
+    if (this.started.length >= outboxCapacity) {
+      throw new RangeError(`a step can start at most ${outboxCapacity} transactions (outboxCapacity)`)
+    }
     const entry = entryOf(Protocol.postpone<Values>(epoch.unique(), client).change)
     const [bytes, most] = [entry.row.value!.length, Math.floor(epoch.env.settings.maxStepBytes / 4)]
     if (bytes > most) {
@@ -38,12 +42,15 @@ export class TransactionsPart implements StepPart {
     this.started.push(entry)
     // the keys decide before this part writes whether the step has changed anything
     this.draft.rows.push(entry.row)
-    this.draft.charge(chargeOf(entry, this.draft.actor.key))
   }
 
   write(outcome: Uint8Array): Refused | undefined {
     const { draft: { actor, input }, started } = this
-    if (started.length > 0 && !isSupported(actor.epoch.env.membership)) return refusal("Unsupported", tooEarly)
+    if (started.length > 0) {
+      if (!isSupported(actor.epoch.env.membership)) return refusal("Unsupported", tooEarly)
+      const shortage = this.ledger.backlog.refusalOf(this.draft, started.map((one) => startedIn(one)!))
+      if (shortage !== undefined) return shortage
+    }
     this.entries = started
     return input instanceof PartItem ? this.vote(input.prepare, outcome) : undefined
   }
@@ -75,7 +82,7 @@ export class TransactionsPart implements StepPart {
    */
   private deferralOf(received: Prepare, answer: Uint8Array, hasWrites: boolean): Deferral {
     const { draft: { actor: { epoch, id, key, type } }, ledger, outbox } = this
-    const { capacity, settings: { maxStepBytes }, store, time } = epoch.env
+    const { capacity, settings: { maxOutboxBytes, maxStepBytes }, store, time } = epoch.env
     const [{ isHot }, next] = [received.parts[0]!, received.parts[1]!.actor]
     return (step, growth) => {
       const hasReserve = growth > 0 && store.usage !== undefined
@@ -90,7 +97,10 @@ export class TransactionsPart implements StepPart {
       if (bytes > maxStepBytes) {
         return refusal("TooLarge", `the lock has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`)
       }
-      const shortage = outbox.shortageBeyond(1 / 4, transactionAccounts.locks)
+      // a lock brings its transaction nearer to its end, so there is always some room for locks
+      const shortage = outbox.usedBy(transactionAccounts.locks) < maxOutboxBytes / 4
+        ? undefined
+        : outbox.shortage(() => [{ accounts: [transactionAccounts.locks], bytes }])
       if (shortage !== undefined) return refusal("OutboxFull", shortage.detail)
       if (!capacity.take(sizeOf(reserve, [send], nothing))) return refusal("Full", fullDetail)
       return { writes, sends: [send], apply: () => ledger.follow(lock) }

@@ -1,7 +1,8 @@
 /** The open transactions of a partition, for operators. Each host knows only its own records and locks. */
 import type { OpenTransaction } from "../../../contract/actors/data.js"
 import type { Partition } from "../Feature.js"
-import { describeLock, nameOfActor } from "./Ledger.js"
+import { describeActor } from "../step/Outbox.js"
+import { describeLock } from "./Ledger.js"
 import type { Transactions } from "./Transactions.js"
 
 const secondsSince = ({ epoch }: Partition, time: number): number => Math.max(0, epoch.env.time.now() - time) / 1_000
@@ -25,7 +26,7 @@ export function* openTransactionsOf({ ledgers }: Transactions, partition: Partit
       yield { ...common, actor: null, description: `a call with ${key} has ${client.fingerprints.length} parts` }
       continue
     }
-    const parts = client.parts.map(({ actor, message }) => `${message.tag} for ${nameOfActor(actor)}`).join(", ")
+    const parts = client.parts.map(({ actor, message }) => `${message.tag} for ${describeActor(actor)}`).join(", ")
     const failures = client.failures === 0 ? "" : `; ${client.failures} attempts have failed: ${client.lastError}`
     yield { ...common, actor: { type: client.type, id: client.id }, description: `it has started ${parts}${failures}` }
   }

@@ -28,6 +28,7 @@ import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
 import { type Fingerprint, type Result, type Transacted, transactionType } from "../rows/transactions.js"
 import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import { hasEarlierHost, tooEarly } from "./attempts.js"
+import { corrected } from "./hot.js"
 import { type Encoded, encodeParts, flawOf, reusedKey } from "./parts.js"
 
 type Answers = Effect.Effect<ReadonlyArray<unknown>, unknown>
@@ -98,20 +99,31 @@ const answersOf = ({ node, parts }: Request, outcomes: ReturnType<typeof outcome
   })
 
 /** The owner answers `Absent` if it could not read the key in time. An earlier copy of this call may then have been executed. */
-const exchange = ({ begin, deadline, node: { caller, env } }: Request, body: Uint8Array, from?: string) =>
-  Effect.flatMap(
-    Effect.suspend(() =>
-      caller.call({
-        partition: partitionOf(begin.actorKey, env.store.partitions),
-        callee: begin.actorKey,
-        ...from !== undefined && { from },
-        body,
-        timeout: deadline - env.tasks.now()
-      })
-    ),
-    (outcome) =>
-      outcome._tag === "Transacted" ? Effect.succeed(outcome) : Effect.fail(new OutcomeUnknown({ reason: "Deadline" }))
+const exchange = (
+  request: Request,
+  body: Uint8Array,
+  from?: string,
+  corrections = 0
+): Effect.Effect<records.Outcome & Transacted, Refused | OutcomeUnknown> => {
+  const { begin, deadline, node: { caller, env } } = request
+  const call = Effect.suspend(() =>
+    caller.call({
+      partition: partitionOf(begin.actorKey, env.store.partitions),
+      callee: begin.actorKey,
+      ...from !== undefined && { from },
+      body,
+      timeout: deadline - env.tasks.now()
+    })
   )
+  return Effect.flatMap(call, (outcome) => {
+    if (outcome._tag !== "Transacted") return Effect.fail(new OutcomeUnknown({ reason: "Deadline" }))
+    const parts = corrected(begin.parts, outcome.result)
+    // an actor may also move to a host of the other opinion meanwhile
+    if (parts === undefined || corrections >= 2 * parts.length) return Effect.succeed(outcome)
+    const next = { ...begin, parts }
+    return exchange({ ...request, begin: next }, records.body.encode(next), from, corrections + 1)
+  })
+}
 
 /** Each part follows the earlier sends of the job's actor. A key without a result is given to the next equal transaction. */
 const inJob = (request: Request, body: Uint8Array, origin: Origin, derived: DerivedKey): Answers => {

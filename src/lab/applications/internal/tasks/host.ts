@@ -123,6 +123,7 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
       isTight: false,
       take: constTrue,
       canSpare: constTrue,
+      canHold: constTrue,
       hasRoomForSend: constTrue,
       reopen: constVoid
     }),
