@@ -66,6 +66,12 @@ describe("maxOutboxBytes", () => {
       .toEqual(["moved", "", 101])
   })
 
+  story("lets one transaction end whose locks exceed it", function*(stage) {
+    const Large = puppet("Large", { grow: () => "x".repeat(20_000) })
+    const a = yield* stage.host("a", [Large], options)
+    expect(yield* a.run(transaction(range(5).map((i) => line(Large, `l${i}`, "grow"))))).toHaveLength(5)
+  })
+
   story("admits no more calls than can get their locks", function*(stage) {
     const a = yield* stage.host("a", [Wallet], options)
     expect(new Set(yield* together(range(60), (i) => moved(a, i)))).toEqual(new Set(["moved", "OutboxFull"]))

@@ -97,8 +97,9 @@ export class TransactionsPart implements StepPart {
       if (bytes > maxStepBytes) {
         return refusal("TooLarge", `the lock has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`)
       }
-      // a lock brings its transaction nearer to its end, so there is always some room for locks
-      const shortage = outbox.usedBy(transactionAccounts.locks) < maxOutboxBytes / 4
+      // a lock brings its transaction nearer to its end, so locks always have some room. Later ones get enough for the largest transaction
+      const room = Math.max(maxOutboxBytes / 4, received.prepared.length === 0 ? 0 : 4 * maxStepBytes)
+      const shortage = outbox.usedBy(transactionAccounts.locks) < room
         ? undefined
         : outbox.shortage(() => [{ accounts: [transactionAccounts.locks], bytes }])
       if (shortage !== undefined) return refusal("OutboxFull", shortage.detail)
