@@ -45,7 +45,7 @@ describe("synod simulate durable", () => {
   it("runs the chosen scenario, and refuses a feature for one that has no table", { timeout: 120_000 }, async () => {
     const words = ["simulate", "durable", "--scenario", "load", "--seeds", "1", "--json"]
     const report = JSON.parse((await synod(words, { timeout: 60_000 })).stdout)
-    expect(report).toMatchObject({ violations: [], features: { ambushes: 1 } })
+    expect(report).toMatchObject({ violations: [], features: { bursts: 1 } })
     expect(report.features).not.toHaveProperty("joints")
     const refused = await synod([...words, "--feature", "keys"])
     expect(refused.stderr).toContain("--feature needs the scenario joints")
