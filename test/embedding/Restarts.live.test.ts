@@ -93,7 +93,8 @@ const durable = application({
   layer: ({ data, node, ports }) => {
     const peers = Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, `127.0.0.1:${port}`]))
     const member = Object.keys(peers).length === 1 ? {} : { id: node, peers, secret: "a secret of this test only" }
-    return ActorNode.layer([Counter], { data, partitions: 4, ...member })
+    // the election timeout is a fifth of `lostAfter`
+    return ActorNode.layer([Counter], { data, partitions: 4, lostAfter: "5 seconds", ...member })
   },
   use: () => Effect.forEach(["ann", "bob", "cy", "di"], (name) => add(name), { concurrency: 4 })
 })
