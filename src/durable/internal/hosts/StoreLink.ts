@@ -1,20 +1,14 @@
 /** Executes the requests of the protocol at the store. The protocol repeats them, and those that run are not sent twice. */
-import * as Effect from "effect/Effect"
 import type { Batch, Write } from "../../../protocols/durable-actors/Rows.js"
-import {
-  loadedTables,
-  type Owned,
-  type State,
-  type StoreReply,
-  type StoreRequest
-} from "../../../protocols/durable-actors/Types.js"
+import type { Owned, State, StoreReply, StoreRequest } from "../../../protocols/durable-actors/Types.js"
 import { transactionMark } from "../rows/transactions.js"
 import type { Capacity } from "../runtime/Capacity.js"
-import { allRows, type Reads } from "../runtime/Reads.js"
+import type { Reads } from "../runtime/Reads.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { Settings } from "../settings.js"
 import type { ActorStoreService } from "../stores/types.js"
 import type { Lineage } from "./Lineage.js"
+import { Load } from "./Load.js"
 import { Losses } from "./Losses.js"
 import type { Membership } from "./Membership.js"
 import type { Timelines } from "./Timelines.js"
@@ -68,8 +62,6 @@ const slowMillis = 1_000
 const sizeOf = ({ writes }: Batch<V>): number =>
   writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0)
 
-const tables = [...loadedTables, "jobs"] as const
-
 export class StoreLink {
   commits = 0
   /** The average duration of a commit. */
@@ -85,8 +77,8 @@ export class StoreLink {
   private readonly runningLoads = new Set<number>()
   /** The number of failed attempts of each batch. They may have written it. */
   private readonly failures = new WeakMap<Batch<V>, number>()
-  /** By partition, the last epoch whose load has failed. */
-  private readonly failedLoads = new Map<number, number>()
+  /** By partition, the load that has begun and not ended. */
+  private readonly loads = new Map<number, Load>()
   private readonly losses: Losses
   private readonly loaded = new Map<number, Pick<Inheritance, "jobs" | "notes">>()
 
@@ -129,7 +121,7 @@ export class StoreLink {
       { epoch, inFlight, partition, phase }
     ) =>
       phase === "loading"
-        ? this.failedLoads.get(partition) === epoch
+        ? this.loads.get(partition)?.epoch === epoch && this.loads.get(partition)!.isStuck
         : inFlight !== undefined && this.failures.has(inFlight.batch)
     )
   }
@@ -169,6 +161,9 @@ export class StoreLink {
     tasks.run(store.coordinate([...all.values()], claims), (exit) => {
       const { round: latest, routes } = client.state()
       this.runningRounds--
+      for (const [partition, { epoch }] of this.loads) {
+        if (!this.isLoading(partition, epoch)) this.loads.delete(partition)
+      }
       const isStuck = client.state().owned.some((one) =>
         one?.inFlight !== undefined && this.failures.has(one.inFlight.batch)
       )
@@ -233,24 +228,20 @@ export class StoreLink {
   private load(partition: number, epoch: number): void {
     if (this.runningLoads.has(partition)) return
     this.runningLoads.add(partition)
-    const { client, env: { reads, store, tasks } } = this
-    const ranges = tables.map((table) => ({ table, partition, after: "", before: undefined, limit: 1_000 }))
-    const read = Effect.flatMap(store.scan(ranges), (pages) =>
-      Effect.forEach(pages, ({ hasMore, rows }, i) => {
-        const table = tables[i]!
-        const rest = hasMore ? allRows(store, table, partition, { after: rows.at(-1)?.[0] ?? "" }) : Effect.succeed([])
-        return Effect.map(rest, (more) => [...rows, ...more].map(([key, value]) => ({ table, key, value })))
-      }))
-    tasks.run(read, (exit) => {
+    const { client, env: { reads, store, tasks }, loads } = this
+    const earlier = loads.get(partition)
+    const load = earlier?.epoch === epoch ? earlier : new Load(partition, epoch)
+    loads.set(partition, load)
+    tasks.run(load.attempt(store), (exit) => {
       this.runningLoads.delete(partition)
       if (exit._tag === "Failure") {
-        this.failedLoads.set(partition, epoch)
+        load.isStuck = true
         return reads.report(exit.cause)
       }
-      const owned = client.state().owned[partition]
-      if (owned?.epoch !== epoch || owned.phase !== "loading") return
+      loads.delete(partition)
+      if (!this.isLoading(partition, epoch)) return
       const [rows, jobs, notes] = [new Array<Write<V>>(), new Array<readonly [string, V]>(), new Map<string, V>()]
-      for (const row of exit.value.flat()) {
+      for (const row of exit.value) {
         if (row.table === "jobs") jobs.push([row.key, row.value])
         else if (row.table === "counters" && isNoteOfFeature(row.key)) notes.set(row.key, row.value)
         else rows.push(row)
@@ -258,5 +249,10 @@ export class StoreLink {
       this.loaded.set(partition, { jobs, notes })
       client.reply({ _tag: "Loaded", partition, epoch, rows })
     })
+  }
+
+  private isLoading(partition: number, epoch: number): boolean {
+    const owned = this.client.state().owned[partition]
+    return owned?.epoch === epoch && owned.phase === "loading"
   }
 }
