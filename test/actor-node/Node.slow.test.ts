@@ -93,6 +93,18 @@ describe("a node", () => {
       expect(yield* c.run(add())).toBe(3)
     })))
 
+  it("takes the number of partitions from a peer that cannot serve", () =>
+    simulated(Effect.gen(function*() {
+      const { a, b, c } = yield* three
+      yield* soon(a.run(rosterIs("a b c")))
+      yield* Effect.all([b.kill, c.kill])
+      yield* Effect.sleep(2_000)
+      yield* c.restart({ disk: "blank", layer: nodeOf({ peers: ["a", "b", "c"], partitions: undefined }) })
+      expect((yield* c.run(ActorStore.ActorStore)).partitions).toBe(4)
+      yield* b.restart()
+      expect(yield* soon(c.run(add("ann", "once")))).toBe(2)
+    })))
+
   it("serves nothing from the time it meets a peer with other data, until each such peer has given them up", () =>
     simulated(Effect.gen(function*() {
       const cluster = yield* Nodes.make()

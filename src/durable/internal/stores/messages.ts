@@ -86,6 +86,9 @@ export const usageCodec = fromSchema(Struct({
 /** No store has this partition. Its rows, ranges and batches carry what the messages of 0.3.0 have no field for. */
 export const reserved = -2
 
+/** A starting replica gives its `Describe` this id. It needs only the number of partitions, and no store that serves. */
+export const idOfReplica = 0
+
 /** A `Get` of this row alone opens or closes a snapshot. The value is its view, and `undefined` from a server of 0.3.0. */
 export const snapshotRow = (action: SnapshotLevel | "close", name: string): RowKey => ({
   table: "members",

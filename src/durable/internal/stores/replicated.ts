@@ -14,7 +14,7 @@ import * as Durations from "../../../time/Durations.js"
 import { checkPartitions, checkRecorded, defaultPartitions } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
 import { machineName, partitionsOf, type ReadonlyRows } from "./machine.js"
-import { channel, codec, type Message } from "./messages.js"
+import { channel, codec, idOfReplica, type Message } from "./messages.js"
 import { withRenewals } from "./Renewals.js"
 import { type Reopening, reopening } from "./reopening.js"
 import type { Replicas, ReplicatedStore } from "./replicas.js"
@@ -63,13 +63,15 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
       tables: Effect.mapError(replica.read((rows) => tablesOf(rows, partitions), local), failure),
       now: yield* Durations.makeStopwatch
     })
+    let isKnown = recorded !== undefined
     let mismatch: ActorStoreError | undefined
     const check = Effect.flatMap(record, (found) => {
       mismatch = wished === undefined && found !== partitions ? tooLate(found) : checkRecorded(partitions, found)
+      isKnown = mismatch === undefined
       return mismatch ?? Effect.void
     })
     const store = recorded !== undefined ? unchecked : after(check, unchecked)
-    yield* serve(store)
+    yield* serve(store, () => isKnown)
     const replicas: Replicas = {
       status: replica.status,
       mismatch: () => mismatch?.detail,
@@ -98,7 +100,7 @@ const askOthers = (
     })
     const ask = Effect.sync(() => {
       for (const other of nodes.filter((one) => one !== node && endpoint.reachable(one))) {
-        endpoint.send(other, { _tag: "Request", id: 0, call: { _tag: "Describe" } })
+        endpoint.send(other, { _tag: "Request", id: idOfReplica, call: { _tag: "Describe" } })
       }
     })
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(ask, askMillis))))

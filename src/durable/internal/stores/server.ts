@@ -18,6 +18,7 @@ import {
   type Call,
   channel,
   codec,
+  idOfReplica,
   type Message,
   openedCodec,
   rangeFromWire,
@@ -37,8 +38,14 @@ interface Server {
   identity?: number
 }
 
-/** Serves a store on its own network and under its own node name, until the Scope closes. */
-export const serve = (store: ActorStoreService): Effect.Effect<void, NetworkJoinError, Scope.Scope> =>
+/**
+ * Serves a store on its own network and under its own node name, until the Scope closes. `knowsPartitions` is true once
+ * the node has read the number of partitions from the store, and false while that number is a guess.
+ */
+export const serve = (
+  store: ActorStoreService,
+  knowsPartitions: () => boolean = () => false
+): Effect.Effect<void, NetworkJoinError, Scope.Scope> =>
   Effect.gen(function*() {
     const lifetime = yield* Random.nextIntBetween(0, 2 ** 48)
     const fork = yield* FiberSet.makeRuntime()
@@ -51,7 +58,9 @@ export const serve = (store: ActorStoreService): Effect.Effect<void, NetworkJoin
       codec,
       receive: (from, message) => {
         if (message._tag !== "Request") return
-        fork(Effect.matchCause(Effect.flatMap(joined.await, () => answerOf(server, message.call)), {
+        const isKnown = message.call._tag === "Describe" && message.id === idOfReplica && knowsPartitions()
+        const answer = () => isKnown ? Effect.succeed(descriptionOf(store)) : answerOf(server, message.call)
+        fork(Effect.matchCause(Effect.flatMap(joined.await, answer), {
           onSuccess: (answer) => reply(from, message.id, answer),
           onFailure: (cause) => reply(from, message.id, { _tag: "Failure", detail: detailOf(cause) })
         }))
@@ -68,12 +77,15 @@ const detailOf = (cause: Cause.Cause<ActorStoreError>): string =>
   Causes.onlyError(cause)?.detail ??
     (Cause.isInterruptedOnly(cause) ? "the node has stopped" : String(Cause.squash(cause)))
 
+const descriptionOf = ({ maxCommitBytes, partitions }: ActorStoreService): Answer => (
+  { _tag: "Describe", partitions, maxCommitBytes }
+)
+
 const answerOf = (server: Server, call: Call): Effect.Effect<Answer, ActorStoreError> => {
   const { lifetime, snapshots, store } = server
-  const { maxCommitBytes, network, partitions } = store
   switch (call._tag) {
     case "Describe": // only a node that reaches its store knows the number of partitions
-      return Effect.as(store.commit([]), { _tag: "Describe", partitions, maxCommitBytes })
+      return Effect.as(store.commit([]), descriptionOf(store))
     case "Coordinate":
       return Effect.map(
         store.coordinate(call.writes, call.claims),
@@ -85,7 +97,7 @@ const answerOf = (server: Server, call: Call): Effect.Effect<Answer, ActorStoreE
     case "Scan": {
       if (call._tag === "Get" && call.keys[0]?.partition === usageRow.partition) return usageOf(store)
       if (call._tag === "Get" && call.keys[0]?.partition === reserved) return lend(server, call.keys[0].key)
-      const room = Math.min(call.maxBytes, contentLimitOf(network).bytes)
+      const room = Math.min(call.maxBytes, contentLimitOf(store.network).bytes)
       if (call._tag === "Scan" && call.ranges[0]?.partition === reserved) {
         if (call.upToDate !== lifetime) return Effect.fail(snapshotEnded)
         return snapshots.get(call.ranges[0].after).pipe(
