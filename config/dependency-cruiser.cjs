@@ -111,6 +111,7 @@ const features = {
       "reminders",
       "transactions"
     ),
+    workflows: onCore("events", "indexes", "jobs", "keys"),
     admin: onCore("operations"),
     "actor-node": onCore("admin")
   },

@@ -21,6 +21,7 @@ import type { StartError } from "../services/ReplicatedStateMachine.js"
 import * as DurableActors from "./DurableActors.js"
 import { endOnRefusal } from "./internal/actor-node/refusal.js"
 import { chooseSchema, ownNode, type Parts, storeOn } from "./internal/actor-node/store.js"
+import type { Provided } from "./internal/attachments.js"
 import { declaration, reportingOf } from "./internal/service.js"
 import { settingsOf } from "./internal/settings.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
@@ -81,9 +82,9 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   behaviors: Behaviors,
   options: Options = {}
 ): Layer.Layer<
-  DurableActors.DurableActors | ActorStore,
+  DurableActors.DurableActors | ActorStore | Provided<Behaviors[number]>,
   InvalidSettings | ActorStoreError | StartError | NetworkListenError,
-  Exclude<Needs<Behaviors[number]>, ActorStore>
+  Exclude<Exclude<Needs<Behaviors[number]>, Provided<Behaviors[number]>>, ActorStore>
 > => {
   // a misspelt option stays among the limits also without a value, and is refused there
   const given = Object.entries(options)

@@ -3,6 +3,7 @@
  *
  * @since 0.3.0
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
@@ -10,6 +11,7 @@ import type { Description } from "../contract/actors/data.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import type { Ref } from "./DurableActor.js"
+import { attachedServices, listedOf, type Provided } from "./internal/attachments.js"
 import * as inspection from "./internal/calls/inspection.js"
 import * as deploys from "./internal/deploys/operations.js"
 import type { IncompatibleActor, OperationRefused, QueryRefused, Refused } from "./internal/errors.js"
@@ -44,17 +46,30 @@ export type { Options } from "./internal/settings.js"
 type AnyBehavior = Behavior<never, unknown, unknown, unknown>
 type Needs<B> = B extends Behavior<never, unknown, unknown, infer R> ? R : never
 
-const layerOf = (list: ReadonlyArray<Type<never> | AnyBehavior>, options: Options, isHost: boolean) => {
+const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
+  list: List,
+  options: Options,
+  isHost: boolean
+) => {
   const types: Environment["types"] = new Map(list.map((one) => {
     const code = isHost && "code" in one ? one.code : undefined
     if (isHost && code === undefined) {
       throw new RangeError(`durable actors: ${one.name} has no handlers; call .on first`)
     }
-    return [one.name, { type: typeOf(one.declared), code }]
+    return [one.name, listedOf(one, code)]
   }))
   const twice = list.find(({ name }, i) => list.findIndex((other) => other.name === name) < i)
   if (twice !== undefined) throw new RangeError(`durable actors: two types have the name ${JSON.stringify(twice.name)}`)
-  return Layer.scoped(DurableActors, make(types, settingsOf(options), isHost))
+  const settings = settingsOf(options)
+  return Layer.scopedContext(Effect.suspend(() => {
+    let services = Context.empty()
+    const attach = (node: Node) => services = attachedServices(list, { node: Effect.succeed(node), isCheck: false })
+    return Effect.map(
+      make(types, settings, isHost, attach),
+      // each attachment adds the services that its type declares
+      (node) => Context.add(services as Context.Context<Provided<List[number]>>, DurableActors, node)
+    )
+  }))
 }
 
 /**
@@ -81,8 +96,11 @@ const layerOf = (list: ReadonlyArray<Type<never> | AnyBehavior>, options: Option
 export const layer = <const Behaviors extends ReadonlyArray<AnyBehavior>>(
   behaviors: Behaviors,
   options: Options = {}
-): Layer.Layer<DurableActors, NetworkJoinError, ActorStore | Needs<Behaviors[number]>> =>
-  layerOf(behaviors, options, true)
+): Layer.Layer<
+  DurableActors | Provided<Behaviors[number]>,
+  NetworkJoinError,
+  ActorStore | Exclude<Needs<Behaviors[number]>, Provided<Behaviors[number]>>
+> => layerOf(behaviors, options, true)
 
 /**
  * Lets this node call actors of these types. It hosts none, and needs no handlers.
@@ -90,10 +108,10 @@ export const layer = <const Behaviors extends ReadonlyArray<AnyBehavior>>(
  * @since 0.3.0
  * @category layers
  */
-export const layerCaller = (
-  types: ReadonlyArray<Type<never>>,
+export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
+  types: Types,
   options: Pick<Options, "maxCalls" | "maxStepBytes" | "timeout" | "tracing"> = {}
-): Layer.Layer<DurableActors, NetworkJoinError, ActorStore> => layerOf(types, options, false)
+): Layer.Layer<DurableActors | Provided<Types[number]>, NetworkJoinError, ActorStore> => layerOf(types, options, false)
 
 /**
  * Waits until this node has reached the store, and knows an owner for each partition. It does not notice later outages: `health` does.

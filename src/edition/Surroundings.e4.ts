@@ -14,6 +14,30 @@ export interface Surroundings {
   readonly services?: ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
   readonly around?: <X>(f: () => X) => X
   readonly gate?: Gate | undefined
+  readonly tasks?: { pending: number }
+}
+
+const counted = (parent: Fiber.Fiber<unknown, unknown>, tasks: { pending: number }): Scheduler.Scheduler => {
+  const inner = parent.cache.scheduler
+  const isDefault = hasDefaultScheduler(parent)
+  return {
+    executionMode: inner.executionMode,
+    shouldYield: (fiber) => inner.shouldYield(fiber),
+    makeDispatcher: () => {
+      const dispatcher = isDefault ? microtasks : inner.makeDispatcher()
+      return {
+        scheduleTask: (task, ...rest) => {
+          tasks.pending++
+          const run = () => {
+            tasks.pending--
+            task()
+          }
+          dispatcher.scheduleTask(run, ...rest)
+        },
+        flush: () => dispatcher.flush()
+      }
+    }
+  }
 }
 
 /** A fiber continues on the stack of the code that resumes it, so it must yield before its first operation. */
@@ -43,13 +67,14 @@ const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"
 
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { around, gate, services = [] }: Surroundings
+  { around, gate, services = [], tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     let { context } = fiber
     for (const [tag, service] of services) context = Context.add(context, tag as Context.Key<never, unknown>, service) // it is one
     if (around !== undefined) context = Context.add(context, Tracer.Tracer, within(fiber.getRef(Tracer.Tracer), around))
     if (gate !== undefined) context = Context.add(context, Scheduler.Scheduler, paced(fiber, gate))
+    else if (tasks !== undefined) context = Context.add(context, Scheduler.Scheduler, counted(fiber, tasks))
     fiber.setContext(context)
     return effect
   })

@@ -20,7 +20,21 @@ export interface Surroundings {
   readonly around?: <X>(f: () => X) => X
   /** Can put a fiber off when it continues after a wait. */
   readonly gate?: Gate | undefined
+  /** Counts the tasks that are scheduled and have not begun. At 0, each of the fibers has ended or waits. Not with `gate`. */
+  readonly tasks?: { pending: number }
 }
+
+const counted = (inner: Scheduler, tasks: { pending: number }): Scheduler => ({
+  shouldYield: (fiber) => inner.shouldYield(fiber),
+  scheduleTask: (task, priority, fiber) => {
+    tasks.pending++
+    const run = () => {
+      tasks.pending--
+      task()
+    }
+    inner.scheduleTask(run, priority, fiber)
+  }
+})
 
 const paced = (inner: Scheduler, gate: Gate): Scheduler => ({
   shouldYield: (fiber) => inner.shouldYield(fiber),
@@ -52,7 +66,7 @@ const copyOf = <K, V>(map: ReadonlyMap<K, V>): Map<K, V> => {
  */
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { around, gate, services }: Surroundings
+  { around, gate, services, tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiberRuntime((fiber) => {
     const inner = fiber as unknown as InternalFiber // `actor/internal/effectVersion` checks these parts
@@ -71,6 +85,7 @@ export const surrounded = <A, E, R>(
       set(currentServices, Context.unsafeMake(all.set(Tracer.Tracer.key, within(fiber.currentTracer, around))))
     }
     if (gate !== undefined) set(FiberRef.currentScheduler, paced(fiber.currentScheduler, gate))
+    else if (tasks !== undefined) set(FiberRef.currentScheduler, counted(fiber.currentScheduler, tasks))
     inner.setFiberRefs(FiberRefs.unsafeMake(locals))
     return effect
   })

@@ -75,6 +75,8 @@ export interface Feature extends FailureHooks {
   heartbeat?(partition: Partition): void
   /** True if a stored delay is measured by `epoch.age`. The core then stores that age regularly, for the next owner. */
   needsAge?(epoch: Epoch): boolean
+  /** The handover of a partition has begun. Its actors are still served. */
+  onHandover?(epoch: Epoch): void
   /** True if a handover should wait for this feature, for at most `handoverTimeout`. The actors are served meanwhile. */
   delaysHandover?(epoch: Epoch): boolean
   /** The partition moves now. The steps that this hook submits are the last of the epoch. */

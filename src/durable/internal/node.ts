@@ -405,16 +405,19 @@ const connect = (parts: Parts, lineage: Lineage, equalLimits: { readonly [option
     driver.endpoint = lineage.marking(endpoint, (to) => timelines.withholds(to))
   })
 
+/** `servicesOf` returns what the types bring along. Handlers and jobs get it beside the node. */
 export const make = (
   types: Environment["types"],
   options: Settings,
-  isHost: boolean
+  isHost: boolean,
+  servicesOf: (node: Node) => Context.Context<never> = Context.empty
 ): Effect.Effect<Node, NetworkJoinError, ActorStore | Scope.Scope> =>
   Effect.gen(function*() {
     const given = yield* ActorStore
     const clock = yield* Effect.clock
     // handlers get the node as a service, and it needs their context first
     const node: Node = nodeOf(() => parts)
+    const services = Context.add(servicesOf(node), DurableActors, node)
     let journal: Environment["journal"]
     let controls: Environment["controls"]
     const references = yield* Effect.mapInputContext(
@@ -422,7 +425,7 @@ export const make = (
       (context: Context.Context<never>) => {
         journal = Option.getOrUndefined(Context.getOption(context, Journal))
         controls = Option.getOrUndefined(Context.getOption(context, Controls))
-        return Context.add(context, DurableActors, node)
+        return Context.merge(context, services)
       }
     )
     const tasks = new Tasks(Requests.strip(references), clock)

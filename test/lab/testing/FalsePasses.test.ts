@@ -128,7 +128,7 @@ describe("a run escapes", { concurrent: false }, () => {
       const job of [
         () => zip("a"),
         () => derive("a", "b", 1, 8, "sha256"),
-        () => crypto.subtle.digest("SHA-256", Uint8Array.of(1))
+        () => crypto.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, false, ["sign"])
       ]
     ) {
       expect(await failureOf(Effect.timeoutOption(Effect.promise<unknown>(job), 5))).toContain("synchronous form")

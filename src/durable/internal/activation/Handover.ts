@@ -27,6 +27,7 @@ export interface Moving extends Partition {
 export interface Mover {
   readonly env: Environment
   readonly stops: Stops
+  onBegun(partition: Moving): void
   /** True if a feature has work that cannot move. */
   isDelayed(partition: Moving): boolean
   /** Stops an actor so that its finalizers run. Its waiting items pass to a new activation. */

@@ -79,6 +79,10 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
     if (partition !== undefined) this.handovers.begin(partition)
   }
 
+  onBegun({ epoch }: Moving): void {
+    for (const feature of this.features) feature.onHandover?.(epoch)
+  }
+
   isDelayed({ epoch }: Moving): boolean {
     return this.features.some((feature) => feature.delaysHandover?.(epoch))
   }

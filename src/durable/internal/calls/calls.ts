@@ -174,7 +174,8 @@ export const call = (
   request: Tagged,
   mode: Mode,
   options: CallOptions | undefined,
-  outsideOrigin?: string
+  outsideOrigin?: string,
+  isWrapped = false
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
     const { id, node: { env: { releases, settings, tasks } }, partition, type } = target
@@ -198,6 +199,10 @@ export const call = (
         `a part of a transaction cannot call ${type.name}, because an abort could not undo that call. Make ${tag} a ` +
           "part of the transaction, or use self.send"
       )
+    }
+    if (origin?.job?.around !== undefined && !isWrapped) {
+      const once = call(target, request, mode, options, outsideOrigin, true)
+      return origin.job.around(once, [type], options?.timeout !== undefined)
     }
     // a forked fiber may call its own actor, and is then served after the step
     const isOwn = origin?.isOwnActor(target) === true

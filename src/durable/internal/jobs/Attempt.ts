@@ -6,7 +6,9 @@ import * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { type Gate, surrounded } from "../../../edition/Surroundings.js"
 import { briefOf, type Refused, textOf } from "../errors.js"
+import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { Send } from "../partition/Epoch.js"
+import type { Suspects } from "../quarantine/Suspects.js"
 import { jobNotePrefix } from "../rows/jobNotes.js"
 import type { Value, Work } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -14,7 +16,7 @@ import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
 import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
 import { isAbandoned, runWithin } from "../step/timeouts.js"
-import { attempt, Hopeless } from "./attempts.js"
+import { attempt, Hopeless, Parked } from "./attempts.js"
 import { callsByContent, contentIn, gateAtOwner, type KeyUse } from "./callKeys.js"
 import { type Job, subjectOf } from "./Job.js"
 import { formatsOfCall } from "./migrations.js"
@@ -45,9 +47,15 @@ export class Attempt implements RunningJob {
   readonly since: number
   /** Why and since when nobody waits for its outcome. Its handler keeps its concurrency slot until it returns. */
   disowned: { readonly reason: string; readonly at: number } | undefined = undefined
+  /** Called when the handover of its partition begins. A handler that can stop at a safe point sets it. */
+  onHandover: (() => void) | undefined = undefined
   private readonly isByContent: boolean
 
-  constructor(readonly job: Job, private readonly onEnd: (outcome: Outcome) => void) {
+  constructor(
+    readonly job: Job,
+    readonly services: { readonly suspects: Suspects; readonly spentKeys: SpentKeys },
+    private readonly onEnd: (outcome: Outcome) => void
+  ) {
     this.since = job.epoch.env.tasks.now()
     this.isByContent = callsByContent(job)
     this.origin = new Origin(job.epoch, job.actorKey, () => ({ name: job.row.key }), undefined, this)
@@ -77,13 +85,14 @@ export class Attempt implements RunningJob {
     const { job, job: { epoch, options, row }, origin } = this
     const { env, env: { journal, settings, ticker, waits } } = epoch
     const describe = () => subjectOf(job)
-    const wait = waits.begin("job", describe)
+    // a job in a pool may run for any time, and reports itself what it waits for
+    const wait = job.slot === undefined ? waits.begin("job", describe) : undefined
     const timeout = {
       millis: Duration.toMillis(options?.timeout ?? settings.jobTimeout),
       option: options?.timeout === undefined ? "jobTimeout" : "timeout",
       describe
     }
-    job.firstStartedAt ??= wait.since
+    job.firstStartedAt ??= wait?.since ?? this.since
     ticker.rouse()
     journal?.add(jobRecordOf(env, row, "started"))
     const handler = Effect.ensuring(
@@ -111,8 +120,9 @@ export class Attempt implements RunningJob {
     origin.isEnded = true
     origin.isCutOff = isAbandoned(exit)
     if (origin.isCutOff) this.disown("has timed out")
+    const isCut = exit._tag === "Failure" && (this.isPreempted || Cause.squash(exit.cause) instanceof Parked)
     env.journal?.add(
-      (status !== "running" && this.remote === undefined) || (this.isPreempted && exit._tag === "Failure")
+      (status !== "running" && this.remote === undefined) || isCut
         ? jobRecordOf(env, row, "interrupted")
         : exit._tag === "Success"
         ? jobRecordOf(env, row, "succeeded", { sends: exit.value })

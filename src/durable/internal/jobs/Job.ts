@@ -8,6 +8,7 @@ import { nameOf } from "../runtime/Waits.js"
 import { type Charge, chargeOfJob } from "../step/Outbox.js"
 import { type Attempted, nameIn } from "./attempts.js"
 import { classOf, type Placed } from "./Places.js"
+import type { Slot } from "./Pool.js"
 
 export interface Job extends Attempted, Placed {
   /** The key of its row. */
@@ -38,6 +39,8 @@ export interface Job extends Attempted, Placed {
   /** Whether it was there when the last owner was lost. */
   readonly isEarly: boolean
   suspect: Suspect | undefined
+  /** Set if its type has a pool. It then takes none of the places that other jobs share. */
+  readonly slot: Slot | undefined
 }
 
 export const subjectOf = ({ row }: Job): string => `the job ${row.job.tag} of ${nameOf(row.type, row.id)}`

@@ -13,7 +13,7 @@ import type { Runnable } from "../runtime/Scheduler.js"
 import type { Outbox } from "../step/Outbox.js"
 import { expiryDetail } from "../step/UsedKeys.js"
 import { Attempt, noteFailure, type Outcome } from "./Attempt.js"
-import { isHopeless, nextDelay, Unreadable, withFailure } from "./attempts.js"
+import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
 import { Endings } from "./Endings.js"
 import { fetchFormats } from "./formats.js"
 import { type Job, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
@@ -89,6 +89,8 @@ export class JobRunner extends JobTable implements Runnable {
     if (job.status !== "waiting") return
     job.status = "queued"
     job.queuedAt = this.env.tasks.now()
+    const { slot } = job
+    if (slot !== undefined) return slot.acquire("new", () => this.begin(job, () => slot.release()))
     this.places.offer(job)
     this.env.scheduler.add(this)
   }
@@ -98,14 +100,21 @@ export class JobRunner extends JobTable implements Runnable {
   }
 
   turn(): void {
-    const { suspects } = this
     const job = this.places.take()
+    this.begin(job, () => {
+      this.places.release(job)
+      this.env.scheduler.add(this)
+    })
+  }
+
+  /** Starts a job that has got its concurrency slot, as soon as nothing else holds it back. */
+  private begin(job: Job, freeSlot: () => void): void {
+    const { suspects } = this
     job.suspect = suspects.find(job.epoch, () => `job ${job.row.key}`, job.isEarly)
     job.status = "waiting"
     const release = (): void => {
       job.epoch.onClose.delete(release)
-      this.places.release(job)
-      this.env.scheduler.add(this)
+      freeSlot()
     }
     // a job keeps its concurrency slot while it waits for its Schemas or for the quarantine
     const begin = (): void => {
@@ -160,7 +169,7 @@ export class JobRunner extends JobTable implements Runnable {
 
   /** Runs one attempt. `release` frees its concurrency slot. */
   attempt(job: Job, release: () => void): void {
-    const attempt: Attempt = new Attempt(job, (outcome) => this.settle(attempt, outcome, release))
+    const attempt: Attempt = new Attempt(job, this.services, (outcome) => this.settle(attempt, outcome, release))
     job.status = "running"
     job.attempt = attempt
     if (job.suspect !== undefined) job.suspect.preempt = () => void (job.status === "running" && attempt.preempt())
@@ -192,6 +201,7 @@ export class JobRunner extends JobTable implements Runnable {
     if (attempt.isPreempted) return this.offer(job)
     const { cause } = outcome
     const error = Cause.squash(cause)
+    if (error instanceof Parked) return this.park(job, error)
     job.lastError = briefOf(cause)
     if (error instanceof Unreadable && error.isLost) return this.endings.giveUp(job, error.message)
     this.suspects.clear(job.suspect)
@@ -203,6 +213,12 @@ export class JobRunner extends JobTable implements Runnable {
       nextDelay(job, withFailure(job), cause),
       (exit) => this.retry(job, failureOf(cause), exit._tag === "Success" ? exit.value : undefined)
     )
+  }
+
+  private park(job: Job, { obstacle, until }: Parked): void {
+    this.suspects.clear(job.suspect)
+    if (obstacle !== undefined) noteObstacle(job, obstacle)
+    whileWaiting(job, until, () => this.offer(job))
   }
 
   /** Counts a failed attempt. The next one follows after `delay`. Without a delay the job is given up. */

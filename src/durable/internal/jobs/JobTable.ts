@@ -12,6 +12,7 @@ import { chargeOf, type Job, nameIn } from "./Job.js"
 import { JobLetters } from "./JobLetters.js"
 import { inheritedNotes, noteRow, removalOf, withEarlierFailures } from "./notes.js"
 import { classOf, Places } from "./Places.js"
+import { Pool, Slot } from "./Pool.js"
 
 /** Returns the name of a job together with its actor, if it has one. */
 const fullNameOf = ({ actorKey, key }: Job): string | undefined => {
@@ -26,6 +27,8 @@ export class JobTable {
   /** By the keys of their rows. */
   private readonly epochs = new Map<Epoch, Map<string, Job>>()
   private readonly names = new Map<string, Job>()
+  /** By the names of their types. */
+  private readonly pools = new Map<string, Pool>()
 
   constructor(protected readonly env: Environment, private readonly outbox: Outbox, readonly suspects: Suspects) {
     this.places = new Places(env)
@@ -115,6 +118,7 @@ export class JobTable {
       fiber: undefined,
       since: this.env.tasks.now(),
       isEarly,
+      slot: this.slotOf(row),
       suspect: this.suspects.find(epoch, () => `job ${row.key}`, false)
     }
     const name = fullNameOf(job)
@@ -122,6 +126,12 @@ export class JobTable {
     cached(this.epochs, epoch, () => new Map()).set(key, job)
     this.count(job, 1)
     return job
+  }
+
+  private slotOf({ id, type }: records.JobRow): Slot | undefined {
+    const { scheduler, types } = this.env
+    const options = types.get(type)?.pool
+    return options && new Slot(cached(this.pools, type, () => new Pool(options.size, scheduler)), options.groupOf(id))
   }
 
   /** Stores a job in another format. An attempt that runs continues. */
@@ -145,6 +155,7 @@ export class JobTable {
   remove(job: Job): () => void {
     if (job.status === "removed") return () => {}
     const name = fullNameOf(job)
+    if (job.status === "queued") job.slot?.release()
     job.status = "removed"
     if (name !== undefined && this.names.get(name) === job) this.names.delete(name)
     this.epochs.get(job.epoch)!.delete(job.key)

@@ -223,6 +223,10 @@ export class Jobs implements Feature {
     return isInDoubt && jobs.some(({ attempt }) => attempt !== undefined)
   }
 
+  onHandover(epoch: Epoch): void {
+    for (const attempt of this.runner.attempts) if (attempt.job.epoch === epoch) attempt.onHandover?.()
+  }
+
   /** The running attempts that still have time continue. The end of the epoch interrupts the others. */
   drain({ epoch }: Partition): void {
     const { settings, tasks } = epoch.env

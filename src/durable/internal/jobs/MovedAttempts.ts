@@ -15,7 +15,7 @@ import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { type Attempt, noteFailure, type Outcome, type Remote } from "./Attempt.js"
-import { isHopeless, nextDelay, Unreadable, withFailure } from "./attempts.js"
+import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
 import type { Job } from "./Job.js"
 import { storeNotes } from "./notes.js"
 import { failureOf } from "./retrySchedule.js"
@@ -106,7 +106,10 @@ class MovedAttempt implements Remote {
   /** The Schedule needs the error itself, which cannot travel. So the delay is computed here. */
   private failure(cause: Cause.Cause<unknown>): Effect.Effect<Report> {
     const { attempt, job } = this
-    if (attempt.isPreempted || Cause.squash(cause) instanceof Unreadable) return Effect.succeed({ _tag: "Interrupted" })
+    const error = Cause.squash(cause)
+    if (attempt.isPreempted || error instanceof Unreadable || error instanceof Parked) {
+      return Effect.succeed({ _tag: "Interrupted" })
+    }
     noteFailure(job, cause)
     return Effect.map(
       isHopeless(cause) ? Effect.succeed(undefined) : nextDelay(job, withFailure(job), cause),

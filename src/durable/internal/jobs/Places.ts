@@ -34,7 +34,9 @@ export class Places<A extends Placed> {
   private running = 0
 
   constructor(private readonly env: Environment) {
-    const declared = [...env.types.values()].flatMap(({ type: { declared: { jobOptions, jobs = [] }, name } }) =>
+    const declared = [...env.types.values()].filter(({ pool }) => pool === undefined).flatMap((
+      { type: { declared: { jobOptions, jobs = [] }, name } }
+    ) =>
       jobs.map((Class) => String(tagOf(Class))).map((tag) =>
         [classOf(name, tag), jobOptions?.[tag]?.concurrency ?? Infinity] as const
       )

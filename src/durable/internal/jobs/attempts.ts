@@ -42,6 +42,13 @@ export class Unreadable
   extends Data.TaggedError("Unreadable")<{ readonly message: string; readonly isLost: boolean }>
 {}
 
+/** Ends an attempt without a failure. The next one begins after `until`, or at the next owner. Operators see the `obstacle`. */
+export class Parked extends Data.TaggedError("Parked")<{
+  readonly message: string
+  readonly until: Effect.Effect<void>
+  readonly obstacle?: string | undefined
+}> {}
+
 /** The failure of an attempt that each further attempt would meet too. The job is given up at once. */
 export class Hopeless extends Data.TaggedError("Hopeless")<{ readonly message: string; readonly cause?: unknown }> {}
 

@@ -41,7 +41,7 @@ const troubleOf = (job: Job): Trouble | undefined => {
   }
   if (!isOld || !isRunning) return undefined
   // an attempt with a timeout fails if it hangs, and is reported then. Without one, nothing tells a hang from long work
-  const isSlow = Duration.toMillis(options?.timeout ?? settings.jobTimeout) < Infinity
+  const isSlow = job.slot !== undefined || Duration.toMillis(options?.timeout ?? settings.jobTimeout) < Infinity
   return { type, id, since, topic, isRunning, reason: `the job ${tag} has not ended`, isSlow }
 }
 
@@ -66,7 +66,10 @@ export function* troublesOf(runner: JobRunner, epoch: Epoch): Iterable<Trouble> 
     const { actorKey, className, queuedAt: since, row: { id, job: { tag }, type }, status } = job
     const trouble = troubleOf(job)
     if (trouble !== undefined) yield trouble
-    if (status !== "queued" || since === undefined || !isOld(since) || epoch.pauses.holdsJobsOf(actorKey)) continue
+    if (
+      job.slot !== undefined || status !== "queued" || since === undefined || !isOld(since) ||
+      epoch.pauses.holdsJobsOf(actorKey)
+    ) continue
     const holder = holders.get(className) ?? (runner.places.isAtLimit(className) ? undefined : anyHolder)
     if (holder !== undefined) {
       yield { type, id, since, topic: topics.job(job.key), reason: `the job ${tag} waits, because ${holder}` }

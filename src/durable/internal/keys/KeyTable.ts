@@ -73,7 +73,7 @@ export const hashOfGiven = (actorKey: string, text: string): string =>
  * So it gets a copy of its own, which it retains and renews like an automatic key.
  */
 const hashOfCopy = (mark: string, name: string, origin: string | undefined): string | undefined => {
-  const { job, partition, send = job } = workIn(origin) ?? {}
+  const { actor, job = actor, partition, send = job } = workIn(origin) ?? {}
   return send === undefined ? undefined : hashOf(mark, `${name}/${partition}/${send}`)
 }
 

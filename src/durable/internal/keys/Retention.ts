@@ -12,6 +12,7 @@ import * as records from "../rows/records.js"
 import { ordered, prefixOfReminder } from "../rows/rowKeys.js"
 import { cached } from "../schemas/manifests.js"
 import { jobKeyLifetimeMillis, maxKeptLifetime } from "../step/Origin.js"
+import { readable } from "../stores/listings.js"
 
 /** A job that makes new calls day after day retains only this many keys in a partition. It would otherwise fill the store. */
 const maxKeysOfEndlessJob = 256
@@ -19,6 +20,10 @@ const maxKeysOfEndlessJob = 256
 const overdueMillis = 60_000
 
 const nothing = new Uint8Array(0)
+
+/** A deleted actor may keep a row for the numbers of its events. A row that this release cannot read may have a state. */
+const hasState = (row: Uint8Array | undefined): boolean =>
+  row !== undefined && readable(() => records.actorRow.decode(row)).every(({ state }) => state !== undefined)
 
 /** Returns the value for the row of `expiry` of a key. `origin` is that of its call. */
 export const expiryValueOf = ({ env }: Epoch, key: records.Key, origin: string | undefined): Uint8Array => {
@@ -47,7 +52,11 @@ export class Retention {
   review(terms: records.ExpiryTerms, onVerdict: (next: records.ExpiryTerms | undefined) => void): void {
     const { work } = terms
     if (work === undefined) return onVerdict(undefined)
-    const { job, partition, reminders, send } = work
+    const { actor, job, partition, reminders, send } = work
+    // the execution of a workflow has many jobs, and its history limits the number of its activities
+    if (actor !== undefined) {
+      return this.read("actors", partition, actor, (row) => onVerdict(hasState(row) ? terms : undefined))
+    }
     if (job !== undefined) {
       return this.read(
         "counters",
@@ -65,7 +74,12 @@ export class Retention {
     else this.read("outbox", partition, send, (row) => row === undefined ? amongReminders() : decide(true))
   }
 
-  private read(table: "counters" | "outbox", partition: number, key: string, onValue: (row?: Uint8Array) => void) {
+  private read(
+    table: "actors" | "counters" | "outbox",
+    partition: number,
+    key: string,
+    onValue: (row?: Uint8Array) => void
+  ) {
     this.epoch.env.reads.get({ key: { table, partition, key }, reader: this.epoch, onValue })
   }
 

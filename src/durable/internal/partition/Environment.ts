@@ -36,6 +36,19 @@ export interface Counters {
   abortedTransactions: number
 }
 
+export interface Listed {
+  readonly type: ActorType
+  readonly code: Code | undefined
+  /** Set if the jobs of the type run in a pool of their own. */
+  readonly pool?: PoolOptions | undefined
+}
+
+export interface PoolOptions {
+  readonly size: number
+  /** Returns the group of an actor's jobs. The groups share the pool fairly. */
+  readonly groupOf: (id: string) => string
+}
+
 export interface Environment {
   readonly settings: Settings
   readonly store: ActorStoreService
@@ -55,7 +68,7 @@ export interface Environment {
   readonly timelines: Timelines
   readonly driver: Driver
   /** The types of this node by name. Only a host has their code. */
-  readonly types: ReadonlyMap<string, { readonly type: ActorType; readonly code: Code | undefined }>
+  readonly types: ReadonlyMap<string, Listed>
   readonly counters: Counters
   readonly journal: JournalService | undefined
   readonly controls: ControlsService | undefined

@@ -347,7 +347,13 @@ export const expiryRow = layoutOf(Text)
  * Where the stored work is that has caused a call: the note of a `job`, the row of a `send`, or a row of `reminders` from this key
  * on. The result of a job has the last two, because it becomes a reminder if its handler crashes.
  */
-const Work = Struct({ partition: Num, job: optional(Text), send: optional(Text), reminders: optional(Text) })
+const Work = Struct({
+  partition: Num,
+  job: optional(Text),
+  send: optional(Text),
+  reminders: optional(Text),
+  actor: optional(Text)
+})
 export type Work = typeof Work.Type
 export const work = layoutOf(Work, 2)
 

@@ -93,6 +93,8 @@ export interface RunningJob {
   contentOf(type: ActorType, message: Value): string | undefined
   /** Waits until a call may leave. */
   gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused>
+  /** Runs a call or a transaction to actors of these types. It may refuse the call, or repeat it. */
+  around?<A, E>(call: Effect.Effect<A, E>, types: ReadonlyArray<ActorType>, hasTimeout: boolean): Effect.Effect<A, E>
 }
 
 /** The name of a step or a stop begins with that of its actor. */
@@ -160,11 +162,11 @@ export class Origin {
 
   /** `identity` is the same each time that the message or the job is handled. */
   constructor(
-    private readonly epoch: Epoch,
+    readonly epoch: Epoch,
     readonly actorKey: string,
     private readonly identity: () => Identity,
     private readonly step?: RunningStep,
-    private readonly job?: RunningJob
+    readonly job?: RunningJob
   ) {}
 
   /** The attempts of a job may outlast `keyLifetime`, and the host of the called actor may have a shorter one. */

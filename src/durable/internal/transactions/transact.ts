@@ -155,7 +155,12 @@ const sorted = (parts: ReadonlyArray<Encoded>): ReadonlyArray<Encoded> =>
 const inHandler =
   "a handler cannot wait for a transaction, whose parts may need its actor. Use self.transaction, or a job"
 
-export const transact = (node: Node, given: ReadonlyArray<unknown>, options: CallOptions | undefined): Answers =>
+export const transact = (
+  node: Node,
+  given: ReadonlyArray<unknown>,
+  options: CallOptions | undefined,
+  isWrapped = false
+): Answers =>
   withFiber((fiber): Answers => {
     const { env, env: { membership, settings, store, tasks } } = node
     checkOptions(options, "ask")
@@ -170,6 +175,10 @@ export const transact = (node: Node, given: ReadonlyArray<unknown>, options: Cal
     const flaw = flawOf(parts.map(({ part }) => part))
     const oversize = flaw === undefined ? oversizeOf(options) : Effect.fail(new Refused(flaw))
     if (oversize !== undefined || parts.length === 0) return oversize ?? Effect.succeed([])
+    if (origin?.job?.around !== undefined && !isWrapped) {
+      const types = parts.map(({ type }) => type)
+      return origin.job.around(transact(node, given, options, true), types, options?.timeout !== undefined)
+    }
     if (hasEarlierHost(membership)) return Effect.fail(new Refused({ reason: "Unsupported", detail: tooEarly }))
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const text = name === undefined ? undefined : caller === undefined ? name : keyOfCaller(caller, name)

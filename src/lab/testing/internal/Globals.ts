@@ -9,6 +9,7 @@ import type * as Cause from "effect/Cause"
 import type * as Fiber from "effect/Fiber"
 import * as MutableRef from "effect/MutableRef"
 import { createHook } from "node:async_hooks"
+import { createHash } from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
 import { nextMillisecond } from "../../../codec/schema/defaults.js"
@@ -231,6 +232,16 @@ const uuid = (crypto: object) => (real: () => string) => (): string => {
   }`
 }
 
+type Digest = (algorithm: string | { readonly name: string }, data: ArrayBuffer | Uint8Array) => Promise<ArrayBuffer>
+
+/** The real one ends in a thread, and so at no defined moment. Effect computes the ids of workflows with it. */
+const digest = (subtle: object) => (real: Digest): Digest => (algorithm, data) => {
+  const name = world === undefined ? "" : typeof algorithm === "string" ? algorithm : algorithm.name
+  if (!/^SHA-(1|256|384|512)$/i.test(name)) return real.call(subtle, algorithm, data)
+  const bytes = ArrayBuffer.isView(data) ? data : new Uint8Array(data)
+  return Promise.resolve(Uint8Array.from(createHash(name.replace("-", "")).update(bytes).digest()).buffer)
+}
+
 /** Notifies the current simulation of a microtask. */
 const stirring = (real: typeof queueMicrotask): typeof queueMicrotask => (run) =>
   real(world === undefined ? run : world.own(run))
@@ -361,6 +372,7 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     replace(hashes, "has", hashed),
     replace(crypto, "randomUUID", uuid(crypto)),
     replace(crypto, "getRandomValues", fill(crypto)),
+    replace(crypto.subtle, "digest", digest(crypto.subtle)),
     replace(globalThis, "queueMicrotask", stirring),
     replace(globalThis, "setTimeout", timeout),
     replace(globalThis, "setInterval", interval),

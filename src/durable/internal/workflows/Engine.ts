@@ -1,0 +1,114 @@
+/** What the workflows of one node share: their options, their registered bodies, and the memory of the runs that wait. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods, nameOf } from "../../../edition/Workflows.js"
+import type { Ground } from "../attachments.js"
+import { cached } from "../schemas/manifests.js"
+import type { Settings } from "./settings.js"
+
+/**
+ * The annotation that gives a workflow a version. An execution keeps the version with which it has started, so register each
+ * version for as long as it has open executions. Defaults to 1.
+ *
+ * @since 0.5.0
+ * @category annotations
+ */
+export class Version extends Context.Reference<Version>()("synod/ActorWorkflows/Version", { defaultValue: () => 1 }) {}
+
+export const versionOf = (workflow: AnyWorkflow): number => {
+  const version: number = Context.get(workflow.annotations, Version)
+  if (Number.isSafeInteger(version) && version >= 1) return version
+  throw new RangeError(`the version of the workflow ${nameOf(workflow)} must be a positive integer, got ${version}`)
+}
+
+export interface Registration {
+  readonly workflow: AnyWorkflow
+  readonly body: Parameters<Methods["register"]>[1]
+  /** The services of the workflow's layer. */
+  readonly context: Context.Context<never>
+  readonly engine: WorkflowEngine
+}
+
+interface Evictable {
+  evict(): void
+}
+
+/** The runs that wait in memory, the oldest first. */
+class Waiting {
+  private readonly runs = new Map<Evictable, number>()
+  private bytes = 0
+
+  constructor(private readonly maxBytes: number) {}
+
+  add(run: Evictable, bytes: number): void {
+    this.bytes += bytes - (this.runs.get(run) ?? 0)
+    this.runs.set(run, bytes)
+    for (const oldest of this.runs.keys()) {
+      if (this.bytes <= this.maxBytes) return
+      this.remove(oldest)
+      oldest.evict()
+    }
+  }
+
+  remove(run: Evictable): void {
+    this.bytes -= this.runs.get(run) ?? 0
+    this.runs.delete(run)
+  }
+}
+
+export class Engine {
+  readonly waiting: Waiting
+  /** By the names of the workflows, and by their versions. */
+  private readonly registrations = new Map<string, Map<number, Registration>>()
+  private readonly watchers = new Map<string, Set<() => void>>()
+
+  constructor(readonly settings: Settings, readonly ground: Ground) {
+    this.waiting = new Waiting(settings.maxWaitingBytes)
+  }
+
+  /** Adds a body until the Scope closes. */
+  register(registration: Registration): Effect.Effect<void, never, Scope.Scope> {
+    const [name, version] = [nameOf(registration.workflow), versionOf(registration.workflow)]
+    const versions = cached(this.registrations, name, () => new Map())
+    const add = Effect.sync(() => {
+      if (versions.has(version)) {
+        throw new RangeError(
+          `the workflow ${name} is registered twice with version ${version}. Give one of the two another name or version`
+        )
+      }
+      versions.set(version, registration)
+      for (const notify of this.watchers.get(name) ?? []) notify()
+    })
+    return Effect.acquireRelease(add, () => Effect.sync(() => versions.delete(version)))
+  }
+
+  find(name: string, version: number): Registration | undefined {
+    return this.registrations.get(name)?.get(version)
+  }
+
+  versionsOf(name: string): ReadonlyArray<number> {
+    return [...this.registrations.get(name)?.keys() ?? []]
+  }
+
+  /** Waits until this version has another registration than the one that a run has found. */
+  awaitChange(name: string, version: number, found: Registration | undefined): Effect.Effect<void> {
+    return Effect.async((resume) => {
+      const watchers = cached(this.watchers, name, () => new Set())
+      const leave = (): void => {
+        watchers.delete(check)
+        if (watchers.size === 0 && this.watchers.get(name) === watchers) this.watchers.delete(name)
+      }
+      const check = (): void => {
+        if (this.find(name, version) === found) return
+        leave()
+        resume(Effect.void)
+      }
+      watchers.add(check)
+      check()
+      return Effect.sync(leave)
+    })
+  }
+}
+
+export class CurrentEngine extends Context.Tag("synod/ActorWorkflows/Engine")<CurrentEngine, Engine>() {}

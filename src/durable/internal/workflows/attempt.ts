@@ -1,0 +1,113 @@
+/** One attempt of the job that runs an execution: it finds the body, reads the history, and drives a run. */
+import * as Effect from "effect/Effect"
+import { edition } from "../../../edition/Workflows.js"
+import * as Durations from "../../../time/Durations.js"
+import { Parked } from "../jobs/attempts.js"
+import { CurrentOrigin, type Origin } from "../step/Origin.js"
+import type { JobContext } from "../types.js"
+import { Client } from "./client.js"
+import { CurrentEngine, type Engine, type Registration } from "./Engine.js"
+import { executionIdIn, workflowIn } from "./execution/data.js"
+import { Begin, Block, type Run as Job } from "./execution/declaration.js"
+import { Body } from "./run/Body.js"
+import { keyless } from "./run/calls.js"
+import { Driver, type Verdict } from "./run/Driver.js"
+import { type Line, Link } from "./run/Link.js"
+import { instanceOf } from "./run/operations.js"
+import { placeOf } from "./run/Place.js"
+import { Run } from "./run/Run.js"
+import { maxValueBytesOf } from "./settings.js"
+
+/** The layers of workflows are built after their node. For this time after its start, a missing body is expected to come. */
+const registrationMillis = 10_000
+
+const parked = (message: string, until: Effect.Effect<void>) => Effect.fail(new Parked({ message, until }))
+
+/** A blocked execution keeps its job, so each next owner tries it with its own code. */
+const blocked = (cause: string, until: Effect.Effect<void>) =>
+  Effect.fail(new Parked({ message: cause, until, obstacle: `the execution is blocked, because ${cause}` }))
+
+const absenceOf = (engine: Engine, name: string, job: Job): string => {
+  if (job.edition !== edition) {
+    return `it has started on Effect ${job.edition}, which gives its children other ids. Run it on that edition`
+  }
+  const others = engine.versionsOf(name)
+  return `this host has no version ${job.version} of the workflow ${name}` +
+    `${others.length === 0 ? "" : `, only ${others.join(" and ")}`}. Provide the layer of that version at all hosts`
+}
+
+const runOnce = Effect.fnUntraced(
+  function*(engine: Engine, origin: Origin, job: Job, context: JobContext, registration: Registration | undefined) {
+    const { id: actorId } = context
+    const { ground: { isCheck, node } } = engine
+    const { env } = origin.epoch
+    const [client, place] = [new Client(yield* node, actorId), placeOf(origin)]
+    const line: Line = {
+      ask: (request) => client.ask(request, { report: place.report }),
+      awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
+      maxValueBytes: maxValueBytesOf(env)
+    }
+    const begun = yield* line.ask(new Begin({ job: job.job, incarnation: isCheck ? "check" : context.key }))
+    if (begun === null) return { _tag: "Done" } satisfies Verdict
+    place.report(undefined)
+    if (registration === undefined) {
+      const cause = absenceOf(engine, workflowIn(actorId), job)
+      yield* line.ask(new Block({ run: begun.run, cause, isActive: begun.wasLost }))
+      return { _tag: "Block", cause } satisfies Verdict
+    }
+    const link = new Link(line, begun.run)
+    yield* link.load(begun.page)
+    const instance = instanceOf(registration.workflow, executionIdIn(actorId))
+    const now = isCheck ? () => 0 : env.tasks.now
+    const run = new Run({
+      engine,
+      link,
+      place,
+      origin,
+      actorId,
+      instance,
+      incarnation: begun.incarnation,
+      earlier: begun,
+      now
+    })
+    return yield* new Driver(run, new Body(run, registration)).drive
+  }
+)
+
+export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext) {
+  const [engine, origin] = [yield* CurrentEngine, yield* CurrentOrigin]
+  const { epoch, epoch: { env: { settings: { lostAfter }, tasks } } } = origin
+  const name = workflowIn(context.id)
+  if (job.heldFor !== null) return yield* blocked(job.heldFor, Durations.sleep(Infinity))
+  const moved = () => parked("its partition is moving", Durations.sleep(lostAfter))
+  if (epoch.handover !== undefined) return yield* moved()
+  const found = engine.find(name, job.version)
+  const change = engine.awaitChange(name, job.version, found)
+  if (found === undefined && !engine.ground.isCheck && tasks.now() < registrationMillis) {
+    return yield* parked(
+      "its workflow is not registered yet",
+      Effect.raceFirst(change, Durations.sleep(registrationMillis - tasks.now()))
+    )
+  }
+  const verdict: Verdict = yield* Effect.provideService(
+    runOnce(engine, origin, job, context, job.edition === edition ? found : undefined),
+    CurrentOrigin,
+    keyless(origin)
+  )
+  switch (verdict._tag) {
+    case "Done":
+      return
+    case "Again":
+      return yield* parked("it was resumed", Effect.void)
+    case "Moved":
+      return yield* moved()
+    case "Fenced":
+      // one of the two runs is at a former owner, which learns of its end within this time
+      return yield* parked("another run has taken over", Durations.sleep(lostAfter))
+    case "Block":
+      tasks.warn(`blocked ${name}`, `the execution ${context.id} is blocked, because ${verdict.cause}`)
+      return yield* blocked(verdict.cause, change)
+    case "Crash":
+      return yield* Effect.failCause(verdict.cause)
+  }
+})

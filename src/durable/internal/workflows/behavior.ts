@@ -1,0 +1,63 @@
+/** Puts the engine together: the type of the executions with its handlers, its pool, and the services that it brings along. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { reply } from "../../../declare/Actor.js"
+import { WorkflowEngine } from "../../../edition/Workflows.js"
+import type { Attachment } from "../attachments.js"
+import { attempt } from "./attempt.js"
+import { CurrentEngine, Engine } from "./Engine.js"
+import { type State, workflowIn } from "./execution/data.js"
+import { Execution } from "./execution/declaration.js"
+import * as handlers from "./execution/handlers.js"
+import { type Self, Step } from "./execution/Step.js"
+import { workflowEngineOf } from "./methods.js"
+import { maxValueBytesOf, type Settings } from "./settings.js"
+
+type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
+
+const handlersOf = (self: Self) => {
+  const request = <M, A>(handle: Handler<M, A>) => (state: State, message: M) =>
+    Effect.flatMap(CurrentEngine, ({ ground, settings }) =>
+      Effect.flatMap(ground.node, ({ env }) => {
+        const now = ground.isCheck ? 0 : env.time.now()
+        const step = new Step(self, state, { settings, now, maxValueBytes: maxValueBytesOf(env) })
+        const result = handle(step, message)
+        const answer = (Effect.isEffect(result) ? result : Effect.succeed(result)) as Effect.Effect<A> // no answer is an Effect
+        return Effect.map(answer, (value) => ({ value, state: step.state }))
+      }))
+  const answering = <M, A>(handle: Handler<M, A>) => (state: State, message: M) =>
+    Effect.map(request(handle)(state, message), (result) => reply(result.value, result.state))
+  const silent = <M>(handle: Handler<M, void>) => (state: State, message: M) =>
+    Effect.map(request(handle)(state, message), (result) => result.state)
+  return {
+    Start: answering(handlers.start),
+    Look: answering((step) => step.summary),
+    Read: answering((step, { from }: { readonly from: number }) => step.page(from)),
+    Signal: answering(handlers.signal),
+    Interrupt: answering(handlers.interrupt),
+    Terminate: answering(handlers.terminate),
+    Resume: answering(handlers.resume),
+    ChildEnded: silent(handlers.childEnded),
+    Begin: answering(handlers.begin),
+    Write: answering(handlers.write),
+    Rest: answering(handlers.rest),
+    Block: answering(handlers.block),
+    End: answering(handlers.end),
+    Fire: silent(handlers.fire),
+    Expire: silent(handlers.expire),
+    Tidy: silent(handlers.tidy),
+    Cascade: silent(handlers.cascade),
+    Quarantined: silent(handlers.quarantined)
+  }
+}
+
+export const behaviorOf = (settings: Settings) => {
+  const attachment: Attachment = {
+    pool: { size: settings.maxRunning, groupOf: workflowIn },
+    servicesOn: (ground) => {
+      const engine = new Engine(settings, ground)
+      return Context.add(Context.make(CurrentEngine, engine), WorkflowEngine, workflowEngineOf(engine))
+    }
+  }
+  return { ...Execution.on(handlersOf, { Run: attempt }), attachment }
+}

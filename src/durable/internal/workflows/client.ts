@@ -1,0 +1,42 @@
+/** Reaches the actor of an execution. The methods of Effect's engine cannot fail, so what is not answered in time is a defect. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
+import { call, type Target, targetOf } from "../calls/calls.js"
+import { EventsLost } from "../errors.js"
+import { events } from "../events/subscriptions.js"
+import type { Node } from "../node.js"
+import type { Event } from "./execution/data.js"
+import { Execution } from "./execution/declaration.js"
+import { type Patience, persistently } from "./retries.js"
+
+export class Client {
+  private readonly target: Target
+
+  constructor(readonly node: Node, actorId: string) {
+    this.target = targetOf(node, Execution, actorId)
+  }
+
+  /** A node that has stopped, or whose release was refused, will never get an answer. */
+  private readonly hasStopped = (): boolean => this.node.caller.problem !== undefined
+
+  /** Without a `patience` it repeats the call for as long as the node runs. */
+  ask<Q extends Tagged & AnyRequest>(request: Q, patience: Patience = {}): Effect.Effect<Success<Q>> {
+    const once = call(this.target, request, "ask", undefined) as Effect.Effect<Success<Q>, unknown> // its Schema has decoded it
+    return Effect.orDie(
+      persistently(once, { ...patience, isOver: () => this.hasStopped() || patience.isOver?.() === true })
+    )
+  }
+
+  /** Waits until one of these events may have followed the one with the number `after`. Returns a later number. */
+  awaitEvent(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
+    const first = events(this.target, after, true).pipe(
+      Stream.filter(({ event }) => kinds.some((kind) => kind === event)),
+      Stream.runHead,
+      Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
+      Effect.catchAll((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
+    )
+    return Effect.orDie(persistently(first, { isOver: this.hasStopped }))
+  }
+}

@@ -1,0 +1,165 @@
+/** One step of an execution's actor: the changes of which its handlers are made. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { hashed } from "../../rows/rowKeys.js"
+import type { Settings } from "../settings.js"
+import { anyKey, type Entry, entryOf, type Event, hasEnded, sizeOf, type State, type Status } from "./data.js"
+import {
+  Cascade,
+  ChildEnded,
+  Execution,
+  Expire,
+  Interrupt,
+  type Page,
+  Run,
+  type Summary,
+  Terminate,
+  Tidy
+} from "./declaration.js"
+
+type Handlers = Parameters<typeof Execution.on>[0]
+export type Self = Parameters<Extract<Handlers, (self: never) => unknown>>[0]
+
+export interface Circumstances {
+  readonly settings: Settings
+  readonly now: number
+  readonly maxValueBytes: number
+}
+
+/** Maximum number of timers, parents or children that one step deals with. */
+const batchSize = 64
+
+const maxPageEntries = 1_000
+
+export const timerName = (hash: string): string => `timer ${hash}`
+
+export class Step {
+  private hasPublished: Event | undefined = undefined
+
+  constructor(readonly self: Self, public state: State, readonly circumstances: Circumstances) {}
+
+  get isOpen(): boolean {
+    const { status } = this.state
+    return status !== "absent" && status !== "early" && !hasEnded(status)
+  }
+
+  set(fields: Partial<State>): void {
+    this.state = { ...this.state, ...fields }
+  }
+
+  append(entry: Entry): void {
+    const { bytes, largest, length } = this.state
+    const size = sizeOf(entry)
+    this.self.collections.history.set(length, { ...entry, at: this.circumstances.now })
+    this.set({ length: length + 1, bytes: bytes + size, largest: Math.max(largest, size) })
+  }
+
+  publish(event: Event): void {
+    if (this.hasPublished !== event) this.set({ event: this.self.publish(event) })
+    this.hasPublished = event
+  }
+
+  /** Starts a new job in place of any other. The next number keeps the run of that one from writing. */
+  startJob(heldFor: string | null = null): void {
+    const { edition, run, version } = this.state
+    this.self.run(new Run({ job: run + 1, version, edition, heldFor }), { name: "run" })
+    const status = heldFor === null ? "running" : "blocked"
+    this.set({ job: run + 1, run: run + 1, status, detail: heldFor ?? "", failure: "" })
+  }
+
+  /** Makes sure that a run sees the latest entry. A job that ends has seen all entries, so no wake is lost in between. */
+  wake(): void {
+    if (this.state.job === 0) return this.startJob()
+    if (this.state.status === "waiting") this.set({ status: "running" })
+    this.publish("entry")
+  }
+
+  awaits(key: string): boolean {
+    const { status, waits } = this.state
+    return status === "waiting" && (waits.includes(key) || waits.includes(anyKey))
+  }
+
+  isSettled(key: string): Effect.Effect<boolean> {
+    return Effect.map(this.self.collections.settled.get(hashed(key)), Option.isSome)
+  }
+
+  settle(key: string, entry: Entry): void {
+    this.self.collections.settled.set(hashed(key), true)
+    this.append(entry)
+  }
+
+  /** Stores a result that comes from outside of the run. One that nothing waits for starts no job. */
+  arrive(key: string, entry: Entry): void {
+    this.settle(key, entry)
+    if (this.awaits(key)) this.wake()
+    else if (this.state.job !== 0) this.publish("entry")
+  }
+
+  page(from: number): Effect.Effect<Page> {
+    const { circumstances: { maxValueBytes }, self, state: { event, largest, length } } = this
+    const limit = Math.max(1, Math.min(length - from, maxPageEntries, Math.floor(maxValueBytes / largest)))
+    return Effect.map(
+      from >= length ? Effect.succeed([]) : self.collections.history.range({ from, limit }),
+      (rows) => ({ entries: rows.map(([, entry]) => entry), length, event })
+    )
+  }
+
+  /** The result is the last entry. */
+  get exit(): Effect.Effect<string> {
+    const { failure, length, status } = this.state
+    return hasEnded(status)
+      ? Effect.map(this.self.collections.history.get(length - 1), (entry) => Option.getOrThrow(entry).value)
+      : Effect.succeed(failure)
+  }
+
+  get summary(): Effect.Effect<Summary> {
+    return Effect.map(this.exit, (exit) => ({ status: this.state.status, exit, event: this.state.event }))
+  }
+
+  expireAfter(millis: number): void {
+    if (millis < Infinity) this.self.remind("expire", { after: millis }, new Expire())
+  }
+
+  end(status: Status, exit: string, detail: string): Effect.Effect<void> {
+    const { now } = this.circumstances
+    this.append(entryOf("result", { value: exit }))
+    this.set({ status, detail, failure: "", waits: [], job: 0, run: this.state.run + 1, isActive: false, endedAt: now })
+    this.publish("end")
+    return this.tidy(exit)
+  }
+
+  /** Cancels the timers of an execution that has ended, and tells its parents. Its retention begins when that is done. */
+  tidy(exit: string): Effect.Effect<void> {
+    const { circumstances: { maxValueBytes, settings }, self, self: { collections: { parents, timers } } } = this
+    const limit = Math.max(1, Math.min(batchSize, Math.floor(maxValueBytes / this.state.largest)))
+    return Effect.gen(this, function*() {
+      const [timerCount, parentCount] = [yield* timers.size, yield* parents.size]
+      for (const [hash] of timerCount === 0 ? [] : yield* timers.range({ limit: batchSize })) {
+        timers.remove(hash)
+        self.cancel(timerName(hash))
+      }
+      for (const [hash, parent] of parentCount === 0 ? [] : yield* parents.range({ limit })) {
+        parents.remove(hash)
+        self.send(Execution, parent, new ChildEnded({ child: self.id, exit }))
+      }
+      if (timerCount > batchSize || parentCount > limit) self.send(Execution, self.id, new Tidy())
+      else this.expireAfter(settings.retention)
+    })
+  }
+
+  /** Interrupts or terminates the children that were started `before` a position. Later ones belong to compensations. */
+  cascade({ after, before, terminates }: Pick<Cascade, "after" | "before" | "terminates">): Effect.Effect<void> {
+    const { self, self: { collections: { children } } } = this
+    return Effect.gen(function*() {
+      const rows = (yield* children.size) === 0 ? [] : yield* children.range({ after, limit: batchSize })
+      for (const [, { id, position }] of rows) {
+        if (position < before) {
+          self.send(Execution, id, terminates ? new Terminate() : new Interrupt({ isUnsafe: false }))
+        }
+      }
+      if (rows.length === batchSize) {
+        self.send(Execution, self.id, new Cascade({ after: rows.at(-1)![0], before, terminates }))
+      }
+    })
+  }
+}

@@ -1,0 +1,180 @@
+/** What the actor of an execution stores: a small state, and a history to which entries are only appended. */
+import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
+
+const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
+
+export const typeName = "WorkflowExecution"
+
+/** The id of the actor. The name of a workflow may have a slash, so the execution id must not. */
+export const actorIdOf = (workflow: string, executionId: string): string =>
+  `${workflow}/${executionId.replaceAll("%", "%25").replaceAll("/", "%2F")}`
+
+export const workflowIn = (actorId: string): string => actorId.slice(0, actorId.lastIndexOf("/"))
+
+export const executionIdIn = (actorId: string): string =>
+  actorId.slice(actorId.lastIndexOf("/") + 1).replaceAll("%2F", "/").replaceAll("%25", "%")
+
+export const endings = ["succeeded", "failed", "interrupted", "terminated"] as const
+
+/**
+ * - `early` has signals, and no start.
+ * - `waiting` continues by itself, at a signal, a timer or the end of a child.
+ * - `suspended` has failed with `SuspendOnFailure`, and continues only at `resume`.
+ * - `blocked` cannot run with the present code or limits, and is tried again at each next host.
+ */
+export const Status = Schema.Literal("absent", "early", "running", "waiting", "suspended", "blocked", ...endings)
+export type Status = typeof Status.Type
+
+export const hasEnded = (status: Status): boolean => endings.some((ending) => ending === status)
+
+/** Says when the body asked for a result, so that a replay can hand the results out as the first run did. */
+const Turn = Schema.Struct({
+  /** The number of turns that had been taken then. */
+  asked: Int,
+  /** True if the body's own fiber asked, and no concurrent branch. */
+  isMain: Flag,
+  /** The milliseconds since the run had begun. */
+  age: Num
+})
+export type Turn = typeof Turn.Type
+
+/**
+ * | kind | name | number | value |
+ * |---|---|---|---|
+ * | `payload` | | | the JSON of the payload |
+ * | `activity` | the activity | its attempt | an exit |
+ * | `signal`, `timer` | the deferred | | an exit |
+ * | `child` | the id of the child's actor | | an exit |
+ * | `received` | the key of a signal, timer or child whose result the body has taken | | |
+ * | `sleep` | the deferred of a clock | milliseconds | |
+ * | `start`, `detach` | the id of a child's actor | its version | its payload, which only the child stores |
+ * | `patch` | the patch | 1 if it applies | |
+ * | `calls` | an activity | how often its calls were forced | the Schemas with which it has first called types of actors |
+ * | `interrupt` | | 1 if activities may have been running | |
+ * | `resume` | | 1 with `force` | |
+ * | `ending` | | 1 if it was interrupted | the exit for which compensations run |
+ * | `result` | | | an exit |
+ */
+export const Entry = Schema.Struct({
+  kind: Schema.Literal(
+    "payload",
+    "activity",
+    "signal",
+    "timer",
+    "child",
+    "received",
+    "sleep",
+    "start",
+    "detach",
+    "patch",
+    "calls",
+    "interrupt",
+    "resume",
+    "ending",
+    "result"
+  ),
+  name: Text,
+  number: Num,
+  value: Text,
+  turn: Schema.NullOr(Turn),
+  /** The time of day of its step, and how long an activity has run. Only operators read them. */
+  at: Num,
+  millis: Num
+})
+export type Entry = typeof Entry.Type
+
+export const entryOf = (kind: Entry["kind"], fields: Partial<Entry> = {}): Entry => (
+  { kind, name: "", number: 0, value: "", turn: null, at: 0, millis: 0, ...fields }
+)
+
+export const sizeOf = ({ name, value }: Entry): number => 64 + Buffer.byteLength(name) + Buffer.byteLength(value)
+
+/** The keys under which a body asks for results. */
+export const keys = {
+  activity: (name: string, attempt: number): string => `activity ${attempt} ${name}`,
+  deferred: (name: string): string => `deferred ${name}`,
+  child: (actorId: string): string => `child ${actorId}`
+}
+
+/** Returns a phrase such as `the activity "charge"`. */
+export const describeKey = (key: string): string => {
+  const [, kind, attempt = "1", name] = /^(activity|deferred|child) (?:(?<=^activity )(\d+) )?(.*)$/s.exec(key) ?? []
+  if (name === undefined) return "any result"
+  if (name.startsWith(clockPrefix)) return `the sleep ${JSON.stringify(name.slice(clockPrefix.length))}`
+  return `${attempt === "1" ? "" : `attempt ${attempt} of `}the ${kind} ${JSON.stringify(name)}`
+}
+
+/** In `waits` it stands for any key. */
+export const anyKey = "*"
+
+/** Effect gives the deferred of a clock this prefix, and also the activity that stands for a short sleep. */
+export const clockPrefix = "DurableClock/"
+
+export const State = Schema.Struct({
+  workflow: Text,
+  version: Int,
+  /** The edition of Effect that has started it. */
+  edition: Int,
+  status: Status,
+  /** Why it is blocked or suspended, or has failed. */
+  detail: Text,
+  /** The exit of a suspended one, if that is small. */
+  failure: Text,
+  /** The keys of the results that a waiting one can continue with. They stay until its next run has written. */
+  waits: Schema.Array(Text),
+  /** The number of the job that runs it, or 0. */
+  job: Int,
+  /** Only the run with this number may write. Each new job and each attempt of it takes the next one. */
+  run: Int,
+  /** The number of that run's last write, by which a repetition is recognized. */
+  write: Int,
+  /** True if activities may have begun that are not recorded. */
+  isActive: Flag,
+  /** The activities of a run that is suspected of ending its process. */
+  attempting: Text,
+  isInterrupted: Flag,
+  /** Tells its calls of actors from those of an earlier execution with the same id. */
+  incarnation: Text,
+  /** The number and the size of all entries, and the size of the largest. */
+  length: Int,
+  bytes: Num,
+  largest: Num,
+  /** The part of them that others have sent. */
+  signals: Int,
+  signalBytes: Num,
+  /** The number of the actor's last event. */
+  event: Num,
+  startedAt: Num,
+  endedAt: Num
+})
+export type State = typeof State.Type
+
+export const initialOf = (actorId: string): State => ({
+  workflow: workflowIn(actorId),
+  version: 0,
+  edition: 0,
+  status: "absent",
+  detail: "",
+  failure: "",
+  waits: [],
+  job: 0,
+  run: 0,
+  write: 0,
+  isActive: false,
+  attempting: "",
+  isInterrupted: false,
+  incarnation: "",
+  length: 0,
+  bytes: 0,
+  largest: 0,
+  signals: 0,
+  signalBytes: 0,
+  event: 0,
+  startedAt: 0,
+  endedAt: 0
+})
+
+/** `entry` tells a run of an entry that it has not written. The others tell callers. */
+export const Event = Schema.Literal("entry", "rest", "end")
+export type Event = typeof Event.Type

@@ -1,0 +1,128 @@
+/** The type of actors that has one actor for each execution. Each of its messages can be repeated, so none needs a key. */
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import { Message, Request } from "../../../../declare/Actor.js"
+import { make, map } from "../../../../declare/DurableActor.js"
+import { endings, Entry, Event, initialOf, State, Status, typeName } from "./data.js"
+
+const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
+
+/** `exit` is the result of one that has ended, or the failure of a suspended one. */
+const Summary = Schema.Struct({ status: Status, exit: Text, event: Num })
+export type Summary = typeof Summary.Type
+
+/** Some entries of a history that has `length` of them. */
+const Page = Schema.Struct({ entries: Schema.Array(Entry), length: Int, event: Num })
+export type Page = typeof Page.Type
+
+// ---- From callers, operators and other executions
+
+/** `parent` is the id of an actor that gets the result. */
+export class Start extends Request("Start", {
+  payload: { version: Int, edition: Int, payload: Text, parent: Schema.NullOr(Text) },
+  success: Summary
+}) {}
+export class Look extends Request("Look", { success: Summary }) {}
+export class Read extends Request("Read", { payload: { from: Int }, success: Page }) {}
+/** Answers with the reason of a refusal. */
+export class Signal extends Request("Signal", { payload: { name: Text, exit: Text }, success: Schema.NullOr(Text) }) {}
+/** These three answer with the status that they have found. */
+export class Interrupt extends Request("Interrupt", { payload: { isUnsafe: Flag }, success: Status }) {}
+export class Terminate extends Request("Terminate", { success: Status }) {}
+export class Resume extends Request("Resume", { payload: { force: Flag }, success: Status }) {}
+export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text }) {}
+
+// ---- From a run. The answer `null` tells it that another run has taken over.
+
+export class Begin extends Request("Begin", {
+  payload: { job: Int, incarnation: Text },
+  success: Schema.NullOr(Schema.Struct({ run: Int, wasLost: Flag, hasWaited: Flag, incarnation: Text, page: Page }))
+}) {}
+/** `isExact` is true if the history now is its first `from` entries, followed by these. */
+export class Write extends Request("Write", {
+  payload: { run: Int, number: Int, from: Int, entries: Schema.Array(Entry), attempting: Text },
+  success: Schema.NullOr(Schema.Struct({ isExact: Flag, event: Num }))
+}) {}
+/**
+ * No activity runs. With `leaves` the job ends too. It is refused with `false` unless the run has `seen` all entries, because
+ * one of the others may be what it waits for.
+ */
+export class Rest extends Request("Rest", {
+  payload: {
+    run: Int,
+    seen: Int,
+    status: Schema.Literal("running", "waiting", "suspended"),
+    waits: Schema.Array(Text),
+    failure: Text,
+    leaves: Flag
+  },
+  success: Schema.NullOr(Flag)
+}) {}
+export class Block
+  extends Request("Block", { payload: { run: Int, cause: Text, isActive: Flag }, success: Schema.NullOr(Flag) })
+{}
+export class End extends Request("End", {
+  payload: { run: Int, status: Schema.Literal(...endings), exit: Text },
+  success: Schema.NullOr(Flag)
+}) {}
+
+// ---- From the actor to itself
+
+export class Fire extends Message("Fire", { name: Text }) {}
+export class Expire extends Message("Expire") {}
+/** These two continue work that is too much for one step. */
+export class Tidy extends Message("Tidy") {}
+export class Cascade extends Message("Cascade", { after: Text, before: Int, terminates: Flag }) {}
+export class Quarantined extends Message("Quarantined", { job: Int, cause: Text }) {}
+
+/** Runs the body. With `heldFor` it only shows that cause to operators, until one of them replaces the job. */
+export class Run extends Message("Run", { job: Int, version: Int, edition: Int, heldFor: Schema.NullOr(Text) }) {}
+
+/** All collections but `history` have hashes as their keys, because a name may be longer than a key can be. */
+export const Execution = make(typeName, {
+  messages: [
+    Start,
+    Look,
+    Read,
+    Signal,
+    Interrupt,
+    Terminate,
+    Resume,
+    ChildEnded,
+    Begin,
+    Write,
+    Rest,
+    Block,
+    End,
+    Tidy,
+    Cascade
+  ],
+  private: [Fire, Expire, Quarantined],
+  jobs: [Run],
+  jobOptions: {
+    Run: {
+      timeout: Infinity,
+      retry: Schedule.union(Schedule.exponential(200), Schedule.spaced("1 minute")),
+      // the Schedule has no end, so only the quarantine gives up
+      onGiveUp: ({ job }, cause) => new Quarantined({ job, cause })
+    }
+  },
+  state: State,
+  initial: initialOf,
+  collections: {
+    history: map(Int, Entry),
+    /** The deferreds and children that have a result. The first one stays. */
+    settled: map(Text, Flag),
+    /** The clocks that have not fired. */
+    timers: map(Text, Flag),
+    /** The actors that wait for the result. */
+    parents: map(Text, Text),
+    /** The children that are not detached and have not ended, each with the position of its start. */
+    children: map(Text, Schema.Struct({ id: Text, position: Int }))
+  },
+  indexes: {
+    status: ({ status, version, workflow }) => status === "absent" ? undefined : [status, workflow, version] as const
+  },
+  events: Event,
+  keptEvents: 4
+})

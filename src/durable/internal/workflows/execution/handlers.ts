@@ -1,0 +1,200 @@
+/** What the actor of an execution does with each message. No handler runs code of the application. */
+import * as Effect from "effect/Effect"
+import { edition } from "../../../../edition/Workflows.js"
+import { hashed } from "../../rows/rowKeys.js"
+import { describeExit, interruptedExit, voidExit } from "../exits.js"
+import { type Entry, entryOf, hasEnded, keys, sizeOf } from "./data.js"
+import * as messages from "./declaration.js"
+import { type Step, timerName } from "./Step.js"
+
+const { ChildEnded, Execution, Fire, Start } = messages
+
+/** A larger failure of a suspended execution is only kept as text, because each step rewrites the state. */
+const maxFailureLength = 2_000
+
+// ---- Callers and operators
+
+export const start = Effect.fnUntraced(function*(step: Step, message: messages.Start) {
+  const { circumstances, self, state: { status } } = step
+  const { parent } = message
+  if (status === "absent" || status === "early") {
+    if (status === "early") self.cancel("expire")
+    step.set({ version: message.version, edition: message.edition, startedAt: circumstances.now })
+    step.append(entryOf("payload", { value: message.payload }))
+    step.startJob()
+  }
+  const summary = yield* step.summary
+  if (parent === null) return summary
+  if (hasEnded(status)) self.send(Execution, parent, new ChildEnded({ child: self.id, exit: summary.exit }))
+  else self.collections.parents.set(hashed(parent), parent)
+  return summary
+})
+
+/** Signals have a budget of their own, so a flood of them cannot block the execution. */
+const refusalOf = ({ circumstances: { settings }, isOpen, state: { signalBytes, signals } }: Step, size: number) =>
+  !isOpen && signals >= settings.maxEarlySignals
+    ? `it has not started, and has ${signals} signals (maxEarlySignals)`
+    : signals >= settings.maxHistoryEntries
+    ? `it has ${signals} signals (maxHistoryEntries)`
+    : signalBytes + size > settings.maxHistoryBytes
+    ? `its signals would have more than ${settings.maxHistoryBytes} bytes (maxHistoryBytes)`
+    : null
+
+const count = (step: Step, entry: Entry): void =>
+  step.set({ signals: step.state.signals + 1, signalBytes: step.state.signalBytes + sizeOf(entry) })
+
+export const signal = Effect.fnUntraced(function*(step: Step, { exit, name }: messages.Signal) {
+  const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
+  if (hasEnded(step.state.status) || (yield* step.isSettled(key))) return null
+  const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
+  if (refusal !== null) return refusal
+  if (step.state.status === "absent") {
+    step.set({ status: "early", edition })
+    step.expireAfter(step.circumstances.settings.earlySignalLifetime)
+  }
+  count(step, entry)
+  step.arrive(key, entry)
+  return null
+})
+
+export const interrupt = (step: Step, { isUnsafe }: messages.Interrupt) => {
+  const { isActive, isInterrupted, status } = step.state
+  if (!step.isOpen || (isInterrupted && !(isUnsafe && isActive))) return status
+  step.append(entryOf("interrupt", { number: Number(isActive && !isUnsafe) }))
+  step.set({ isInterrupted: true, isActive: isActive && !isUnsafe })
+  if (isUnsafe || status === "blocked") step.startJob()
+  else step.wake()
+  return status
+}
+
+export const terminate = Effect.fnUntraced(function*(step: Step) {
+  const { length, status } = step.state
+  if (!step.isOpen) return status
+  step.self.cancelJob("run")
+  yield* step.cascade({ after: "", before: length, terminates: true })
+  yield* step.end("terminated", interruptedExit, "")
+  return status
+})
+
+/** The entry reaches a run that is just about to suspend. That run would otherwise miss it. */
+export const resume = (step: Step, { force }: messages.Resume) => {
+  const { job, status } = step.state
+  if (!step.isOpen) return status
+  const isIdle = job === 0 || status === "blocked"
+  const entry = entryOf("resume", { number: Number(force && status === "blocked") })
+  if (entry.number === 1 || (!isIdle && refusalOf(step, 0) === null)) {
+    count(step, entry)
+    step.append(entry)
+  }
+  if (isIdle) step.startJob()
+  return status
+}
+
+// ---- Children, and the messages of the actor to itself
+
+export const childEnded = Effect.fnUntraced(function*(step: Step, { child, exit }: messages.ChildEnded) {
+  const key = keys.child(child)
+  if (!step.isOpen || (yield* step.isSettled(key))) return
+  step.self.collections.children.remove(hashed(child))
+  step.arrive(key, entryOf("child", { name: child, value: exit }))
+})
+
+export const fire = Effect.fnUntraced(function*(step: Step, { name }: messages.Fire) {
+  const key = keys.deferred(name)
+  step.self.collections.timers.remove(hashed(name))
+  if (step.isOpen && !(yield* step.isSettled(key))) step.arrive(key, entryOf("timer", { name, value: voidExit }))
+})
+
+/** A start cancels this reminder, so it fires only for early signals, or at the end of the retention. */
+export const expire = (step: Step): void => step.self.delete()
+
+export const tidy = (step: Step): Effect.Effect<void> =>
+  hasEnded(step.state.status) ? Effect.flatMap(step.exit, (exit) => step.tidy(exit)) : Effect.void
+
+export const cascade = (step: Step, message: messages.Cascade): Effect.Effect<void> => step.cascade(message)
+
+export const quarantined = (step: Step, { cause, job }: messages.Quarantined): void => {
+  const { attempting } = step.state
+  if (step.state.job !== job) return
+  const culprit = attempting === "" ? "It had not reached a new activity" : `It was running ${attempting}`
+  step.startJob(`${cause}. ${culprit}. Correct the code, and resume the execution`)
+}
+
+// ---- A run
+
+export const begin = (step: Step, { incarnation, job }: messages.Begin) => {
+  const { state } = step
+  if (state.job !== job) return Effect.succeed(null)
+  const own = { run: state.run + 1, incarnation: state.incarnation || incarnation }
+  step.set({ ...own, write: 0, status: "running", detail: "", isActive: true, attempting: "" })
+  return Effect.map(
+    step.page(0),
+    (page) => ({ ...own, wasLost: state.isActive, hasWaited: state.waits.length > 0, page })
+  )
+}
+
+/** Does what an entry of the run stands for, and appends it. */
+const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
+  const { self, state: { length: position } } = step
+  const { kind, name, number, value } = entry
+  switch (kind) {
+    case "signal":
+      return Effect.map(step.isSettled(keys.deferred(name)), (isSettled) => {
+        if (!isSettled) step.settle(keys.deferred(name), entry)
+      })
+    case "sleep":
+      self.collections.timers.set(hashed(name), true)
+      self.remind(timerName(hashed(name)), { after: number }, new Fire({ name }))
+      return step.append(entry)
+    case "start":
+    case "detach":
+      if (kind === "start") self.collections.children.set(hashed(name), { id: name, position })
+      self.send(
+        Execution,
+        name,
+        new Start({ version: number, edition, payload: value, parent: kind === "start" ? self.id : null })
+      )
+      return step.append({ ...entry, value: "" })
+    case "ending":
+      step.append(entry)
+      return number === 1 ? step.cascade({ after: "", before: position, terminates: false }) : undefined
+    default:
+      return step.append(entry)
+  }
+}
+
+export const write = Effect.fnUntraced(function*(step: Step, message: messages.Write) {
+  const { attempting, entries, from, number, run } = message
+  const { state } = step
+  if (state.run !== run) return null
+  if (number <= state.write) return { isExact: false, event: state.event }
+  step.set({ write: number, status: "running", waits: [], isActive: true, attempting })
+  for (const entry of entries) {
+    const rest = apply(step, entry)
+    if (rest !== undefined) yield* rest
+  }
+  return { isExact: state.length === from && step.state.length === from + entries.length, event: state.event }
+})
+
+export const rest = (step: Step, { failure, leaves, run, seen, status, waits }: messages.Rest) => {
+  const { state } = step
+  if (state.run !== run) return null
+  if (state.length !== seen) return false
+  const detail = failure === "" ? "" : describeExit(failure)
+  step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive: false })
+  if (leaves) step.set({ job: 0, run: run + 1 })
+  if (status !== state.status) step.publish("rest")
+  return true
+}
+
+export const block = (step: Step, { cause, isActive, run }: messages.Block) => {
+  if (step.state.run !== run) return null
+  step.set({ status: "blocked", detail: cause, isActive })
+  step.publish("rest")
+  return true
+}
+
+export const end = (step: Step, { exit, run, status }: messages.End) =>
+  step.state.run === run
+    ? Effect.as(step.end(status, exit, status === "failed" ? describeExit(exit) : ""), true)
+    : Effect.succeed(null)

@@ -1,0 +1,209 @@
+/** The methods of Effect's `WorkflowEngine`. Inside of a body they are operations of its run, and elsewhere calls of an actor. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
+import { withFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import * as Requests from "../../../edition/Requests.js"
+import {
+  type AnyWorkflow,
+  Complete,
+  edition,
+  type Engine as WorkflowEngine,
+  engineOf,
+  type Instance,
+  type Methods,
+  nameOf,
+  type Result,
+  suspended,
+  WorkflowInstance
+} from "../../../edition/Workflows.js"
+import { briefOf } from "../errors.js"
+import { CurrentOrigin } from "../step/Origin.js"
+import { Client } from "./client.js"
+import { type Engine, versionOf } from "./Engine.js"
+import { actorIdOf, hasEnded, keys } from "./execution/data.js"
+import { Interrupt, Look, Resume, Signal, Start, type Summary } from "./execution/declaration.js"
+import { decodeResult, encodePayload, exitOf, textOfExit } from "./exits.js"
+import { keyless } from "./run/calls.js"
+import * as operations from "./run/operations.js"
+import { CurrentScene, type Scene } from "./run/Run.js"
+import { maxNameLength, maxValueBytesOf } from "./settings.js"
+
+const checked = (what: string, name: string): string => {
+  if (name.length <= maxNameLength) return name
+  throw new RangeError(`${what} has ${name.length} characters, and the maximum is ${maxNameLength}`)
+}
+
+const idOf = (workflow: string, executionId: string): string =>
+  actorIdOf(checked("the name of the workflow", workflow), checked("the execution id", executionId))
+
+/** Passes where the running fiber is, if it belongs to a body. */
+const located = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
+  withFiber((fiber) => {
+    const context = Fibers.contextOf(fiber)
+    const scene = Option.getOrUndefined(Context.getOption(context, CurrentScene))
+    return f(scene, Option.getOrUndefined(Context.getOption(context, WorkflowInstance))!) // a scene has one
+  })
+
+export const inBody = <A>(what: string, f: (scene: Scene, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
+  located((scene, instance) =>
+    scene === undefined
+      ? Effect.die(new Error(`${what} works only in a workflow that runs on durable actors`))
+      : f(scene, instance)
+  )
+
+/** A workflow repeats the call until it is answered, and others until their time is over. */
+export const ask = <Q extends Tagged & AnyRequest>(
+  engine: Engine,
+  actorId: string,
+  request: Q
+): Effect.Effect<Success<Q>> =>
+  Effect.flatMap(engine.ground.node, (node) =>
+    located((scene) => {
+      const client = new Client(node, actorId)
+      if (scene?.run.phase === "abandoned") return Effect.interrupt
+      if (scene !== undefined) {
+        const { origin, place } = scene.run.setup
+        return Effect.provideService(client.ask(request, { report: place.report }), CurrentOrigin, keyless(origin))
+      }
+      const { now } = node.env.tasks
+      const deadline = engine.ground.isCheck ? Infinity : now() + engine.settings.timeout
+      return client.ask(request, { isOver: () => deadline < Infinity && now() >= deadline })
+    }))
+
+const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effect<Result | undefined> => {
+  if (hasEnded(status)) {
+    return Effect.map(Effect.orDie(decodeResult(workflow, exit)), (decoded) => new Complete({ exit: decoded }))
+  }
+  if (status !== "waiting" && status !== "suspended" && status !== "blocked") return Effect.succeed(undefined)
+  const failure = exit === "" ? undefined : exitOf(exit)
+  return Effect.succeed(suspended(failure?._tag === "Failure" ? Cause.die(Cause.squash(failure.cause)) : undefined))
+}
+
+/** Waits until an execution has ended, or with `orRests` until it cannot go on by itself. It outlasts any outage. */
+const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, first: Summary, orRests: boolean) {
+  const client = new Client(yield* engine.ground.node, actorId)
+  let [summary, event] = [first, first.event]
+  const isOver = ({ status }: Summary) => hasEnded(status) || (orRests && status !== "running" && status !== "absent")
+  while (!isOver(summary)) {
+    if (summary.status === "absent") {
+      return yield* Effect.die(
+        new Error(`the execution ${actorId} no longer exists: its retention has ended, or it was purged`)
+      )
+    }
+    event = yield* client.awaitEvent(event, orRests ? ["rest", "end"] : ["end"])
+    summary = yield* client.ask(new Look())
+    event = Math.max(event, summary.event)
+  }
+  return summary
+})
+
+const execute =
+  (engine: Engine): Methods["execute"] => (workflow, { detached, discard, executionId, isPatient, payload }) =>
+    Effect.flatMap(engine.ground.node, ({ env }) =>
+      located((scene, instance) => {
+        const [actorId, version] = [idOf(nameOf(workflow), executionId), versionOf(workflow)]
+        const text = Effect.catchAll(
+          encodePayload(workflow, payload, maxValueBytesOf(env)),
+          (error) =>
+            Effect.die(new Error(`the payload of ${nameOf(workflow)} cannot be stored as JSON: ${briefOf(error)}`))
+        )
+        if (scene !== undefined) {
+          return operations.child(scene, instance, {
+            workflow,
+            actorId,
+            version,
+            payload: text,
+            isAwaited: !discard,
+            isDetached: detached === true
+          })
+        }
+        const start = Effect.flatMap(text, (json) =>
+          ask(engine, actorId, new Start({ version, edition, payload: json, parent: null })))
+        return discard ? Effect.asVoid(start) : start.pipe(
+          Effect.flatMap((first) =>
+            follow(engine, actorId, first, !isPatient)
+          ),
+          Effect.flatMap((last) => resultOf(workflow, last))
+        )
+      }))
+
+const deferredDone = (engine: Engine): Methods["deferredDone"] => ({ deferredName, executionId, exit, workflowName }) =>
+  Effect.flatMap(engine.ground.node, ({ env }) =>
+    located((scene) => {
+      const [actorId, name] = [idOf(workflowName, executionId), checked("the name of the deferred", deferredName)]
+      if (scene?.run.setup.actorId === actorId) return operations.complete(scene, name, exit)
+      const refuse = (reason: string) =>
+        Effect.die(new Error(`the execution ${actorId} has not got the signal ${name}, because ${reason}`))
+      return Effect.try({ try: () => textOfExit(exit, maxValueBytesOf(env)), catch: briefOf }).pipe(
+        Effect.flatMap((text) => ask(engine, actorId, new Signal({ name, exit: text }))),
+        Effect.matchEffect({
+          onFailure: refuse,
+          onSuccess: (refusal) => refusal === null ? Effect.void : refuse(refusal)
+        })
+      )
+    }))
+
+export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
+  const self: WorkflowEngine = engineOf({
+    register: (workflow, body) =>
+      Effect.flatMap(Requests.outside(Effect.context<never>()), (context) => {
+        checked("the name of the workflow", nameOf(workflow))
+        return engine.register({ workflow, body, context, engine: self })
+      }),
+    execute: execute(engine),
+    poll: (workflow, executionId) =>
+      Effect.flatMap(
+        Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), new Look())),
+        (summary) => resultOf(workflow, summary)
+      ),
+    awaitComplete: (workflow, executionId) => {
+      const actorId = actorIdOf(nameOf(workflow), executionId)
+      return Effect.asVoid(
+        Effect.flatMap(ask(engine, actorId, new Look()), (first) => follow(engine, actorId, first, false))
+      )
+    },
+    interrupt: (workflow, executionId, isUnsafe) =>
+      located((scene) => {
+        const actorId = idOf(nameOf(workflow), executionId)
+        const history = scene?.run.history
+        // Effect interrupts the children of an interrupted body, also those that a compensation starts. The actor has done it
+        const isLinked = history?.ending?.isInterrupted === true && history.started.get(keys.child(actorId)) === true
+        return isLinked && !isUnsafe ? Effect.void : Effect.asVoid(ask(engine, actorId, new Interrupt({ isUnsafe })))
+      }),
+    resume: (workflow, executionId) =>
+      Effect.asVoid(
+        Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), new Resume({ force: false })))
+      ),
+    activityExecute: (activity, attempt) =>
+      inBody("an activity", (scene, instance) => {
+        checked("the name of the activity", activity.name)
+        return operations.activity(scene, instance, activity, attempt)
+      }),
+    deferredResult: (deferred) =>
+      inBody("a wait for a deferred", (scene, instance) => {
+        checked("the name of the deferred", deferred.name)
+        return operations.deferred(scene, instance, deferred)
+      }),
+    deferredDone: deferredDone(engine),
+    scheduleClock: ({ deferred, duration }) =>
+      inBody(
+        "a durable clock",
+        (scene, instance) =>
+          operations.clock(
+            scene,
+            instance,
+            checked("the name of the clock", deferred.name),
+            Duration.toMillis(duration)
+          )
+      )
+  })
+  return self
+}
+
+export const patched = (name: string): Effect.Effect<boolean> =>
+  inBody("a patch", (scene) => operations.patch(scene, checked("the name of the patch", name)))

@@ -1,0 +1,194 @@
+/**
+ * The fibers of a run: one for the body, and one that stores its outcome and runs its compensations.
+ *
+ * Effect would run the compensations whenever the body's fiber is interrupted. That also happens at a deploy, and whenever a
+ * waiting run leaves the memory. So the body runs without `Workflow.intoResult`, and only `close` closes the workflow's scope.
+ */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { surrounded } from "../../../../edition/Surroundings.js"
+import {
+  abandon,
+  CaptureDefects,
+  interruption,
+  release,
+  SuspendOnFailure,
+  WorkflowEngine,
+  WorkflowInstance
+} from "../../../../edition/Workflows.js"
+import { briefOf } from "../../errors.js"
+import { CurrentOrigin, type Origin } from "../../step/Origin.js"
+import type { Registration } from "../Engine.js"
+import { type endings, entryOf } from "../execution/data.js"
+import {
+  type AnyExit,
+  decodePayload,
+  decodeResult,
+  defectExit,
+  encodeResult,
+  exitOf,
+  failureText,
+  isSuccess
+} from "../exits.js"
+import { originOfBody } from "./calls.js"
+import { CurrentScene, type Run, type Stop } from "./Run.js"
+
+export interface Outcome {
+  readonly status: (typeof endings)[number]
+  readonly exit: string
+}
+
+const isInterruption = (exit: AnyExit): boolean => exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)
+
+export class Body {
+  /** Set when the body has ended. */
+  exit: AnyExit | undefined = undefined
+  /** Set when its compensations and finalizers have ended too. */
+  outcome: Outcome | undefined = undefined
+  private readonly fibers: Array<AnyFiber> = []
+  private readonly origin: Origin
+
+  constructor(private readonly run: Run, private readonly registration: Registration) {
+    this.origin = originOfBody(run)
+  }
+
+  /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */
+  private fork(effect: Effect.Effect<unknown, unknown, WorkflowInstance | WorkflowEngine>): Effect.Effect<void> {
+    const { origin, registration: { context, engine }, run, run: { setup: { instance }, tasks } } = this
+    const services = [
+      [WorkflowInstance, instance],
+      [WorkflowEngine, engine],
+      [CurrentScene, { run, within: undefined }],
+      [CurrentOrigin, origin]
+    ] as const
+    const counted = Effect.suspend(() => {
+      tasks.pending--
+      return Effect.exit(effect) as Effect.Effect<unknown> // it has these services
+    })
+    const whole = Effect.mapInputContext(
+      surrounded(counted, { services, tasks }),
+      (own: Context.Context<never>) => Context.merge(own, context)
+    )
+    return Effect.suspend(() => {
+      tasks.pending++
+      return Effect.map(Effect.fork(Effect.interruptible(whole)), (fiber) => void this.fibers.push(fiber))
+    })
+  }
+
+  get start(): Effect.Effect<void> {
+    const { registration: { body, workflow }, run, run: { history, setup: { instance } } } = this
+    const payload = Effect.catchAllCause(
+      Effect.suspend(() => decodePayload(workflow, history.payload)),
+      (cause) =>
+        run.halt({ _tag: "Block", cause: `its payload does not fit the Schema of this release: ${briefOf(cause)}` })
+    )
+    const main = Effect.flatMap(payload, (decoded) => {
+      run.mainFiber = Fibers.current()
+      return Effect.scoped(body(decoded as object, instance.executionId)) // its Schema is a struct
+    })
+    return this.fork(Effect.onExit(main, (exit) =>
+      Effect.sync(() => {
+        this.exit = exit
+        run.wake()
+      })))
+  }
+
+  /** True if the body has called `Workflow.suspend`. */
+  get hasSuspended(): boolean {
+    return this.exit !== undefined && isInterruption(this.exit) && this.run.setup.instance.suspended
+  }
+
+  /** Returns why the end of the body is not the end of the workflow, if its annotations say so. */
+  get stop(): Stop | undefined {
+    const { exit, registration: { workflow: { annotations } } } = this
+    if (this.hasSuspended) return { _tag: "Suspend", failure: "" }
+    if (exit?._tag !== "Failure" || isInterruption(exit)) return undefined
+    if (Context.get(annotations, SuspendOnFailure)) return { _tag: "Suspend", failure: failureText(exit.cause) }
+    return !Context.get(annotations, CaptureDefects) && Cause.isDie(exit.cause)
+      ? { _tag: "Crash", cause: exit.cause }
+      : undefined
+  }
+
+  /** A result that cannot be stored is a defect of the workflow. */
+  private encoded(exit: AnyExit): Effect.Effect<readonly [AnyExit, string]> {
+    const { registration: { workflow }, run: { setup: { link } } } = this
+    return Effect.matchCause(encodeResult(workflow, exit, link.line.maxValueBytes), {
+      onSuccess: (text) => [exit, text],
+      onFailure: (cause) => {
+        const text = defectExit(`the result of the workflow cannot be stored: ${briefOf(cause)}`)
+        return [exitOf(text), text]
+      }
+    })
+  }
+
+  /**
+   * A failure is stored before the first compensation. A replay could otherwise take another way, and report a success for work
+   * that has been undone.
+   */
+  private decide(isInterrupted: boolean): Effect.Effect<readonly [AnyExit, string]> {
+    const { exit, registration: { workflow }, run, run: { history: { ending } } } = this
+    if (ending !== undefined) {
+      const isOwn = exit?._tag === "Failure" && !ending.isInterrupted && !isInterruption(exit)
+      const stored = Effect.catchAllCause(
+        decodeResult(workflow, ending.exit),
+        () => Effect.succeed(exitOf(ending.exit))
+      )
+      return Effect.map(isOwn ? Effect.succeed(exit) : stored, (decided) => [decided, ending.exit])
+    }
+    return Effect.tap(
+      this.encoded(isInterrupted ? Exit.failCause(interruption) : exit!), // only an interruption closes a body that runs
+      ([, value]) =>
+        isSuccess(value) ? Effect.void : run.record(entryOf("ending", { number: Number(isInterrupted), value }))
+    )
+  }
+
+  /** Fixes the outcome, ends the body if it still runs, and closes the workflow's scope. */
+  close(isInterrupted: boolean): Effect.Effect<void> {
+    const { run, run: { setup: { instance } } } = this
+    const main = this.fibers[0]!
+    run.phase = "closing"
+    return this.fork(Effect.gen(this, function*() {
+      const [exit, text] = yield* this.decide(isInterrupted)
+      if (run.phase !== "closing") return
+      run.phase = "ending"
+      instance.interrupted = isInterrupted
+      Fibers.interrupt(main)
+      run.wake()
+      yield* Fibers.exitOf(main)
+      const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
+      const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)
+      const [, last] = isClean ? [exit, text] : yield* this.encoded(
+        Exit.failCause(exit._tag === "Success" ? closed.cause : Cause.sequential(exit.cause, closed.cause))
+      )
+      const status = isSuccess(last) ? "succeeded" : isClean && isInterruption(exit) ? "interrupted" : "failed"
+      this.outcome = { status, exit: last }
+      run.wake()
+    }))
+  }
+
+  /** Ends all fibers of the run. No compensation runs, nothing is recorded, and no further call leaves. */
+  readonly abandon: Effect.Effect<void> = Effect.suspend(() => {
+    const { fibers, run, run: { setup: { instance } } } = this
+    const wasEnding = run.phase === "ending"
+    run.phase = "abandoned"
+    this.origin.isCutOff = true
+    if (this.outcome !== undefined) return Effect.void
+    for (const running of run.running.values()) {
+      running.origin.isCutOff = true
+      abandon(running.instance)
+    }
+    abandon(instance)
+    const ends = Effect.suspend(() => {
+      for (const fiber of fibers) Fibers.interrupt(fiber)
+      run.interruptWaits()
+      return Effect.forEach(fibers, Fibers.exitOf, { discard: true })
+    })
+    // a scope that is being closed must learn of it before its next finalizer begins
+    return wasEnding ? Effect.zipRight(release(instance), ends) : Effect.zipRight(ends, release(instance))
+  })
+}

@@ -1,0 +1,319 @@
+/**
+ * Takes a run from its start to its end. It does one thing at a time, and only when no fiber of the body is ready to run. So each
+ * result has had all its consequences before the next one is handed out, in the first run and in each replay alike.
+ */
+import type * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import * as Durations from "../../../../time/Durations.js"
+import { briefOf } from "../../errors.js"
+import { anyKey, describeKey, entryOf } from "../execution/data.js"
+import { Block, End, Rest, Resume } from "../execution/declaration.js"
+import type { Body, Outcome } from "./Body.js"
+import { isSleep, type TakenTurn } from "./History.js"
+import type { Run, Stop } from "./Run.js"
+
+/** How a run has ended. With `Done` its job ends too. */
+export type Verdict =
+  | { readonly _tag: "Done" | "Fenced" | "Moved" | "Again" }
+  | Extract<Stop, { readonly _tag: "Block" }>
+  | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
+
+/** Without a verdict, the driver looks at the run again. */
+type Move = Effect.Effect<Verdict | void>
+
+/** An activity that computes is always ready to run. The driver waits for it only this often. */
+const maxYields = 256
+
+/** With more waits than these, any result wakes the execution. */
+const maxWaits = 64
+
+/** A run that must leave early still waits this long for branches that are about to ask, as the start of a child does. */
+const minIdleMillis = 50
+
+const maxExtraIdleMillis = 600_000
+
+/** What a waiting run takes beside its history. */
+const runBytes = 32_768
+
+const fenced: Verdict = { _tag: "Fenced" }
+
+export class Driver {
+  /** The monotonic time since which it has handed out no result, and started nothing. */
+  private quietSince: number | undefined = undefined
+  /** The waits that the actor knows. */
+  private restsOn: string | undefined = undefined
+  /** The activities of which the actor knows that they may be running, if the quarantine watches the run. */
+  private attempting = ""
+  private isEvicted = false
+  private watcher: AnyFiber | undefined = undefined
+  private hasWarned = false
+
+  constructor(private readonly run: Run, private readonly body: Body) {}
+
+  readonly drive: Effect.Effect<Verdict> = Effect.gen(this, function*() {
+    const { body, run } = this
+    yield* body.start
+    for (;;) {
+      let yields = 0
+      do yield* Effect.yieldNow()
+      while (run.tasks.pending > 0 && ++yields < maxYields)
+      run.isDirty = false
+      const verdict = yield* this.next()
+      if (verdict !== undefined) return verdict
+    }
+  }).pipe(Effect.ensuring(Effect.suspend(() => {
+    this.run.setup.engine.waiting.remove(this)
+    return this.body.abandon
+  })))
+
+  evict(): void {
+    this.isEvicted = true
+    this.run.wake()
+  }
+
+  private next(): Move {
+    const { body: { outcome }, run, run: { phase, questions, setup: { link }, turns } } = this
+    if (link.isFenced) return Effect.succeed(fenced)
+    if (outcome !== undefined) return link.hasWrites ? this.write() : this.end(outcome)
+    if (phase === "closing") return this.exchange() ?? run.nextChange
+    const answer = questions.nextAnswer(run.isAllowed)
+    if (answer !== undefined) return this.progress(answer)
+    if (turns.isReplaying) return this.exchange() ?? this.awaitReplay(turns.missing!) // nothing else holds a turn back
+    return this.close() ?? this.beginWork() ?? this.exchange() ?? this.wait()
+  }
+
+  /** Lets the body go on, as soon as the run has a concurrency slot. */
+  private progress(f: () => void): Move {
+    const { engine, place } = this.run.setup
+    engine.waiting.remove(this)
+    this.quietSince = undefined
+    this.isEvicted = false
+    return place.hasSlot ? Effect.sync(f) : place.acquireSlot
+  }
+
+  private exchange(): Move | undefined {
+    const { link } = this.run.setup
+    return link.hasWrites ? this.write() : link.isBehind ? link.catchUp : undefined
+  }
+
+  private write(): Move {
+    const { run, run: { history: { own }, setup: { actorId, engine: { settings }, link, origin } } } = this
+    const fill = Math.max(own.entries / settings.maxHistoryEntries, own.bytes / settings.maxHistoryBytes)
+    if (fill >= 0.8 && !this.hasWarned) {
+      this.hasWarned = true
+      const text = `the history of the execution ${actorId} is ${
+        Math.floor(100 * fill)
+      } % full (maxHistoryEntries, maxHistoryBytes)`
+      origin.epoch.env.tasks.warn("long history", text)
+    }
+    this.restsOn = undefined
+    return Effect.map(link.write(this.attempting), () => void (run.isActive = true))
+  }
+
+  private get quietMillis(): number {
+    const now = this.run.setup.now()
+    return now - (this.quietSince ??= now)
+  }
+
+  /** Waits until something happens, or the time is over. Meanwhile it follows the actor, if the body waits for a result. */
+  private pause(millis = Infinity): Move {
+    const { run, run: { questions } } = this
+    const change = millis === Infinity ? run.nextChange : Effect.raceFirst(run.nextChange, Durations.sleep(millis))
+    if (questions.hasWaits) return this.watcher === undefined ? Effect.zipRight(this.watch, change) : change
+    if (this.watcher !== undefined) Fibers.interrupt(this.watcher)
+    this.watcher = undefined
+    return change
+  }
+
+  private readonly watch: Effect.Effect<void> = Effect.suspend(() => {
+    const { run, run: { setup: { link } } } = this
+    const once = Effect.map(link.line.awaitEntry(link.event), (event) => {
+      link.event = Math.max(link.event, event)
+      link.isBehind = true
+      this.watcher = undefined
+      run.wake()
+    })
+    return Effect.map(Effect.fork(once), (fiber) => void (this.watcher = fiber))
+  })
+
+  // ---- A replay
+
+  /**
+   * The body has not asked for recorded work. That proves a change of its code if the body has ended, or if its own fiber has asked
+   * for something else. A concurrent branch may only be slow, so it gets the time that it took in the first run, and more.
+   */
+  private awaitReplay(missing: TakenTurn): Move {
+    const { body, run, run: { questions: { ofMain }, setup: { engine: { settings }, place }, turns } } = this
+    const block = (what: string, { key } = missing) =>
+      this.block(
+        `its history has ${
+          describeKey(key)
+        }, but the body ${what}. Deploy the code that it has started with, and make the change with a version or a patch`
+      )
+    if (place.isLeaving) return Effect.succeed({ _tag: "Moved" })
+    if (run.stop !== undefined || body.hasSuspended) return this.halt(run.stop ?? body.stop!)
+    if (body.exit?._tag === "Failure") return block(`now fails before it: ${briefOf(body.exit.cause)}`)
+    if (body.exit !== undefined) {
+      // a branch that the body does not wait for may not have got that far
+      const bypassed = turns.unasked.find(({ isMain }) => isMain)
+      return bypassed === undefined ? Effect.sync(() => turns.skipUnasked()) : block("now ends without it", bypassed)
+    }
+    if (missing.isMain && ofMain !== undefined) return block(`now asks for ${describeKey(ofMain.key)} instead`)
+    const left = settings.replayTimeout + 2 * missing.age - this.quietMillis
+    return left > 0 ? this.pause(left) : block("has not asked for it in time (replayTimeout)")
+  }
+
+  // ---- New work
+
+  /** Closes the workflow if its body has ended. */
+  private close(): Move | undefined {
+    const { body, body: { exit }, run, run: { history: { ending, interruption }, phase } } = this
+    if (phase !== "body" || exit === undefined) return undefined
+    // an interruption does not undo a success, and it goes before a failure that follows it
+    const isInterrupted = ending?.isInterrupted ?? (interruption !== undefined && exit._tag === "Failure")
+    const stop = ending === undefined && !isInterrupted ? body.stop : undefined
+    if (run.stop?._tag === "Suspend" && isInterrupted) run.stop = undefined
+    run.stop ??= stop
+    return run.stop === undefined ? body.close(isInterrupted) : undefined
+  }
+
+  /** Writes the turns for the results that have arrived, and lets activities, clocks and children begin. */
+  private beginWork(): Move | undefined {
+    const { run, run: { history, questions, setup: { link, place } } } = this
+    if (run.stop !== undefined || (run.phase === "body" && history.ending !== undefined)) return undefined
+    const claims = questions.takeUnclaimed(run.isAllowed)
+    for (const { key, turn } of claims) link.add(entryOf("received", { name: key, turn }))
+    const wanted = [...questions.held].filter((one) =>
+      run.isWanted(one) && (one.kind === "write" || !(place.isLeaving || run.isUnderWay(one.key)))
+    )
+    if (wanted.length === 0) return undefined
+    const { shortage } = run
+    if (shortage !== undefined) return Effect.sync(() => void (run.stop = { _tag: "Block", cause: shortage }))
+    const begun = wanted.filter(({ kind }) => kind === "activity").map(({ key }) => key)
+    const attempting = place.isSuspect && begun.length > 0
+      ? [...run.running.keys(), ...begun].slice(0, 8).map(describeKey).join(", ")
+      : ""
+    // a result that is waiting for its turn may end the race in which such an activity would begin
+    if (claims.length > 0 || (begun.length > 0 && (!run.isActive || attempting !== this.attempting))) {
+      if (begun.length > 0) this.attempting = attempting
+      return this.write()
+    }
+    return this.progress(() => wanted.forEach((question) => questions.answer(question, undefined)))
+  }
+
+  // ---- No fiber of the body can go on
+
+  private wait(): Move {
+    const { body, run, run: { history: { ending, interruption }, phase, questions, setup: { engine, place } } } = this
+    const working = [...run.running.values()].filter(({ nested }) => nested === 0)
+    if (working.some(({ key }) => !isSleep(key))) return this.pause()
+    const isInterrupted = phase === "body" && (ending?.isInterrupted ?? interruption !== undefined)
+    const hasHalted = run.stop?._tag === "Suspend"
+    if (isInterrupted && hasHalted) run.stop = undefined
+    if (run.stop !== undefined) return this.halt(run.stop)
+    const isHeld = [...questions.held].some((one) => run.isWanted(one))
+    if (place.isLeaving && (isHeld || (working.length > 0 && !isInterrupted))) return this.moveOn()
+    // the body runs code of its own, after which it may still register a compensation
+    if (questions.isEmpty && working.length === 0 && !hasHalted) return this.pause()
+    if (isInterrupted) return body.close(true)
+    if (phase === "body" && ending !== undefined) {
+      const left = engine.settings.replayTimeout - this.quietMillis
+      return left > 0 && !engine.ground.isCheck ? this.pause(left) : body.close(false)
+    }
+    place.releaseSlot()
+    place.onProgress()
+    return working.length > 0 ? this.pause() : this.idle()
+  }
+
+  private get waits(): ReadonlyArray<string> {
+    const waits = this.run.questions.waits(maxWaits + 1)
+    return waits.length > maxWaits ? [anyKey] : waits
+  }
+
+  /** The run stays in memory for a while, so that a series of signals or children needs no series of replays. */
+  private idle(): Move {
+    const {
+      run: { history, questions, setup: { engine, engine: { settings: { suspendAfter } }, link, place } },
+      waits
+    } = this
+    const patience = engine.ground.isCheck
+      ? 0
+      : place.isLeaving || this.isEvicted
+      ? minIdleMillis
+      : suspendAfter + Math.min(maxExtraIdleMillis, history.length * suspendAfter / 10)
+    const left = patience - this.quietMillis
+    if (left <= 0) {
+      return this.rest({ status: "waiting", waits, failure: "", leaves: true }, () => {
+        // nothing would wake the execution for a question that has come meanwhile
+        const isChanged = questions.held.size > 0 || link.hasWrites || this.waits.join() !== waits.join() ||
+          this.body.exit !== undefined
+        return Effect.as(isChanged ? link.line.ask(new Resume({ force: false })) : Effect.void, { _tag: "Done" })
+      })
+    }
+    if (this.restsOn !== waits.join()) {
+      const onRest = () => Effect.sync(() => void (this.restsOn = waits.join()))
+      return this.rest({ status: "waiting", waits, failure: "", leaves: false }, onRest)
+    }
+    if (!this.isEvicted) engine.waiting.add(this, runBytes + 2 * history.bytes)
+    return this.pause(left)
+  }
+
+  private rest(fields: Pick<Rest, "failure" | "leaves" | "status" | "waits">, onRest: () => Move): Move {
+    const { run, run: { history, setup: { link } } } = this
+    run.isActive = false
+    return Effect.flatMap(
+      link.line.ask(new Rest({ ...fields, run: link.run, seen: history.length })),
+      (isAccepted) => isAccepted === null ? Effect.succeed(fenced) : isAccepted ? onRest() : link.catchUp
+    )
+  }
+
+  // ---- The end of a run
+
+  /** True if an earlier run may have begun activities, and this one has not got past them. */
+  private get hasLostWork(): boolean {
+    const { setup: { earlier }, turns } = this.run
+    return earlier.wasLost && turns.taken <= turns.recorded
+  }
+
+  /** Leaves the next activity to the next host. */
+  private moveOn(): Move {
+    const moved = Effect.succeed<Verdict>({ _tag: "Moved" })
+    return this.hasLostWork
+      ? moved
+      : this.rest({ status: "running", waits: [], failure: "", leaves: false }, () => moved)
+  }
+
+  private block(cause: string): Move {
+    const { link } = this.run.setup
+    return Effect.map(
+      link.line.ask(new Block({ run: link.run, cause, isActive: this.hasLostWork })),
+      (isAccepted): Verdict => isAccepted === null ? fenced : { _tag: "Block", cause }
+    )
+  }
+
+  private halt(stop: Stop): Move {
+    const { firstLength, history: { latest } } = this.run
+    if (stop._tag === "Block") return this.block(stop.cause)
+    if (stop._tag === "Crash") return Effect.succeed(stop)
+    const { failure } = stop
+    // what would wake it has already come
+    if ((failure === "" ? latest.arrival : latest.resume) >= firstLength) return Effect.succeed({ _tag: "Again" })
+    return this.rest(
+      failure === ""
+        ? { status: "waiting", waits: [anyKey], failure, leaves: true }
+        : { status: "suspended", waits: [], failure, leaves: true },
+      () => Effect.succeed({ _tag: "Done" })
+    )
+  }
+
+  private end(outcome: Outcome): Move {
+    const { origins, setup: { link, place } } = this.run
+    return Effect.map(link.line.ask(new End({ run: link.run, ...outcome })), (isAccepted): Verdict => {
+      if (isAccepted === null) return fenced
+      for (const origin of origins) place.retire(origin)
+      return { _tag: "Done" }
+    })
+  }
+}

@@ -1,0 +1,85 @@
+/** A run's connection to the actor of its execution. It writes entries in their order, and keeps the `History` up to date. */
+import * as Effect from "effect/Effect"
+import type { AnyRequest, Success, Tagged } from "../../../../actor/Actor.js"
+import { type Entry, sizeOf } from "../execution/data.js"
+import { type Page, Read, Write } from "../execution/declaration.js"
+import { History } from "./History.js"
+
+/** The actor, as a run reaches it. Both functions outlast any failure of the store or the network. */
+export interface Line {
+  readonly ask: <Q extends Tagged & AnyRequest>(request: Q) => Effect.Effect<Success<Q>>
+  /** Waits until an entry from outside may have followed the event with this number. Returns a later number. */
+  readonly awaitEntry: (event: number) => Effect.Effect<number>
+  readonly maxValueBytes: number
+}
+
+interface Queued {
+  readonly entry: Entry
+  readonly onStored: (() => void) | undefined
+}
+
+const maxEntriesAtOnce = 256
+
+export class Link {
+  readonly history = new History()
+  /** True if the actor may have entries that the history lacks. */
+  isBehind = false
+  /** True if another run has taken over. */
+  isFenced = false
+  /** The history has all entries that were there at the event with this number. */
+  event = 0
+  onEntry: (entry: Entry) => void = () => {}
+  private readonly queue: Array<Queued> = []
+  private writes = 0
+
+  constructor(readonly line: Line, readonly run: number) {}
+
+  get hasWrites(): boolean {
+    return this.queue.length > 0
+  }
+
+  add(entry: Entry, onStored?: () => void): void {
+    this.queue.push({ entry, onStored })
+  }
+
+  private ingest(entries: ReadonlyArray<Entry>): void {
+    for (const entry of entries) {
+      this.history.add(entry)
+      this.onEntry(entry)
+    }
+  }
+
+  /** Takes a page, and reads all that follows it. */
+  load({ entries, event, length }: Page): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      this.ingest(entries)
+      if (this.history.length < length) return this.catchUp
+      this.event = Math.max(this.event, event)
+      return Effect.void
+    })
+  }
+
+  readonly catchUp: Effect.Effect<void> = Effect.suspend(() => {
+    this.isBehind = false
+    return Effect.flatMap(this.line.ask(new Read({ from: this.history.length })), (page) => this.load(page))
+  })
+
+  /** Stores the first of the queued entries, as many as fit into one step. Without any it only marks the execution as active. */
+  write(attempting: string): Effect.Effect<void> {
+    const { history, line, queue, run } = this
+    let bytes = 0
+    const end = queue.findIndex(({ entry }, i) =>
+      i > 0 && (i >= maxEntriesAtOnce || (bytes += 4 * sizeOf(entry)) + sizeOf(queue[0]!.entry) > line.maxValueBytes)
+    )
+    const batch = queue.splice(0, end < 0 ? queue.length : end)
+    const entries = batch.map(({ entry }) => entry)
+    const message = new Write({ run, number: ++this.writes, from: history.length, entries, attempting })
+    return Effect.flatMap(line.ask(message), (answer) => {
+      if (answer === null) return Effect.sync(() => void (this.isFenced = true))
+      const page = { entries, event: answer.event, length: history.length + entries.length }
+      return Effect.map(answer.isExact ? this.load(page) : this.catchUp, () => {
+        for (const { onStored } of batch) onStored?.()
+      })
+    })
+  }
+}

@@ -1,0 +1,137 @@
+/** What the fibers of a body wait for, and which of them can go on. */
+import type { Turn } from "../execution/data.js"
+import type { History, Result } from "./History.js"
+import type { Turns } from "./Turns.js"
+
+export interface Question {
+  readonly key: string
+  /** A `wait` needs a result. An `activity` needs its result or leave to begin. A `write` needs leave to begin a clock or a child. */
+  readonly kind: "wait" | "activity" | "write"
+  /**
+   * Null if a replay may never ask again, and so cannot wait for it: within an activity or a race, whose own result replaces all
+   * that has happened inside, and among the compensations.
+   */
+  readonly turn: Turn | null
+  /** The number of turns that had been taken when it was asked. */
+  readonly asked: number
+  readonly isInActivity: boolean
+  readonly answer: (result: Result | undefined) => void
+}
+
+export class Questions {
+  /** The questions for activities and writes that the history cannot answer. */
+  readonly held = new Set<Question>()
+  /** The open question of the body's own fiber. */
+  ofMain: Question | undefined = undefined
+  private readonly byKey = new Map<string, Array<Question>>()
+  /** Those that have a result and need no turn, and those whose turn must be written first. */
+  private readonly ready = { free: new Array<Question>(), unclaimed: new Array<Question>() }
+  private isSorted = true
+  private readonly claimed = new Set<string>()
+
+  constructor(private readonly history: History, private readonly turns: Turns) {}
+
+  get isEmpty(): boolean {
+    return this.byKey.size + this.held.size === 0
+  }
+
+  /** True if a fiber waits for a signal, a timer or a child. */
+  get hasWaits(): boolean {
+    return this.waits(1).length > 0
+  }
+
+  /** Returns the keys of those waits, and at most `limit`. */
+  waits(limit: number): ReadonlyArray<string> {
+    const found: Array<string> = []
+    for (const [key, questions] of this.byKey) {
+      if (questions.some(({ kind }) => kind === "wait") && found.push(key) >= limit) break
+    }
+    return found
+  }
+
+  add(question: Question): void {
+    const { key, kind, turn } = question
+    if (turn?.isMain === true) this.ofMain = question
+    if (kind === "write") return void this.held.add(question)
+    this.byKey.set(key, [...this.byKey.get(key) ?? [], question])
+    if (this.history.results.has(key)) this.onResult(question)
+    else if (kind === "activity") this.held.add(question)
+  }
+
+  remove(question: Question): void {
+    const others = this.byKey.get(question.key)?.filter((other) => other !== question) ?? []
+    if (others.length > 0) this.byKey.set(question.key, others)
+    else this.byKey.delete(question.key)
+    this.held.delete(question)
+    if (this.ofMain === question) this.ofMain = undefined
+  }
+
+  private isOpen(question: Question): boolean {
+    return this.byKey.get(question.key)?.includes(question) === true
+  }
+
+  answer(question: Question, result: Result | undefined): void {
+    this.remove(question)
+    question.answer(result)
+  }
+
+  /** Call it when the history has got a result. */
+  onKey(key: string): void {
+    for (const question of this.byKey.get(key) ?? []) this.onResult(question)
+  }
+
+  needsTurn({ key, turn }: Pick<Question, "key" | "turn">): boolean {
+    return turn !== null && !this.turns.hasPassed(key)
+  }
+
+  private onResult(question: Question): void {
+    this.held.delete(question)
+    this.ready[this.needsTurn(question) ? "unclaimed" : "free"].push(question)
+    this.isSorted = false
+  }
+
+  private resultOf({ key }: Question): Result {
+    return this.history.results.get(key)! // it is ready
+  }
+
+  /** Of several results that are there, the one that has arrived first wins a race. It comes last in these lists. */
+  private sort(): void {
+    if (this.isSorted) return
+    this.isSorted = true
+    for (const list of Object.values(this.ready)) {
+      list.sort((a, b) => this.resultOf(b).position - this.resultOf(a).position)
+    }
+  }
+
+  /** Returns a function that hands out the next result, if there is one. A result that is not `isAllowed` waits. */
+  nextAnswer(isAllowed: (result: Result) => boolean): (() => void) | undefined {
+    const { history, ready: { free }, turns } = this
+    this.sort()
+    while (free.length > 0 && !this.isOpen(free.at(-1)!)) free.pop()
+    const question = free.findLast((one) => this.isOpen(one) && isAllowed(this.resultOf(one)))
+    if (question !== undefined) return () => this.answer(question, this.resultOf(question))
+    const key = turns.next
+    if (key === undefined) return undefined
+    return () => {
+      turns.take()
+      // the loser of a race no longer waits
+      for (const one of this.byKey.get(key) ?? []) this.answer(one, history.results.get(key))
+    }
+  }
+
+  /** Notes that a turn for this key is being written. Returns false if it needs none. */
+  claim(key: string): boolean {
+    if (this.history.keysWithTurns.has(key) || this.claimed.has(key)) return false
+    this.claimed.add(key)
+    return true
+  }
+
+  /** Returns the questions for which a turn must be written now, in the order in which their results have arrived. */
+  takeUnclaimed(isAllowed: (result: Result) => boolean): ReadonlyArray<Question> {
+    if (this.ready.unclaimed.length === 0) return []
+    this.sort()
+    const open = this.ready.unclaimed.filter((one) => this.isOpen(one))
+    this.ready.unclaimed = open.filter((one) => !isAllowed(this.resultOf(one)))
+    return open.toReversed().filter((one) => isAllowed(this.resultOf(one)) && this.claim(one.key))
+  }
+}

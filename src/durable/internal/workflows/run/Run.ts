@@ -1,0 +1,227 @@
+/**
+ * One execution of a workflow's body, from its beginning. The fibers of the body ask their questions here, and wait in place.
+ * `drive` decides when each gets its answer, and when the run ends.
+ */
+import type * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fibers from "../../../../edition/Fibers.js"
+import * as Requests from "../../../../edition/Requests.js"
+import type { Instance } from "../../../../edition/Workflows.js"
+import type { Origin } from "../../step/Origin.js"
+import type { Engine } from "../Engine.js"
+import { type Entry, keys, type Turn } from "../execution/data.js"
+import type { History, Result } from "./History.js"
+import type { Link } from "./Link.js"
+import type { Place } from "./Place.js"
+import { type Question, Questions } from "./Questions.js"
+import { Turns } from "./Turns.js"
+
+/** An activity that has begun and not ended. */
+export interface Running {
+  readonly key: string
+  readonly instance: Instance
+  readonly origin: Origin
+  /** The number of its own activities and waits that are under way. While it has any, it only waits for them. */
+  nested: number
+}
+
+/** Where a fiber of a body is. */
+export interface Scene {
+  readonly run: Run
+  readonly within: Running | undefined
+}
+
+export class CurrentScene extends Context.Tag("synod/ActorWorkflows/Scene")<CurrentScene, Scene>() {}
+Requests.addService(CurrentScene)
+
+/** A reason to end the run without a result. Running activities finish first, so that they need not run again. */
+export type Stop =
+  | { readonly _tag: "Block"; readonly cause: string }
+  /** `failure` is an exit, or empty after `Workflow.suspend`. */
+  | { readonly _tag: "Suspend"; readonly failure: string }
+  | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
+
+export interface Setup {
+  readonly engine: Engine
+  readonly link: Link
+  readonly place: Place
+  /** The origin of the job, from which the calls of activities derive theirs. */
+  readonly origin: Origin
+  readonly actorId: string
+  readonly instance: Instance
+  readonly incarnation: string
+  /** What the last run may have done after its last entry: it has begun activities, or has reached a wait. */
+  readonly earlier: { readonly wasLost: boolean; readonly hasWaited: boolean }
+  /** Milliseconds on a monotonic clock. */
+  readonly now: () => number
+}
+
+export class Run {
+  /** In `closing` the outcome is being stored. In `ending` the compensations and finalizers run. */
+  phase: "body" | "closing" | "ending" | "abandoned" = "body"
+  stop: Stop | undefined = undefined
+  /** The tasks of the body's fibers that have been scheduled and have not begun. */
+  readonly tasks = { pending: 0 }
+  mainFiber: unknown = undefined
+  readonly running = new Map<string, Running>()
+  /** The keys of activities whose results are being written. */
+  readonly unrecorded = new Set<string>()
+  /** The origins whose calls have left automatic keys. */
+  readonly origins: Array<Origin> = []
+  /** The races that have begun, each with the turn that its result will take. */
+  readonly races = new Map<string, Turn>()
+  /** The keys of the activities that the body has asked for. */
+  readonly activities = new Set<string>()
+  /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
+  isActive = true
+  readonly history: History
+  readonly turns: Turns
+  readonly questions: Questions
+  /** The length of the history when the run began. */
+  readonly firstLength: number
+  /** True if something has happened since the driver has last looked. */
+  isDirty = true
+  private onWake: (() => void) | undefined = undefined
+  private readonly parked = new Set<(effect: Effect.Effect<never>) => void>()
+  private readonly beganAt: number
+
+  constructor(readonly setup: Setup) {
+    const { link, now, place } = setup
+    this.history = link.history
+    this.turns = new Turns(link.history)
+    this.questions = new Questions(link.history, this.turns)
+    this.firstLength = link.history.length
+    this.beganAt = now()
+    link.onEntry = (entry) => this.onEntry(entry)
+    place.onLeaving(this.wake)
+  }
+
+  readonly wake = (): void => {
+    const { onWake } = this
+    this.isDirty = true
+    this.onWake = undefined
+    onWake?.()
+  }
+
+  /** Waits until something happens. Only the driver may do so. */
+  readonly nextChange: Effect.Effect<void> = Effect.async((resume) => {
+    if (this.isDirty) resume(Effect.void)
+    else this.onWake = () => resume(Effect.void)
+  })
+
+  private onEntry({ kind, name, number }: Entry): void {
+    if (kind === "activity") {
+      this.unrecorded.delete(keys.activity(name, number))
+      this.questions.onKey(keys.activity(name, number))
+      this.setup.place.onProgress()
+    } else if (kind === "child") this.questions.onKey(keys.child(name))
+    else if (kind === "signal" || kind === "timer") this.questions.onKey(keys.deferred(name))
+  }
+
+  /** A wait of a fiber of the body. The end of the run interrupts it, also in an uninterruptible region. */
+  private park<A>(register: (answer: (value: A) => void) => (() => void) | void): Effect.Effect<A> {
+    return Effect.async<A>((resume) => {
+      if (this.phase === "abandoned") return resume(Effect.interrupt)
+      this.parked.add(resume)
+      const withdraw = register((value) => this.parked.delete(resume) && resume(Effect.succeed(value)))
+      this.wake()
+      return Effect.sync(() => {
+        this.parked.delete(resume)
+        withdraw?.()
+        this.wake()
+      })
+    })
+  }
+
+  /** Call it after the fibers of the body have been interrupted. */
+  interruptWaits(): void {
+    for (const resume of this.parked) resume(Effect.interrupt)
+    this.parked.clear()
+  }
+
+  /** Ends the run for this reason, unless it has one. The calling fiber waits for that end. */
+  halt(stop: Stop): Effect.Effect<never> {
+    return this.park<never>(() => void (this.stop ??= stop))
+  }
+
+  /** Writes an entry, and waits until it is stored. */
+  record(entry: Entry): Effect.Effect<void> {
+    return this.park<void>((answer) => this.setup.link.add(entry, answer))
+  }
+
+  /** Returns the turn for a question that the running fiber asks now. A race gives its branches a copy of the instance. */
+  turnOf(instance: Instance): Turn | null {
+    if (instance !== this.setup.instance || this.phase === "ending") return null
+    const age = Math.round(this.setup.now() - this.beganAt)
+    return { asked: this.turns.taken, isMain: Fibers.current() === this.mainFiber, age }
+  }
+
+  /** After an interruption the body gets nothing that has arrived later. Its compensations do. */
+  readonly isAllowed = ({ hasArrived, position }: Result): boolean =>
+    !hasArrived || this.phase === "ending" || position < (this.history.interruption?.position ?? Infinity)
+
+  /**
+   * Whether new work is wanted at all. After an interruption that is only so for an activity that may already have begun, perhaps
+   * in a run that was lost. It must finish, or nobody would compensate what it has done.
+   */
+  isWanted({ asked, isInActivity, kind }: Omit<Question, "answer">): boolean {
+    const { ending, interruption } = this.history
+    if (this.phase !== "body") return this.phase === "ending"
+    if (ending !== undefined) return false
+    return interruption === undefined || isInActivity || (kind === "activity" && asked <= interruption.turns)
+  }
+
+  /** Returns why the history has no room for new work. Compensations get as much room again. */
+  get shortage(): string | undefined {
+    const { history: { own }, phase, setup: { engine: { settings } } } = this
+    const factor = phase === "ending" ? 2 : 1
+    const limit = own.entries >= factor * settings.maxHistoryEntries
+      ? `${own.entries} entries (maxHistoryEntries)`
+      : own.bytes >= factor * settings.maxHistoryBytes
+      ? `${own.bytes} bytes (maxHistoryBytes)`
+      : undefined
+    return limit && `its history has ${limit}. Raise that option, or interrupt it. An endless loop belongs in an actor`
+  }
+
+  isUnderWay(key: string): boolean {
+    return this.running.has(key) || this.unrecorded.has(key)
+  }
+
+  /** The body's own fiber races with no other, so it need not wait for the driver. Returns null if it must after all. */
+  private answerAtOnce(question: Omit<Question, "answer">): Result | undefined | null {
+    const { history, questions, setup: { place }, turns } = this
+    const { key, kind } = question
+    if (question.turn?.isMain !== true || !questions.isEmpty || !place.hasSlot || this.phase !== "body") return null
+    const result = kind === "write" ? undefined : history.results.get(key)
+    if (result !== undefined) {
+      if (turns.hasPassed(key)) return result
+      if (turns.next !== key) return null
+      turns.take()
+      return result
+    }
+    const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect
+    const isNew = kind !== "wait" && turns.taken === history.turns.length && !this.isUnderWay(key)
+    return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
+  }
+
+  /** Waits for the result under a key. An activity or a write gets undefined when it may begin. */
+  ask(
+    key: string,
+    kind: Question["kind"],
+    turn: Turn | null,
+    within: Running | undefined
+  ): Effect.Effect<Result | undefined> {
+    return Effect.suspend(() => {
+      const asked = { key, kind, turn, asked: turn?.asked ?? this.turns.taken, isInActivity: within !== undefined }
+      if (kind !== "write") this.turns.onAsked(key)
+      const result = this.answerAtOnce(asked)
+      if (result !== null) return Effect.succeed(result)
+      return this.park<Result | undefined>((answer) => {
+        const question = { ...asked, answer }
+        this.questions.add(question)
+        return () => this.questions.remove(question)
+      })
+    })
+  }
+}

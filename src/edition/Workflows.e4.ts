@@ -1,0 +1,102 @@
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import type * as Activity from "effect/workflow/Activity"
+import type * as DurableClock from "effect/workflow/DurableClock"
+import type * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as Workflow from "effect/workflow/Workflow"
+import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
+
+export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
+export { WorkflowEngine, WorkflowInstance }
+
+export type AnyWorkflow = Workflow.Any
+export type AnyActivity = Activity.Any
+export type AnyDeferred = DurableDeferred.Any
+export type Instance = WorkflowInstance["Service"]
+export type Engine = WorkflowEngine["Service"]
+export type Result = Workflow.Result<unknown, unknown>
+type AnyExit = Exit.Exit<unknown, unknown>
+type AnySchema = Schema.Codec<unknown, unknown>
+
+export const edition: number = 4
+
+export const nameOf = (workflow: AnyWorkflow): string => workflow._tag
+
+export const interruption: Cause.Cause<never> = Cause.interrupt()
+
+export const suspended = (cause: Cause.Cause<never> | undefined): Result =>
+  new Workflow.Suspended(cause === undefined ? {} : { cause, failed: true })
+
+const jsonForms = new WeakMap<object, AnySchema>()
+
+export const jsonOf = (given: unknown): AnySchema => {
+  const schema = given as AnySchema // the fiber that uses it has the services that it needs
+  const json = jsonForms.get(schema) ?? Schema.toCodecJson(schema)
+  jsonForms.set(schema, json)
+  return json
+}
+
+export const checkExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<unknown, unknown> => {
+  const schema: AnySchema = Reflect.get(of, "exitSchemaPartial") ?? Reflect.get(of, "exitSchema")
+  return Schema.decodeUnknownEffect(schema)(Exit.map(exit, (value) => value ?? null))
+}
+
+export const abandon = (instance: Instance): void => {
+  instance.abandoned = true
+  instance.interrupted = false
+}
+
+/** Only `intoResult` marks the scope itself as abandoned, and the branches of a race have copies of the instance. */
+export const release = (instance: Instance): Effect.Effect<void> =>
+  Effect.forkDetach(Effect.provideService(Workflow.intoResult(Effect.interrupt), WorkflowInstance, instance), {
+    startImmediately: true
+  }).pipe(
+    Effect.flatMap(Fiber.await),
+    Effect.asVoid
+  )
+
+export interface Methods {
+  register(
+    workflow: AnyWorkflow,
+    body: (payload: object, executionId: string) => Effect.Effect<unknown, unknown, WorkflowInstance | WorkflowEngine>
+  ): Effect.Effect<void, never, Scope.Scope>
+  execute(workflow: AnyWorkflow, options: {
+    readonly executionId: string
+    readonly payload: object
+    readonly discard: boolean
+    readonly detached?: boolean | undefined
+    readonly isPatient: boolean
+  }): Effect.Effect<Result | void>
+  poll(workflow: AnyWorkflow, executionId: string): Effect.Effect<Result | undefined>
+  awaitComplete(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
+  interrupt(workflow: AnyWorkflow, executionId: string, isUnsafe: boolean): Effect.Effect<void>
+  resume(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
+  activityExecute(activity: AnyActivity, attempt: number): Effect.Effect<Result, never, WorkflowInstance>
+  deferredResult(deferred: AnyDeferred): Effect.Effect<AnyExit | undefined, never, WorkflowInstance>
+  deferredDone(options: {
+    readonly workflowName: string
+    readonly executionId: string
+    readonly deferredName: string
+    readonly exit: AnyExit
+  }): Effect.Effect<void>
+  scheduleClock(clock: DurableClock.DurableClock): Effect.Effect<void>
+}
+
+export const engineOf = (methods: Methods): Engine =>
+  makeUnsafe({
+    ...methods,
+    execute: (workflow, options) => {
+      const isPatient = workflow.suspendedRetrySchedule === undefined
+      return methods.execute(workflow, { ...options, isPatient }) as Effect.Effect<never> // a result, unless `discard` is set
+    },
+    poll: (workflow, executionId) => Effect.map(methods.poll(workflow, executionId), Option.fromUndefinedOr),
+    interrupt: (workflow, executionId) => methods.interrupt(workflow, executionId, false),
+    interruptUnsafe: (workflow, executionId) => methods.interrupt(workflow, executionId, true),
+    deferredResult: (deferred) => Effect.map(methods.deferredResult(deferred), Option.fromUndefinedOr),
+    scheduleClock: (_, { clock }) => methods.scheduleClock(clock)
+  })

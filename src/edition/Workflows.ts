@@ -1,0 +1,93 @@
+/** The workflows of Effect, as far as an engine needs them. Effect 3 has them in `@effect/workflow`, and Effect 4 in `effect`. */
+import type * as Activity from "@effect/workflow/Activity"
+import type * as DurableClock from "@effect/workflow/DurableClock"
+import type * as DurableDeferred from "@effect/workflow/DurableDeferred"
+import * as Workflow from "@effect/workflow/Workflow"
+import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "@effect/workflow/WorkflowEngine"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import * as FiberId from "effect/FiberId"
+import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
+
+export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "@effect/workflow/Workflow"
+export { WorkflowEngine, WorkflowInstance }
+
+export type AnyWorkflow = Workflow.Any
+export type AnyActivity = Activity.Any
+export type AnyDeferred = DurableDeferred.Any
+export type Instance = WorkflowInstance["Type"]
+export type Engine = WorkflowEngine["Type"]
+export type Result = Workflow.Result<unknown, unknown>
+type AnyExit = Exit.Exit<unknown, unknown>
+type AnySchema = Schema.Schema<unknown, unknown>
+
+/** The editions derive different execution ids from the same key. */
+export const edition: number = 3
+
+export const nameOf = (workflow: AnyWorkflow): string => workflow.name
+
+export const interruption: Cause.Cause<never> = Cause.interrupt(FiberId.none)
+
+export const suspended = (cause: Cause.Cause<never> | undefined): Result => new Workflow.Suspended({ cause })
+
+/** Returns a Schema whose encoded side is JSON. The fiber that uses it has the services that it needs. */
+export const jsonOf = (schema: unknown): AnySchema => schema as AnySchema
+
+/** Fails if Effect could not decode this exit of an activity or a deferred. Effect would turn that into a defect. */
+export const checkExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<unknown, unknown> =>
+  Schema.decodeUnknown(jsonOf(Reflect.get(of, "exitSchema")))(exit)
+
+/** Call it before the fiber of an instance is interrupted without a failure of the workflow. No compensation then runs. */
+export const abandon = (instance: Instance): void =>
+  // closing the real scope with any exit would run the finalizers of `Workflow.addFinalizer`
+  void Object.assign(instance, { scope: Effect.runSync(Scope.make()) })
+
+/** Frees the resources in the scope of an abandoned instance. Effect 3 cannot tell them from compensations, and keeps them. */
+export const release: (instance: Instance) => Effect.Effect<void> = () => Effect.void
+
+/** `Encoded` of Effect, with the methods of both editions. `isPatient` is false if the caller limits its waiting. */
+export interface Methods {
+  register(
+    workflow: AnyWorkflow,
+    body: (payload: object, executionId: string) => Effect.Effect<unknown, unknown, WorkflowInstance | WorkflowEngine>
+  ): Effect.Effect<void, never, Scope.Scope>
+  execute(workflow: AnyWorkflow, options: {
+    readonly executionId: string
+    readonly payload: object
+    readonly discard: boolean
+    readonly detached?: boolean | undefined
+    readonly isPatient: boolean
+  }): Effect.Effect<Result | void>
+  poll(workflow: AnyWorkflow, executionId: string): Effect.Effect<Result | undefined>
+  awaitComplete(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
+  interrupt(workflow: AnyWorkflow, executionId: string, isUnsafe: boolean): Effect.Effect<void>
+  resume(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
+  activityExecute(activity: AnyActivity, attempt: number): Effect.Effect<Result, never, WorkflowInstance>
+  deferredResult(deferred: AnyDeferred): Effect.Effect<AnyExit | undefined, never, WorkflowInstance>
+  deferredDone(options: {
+    readonly workflowName: string
+    readonly executionId: string
+    readonly deferredName: string
+    readonly exit: AnyExit
+  }): Effect.Effect<void>
+  scheduleClock(clock: DurableClock.DurableClock): Effect.Effect<void>
+}
+
+export const engineOf = (methods: Methods): Engine => {
+  const engineFor = (isPatient: boolean) =>
+    makeUnsafe({
+      ...methods,
+      // it returns a result unless `discard` is set
+      execute: (workflow, options) => methods.execute(workflow, { ...options, isPatient }) as Effect.Effect<never>,
+      interrupt: (workflow, executionId) => methods.interrupt(workflow, executionId, false),
+      scheduleClock: (_, { clock }) => methods.scheduleClock(clock)
+    })
+  const [patient, limited] = [engineFor(true), engineFor(false)]
+  return {
+    ...patient,
+    execute: (workflow, options) =>
+      (options.suspendedRetrySchedule === undefined ? patient : limited).execute(workflow, options)
+  }
+}
