@@ -46,7 +46,11 @@ const runBank = async (application, data, ports) => {
 }
 
 /** Where the editions differ, a comment after a declaration in the guide gives its value in Effect 4. */
-const inEffect4 = (code) => code.replaceAll(/= .*\s\/\/ Effect 4: /g, "= ")
+const inEffect4 = (code) =>
+  code.replaceAll(/= .*\s\/\/ Effect 4: /g, "= ")
+    // the page on workflows names these two differences once
+    .replaceAll("\"@effect/workflow\"", "\"effect/workflow\"")
+    .replaceAll(/Workflow\.make\(\{\s+name: ("\w+"),/g, "Workflow.make($1, {")
 
 /** Returns a file name and the code of each block of the guide. `scheduler` checks those that are files of examples/. */
 const guideBlocks = () =>
