@@ -1,6 +1,6 @@
 /** Failures and interruptions run the compensations. The loss of a host runs none. */
 import { Workflow } from "@effect/workflow"
-import { Effect } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { DurableActors } from "synod"
 import { expect } from "vitest"
 import { range, together } from "../durable-actors/stage.js"
@@ -60,6 +60,39 @@ story(
   },
   { seeds: 3 }
 )
+
+story("a stop fails no activity by closing the services of its workflow", function*({ host, log, undoable }) {
+  const Line = Context.GenericTag("Line")
+  const line = Layer.scoped(
+    Line,
+    Effect.acquireRelease(Effect.sync(() => ({ isOpen: true })), (one) => Effect.sync(() => one.isOpen = false))
+  )
+  const layer = Layer.provide(
+    body(function*(id) {
+      const connection = yield* Line
+      const use = Effect.delay(Effect.suspend(() => connection.isOpen ? Effect.void : Effect.fail("closed")), 100)
+      yield* undoable(`hold ${id}`)
+      return yield* undoable(id, Effect.repeatN(use, id === "short" ? 10 : 50))
+    }),
+    line
+  )
+  const a = yield* host("a", layer)
+  yield* a.run(Effect.all([start("short"), start("long")]))
+  yield* Effect.delay(a.stop, 500)
+  expect(yield* (yield* host("b", layer)).run(Effect.all([finish("short"), finish("long")]))).toEqual(["short", "long"])
+  expect(log.filter((name) => !name.startsWith("hold")).toSorted()).toEqual(["long", "long", "short"])
+})
+
+story("an interruption lets an activity end that is in a short sleep", function*({ host, log, undoable }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return yield* together([undoable("one", sleep("inside", 5_000)), wait("never")], (one) => one)
+    })
+  )
+  yield* a.run(Effect.all([start(), Effect.delay(interrupt(), 500)]))
+  expect([yield* a.run(finish()), log]).toEqual(["interrupted", ["one", "undo one"]])
+})
 
 story("an execution that waits in memory delays no stop", function*({ host }) {
   const layer = body(function*(id) {

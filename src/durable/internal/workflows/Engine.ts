@@ -5,6 +5,7 @@ import type * as Scope from "effect/Scope"
 import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods, nameOf } from "../../../edition/Workflows.js"
 import type { Ground } from "../attachments.js"
 import { cached } from "../schemas/manifests.js"
+import type { Runs } from "./Runs.js"
 import type { Settings } from "./settings.js"
 
 /**
@@ -28,6 +29,7 @@ export interface Registration {
   /** The services of the workflow's layer. */
   readonly context: Context.Context<never>
   readonly engine: WorkflowEngine
+  readonly runs: Runs
 }
 
 interface Evictable {
@@ -57,11 +59,16 @@ class Waiting {
   }
 }
 
+/** The layers of workflows are built after their node, and closed before it. For this time, a missing body blocks nothing. */
+const graceMillis = 10_000
+
 export class Engine {
   readonly waiting: Waiting
   /** By the names of the workflows, and by their versions. */
   private readonly registrations = new Map<string, Map<number, Registration>>()
   private readonly watchers = new Map<string, Set<() => void>>()
+  private closings = 0
+  private lastChange = { closings: 0, at: 0 }
 
   constructor(readonly settings: Settings, readonly ground: Ground) {
     this.waiting = new Waiting(settings.maxWaitingBytes)
@@ -80,7 +87,19 @@ export class Engine {
       versions.set(version, registration)
       for (const notify of this.watchers.get(name) ?? []) notify()
     })
-    return Effect.acquireRelease(add, () => Effect.sync(() => versions.delete(version)))
+    const remove = Effect.suspend(() => {
+      versions.delete(version)
+      this.closings++
+      return registration.runs.close
+    })
+    return Effect.acquireRelease(add, () => remove)
+  }
+
+  /** Returns how long a missing body still blocks nothing. `now` is the time since the node's start. */
+  graceAt(now: number): number {
+    const { closings, lastChange } = this
+    if (closings !== lastChange.closings) this.lastChange = { closings, at: now }
+    return this.ground.isCheck ? 0 : this.lastChange.at + graceMillis - now
   }
 
   find(name: string, version: number): Registration | undefined {

@@ -14,12 +14,9 @@ import { keyless } from "./run/calls.js"
 import { Driver, type Verdict } from "./run/Driver.js"
 import { type Line, Link } from "./run/Link.js"
 import { instanceOf } from "./run/operations.js"
-import { placeOf } from "./run/Place.js"
+import { type Place, placeOf } from "./run/Place.js"
 import { Run } from "./run/Run.js"
 import { maxValueBytesOf } from "./settings.js"
-
-/** The layers of workflows are built after their node. For this time after its start, a missing body is expected to come. */
-const registrationMillis = 10_000
 
 const parked = (message: string, until: Effect.Effect<void>) => Effect.fail(new Parked({ message, until }))
 
@@ -37,11 +34,18 @@ const absenceOf = (engine: Engine, name: string, job: Job): string => {
 }
 
 const runOnce = Effect.fnUntraced(
-  function*(engine: Engine, origin: Origin, job: Job, context: JobContext, registration: Registration | undefined) {
+  function*(
+    engine: Engine,
+    origin: Origin,
+    place: Place,
+    job: Job,
+    context: JobContext,
+    registration: Registration | undefined
+  ) {
     const { id: actorId } = context
     const { ground: { isCheck, node } } = engine
     const { env } = origin.epoch
-    const [client, place] = [new Client(yield* node, actorId), placeOf(origin)]
+    const client = new Client(yield* node, actorId)
     const line: Line = {
       ask: (request) => client.ask(request, { report: place.report }),
       awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
@@ -76,21 +80,21 @@ const runOnce = Effect.fnUntraced(
 
 export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext) {
   const [engine, origin] = [yield* CurrentEngine, yield* CurrentOrigin]
-  const { epoch, epoch: { env: { settings: { lostAfter }, tasks } } } = origin
+  const { epoch, epoch: { env: { settings: { handoverTimeout, lostAfter }, tasks } } } = origin
   const name = workflowIn(context.id)
   if (job.heldFor !== null) return yield* blocked(job.heldFor, Durations.sleep(Infinity))
   const moved = () => parked("its partition is moving", Durations.sleep(lostAfter))
   if (epoch.handover !== undefined) return yield* moved()
   const found = engine.find(name, job.version)
   const change = engine.awaitChange(name, job.version, found)
-  if (found === undefined && !engine.ground.isCheck && tasks.now() < registrationMillis) {
-    return yield* parked(
-      "its workflow is not registered yet",
-      Effect.raceFirst(change, Durations.sleep(registrationMillis - tasks.now()))
-    )
+  const grace = found === undefined ? engine.graceAt(tasks.now()) : 0
+  if (grace > 0) {
+    return yield* parked("its workflow is not registered", Effect.raceFirst(change, Durations.sleep(grace)))
   }
+  const place = placeOf(origin)
+  const once = runOnce(engine, origin, place, job, context, job.edition === edition ? found : undefined)
   const verdict: Verdict = yield* Effect.provideService(
-    runOnce(engine, origin, job, context, job.edition === edition ? found : undefined),
+    found?.runs.include(place, handoverTimeout, once) ?? once,
     CurrentOrigin,
     keyless(origin)
   )

@@ -31,6 +31,7 @@ import { decodeResult, encodePayload, exitOf, textOfExit } from "./exits.js"
 import { keyless } from "./run/calls.js"
 import * as operations from "./run/operations.js"
 import { CurrentScene, type Scene } from "./run/Run.js"
+import { Runs } from "./Runs.js"
 import { maxNameLength, maxValueBytesOf } from "./settings.js"
 
 const checked = (what: string, name: string): string => {
@@ -153,7 +154,7 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
     register: (workflow, body) =>
       Effect.flatMap(Requests.outside(Effect.context<never>()), (context) => {
         checked("the name of the workflow", nameOf(workflow))
-        return engine.register({ workflow, body, context, engine: self })
+        return engine.register({ workflow, body, context, engine: self, runs: new Runs() })
       }),
     execute: execute(engine),
     poll: (workflow, executionId) =>

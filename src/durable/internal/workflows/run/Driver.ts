@@ -11,7 +11,7 @@ import { briefOf } from "../../errors.js"
 import { anyKey, describeKey, entryOf } from "../execution/data.js"
 import { Block, End, Rest, Resume } from "../execution/declaration.js"
 import type { Body, Outcome } from "./Body.js"
-import { isSleep, type TakenTurn } from "./History.js"
+import type { TakenTurn } from "./History.js"
 import type { Run, Stop } from "./Run.js"
 
 /** How a run has ended. With `Done` its job ends too. */
@@ -208,7 +208,7 @@ export class Driver {
   private wait(): Move {
     const { body, run, run: { history: { ending, interruption }, phase, questions, setup: { engine, place } } } = this
     const working = [...run.running.values()].filter(({ nested }) => nested === 0)
-    if (working.some(({ key }) => !isSleep(key))) return this.pause()
+    if (working.some(({ isSleep }) => !isSleep)) return this.pause()
     const isInterrupted = phase === "body" && (ending?.isInterrupted ?? interruption !== undefined)
     const hasHalted = run.stop?._tag === "Suspend"
     if (isInterrupted && hasHalted) run.stop = undefined

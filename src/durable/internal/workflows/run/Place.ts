@@ -4,13 +4,14 @@ import { constVoid } from "effect/Function"
 import { Attempt } from "../../jobs/Attempt.js"
 import { noteObstacle } from "../../jobs/Job.js"
 import type { Origin } from "../../step/Origin.js"
+import type { Leaver } from "../Runs.js"
 
-export interface Place {
+export interface Place extends Leaver {
   /** A run needs a concurrency slot to make progress, and gives it back while it only waits. */
   readonly hasSlot: boolean
   readonly acquireSlot: Effect.Effect<void>
   releaseSlot(): void
-  /** True if the partition is moving to another host. No further activity should then begin here. */
+  /** True if the partition is moving to another host, or the layer of the workflow is closing. No further activity should then begin here. */
   readonly isLeaving: boolean
   onLeaving(f: () => void): void
   /** True if the quarantine watches this attempt, because hosts were lost while earlier ones ran. */
@@ -30,6 +31,8 @@ export const nowhere: Place = {
   releaseSlot: constVoid,
   isLeaving: false,
   onLeaving: constVoid,
+  leave: constVoid,
+  cut: constVoid,
   isSuspect: false,
   onProgress: constVoid,
   report: constVoid,
@@ -40,6 +43,7 @@ export const placeOf = ({ job: attempt }: Origin): Place => {
   if (!(attempt instanceof Attempt)) return nowhere
   const { job, services: { spentKeys, suspects } } = attempt
   const slot = job.slot! // the type has a pool
+  let isLeaving = false
   return {
     get hasSlot() {
       return slot.isHeld
@@ -48,9 +52,14 @@ export const placeOf = ({ job: attempt }: Origin): Place => {
     acquireSlot: Effect.async((resume) => slot.acquire("returning", () => resume(Effect.void))),
     releaseSlot: () => slot.release(),
     get isLeaving() {
-      return job.epoch.handover !== undefined
+      return isLeaving || job.epoch.handover !== undefined
     },
     onLeaving: (f) => attempt.onHandover = f,
+    leave: () => {
+      isLeaving = true
+      attempt.onHandover?.()
+    },
+    cut: () => attempt.preempt(),
     get isSuspect() {
       return job.suspect?.status === "admitted"
     },

@@ -22,6 +22,8 @@ export interface Running {
   readonly key: string
   readonly instance: Instance
   readonly origin: Origin
+  /** True for a short sleep of the body. It takes no concurrency slot, and nothing waits for its end. */
+  readonly isSleep: boolean
   /** The number of its own activities and waits that are under way. While it has any, it only waits for them. */
   nested: number
 }

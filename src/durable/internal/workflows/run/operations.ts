@@ -18,7 +18,7 @@ import { CurrentOrigin } from "../../step/Origin.js"
 import { clockPrefix, describeKey, type Entry, entryOf, keys, type Turn, workflowIn } from "../execution/data.js"
 import { type AnyExit, decodeResult, defectExit, exitOf, failureText, textOfExit } from "../exits.js"
 import { originOfActivity } from "./calls.js"
-import type { Result } from "./History.js"
+import { isSleep, type Result } from "./History.js"
 import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
 
 /** Effect looks the result of a race up under this prefix before the race begins. That is no wait. */
@@ -71,7 +71,7 @@ const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<s
 
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
 const perform = (
-  run: Run,
+  { run, within }: Scene,
   activity: AnyActivity,
   attempt: number,
   turn: Turn | null
@@ -82,7 +82,7 @@ const perform = (
     const [key, beganAt] = [keys.activity(name, attempt), now()]
     const instance = Object.assign(instanceOf(workflow, executionId), { interrupted })
     const origin = originOfActivity(run, name, (stop) => nested(scene, run.halt(stop)))
-    const running: Running = { key, instance, origin, nested: 0 }
+    const running: Running = { key, instance, origin, isSleep: within === undefined && isSleep(key), nested: 0 }
     const scene: Scene = { run, within: running }
     const own = Context.make(WorkflowInstance, instance).pipe(
       Context.add(CurrentScene, scene),
@@ -153,7 +153,7 @@ export const activity = (
     if (result !== undefined) return Effect.succeed(result)
     if (run.isUnderWay(key) || run.phase === "abandoned") return obtain
     return Effect.flatMap(
-      perform(run, given, attempt, turn),
+      perform(scene, given, attempt, turn),
       (stop) => stop === undefined ? resultOf(scene, key, turn) : run.halt(stop)
     )
   })
