@@ -169,6 +169,21 @@ for (const first of ["pass", "many"]) {
   }, crashes)
 }
 
+story("a deletion ends the report of a failing reminder whose name is in a collection", function*({ host }) {
+  const { Seat } = makeSeat()
+  const a = yield* host("a", [Seat])
+  const stuck = Effect.map(
+    DurableActors.DurableActors,
+    (node) => JSON.stringify(node.report()).match(/is tried again/g)?.length ?? 0
+  )
+  for (const id of ["x", "y", "z"]) yield* a.run(Effect.all([post(Seat, id, "many"), post(Seat, id, "reminder old")]))
+  yield* Effect.sleep(10_000)
+  expect(yield* a.run(stuck)).toBe(3)
+  const parts = [DurableActor.part(Seat, "y", message("delete")), DurableActor.part(Seat, "z", message("pass"))]
+  yield* a.run(Effect.all([post(Seat, "x", "delete"), DurableActor.transaction(parts)]))
+  expect(yield* a.run(Effect.delay(stuck, 500))).toBe(1)
+}, crashes)
+
 story("onWake does not put off a retry, which keeps the keys of its calls", function*({ host }) {
   const { Seat, service } = makeSeat({ onWake: () => message("wake") })
   const a = yield* host("a", [Seat], { sleepAfter: 300 })

@@ -26,3 +26,26 @@ story("releases that disagree about `hot` do not deadlock", function*(stage) {
   const answers = yield* together(range(20), (i) => pay(hosts[i % 2]))
   expect(answers.map(([left]) => left).toSorted()).toEqual(range(20).map((i) => 80 + i))
 }, { seeds: 3 })
+
+let isHidden = false
+
+story("a node that meets a host without its notes does not advise an upgrade at once", function*({ caller, host }) {
+  isHidden = true
+  yield* host("a", [Wallet])
+  const x = yield* caller("x", [Wallet])
+  const pay = x.run(outcomeOf(transaction([credit("w", 1)])))
+  expect(yield* pay).toBe("Unreachable")
+  expect(yield* Effect.delay(pay, 4_000)).toBe("Unsupported")
+  isHidden = false
+  expect(yield* Effect.delay(pay, 2_000)).toEqual([undefined])
+}, {
+  wrap: (store) => {
+    const hide = (view) => ({
+      ...view,
+      members: view.members.filter(([key]) => !(isHidden && key.endsWith("/version")))
+    })
+    return store.node === "x"
+      ? { ...store, coordinate: (...given) => Effect.map(store.coordinate(...given), hide) }
+      : store
+  }
+})

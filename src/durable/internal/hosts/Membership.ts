@@ -66,6 +66,8 @@ export class Membership {
   private lastBeat = 0
   /** The ids of the hosts that have published their version, the oldest first. */
   private readonly versioned = new Set<string>()
+  /** By id, the monotonic time since which a host has lacked its version. */
+  private unversioned: ReadonlyMap<string, number> = new Map()
 
   constructor(
     private readonly tasks: Tasks,
@@ -124,6 +126,12 @@ export class Membership {
     return host
   }
 
+  /** The time for which a host has looked like one of 0.4.0. This node may have met a later one in a round without its notes. */
+  get earlierForMillis(): number {
+    const now = this.tasks.now()
+    return now - Math.min(now, ...this.unversioned.values())
+  }
+
   /** Returns the view for the protocol. The round before this one began at the monotonic time `since`. */
   observe(view: View<V>, since: number): View<V> {
     const heartbeats: Array<Heartbeat> = []
@@ -140,6 +148,11 @@ export class Membership {
     }
     const others = hostsIn(view, this.notes).filter(({ id }) => nodeOf(id) !== this.node)
     this.others = others.filter(({ id }) => isLater(id) || !this.isUpgraded).map((host) => this.withVersion(host))
+    this.unversioned = new Map(
+      this.others.filter(({ isEarlier }) => isEarlier).map((
+        { id }
+      ) => [id, this.unversioned.get(id) ?? this.tasks.now()])
+    )
     this.observer.onHosts(this.others)
     this.tripwire.observe(this.notes, this.others)
     this.time.observe(heartbeats, since)

@@ -3,7 +3,8 @@
  * move, `TroubleNotes` lists a reminder until its next failure, which is at most a minute away.
  */
 import type { Row } from "../partition/Epoch.js"
-import { timeOfReminder } from "../rows/rowKeys.js"
+import type { ActorRow } from "../rows/records.js"
+import { reminderNames, timeOfReminder } from "../rows/rowKeys.js"
 import type { Retry } from "./retries.js"
 
 export interface FailingReminder extends Retry {
@@ -17,8 +18,10 @@ export interface FailingReminder extends Retry {
 }
 
 const maxListed = 1_000
-/** A row can go without a step, as after the deletion of its actor. It is forgotten when it is overdue by this time. */
+/** A row can go without a step of its actor. It is forgotten when it is overdue by this time. */
 const overdueMillis = 60_000
+
+const generationIn = ({ collections }: ActorRow) => collections?.find(({ name }) => name === reminderNames)?.generation
 
 export class Failing {
   private readonly byKey = new Map<string, FailingReminder>()
@@ -31,6 +34,17 @@ export class Failing {
   follow(rows: ReadonlyArray<Row>): void {
     if (this.byKey.size === 0) return
     for (const { key, table, value } of rows) if (table === "reminders" && value === undefined) this.byKey.delete(key)
+  }
+
+  /** A deletion leaves the rows of the reminders whose names are in a collection. They never fire, and are removed later. */
+  followDeletion(typeName: string, before: ActorRow, after: ActorRow): void {
+    if (this.byKey.size === 0 || generationIn(before) === undefined || generationIn(before) === generationIn(after)) {
+      return
+    }
+    for (const [key, { id, type }] of this.byKey) {
+      const isGone = type === typeName && id === before.id && !after.reminders.some(([, other]) => other === key)
+      if (isGone) this.byKey.delete(key)
+    }
   }
 
   /** `now` is the time of day. */

@@ -98,14 +98,15 @@ export class Reminders implements Context, Feature {
     draft.part(this).cancelAll()
   }
 
-  restore({ actor: { epoch }, rows }: Restored): RestoredPart | undefined {
+  restore({ actor: { epoch, type }, before, row, rows }: Restored): RestoredPart | undefined {
     const own = rows.filter(({ table }) => table === "reminders")
     const apply = (): void => {
       this.failing.of(epoch).follow(own)
+      this.failing.of(epoch).followDeletion(type.name, before, row)
       const times = own.map(({ value }) => (value && reminderRow.decode(value).scheduledAt) ?? -Infinity)
-      noteScheduling(epoch, this, times.reduce((latest, time) => Math.max(latest, time)))
+      noteScheduling(epoch, this, times.reduce((latest, time) => Math.max(latest, time), -Infinity))
     }
-    return own.length === 0 ? undefined : { apply }
+    return own.length === 0 && before.collections === undefined ? undefined : { apply }
   }
 
   newPart(draft: Draft): RemindersPart {

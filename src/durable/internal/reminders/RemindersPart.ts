@@ -273,6 +273,7 @@ export class RemindersPart implements StepPart {
     const { epoch, failed, renewed, scheduledAt, shared, step } = this
     const failing = shared.failing.of(epoch)
     failing.follow(step.rows)
+    failing.followDeletion(step.actor.type.name, step.before, step.row)
     if (failed !== undefined) failing.add(...failed)
     if (renewed !== undefined) shared.renewed.set(step.actor, renewed)
     noteScheduling(epoch, shared, scheduledAt)

@@ -47,7 +47,10 @@ export class TransactionsPart implements StepPart {
   write(outcome: Uint8Array): Refused | undefined {
     const { draft: { actor, input }, started } = this
     if (started.length > 0) {
-      if (!isSupported(actor.epoch.env.membership)) return refusal("Unsupported", tooEarly)
+      if (!isSupported(actor.epoch.env.membership)) {
+        const { detail, reason } = tooEarly(actor.epoch.env)
+        return refusal(reason, detail)
+      }
       const shortage = this.ledger.backlog.refusalOf(this.draft, started.map((one) => startedIn(one)!))
       if (shortage !== undefined) return shortage
     }

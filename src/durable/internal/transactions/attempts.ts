@@ -1,6 +1,7 @@
 /** What each attempt of a transaction needs before it may begin. */
 import type { Attempt } from "../../../protocols/transactions/Types.js"
 import type { Membership } from "../hosts/Membership.js"
+import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import type { Refusal } from "../rows/records.js"
 import { fullDetail } from "../runtime/Capacity.js"
@@ -13,7 +14,17 @@ export const attemptOf = (epoch: Epoch, record: string): Attempt => (
 export const hasEarlierHost = ({ others }: Pick<Membership, "others">): boolean =>
   others.some(({ isEarlier }) => isEarlier)
 
-export const tooEarly = "transactions are refused while a host of Synod 0.4.0 or earlier runs; upgrade all hosts"
+/** A host that returns after a silence may lack the note with its version for a round. That passes, and needs no upgrade. */
+export const tooEarly = ({ membership, settings }: Environment) =>
+  hasEarlierHost(membership) && membership.earlierForMillis < settings.lostAfter
+    ? {
+      reason: "Unreachable",
+      detail: "a host has not named its version yet, and transactions need Synod 0.5.0 at all hosts"
+    } as const
+    : {
+      reason: "Unsupported",
+      detail: "transactions are refused while a host of Synod 0.4.0 or earlier runs; upgrade all hosts"
+    } as const
 
 /** True if every host reads the rows of transactions. This ends the time in which a deploy can go back to Synod 0.3.0. */
 export const isSupported = (membership: Membership): boolean => !hasEarlierHost(membership) && membership.upgrade()
@@ -23,11 +34,11 @@ const sendBytes = 256
 
 /** Returns why no attempt can begin now. Otherwise it takes room in the store for the first send, whose parts have `bytes`. */
 export const obstacleTo = (
-  { epoch: { env: { capacity, driver, membership }, handover } }: Ledger,
+  { epoch: { env, env: { capacity, driver, membership }, handover } }: Ledger,
   shortage: { readonly detail: string } | undefined,
   bytes: number
 ): { readonly reason: Refusal; readonly detail: string } | undefined => {
-  if (!isSupported(membership)) return { reason: "Unsupported", detail: tooEarly }
+  if (!isSupported(membership)) return tooEarly(env)
   if (handover !== undefined && !driver.hasSuccessor) return { reason: "Unreachable", detail: "the last host stops" }
   if (shortage !== undefined) return { reason: "OutboxFull", detail: shortage.detail }
   return capacity.take(sendBytes + bytes) ? undefined : { reason: "Full", detail: fullDetail }

@@ -179,7 +179,7 @@ export const transact = (
       const types = parts.map(({ type }) => type)
       return origin.job.around(transact(node, given, options, true), types, options?.timeout !== undefined)
     }
-    if (hasEarlierHost(membership)) return Effect.fail(new Refused({ reason: "Unsupported", detail: tooEarly }))
+    if (hasEarlierHost(membership)) return Effect.fail(new Refused(tooEarly(env)))
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const text = name === undefined ? undefined : caller === undefined ? name : keyOfCaller(caller, name)
     // all transactions of one key meet in one partition, whatever their parts are
