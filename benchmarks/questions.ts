@@ -49,6 +49,7 @@ export const questions: { readonly [name: string]: Question } = {
     },
     layout: "list"
   },
+  "workflows": { suite: "durable", cases: { "workflows in PostgreSQL": {}, "workflows on disk": {} }, layout: "list" },
   "durable-idle": {
     suite: "durable",
     cases: { "an idle node of three": {} },

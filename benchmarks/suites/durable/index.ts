@@ -8,6 +8,7 @@ import { postgresGroups } from "./postgres/index.js"
 import { purchaseGroups } from "./purchases/index.js"
 import { rowGroups } from "./rows/index.js"
 import { failover as killing, type Program, start } from "./synod.js"
+import { workflowGroups } from "./workflows/index.js"
 import type { Shape } from "./workload.js"
 
 const ours = (
@@ -171,6 +172,7 @@ export const durable: Suite = {
     idle,
     ...postgresGroups,
     ...purchaseGroups,
+    ...workflowGroups,
     ...rowGroups
   ]
 }

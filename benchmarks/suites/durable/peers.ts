@@ -1,6 +1,7 @@
-/** Restate and workerd, from the folder in BENCH_PEERS. Both listen on loopback only, and keep their data on disk. */
+/** The peers from the folder in BENCH_PEERS. Restate and workerd listen on loopback only, and keep their data on disk. */
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { createRequire } from "node:module"
+import { join, resolve } from "node:path"
 import { temporaryFolder } from "../../harness/Machine.js"
 import { freePorts } from "../../harness/Ports.js"
 import { spawnLeashed } from "../replicated/processes.js"
@@ -18,6 +19,8 @@ export const peerVersion = (name: string): string => {
   const file = join(modules, name, "package.json")
   return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")).version : ""
 }
+
+export const loadPeer = (name: string): unknown => createRequire(resolve(modules, "..", "package.json"))(name)
 
 const stopping = (folder: string, processes: ReadonlyArray<{ readonly stop: () => Promise<unknown> }>) => async () => {
   await Promise.all(processes.map(({ stop }) => stop()))
@@ -64,9 +67,7 @@ const config :Workerd.Config = (
   return { port: port!, stop: stopping(folder, [spawnLeashed(program, ["serve", join(folder, "config.capnp")])]) }
 }
 
-const service = (port: number) => `
-import * as restate from "@restatedev/restate-sdk"
-import http2 from "node:http2"
+const objects = `
 const add = async (context) => {
   const count = (await context.get("count") ?? 0) + 1
   context.set("count", count)
@@ -87,14 +88,21 @@ const services = [
   restate.object({ name: "counter", handlers: { add }, options }),
   restate.object({ name: "account", handlers: { transfer, deposit, balance }, options })
 ]
+`
+
+const service = (definitions: string, port: number) => `
+import * as restate from "@restatedev/restate-sdk"
+import http2 from "node:http2"
+${definitions}
 http2.createServer(restate.createEndpointHandler({ services, logger: () => {} })).listen(${port}, "127.0.0.1")
 `
 
-export const startRestate = async () => {
+/** `definitions` is JavaScript that can use `restate`, and defines the array `services`. */
+export const startRestate = async (definitions = objects) => {
   const folder = temporaryFolder("restate")
   const [ingress, admin, fabric, endpoint] = await freePorts(4)
   symlinkSync(modules, join(folder, "node_modules"))
-  writeFileSync(join(folder, "service.mjs"), service(endpoint!))
+  writeFileSync(join(folder, "service.mjs"), service(definitions, endpoint!))
   writeFileSync(
     join(folder, "restate.toml"),
     `base-dir = ${JSON.stringify(join(folder, "data"))}

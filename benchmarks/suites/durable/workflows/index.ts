@@ -1,0 +1,69 @@
+/** Workflows of small activities on several engines. `--case workflows` selects both cases. */
+import { versionOf } from "../../../harness/Checkout.js"
+import type { Group, Implementation } from "../../../harness/Suite.js"
+import * as Postgres from "../../commit/postgres.js"
+import { hint, peerVersion } from "../peers.js"
+import { shape } from "./workload.js"
+
+const ours = (start: Implementation["start"]): Implementation => ({
+  name: "ActorWorkflows",
+  role: "ours",
+  version: versionOf("effect"),
+  start
+})
+
+const cluster: Implementation = {
+  name: "Effect Cluster",
+  role: "peer",
+  peer: "cluster",
+  share: 0.2,
+  version: versionOf("@effect/cluster"),
+  requires: Postgres.requires,
+  start: async () => (await import("./cluster.js")).start()
+}
+
+const dbos: Implementation = {
+  name: "DBOS",
+  role: "external",
+  peer: "dbos",
+  get version() {
+    return peerVersion("@dbos-inc/dbos-sdk")
+  },
+  requires: {
+    installed: () => Postgres.requires.installed() && dbos.version !== "",
+    hint: "it needs PostgreSQL; npm install @dbos-inc/dbos-sdk in a folder, and name it in BENCH_PEERS"
+  },
+  start: async () => (await import("./dbos.js")).start()
+}
+
+const restate: Implementation = {
+  name: "Restate, one node",
+  role: "external",
+  peer: "restate",
+  share: 0.5,
+  get version() {
+    return peerVersion("@restatedev/restate-server")
+  },
+  requires: { installed: () => restate.version !== "", hint },
+  start: async () => (await import("./http.js")).restate()
+}
+
+const workflows = (name: string, implementations: ReadonlyArray<Implementation>): Group => ({
+  name: `workflows ${name}`,
+  unit: "activities per second",
+  basis: "wall",
+  operations: 6_400,
+  quickOperations: 640,
+  expected: String,
+  settings: { "in flight": shape.inFlight, "activities of an execution": shape.activities },
+  implementations
+})
+
+export const workflowGroups: ReadonlyArray<Group> = [
+  workflows("in PostgreSQL", [
+    { ...ours(async () => (await import("./synod.js")).start("in PostgreSQL")), requires: Postgres.requires },
+    cluster,
+    dbos
+  ]),
+  workflows("on disk", [ours(async () => (await import("./http.js")).synod()), restate])
+]
