@@ -98,10 +98,13 @@ export class Step {
   page(from: number): Effect.Effect<Page> {
     const { circumstances: { maxValueBytes }, self, state: { event, largest, length } } = this
     const limit = Math.max(1, Math.min(length - from, maxPageEntries, Math.floor(maxValueBytes / largest)))
-    return Effect.map(
-      from >= length ? Effect.succeed([]) : self.collections.history.range({ from, limit }),
-      (rows) => ({ entries: rows.map(([, entry]) => entry), length, event })
-    )
+    const pageOf = (entries: ReadonlyArray<Entry>): Page => ({ entries, length, event })
+    if (from >= length) return Effect.succeed(pageOf([]))
+    const { history } = self.collections
+    // a range always reads the store, while an entry that was just written is still in the cache
+    return limit === 1
+      ? Effect.map(history.get(from), (entry) => pageOf([Option.getOrThrow(entry)]))
+      : Effect.map(history.range({ from, limit }), (rows) => pageOf(rows.map(([, entry]) => entry)))
   }
 
   /** The result is the last entry. */
