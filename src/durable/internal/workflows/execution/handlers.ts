@@ -12,6 +12,9 @@ const { ChildEnded, Execution, Fire, Start } = messages
 /** A larger failure of a suspended execution is only kept as text, because each step rewrites the state. */
 const maxFailureLength = 2_000
 
+/** The answer of a step that changes the state is stored. So a run reads a larger history with `Read`, which changes nothing. */
+const maxBeginBytes = 4_096
+
 // ---- Callers and operators
 
 export const start = Effect.fnUntraced(function*(step: Step, message: messages.Start) {
@@ -128,7 +131,7 @@ export const begin = (step: Step, { incarnation, job }: messages.Begin) => {
   const own = { run: state.run + 1, incarnation: state.incarnation || incarnation }
   step.set({ ...own, write: 0, status: "running", detail: "", isActive: true, attempting: "" })
   return Effect.map(
-    step.page(0),
+    step.page(state.bytes <= maxBeginBytes ? 0 : state.length),
     (page) => ({ ...own, wasLost: state.isActive, hasWaited: state.waits.length > 0, page })
   )
 }
