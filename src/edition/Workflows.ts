@@ -6,7 +6,7 @@ import * as Workflow from "@effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "@effect/workflow/WorkflowEngine"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
 import * as FiberId from "effect/FiberId"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
@@ -35,9 +35,14 @@ export const suspended = (cause: Cause.Cause<never> | undefined): Result => new 
 /** Returns a Schema whose encoded side is JSON. The fiber that uses it has the services that it needs. */
 export const jsonOf = (schema: unknown): AnySchema => schema as AnySchema
 
+/** Each activity has a new `exitSchema`, whose first use builds the Schemas of a `Cause`. A success does not need those. */
+const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> =>
+  exit._tag === "Success"
+    ? Effect.map(Schema.decodeUnknown(jsonOf(of.successSchema))(exit.value), Exit.succeed)
+    : Schema.decodeUnknown(jsonOf(Reflect.get(of, "exitSchema")))(exit) as Effect.Effect<AnyExit, unknown>
+
 /** Fails if Effect could not decode this exit of an activity or a deferred. Effect would turn that into a defect. */
-export const checkExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<unknown, unknown> =>
-  Schema.decodeUnknown(jsonOf(Reflect.get(of, "exitSchema")))(exit)
+export const checkExit: (of: AnyActivity | AnyDeferred, exit: AnyExit) => Effect.Effect<unknown, unknown> = decodeExit
 
 /** Call it before the fiber of an instance is interrupted without a failure of the workflow. No compensation then runs. */
 export const abandon = (instance: Instance): void =>
@@ -87,6 +92,15 @@ export const engineOf = (methods: Methods): Engine => {
   const [patient, limited] = [engineFor(true), engineFor(false)]
   return {
     ...patient,
+    // it does what Effect's own method does, but with the cheaper `decodeExit`
+    activityExecute: (activity, attempt) =>
+      Effect.flatMap(
+        methods.activityExecute(activity, attempt),
+        (result): Effect.Effect<Result> =>
+          result._tag === "Suspended"
+            ? Effect.succeed(result)
+            : Effect.map(Effect.orDie(decodeExit(activity, result.exit)), (exit) => new Workflow.Complete({ exit }))
+      ) as Effect.Effect<never, never, WorkflowInstance>, // the Schemas of the activity have decoded it
     execute: (workflow, options) =>
       (options.suspendedRetrySchedule === undefined ? patient : limited).execute(workflow, options)
   }
