@@ -111,7 +111,7 @@ const features = {
       "reminders",
       "transactions"
     ),
-    workflows: onCore("events", "indexes", "jobs", "keys"),
+    workflows: onCore("deploys", "events", "indexes", "jobs", "keys", "operations", "reminders"),
     admin: onCore("operations"),
     "actor-node": onCore("admin")
   },

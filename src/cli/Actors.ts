@@ -4,6 +4,7 @@ import * as Changes from "./internal/actors/changes.js"
 import * as Members from "./internal/actors/members.js"
 import * as Reads from "./internal/actors/reads.js"
 import * as Restores from "./internal/actors/restore.js"
+import { workflows } from "./internal/actors/workflows.js"
 import { withActions } from "./internal/arguments/actions.js"
 
 const actions = {
@@ -14,6 +15,7 @@ const actions = {
   rows: Reads.rows,
   "dead-letters": Reads.deadLetters,
   due: Reads.due,
+  workflows,
   ask: Changes.ask,
   interrupt: Changes.interrupt,
   pause: Changes.pause,
@@ -39,7 +41,7 @@ const actions = {
  *
  * @category commands
  */
-export const { chooser, commandOf: actorsOf } = withActions(
+export const { chooserOf, commandOf: actorsOf } = withActions(
   "actors",
   "Operate the nodes and the durable actors of an application",
   actions

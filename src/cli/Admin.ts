@@ -155,4 +155,4 @@ const namesIn = (peers: string): ReadonlyArray<string> => peers.split(",").map((
  *
  * @category commands
  */
-export const { chooser, commandOf: adminOf } = withActions("admin", about, actions)
+export const { chooserOf, commandOf: adminOf } = withActions("admin", about, actions)

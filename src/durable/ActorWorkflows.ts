@@ -4,13 +4,26 @@
  *
  * @since 0.5.0
  */
-import type * as Effect from "effect/Effect"
-import type { WorkflowEngine, WorkflowInstance } from "../edition/Workflows.js"
+import * as Effect from "effect/Effect"
+import type { ExecutionDescription, ExecutionName, ExecutionPage } from "../contract/actors/executions.js"
+import { type AnyWorkflow, nameOf, type WorkflowEngine, type WorkflowInstance } from "../edition/Workflows.js"
+import {
+  type ExecutionQuery,
+  type Paging,
+  type ReadError,
+  type SteeringError,
+  workflowsAt
+} from "./internal/attachments.js"
+import type { QueryRefused } from "./internal/errors.js"
+import { DurableActors } from "./internal/node.js"
+import { assertKnown } from "./internal/stores/options.js"
 import type { Behavior } from "./internal/types.js"
 import { behaviorOf } from "./internal/workflows/behavior.js"
 import * as methods from "./internal/workflows/methods.js"
 import { type Options, settingsOf } from "./internal/workflows/settings.js"
 
+/** @since 0.5.0 */
+export type { ExecutionDescription, ExecutionSummary } from "../contract/actors/executions.js"
 export { Version } from "./internal/workflows/Engine.js"
 export type { Options } from "./internal/workflows/settings.js"
 
@@ -35,6 +48,85 @@ export interface Engine extends Behavior<never> {
 export const engine = (options: Options = {}): Engine =>
   // its handlers need only the services that it brings along
   behaviorOf(settingsOf(options)) as unknown as Engine
+
+const operator = Effect.flatMap(DurableActors, (node) => workflowsAt(node, "the application"))
+
+const executionOf = (workflow: AnyWorkflow | string, executionId: string): ExecutionName => (
+  { workflow: typeof workflow === "string" ? workflow : nameOf(workflow), executionId }
+)
+
+/**
+ * Returns a page of the executions, beginning with the blocked and the suspended ones. It reads an index, and wakes none of
+ * them. The list is no snapshot: an execution whose status changes meanwhile may be missing, or appear twice.
+ *
+ * @since 0.5.0
+ * @category operations
+ */
+export const list = (
+  query: ExecutionQuery = {}
+): Effect.Effect<ExecutionPage, ReadError | QueryRefused, DurableActors> => {
+  assertKnown("list", query, ["status", "workflow", "version", "cursor", "limit"])
+  return Effect.flatMap(operator, (one) => one.list(query))
+}
+
+/**
+ * Shows an execution, and a page of the timeline of its activities and waits. `limit` counts the entries of its history. It reads
+ * the store, and does not wake the execution. Like the following calls, it takes a workflow or its name, and fails with
+ * `OperationRefused` and the reason `NotFound` if the execution does not exist.
+ *
+ * @since 0.5.0
+ * @category operations
+ */
+export const describe = (
+  workflow: AnyWorkflow | string,
+  executionId: string,
+  page: Paging = {}
+): Effect.Effect<ExecutionDescription, ReadError, DurableActors> => {
+  assertKnown("describe", page, ["cursor", "limit"])
+  return Effect.flatMap(operator, (one) => one.describe({ ...executionOf(workflow, executionId), ...page }))
+}
+
+/**
+ * Lets the running activities of an execution finish, interrupts its children, and runs its compensations. It does not wait for
+ * that. Returns false if the execution has ended, or was interrupted before.
+ *
+ * @since 0.5.0
+ * @category operations
+ */
+export const interrupt = (
+  workflow: AnyWorkflow | string,
+  executionId: string
+): Effect.Effect<boolean, SteeringError, DurableActors> =>
+  Effect.flatMap(operator, (one) => one.interrupt(executionOf(workflow, executionId)))
+
+/**
+ * Ends an execution at once, and then its children. No compensation runs, so it needs no code of the workflow. Its callers and
+ * parents see an interruption. Returns false if it had ended.
+ *
+ * @since 0.5.0
+ * @category operations
+ */
+export const terminate = (
+  workflow: AnyWorkflow | string,
+  executionId: string
+): Effect.Effect<boolean, SteeringError, DurableActors> =>
+  Effect.flatMap(operator, (one) => one.terminate(executionOf(workflow, executionId)))
+
+/**
+ * Runs a suspended or blocked execution again, and returns false for any other. `force` is for an execution that is blocked
+ * because an activity has called an actor whose messages have been migrated since. Those calls then take effect again.
+ *
+ * @since 0.5.0
+ * @category operations
+ */
+export const resume = (
+  workflow: AnyWorkflow | string,
+  executionId: string,
+  options: { readonly force?: boolean | undefined } = {}
+): Effect.Effect<boolean, SteeringError, DurableActors> => {
+  assertKnown("resume", options, ["force"])
+  return Effect.flatMap(operator, (one) => one.resume({ ...executionOf(workflow, executionId), ...options }))
+}
 
 /**
  * Changes the body of a workflow while executions are open. Returns false in an execution that may have passed this place with

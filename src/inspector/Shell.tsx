@@ -17,8 +17,14 @@ import { OverviewView } from "./overview/OverviewView.js"
 import { ChangeButton } from "./parts/Change.js"
 import { Badge, Brand, Empty, Notice } from "./parts/layout.js"
 import { Shortcuts, useShortcuts } from "./Shortcuts.js"
+import { ExecutionsView } from "./workflows/ExecutionsView.js"
+import { ExecutionView } from "./workflows/ExecutionView.js"
+import { executionIn, ExecutionLink, executionType } from "./workflows/values.js"
 
-const views = [["", "Overview"], ["actors", "Actors"], ["dead-letters", "Dead letters"]] as const
+const views = [["", "Overview"], ["actors", "Actors"], ["workflows", "Workflows"], [
+  "dead-letters",
+  "Dead letters"
+]] as const
 
 export const Shell = ({ session, signOut }: { session: Output<"session"> | undefined; signOut: () => void }) => {
   const { show } = useInspector()
@@ -28,9 +34,13 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
   const samples = useHistory(reading)
   const { error, value: overview } = reading
   const main = useRef<HTMLElement>(null)
-  const section = route.view === "actor" ? "actors" : route.view
-  const title = route.view === "actor" ? idText(route.params["id"] ?? "") : views.find(([v]) => v === section)?.[1]
-  const tabs = overview === undefined || hasDurableActors(overview) ? views : views.slice(0, 1)
+  const section = route.view === "actor" ? "actors" : route.view === "execution" ? "workflows" : route.view
+  const title = section === route.view
+    ? views.find(([v]) => v === section)?.[1]
+    : idText(route.params[route.view === "actor" ? "id" : "executionId"] ?? "")
+  const tabs = overview === undefined || hasDurableActors(overview)
+    ? views.filter(([view]) => view !== "workflows" || overview?.hasWorkflows)
+    : views.slice(0, 1)
   useShortcuts()
   useLayoutEffect(() => {
     document.title = `${title ?? "Not found"} · Synod`
@@ -85,7 +95,20 @@ const View = ({ overview, params, samples, view }: Route & { overview: Overview;
     case "actors":
       return <ActorsView types={overview.types} params={params} />
     case "actor":
-      return <ActorView types={overview.types} params={params} />
+      return (
+        <>
+          {overview.hasWorkflows && params["type"] === executionType && (
+            <Notice tone="neutral" action={<ExecutionLink {...executionIn(params["id"] ?? "")} />}>
+              This actor stores the execution of a workflow. Open the execution to see its timeline, and to steer it.
+            </Notice>
+          )}
+          <ActorView types={overview.types} params={params} />
+        </>
+      )
+    case "workflows":
+      return <ExecutionsView params={params} />
+    case "execution":
+      return <ExecutionView params={params} />
     case "dead-letters":
       return <DeadLettersView cursor={params["cursor"]} />
     default:

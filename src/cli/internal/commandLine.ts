@@ -60,10 +60,16 @@ const commands = {
     return { command: has("shop") ? (await import("../DemoShop.js")).demoShop : (await import("../Demo.js")).demo }
   },
   actors: (words: ReadonlyArray<string>) =>
-    import("../Actors.js").then(({ actorsOf, chooser }): Loaded => ({ command: actorsOf(words), chooser })),
+    import("../Actors.js").then(({ actorsOf, chooserOf }): Loaded => ({
+      command: actorsOf(words),
+      chooser: chooserOf(words)
+    })),
   node: () => import("../Node.js").then(({ node }): Loaded => ({ command: node })),
   admin: (words: ReadonlyArray<string>) =>
-    import("../Admin.js").then(({ adminOf, chooser }): Loaded => ({ command: adminOf(words), chooser })),
+    import("../Admin.js").then(({ adminOf, chooserOf }): Loaded => ({
+      command: adminOf(words),
+      chooser: chooserOf(words)
+    })),
   simulate: async (words: ReadonlyArray<string>): Promise<Loaded> => {
     const profile = profileIn(words)
     if (profile !== undefined) return { command: (await import("../SimulateSystem.js")).simulateSystem(profile) }

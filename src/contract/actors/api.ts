@@ -1,6 +1,7 @@
 /** The routes for the operators of a node. The HttpApi, its access rules and the command derive from this table. */
 import * as Schema from "effect/Schema"
 import { ActorPage, Answer, DeadLetterPage, Description, DuePage, Overview, RowPage } from "./data.js"
+import { execution, ExecutionDescription, ExecutionPage, ExecutionStatus } from "./executions.js"
 import { Members } from "./members.js"
 
 const { Array: List, Boolean: Flag, optional, String: Text, Struct } = Schema
@@ -55,6 +56,7 @@ const page = {
 }
 const bounds = { equals: optional(Text), prefix: optional(Text), from: optional(Text), to: optional(Text) }
 
+const Version = Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, Number.MAX_SAFE_INTEGER))
 const Probe = Struct({ status: Schema.Literal("ok") })
 const Health = Struct({ isLive: Flag, isReady: Flag, problems: List(Text) })
 const Changed = Struct({ changed: Flag })
@@ -73,6 +75,13 @@ export const routes = {
   rows: read("/api/rows", "The rows of a collection", { ...actor, collection: Text, ...page }, RowPage),
   deadLetters: read("/api/dead-letters", "The dead letters of all actors", page, DeadLetterPage),
   due: read("/api/due", "The jobs and the due reminders of all actors", page, DuePage),
+  executions: read(
+    "/api/executions",
+    "The executions of workflows",
+    { status: optional(ExecutionStatus), workflow: optional(Text), version: optional(Version), ...page },
+    ExecutionPage
+  ),
+  execution: read("/api/execution", "An execution, and its timeline", { ...execution, ...page }, ExecutionDescription),
   members: read("/api/members", "The members of the cluster", {}, Members),
   addMember: admin("/api/members/add", "Adds a replica", { node: Text }, Changed),
   removeMember: admin("/api/members/remove", "Removes a replica", { node: Text, force: optional(Flag) }, Changed),
@@ -86,6 +95,14 @@ export const routes = {
   resumeStore: write("/api/resume-store", "Starts the jobs and reminders of a restored store", {}, Changed),
   discard: write("/api/discard", "Deletes a send, a job, a reminder or a dead letter", { key: Text }, Changed),
   retry: write("/api/retry", "Tries a dead letter or a job again", { key: Text, force: optional(Flag) }, Changed),
+  interruptExecution: write("/api/interrupt-execution", "Ends an execution with its compensations", execution, Changed),
+  terminateExecution: write("/api/terminate-execution", "Ends an execution without them", execution, Changed),
+  resumeExecution: write(
+    "/api/resume-execution",
+    "Runs a suspended or blocked execution again",
+    { ...execution, force: optional(Flag) },
+    Changed
+  ),
   backup: admin(
     "/api/backup",
     "An archive of one moment of the durable actors",

@@ -109,7 +109,9 @@ export const Overview = Struct({
     indexes: List(Text)
   })),
   /** A node of 0.4.0 does not send it. Without durable actors, `partitions`, `hosts` and `types` are empty. */
-  services: Schema.optional(List(ServiceReport))
+  services: Schema.optional(List(ServiceReport)),
+  /** Only a node that has the engine of workflows sends it. */
+  hasWorkflows: Schema.optional(Flag)
 })
 export type Overview = typeof Overview.Type
 

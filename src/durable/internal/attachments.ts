@@ -4,10 +4,19 @@
  * the engine needs the node.
  */
 import * as Context from "effect/Context"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
+import type {
+  ExecutionDescription,
+  ExecutionName,
+  ExecutionPage,
+  ExecutionStatus
+} from "../../contract/actors/executions.js"
+import type { OutcomeUnknown } from "../../services/ReplicatedStateMachine.js"
+import { OperationRefused, type QueryRefused, type Refused, type StepFailed } from "./errors.js"
 import type { Node } from "./node.js"
 import type { Listed, PoolOptions } from "./partition/Environment.js"
 import { typeOf } from "./schemas/ActorType.js"
+import type { ActorStoreError } from "./stores/types.js"
 import type { Code, Type } from "./types.js"
 
 export interface Ground {
@@ -17,9 +26,47 @@ export interface Ground {
   readonly isCheck: boolean
 }
 
+export interface Paging {
+  /** The `cursor` of the previous page. */
+  readonly cursor?: string | undefined
+  /** From 1 to 1,000. Defaults to 50. */
+  readonly limit?: number | undefined
+}
+
+export interface ExecutionQuery extends Paging {
+  readonly status?: ExecutionStatus | undefined
+  /** The name of a workflow. */
+  readonly workflow?: string | undefined
+  /** It needs `workflow`. */
+  readonly version?: number | undefined
+}
+
+/** A change of an operator that is meant for any type of actors. */
+export type Repair =
+  | { readonly action: "ask" | "purge" | "set-state"; readonly type: string; readonly id: string }
+  | { readonly action: "discard"; readonly key: string }
+
+export type ReadError = OperationRefused | ActorStoreError
+export type SteeringError = ReadError | Refused | OutcomeUnknown | StepFailed
+
+/** The API for operators reaches workflows only through this, so an application without them loads none of their code. */
+export interface WorkflowOperator {
+  readonly list: (query: ExecutionQuery) => Effect.Effect<ExecutionPage, ReadError | QueryRefused>
+  readonly describe: (query: ExecutionName & Paging) => Effect.Effect<ExecutionDescription, ReadError>
+  readonly interrupt: (name: ExecutionName) => Effect.Effect<boolean, SteeringError>
+  readonly terminate: (name: ExecutionName) => Effect.Effect<boolean, SteeringError>
+  readonly resume: (
+    name: ExecutionName & { readonly force?: boolean | undefined }
+  ) => Effect.Effect<boolean, SteeringError>
+  /** Refuses a repair that would leave an execution waiting forever. */
+  readonly guard: (repair: Repair) => Effect.Effect<void, ReadError>
+}
+
 export interface Attachment {
   readonly pool: PoolOptions
   readonly servicesOn: (ground: Ground) => Context.Context<never>
+  /** `by` is the name of the operator, for the log. */
+  readonly operatorOf: (node: Node, by: string) => WorkflowOperator
 }
 
 /**
@@ -32,9 +79,23 @@ export type Provided<T> = T extends { readonly _Provides: () => infer Services }
 
 type Entry = Type<never> & { readonly attachment?: Attachment }
 
-export const listedOf = ({ attachment, declared }: Entry, code: Code | undefined): Listed => (
-  { type: typeOf(declared), code, pool: attachment?.pool }
+type Attached = Listed & { readonly attachment?: Attachment | undefined }
+
+export const listedOf = ({ attachment, declared }: Entry, code: Code | undefined): Attached => (
+  { type: typeOf(declared), code, pool: attachment?.pool, attachment }
 )
+
+/** Returns undefined for a node without the engine of workflows. */
+export const findWorkflows = (node: Node, by: string): WorkflowOperator | undefined => {
+  const types: ReadonlyArray<Attached> = [...node.env.types.values()]
+  return types.find(({ attachment }) => attachment !== undefined)?.attachment?.operatorOf(node, by)
+}
+
+export const workflowsAt = (node: Node, by: string): Effect.Effect<WorkflowOperator, OperationRefused> => {
+  const found = findWorkflows(node, by)
+  const detail = "this node runs no workflows: its list of actors has no ActorWorkflows.engine()"
+  return found === undefined ? Effect.fail(new OperationRefused({ reason: "NotFound", detail })) : Effect.succeed(found)
+}
 
 export const attachedServices = (list: ReadonlyArray<Entry>, ground: Ground): Context.Context<never> =>
   list.reduce(

@@ -13,7 +13,7 @@ import { nameOf, safe, word } from "./text.js"
 const jsonOf = (text: string): Effect.Effect<string, BadInput> =>
   text === "-" || text.startsWith("@") ? readText(text.replace(/^@/, "")) : Effect.succeed(text)
 
-const saying = (json: boolean, changed: string, unchanged = changed) =>
+export const saying = (json: boolean, changed: string, unchanged = changed) =>
   Effect.map((answer: { readonly changed: boolean }) => report(json, answer, [answer.changed ? changed : unchanged]))
 
 const notStored = (given: Parameters<typeof nameOf>[0]) => `The store had no actor ${nameOf(given)}. Check the id.`

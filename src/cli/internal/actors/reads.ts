@@ -33,7 +33,18 @@ export const status = remote(
           },
           onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
         })
-      report(json, { ...overview, problems, deadLetters }, overviewLines(overview, problems, deadLetters))
+      // a suspended execution has no job, so no host reports it as stuck
+      const suspendedExecutions = overview.problem !== null || overview.hasWorkflows !== true ?
+        undefined :
+        yield* Effect.match(api.call("executions", { status: "suspended", limit: 100 }), {
+          onFailure: ({ message }) => void problems.push(`the executions cannot be read: ${message}`),
+          onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
+        })
+      report(
+        json,
+        { ...overview, problems, deadLetters, suspendedExecutions },
+        overviewLines(overview, problems, deadLetters, suspendedExecutions)
+      )
       if (problems.length > 0) return yield* new CheckFailed({ message: safe(problems[0]!) })
     })
 )
@@ -52,7 +63,7 @@ export const describe = remote(
     })
 )
 
-const paging = {
+export const paging = {
   limit: integer("limit", { min: 1, max: 1e9 }).pipe(
     Options.withDefault(undefined),
     Options.withDescription("print at most this many; defaults to 100")
@@ -62,7 +73,7 @@ const paging = {
 }
 
 /** Prints each page when it arrives, so a list of any length takes little memory. JSON has one line for each item. */
-const printPages = <A>(
+export const printPages = <A>(
   given: Options.Values<typeof paging> & { readonly json: boolean },
   read: (
     page: { readonly cursor: string | undefined; readonly limit: number }

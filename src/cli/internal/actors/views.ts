@@ -117,10 +117,21 @@ const troubleLines = ({ hosts }: Overview): Lines => {
   ]
 }
 
+interface Count {
+  readonly count: number
+  readonly isComplete: boolean
+}
+
+const countLines = (title: string, found: Count | null | undefined, action: string): Lines =>
+  found?.count
+    ? [`${title}: ${found.count}${found.isComplete ? "" : " or more"}. \`synod actors ${action}\` lists them.`]
+    : []
+
 export const overviewLines = (
   overview: Overview,
   problems: Lines,
-  letters: { readonly count: number; readonly isComplete: boolean } | null
+  letters: Count | null,
+  suspended?: Count
 ): Lines => {
   const { hosts, isPaused, node, partitions, services = [], types } = overview
   const reports = hosts.flatMap(({ report }) => report ?? [])
@@ -147,13 +158,8 @@ export const overviewLines = (
         services.length === 1 ? "service" : "services"
       }, and no durable actors.`,
     ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
-    ...letters?.count
-      ? [
-        `Dead letters: ${letters.count}${
-          letters.isComplete ? "" : " or more"
-        }. \`synod actors dead-letters\` lists them.`
-      ]
-      : [],
+    ...countLines("Dead letters", letters, "dead-letters"),
+    ...countLines("Suspended executions", suspended, "workflows list"),
     ...section("Problems", problems, [], (problem) => [problem]),
     ...section("Services", services, ["SERVICE", "STATUS", "LEADER", "DATA", "PROBLEMS"], serviceRow),
     ...section("Hosts", hosts, headings, ({ node, partitions, problem, release, report, takesActors }) => [

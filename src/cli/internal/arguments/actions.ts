@@ -11,11 +11,26 @@ export interface Action {
   readonly run: Options.Input<Effect.Effect<void, unknown>>
 }
 
-/** Returns the help of the actions, and the command for the action that some words name. */
-export const withActions = (name: string, about: string, table: Readonly<Record<string, Action>>) => {
+/** An action whose next argument is another action. */
+interface Group {
+  readonly summary: string
+  readonly actions: Readonly<Record<string, Action>>
+}
+
+interface Actions {
+  /** Returns the help of the actions among which some words choose. */
+  readonly chooserOf: (words: ReadonlyArray<string>) => Chooser
+  /** Returns the command for the action that they name. */
+  readonly commandOf: (words: ReadonlyArray<string>) => Command.Command
+}
+
+const capitalized = (text: string): string => text[0]!.toUpperCase() + text.slice(1)
+
+export const withActions = (name: string, about: string, table: Readonly<Record<string, Action | Group>>): Actions => {
   const actions = new Map(Object.entries(table))
   const names = [...actions.keys()]
-  const options = Object.values(table).flatMap(({ run }) => run.described).filter(({ kind }) => kind === "option")
+  const options = Object.values(table).flatMap((one) => "actions" in one ? Object.values(one.actions) : [one])
+    .flatMap(({ run }) => run.described).filter(({ kind }) => kind === "option")
   const withValues = [...Command.common, ...options].flatMap(({ name, value }) =>
     value === undefined ? [] : [`--${name}`]
   )
@@ -24,12 +39,25 @@ export const withActions = (name: string, about: string, table: Readonly<Record<
     own: [],
     about: (word) => {
       const summary = actions.get(word)?.summary
-      return summary === undefined ? undefined : { summary: summary[0]!.toUpperCase() + summary.slice(1), lists: [] }
+      return summary === undefined ? undefined : { summary: capitalized(summary), lists: [] }
     }
   }
-  const commandOf = (words: ReadonlyArray<string>): Command.Command => {
-    const word = words.find((word, at) => !word.startsWith("-") && !withValues.includes(words[at - 1] ?? "")) ?? ""
-    const run = actions.get(word)?.run ?? {
+  const choose = (words: ReadonlyArray<string>): { readonly chooser: Chooser; readonly command: Command.Command } => {
+    const at = words.findIndex((word, at) => !word.startsWith("-") && !withValues.includes(words[at - 1] ?? ""))
+    const word = words[at] ?? ""
+    const action = actions.get(word)
+    if (action !== undefined && "actions" in action) {
+      const [group, rest] = [
+        withActions(`${name} ${word}`, capitalized(action.summary), action.actions),
+        words.toSpliced(at, 1)
+      ]
+      const command = group.commandOf(rest)
+      return {
+        chooser: group.chooserOf(rest),
+        command: { ...command, read: (given) => command.read({ ...given, words: given.words.slice(1) }) }
+      }
+    }
+    const run = action?.run ?? {
       ...Options.none,
       // a misspelt action is the mistake, and not the options that follow it
       described: options.filter((option) => words.some((word) => word.split("=")[0] === `--${option.name}`)),
@@ -38,7 +66,10 @@ export const withActions = (name: string, about: string, table: Readonly<Record<
           `${name}: unknown action ${JSON.stringify(word)}${suggestion(word, names)}; the actions: ${names.join(", ")}`
         )
     }
-    return Command.make(name, about, { action: Options.argument("ACTION"), run }, ({ run }) => run)
+    return {
+      chooser,
+      command: Command.make(name, about, { action: Options.argument("ACTION"), run }, ({ run }) => run)
+    }
   }
-  return { chooser, commandOf }
+  return { chooserOf: (words) => choose(words).chooser, commandOf: (words) => choose(words).command }
 }

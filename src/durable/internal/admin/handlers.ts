@@ -8,6 +8,7 @@ import type { Admin } from "../../../cluster/internal/Services.js"
 import { type Failure, type Input, routes } from "../../../contract/actors/api.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as ActorArchive from "../../ActorArchive.js"
+import { findWorkflows, type Repair, workflowsAt } from "../attachments.js"
 import { type OperationRefused, type QueryRefused, type Refused, type StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
@@ -61,23 +62,36 @@ const change = (effect: Effect.Effect<boolean | void, Problem>) =>
 export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
   Effect.map(makeScrape(node), (metrics): Admin => {
     const as = ({ token }: Client) => operatorOf(node, token.name)
+    const workflows = ({ token }: Client) => workflowsAt(node, token.name)
+    const guarded = <A>({ token }: Client, repair: Repair, call: Effect.Effect<A, Failure>) =>
+      Effect.zipRight(read(findWorkflows(node, token.name)?.guard(repair) ?? Effect.void), call)
     const handlers: Admin["handlers"] = {
-      overview: (_, client) => read(as(client).overview()),
+      overview: (_, client) =>
+        Effect.map(
+          read(as(client).overview()),
+          (overview) => findWorkflows(node, client.token.name) ? { ...overview, hasWorkflows: true } : overview
+        ),
       list: (input, client) => read(as(client).list(input)),
       find: (input, client) => read(as(client).find(input)),
       describe: (input, client) => read(as(client).describe(input)),
       rows: (input, client) => read(as(client).rows(input)),
       deadLetters: (input, client) => read(as(client).deadLetters(input)),
       due: (input, client) => read(as(client).due(input)),
-      ask: (input, client) => write(as(client).ask(input)),
-      setState: (input, client) => change(as(client).setState(input)),
-      purge: (input, client) => change(as(client).purge(input)),
+      ask: (input, client) => guarded(client, { ...input, action: "ask" }, write(as(client).ask(input))),
+      setState: (input, client) =>
+        guarded(client, { ...input, action: "set-state" }, change(as(client).setState(input))),
+      purge: (input, client) => guarded(client, { ...input, action: "purge" }, change(as(client).purge(input))),
       interrupt: (input, client) => change(as(client).interrupt(input)),
       pause: (input, client) => change(as(client).pause(input)),
       resume: (input, client) => change(as(client).resume(input)),
       resumeStore: (_, client) => change(as(client).resumeStore()),
-      discard: (input, client) => change(as(client).discard(input)),
+      discard: (input, client) => guarded(client, { ...input, action: "discard" }, change(as(client).discard(input))),
       retry: (input, client) => change(as(client).retry(input)),
+      executions: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.list(input))),
+      execution: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.describe(input))),
+      interruptExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.interrupt(input))),
+      terminateExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.terminate(input))),
+      resumeExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.resume(input))),
       backup: (options, client) => backup(node, options, client),
       unseal: (_, client) => change(atStore(node, client, "unseal the store", ActorArchive.unseal))
     }

@@ -11,6 +11,7 @@ import { Execution } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
+import { operatorOf } from "./operations/operator.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
@@ -54,6 +55,7 @@ const handlersOf = (self: Self) => {
 export const behaviorOf = (settings: Settings) => {
   const attachment: Attachment = {
     pool: { size: settings.maxRunning, groupOf: workflowIn },
+    operatorOf,
     servicesOn: (ground) => {
       const engine = new Engine(settings, ground)
       return Context.add(Context.make(CurrentEngine, engine), WorkflowEngine, workflowEngineOf(engine))

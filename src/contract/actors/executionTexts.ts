@@ -1,0 +1,34 @@
+/** What the command and the inspector say of an execution. It imports only types, so the page needs no Effect. */
+import type { ExecutionSummary, Span } from "./executions.js"
+
+/** Returns why an execution does not go on, or has failed. `quote` shows a name that the application has chosen. */
+export const reasonOf = (
+  { cause, isInterrupted, endedAt, status, waitsFor }: ExecutionSummary,
+  quote: (name: string) => string
+): string | null => {
+  if (cause !== null) return cause
+  if (status === "early") return "it has signals, and has not started"
+  const waits = waitsFor.map(({ kind, name }) => kind === "any" ? "any result or a resume" : `${kind} ${quote(name)}`)
+  return [
+    ...isInterrupted && endedAt === null ? ["it is being interrupted"] : [],
+    ...waits.length > 0 ? [`waits for ${waits.join(", ")}`] : []
+  ].join(", and ") || null
+}
+
+/**
+ * Places the lines of a page on one axis, as fractions from 0 to 1. The axis ends at the last time that the page has, and not
+ * at the present: after a wait of a month, all else would be a point. A wait that has not ended reaches the edge.
+ */
+export const barsOf = (spans: ReadonlyArray<Span>): (span: Span) => { readonly from: number; readonly to: number } => {
+  const times = spans.flatMap(({ endedAt, startedAt }) => [startedAt ?? [], endedAt ?? []].flat())
+  const first = Math.min(...times)
+  const room = spans.some(({ outcome }) => outcome === "open" || outcome === "continued") ? 0.85 : 1
+  const length = Math.max(1, Math.max(...times) - first) / room
+  return ({ endedAt, outcome, startedAt }) => {
+    const from = startedAt === null ? 0 : (startedAt - first) / length
+    return {
+      from,
+      to: endedAt !== null ? Math.max(from, (endedAt - first) / length) : outcome === "detached" ? from : 1
+    }
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * The repairs that suit other actors would strand an execution: nothing replaces its job, its timer or the message of its child,
+ * and no report would show that it waits forever. So the API for operators refuses them, and names the call that is safe.
+ */
+import * as Effect from "effect/Effect"
+import type { Repair } from "../../attachments.js"
+import { isKeyOfDeploy } from "../../deploys/operations.js"
+import type { Node } from "../../node.js"
+import { findReminder, isByName } from "../../reminders/handles.js"
+import { deadLetterRow } from "../../rows/records.js"
+import { messageIn, readable, tableOf } from "../../stores/listings.js"
+import { hasEnded, typeName } from "../execution/data.js"
+import { conflict, nameIn, storedOf, subjectOf } from "./stored.js"
+
+/** Returns the actor for which the message with this key of `discard` is stored. */
+const receiverOf = ({ env: { store } }: Node, name: string) =>
+  Effect.gen(function*() {
+    const [, word, digits, key] = /^(?:(send|job|reminder)\/)?(\d{1,9})\/(.+)$/.exec(name) ?? []
+    const [kind, partition] = [word as keyof typeof tableOf | undefined, Number(digits)] // the pattern has these words
+    if (key === undefined || partition >= store.partitions) return undefined
+    if (kind === undefined ? !/^[!-~]{1,200}$/.test(key) : !isKeyOfDeploy(name)) return undefined
+    yield* store.coordinate([], [])
+    if (kind === "reminder" && isByName(key)) return yield* findReminder(store, partition, key)
+    const [value] = yield* store.get([{ table: kind === undefined ? "dead_letters" : tableOf[kind], partition, key }])
+    return value && (kind === undefined ? readable(() => deadLetterRow.decode(value)) : messageIn(kind, value))[0]
+  })
+
+/** Returns why a repair must not be made. */
+const obstacleTo = (node: Node, repair: Repair) =>
+  Effect.gen(function*() {
+    const actor = repair.action === "discard" ? yield* receiverOf(node, repair.key) : repair
+    if (actor?.type !== typeName) return undefined
+    const name = nameIn(actor.id)
+    const subject = subjectOf(name)
+    if (repair.action === "discard") {
+      return `this belongs to ${subject}, which would wait for it forever. Retry it if it is a dead letter. ` +
+        "To be rid of the execution, terminate it, and then purge it"
+    }
+    if (repair.action !== "purge") {
+      return `only the engine may change ${subject}, because its state must agree with its history and its job. ` +
+        "Interrupt, terminate or resume the execution instead"
+    }
+    // a purge is the only way to be rid of one that cannot be read
+    const status = yield* Effect.matchEffect(storedOf(node, name), {
+      onFailure: (error) => error._tag === "OperationRefused" ? Effect.succeed(undefined) : Effect.fail(error),
+      onSuccess: ({ state }) => Effect.succeed(state.status)
+    })
+    return status === undefined || status === "early" || hasEnded(status)
+      ? undefined
+      : `${subject} is ${status}, and its callers, parents and children would never learn of its end. Terminate it first`
+  })
+
+export const guard = (node: Node, repair: Repair) =>
+  Effect.flatMap(
+    obstacleTo(node, repair),
+    (obstacle) => obstacle === undefined ? Effect.void : Effect.fail(conflict(obstacle))
+  )

@@ -1,0 +1,63 @@
+/** The calls of an operator for executions. Each change is logged with the operator's name, like those of other actors. */
+import * as Effect from "effect/Effect"
+import type { ExecutionName } from "../../../../contract/actors/executions.js"
+import type { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
+import type { WorkflowOperator } from "../../attachments.js"
+import { call } from "../../calls/calls.js"
+import { type Refused, type StepFailed, textOf } from "../../errors.js"
+import type { Node } from "../../node.js"
+import { anyKey, hasEnded, type State, type Status } from "../execution/data.js"
+import { Interrupt, Resume, Terminate } from "../execution/declaration.js"
+import { guard } from "./guards.js"
+import { describe, list } from "./reads.js"
+import { conflict, missing, storedOf, subjectOf } from "./stored.js"
+
+/** Returns whether there was anything to do. It reads the store first, so a mistyped id wakes no actor. */
+const steer = (
+  node: Node,
+  name: ExecutionName,
+  message: Interrupt | Resume | Terminate,
+  isNeeded: (state: State) => boolean
+) =>
+  Effect.gen(function*() {
+    const { state, target } = yield* storedOf(node, name)
+    if (state.status === "early") {
+      return yield* conflict(`${subjectOf(name)} has signals, but has not started. A purge of its actor deletes them`)
+    }
+    if (hasEnded(state.status) || !isNeeded(state)) return false
+    // all three answer with the status that they have found
+    const ask = call(target, message, "ask", undefined) as Effect.Effect<Status, Refused | OutcomeUnknown | StepFailed>
+    const found = yield* ask
+    return found === "absent" || found === "early" ? yield* missing(name) : !hasEnded(found)
+  })
+
+/** `Workflow.suspend` waits for any key. Other waits would only be replayed, and reach the same place. */
+const isResumable = ({ status, waits }: State): boolean =>
+  status === "blocked" || status === "suspended" || (status === "waiting" && waits.includes(anyKey))
+
+export const operatorOf = (node: Node, by: string): WorkflowOperator => {
+  const { tasks } = node.env
+  const log = (what: string, result: string) =>
+    Effect.sync(() => tasks.run(Effect.logInfo(`durable actors: ${what}, by ${by}: ${result}`)))
+  const logged = <E>(what: string, effect: Effect.Effect<boolean, E>): Effect.Effect<boolean, E> =>
+    Effect.onExit(
+      effect,
+      (exit) => log(what, exit._tag === "Failure" ? textOf(exit.cause) : exit.value ? "done" : "nothing to do")
+    )
+  return {
+    list: (query) => list(node, query),
+    describe: (query) => describe(node, query),
+    interrupt: (name) =>
+      logged(
+        `interrupt ${subjectOf(name)}`,
+        steer(node, name, new Interrupt({ isUnsafe: false }), ({ isInterrupted }) => !isInterrupted)
+      ),
+    terminate: (name) => logged(`terminate ${subjectOf(name)}`, steer(node, name, new Terminate(), () => true)),
+    resume: ({ force = false, ...name }) =>
+      logged(
+        `resume ${subjectOf(name)}${force ? " with force" : ""}`,
+        steer(node, name, new Resume({ force }), isResumable)
+      ),
+    guard: (repair) => Effect.tapError(guard(node, repair), ({ message }) => log(repair.action, message))
+  }
+}

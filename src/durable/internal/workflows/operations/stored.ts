@@ -1,0 +1,126 @@
+/** Reads an execution from the store. That wakes no actor, and also works while the actor is paused or has no host. */
+import * as Effect from "effect/Effect"
+import type { ExecutionName } from "../../../../contract/actors/executions.js"
+import type { Range } from "../../../../declare/internal/collections.js"
+import { readValue, type Target, targetOf } from "../../calls/calls.js"
+import { OperationRefused, textOf } from "../../errors.js"
+import type { Node } from "../../node.js"
+import { invalid } from "../../operations/values.js"
+import { pauseKeyOf } from "../../partition/Pauses.js"
+import { actorRow, collectionRow } from "../../rows/records.js"
+import { generationPrefix } from "../../rows/rowKeys.js"
+import { beyondAll, intervalOf } from "../../rows/sortKeys.js"
+import { entryOf } from "../../schemas/ActorType.js"
+import type { ActorStoreError } from "../../stores/types.js"
+import { actorIdOf, type Entry, executionIdIn, type State, workflowIn } from "../execution/data.js"
+import { Execution } from "../execution/declaration.js"
+import { maxNameLength } from "../settings.js"
+
+type Reading<A> = Effect.Effect<A, ActorStoreError | OperationRefused>
+
+export type PresentState = State & { readonly status: Exclude<State["status"], "absent"> }
+
+export interface Stored {
+  readonly target: Target
+  readonly state: PresentState
+  readonly isPaused: boolean
+  readonly collections: ReadonlyArray<{ readonly name: string; readonly generation: string; readonly size: number }>
+}
+
+interface Rows {
+  readonly history: Entry
+  readonly parents: string
+  readonly children: { readonly id: string }
+}
+
+/** A page of a history ends when it has this size. */
+const maxPageBytes = 4 * 2 ** 20
+
+export const nameIn = (actorId: string): ExecutionName => (
+  { workflow: workflowIn(actorId), executionId: executionIdIn(actorId) }
+)
+
+export const subjectOf = ({ executionId, workflow }: ExecutionName): string =>
+  `the execution ${JSON.stringify(executionId.slice(0, 200))} of ${JSON.stringify(workflow.slice(0, 200))}`
+
+export const conflict = (detail: string) => new OperationRefused({ reason: "Conflict", detail })
+
+export const missing = (name: ExecutionName) =>
+  new OperationRefused({
+    reason: "NotFound",
+    detail: `${subjectOf(name)} does not exist. It has never started, or its retention has ended, or it was purged`
+  })
+
+export const checkName = (name: string): Effect.Effect<void, OperationRefused> =>
+  name.length <= maxNameLength
+    ? Effect.void
+    : Effect.fail(invalid(`the name of a workflow and an execution id have at most ${maxNameLength} characters`))
+
+const orUnreadable = <A>({ id }: Target, read: Reading<A>): Reading<A> =>
+  Effect.catchAllDefect(
+    read,
+    (error) => Effect.fail(conflict(`this node cannot read ${subjectOf(nameIn(id))}: ${textOf(error)}`))
+  )
+
+/** It sees each step that was answered before. */
+export const storedOf = (node: Node, name: ExecutionName): Reading<Stored> =>
+  Effect.gen(function*() {
+    const { store } = node.env
+    yield* Effect.zipRight(checkName(name.workflow), checkName(name.executionId))
+    const target = targetOf(node, Execution, actorIdOf(name.workflow, name.executionId))
+    const { id, key, partition, type } = target
+    yield* store.coordinate([], [])
+    const [value, pause] = yield* store.get([
+      { table: "actors", partition, key },
+      { table: "counters", partition, key: pauseKeyOf(key) }
+    ])
+    return yield* orUnreadable(
+      target,
+      Effect.gen(function*() {
+        const row = value && actorRow.decode(value)
+        const state = row?.state && ((yield* readValue(node, type, "state", row.state, id)) as State) // its Schema has decoded it
+        if (state === undefined || state.status === "absent") return yield* missing(name)
+        const { status } = state
+        return {
+          target,
+          state: { ...state, status },
+          isPaused: pause !== undefined,
+          collections: row!.collections ?? []
+        }
+      })
+    )
+  })
+
+/** Returns at most `limit` values of a collection. `from` is a position of the history. */
+export const valuesOf = <Name extends keyof Rows>(
+  { collections, state: { largest }, target }: Stored,
+  tag: Name,
+  limit: number,
+  from?: number
+): Reading<{ readonly items: ReadonlyArray<Rows[Name]>; readonly isComplete: boolean }> =>
+  orUnreadable(
+    target,
+    Effect.gen(function*() {
+      const { id, node, partition, type } = target
+      const head = collections.find(({ name }) => name === tag)
+      const items: Array<Rows[Name]> = []
+      if (head === undefined) return { items, isComplete: true }
+      const prefix = generationPrefix(head.generation)
+      const most = tag === "history" ? Math.max(1, Math.floor(maxPageBytes / largest)) : limit
+      const range = { table: "actors", partition, before: prefix + beyondAll } as const
+      const bounds: Range<number> = { from }
+      const start = intervalOf(bounds).after
+      let [after, bytes, hasMore] = [prefix + start, 0, true]
+      while (hasMore && items.length < limit && bytes < maxPageBytes) {
+        const [page] = yield* node.env.store.scan([{ ...range, after, limit: Math.min(most, limit - items.length) }])
+        for (const [key, value] of page!.rows) {
+          const map = yield* readValue(node, type, "collection", { ...collectionRow.decode(value), tag }, id)
+          items.push(entryOf(map)[1] as Rows[Name]) // its Schema has decoded it
+          bytes += value.length
+          after = key
+        }
+        hasMore = page!.hasMore
+      }
+      return { items, isComplete: !hasMore || items.length >= head.size }
+    })
+  )

@@ -1,0 +1,165 @@
+/**
+ * Turns a page of a history into lines for people. The two entries of a wait become one line, if the page has both. A page is
+ * built without the earlier ones, so its cost does not grow with the history.
+ */
+import type { Span, Wait } from "../../../../contract/actors/executions.js"
+import { maxListedBytes } from "../../operations/values.js"
+import { clockPrefix, type Entry, hasEnded, keys, type State } from "../execution/data.js"
+import { describeExit, exitOf, interruptedExit, isSuccess } from "../exits.js"
+import { nameIn } from "./stored.js"
+
+/** Where a page begins: its position, the number of results that the body had got by then, and the time of the last one. */
+export interface Mark {
+  readonly position: number
+  readonly turns: number
+  readonly at: number
+}
+
+/** Effect stores the result of a durable race as a deferred with this prefix. */
+const racePrefix = "raceAll/"
+
+const named = (deferred: string): Pick<Span, "name"> & { readonly kind: "race" | "signal" | "sleep" } =>
+  deferred.startsWith(clockPrefix)
+    ? { kind: "sleep", name: deferred.slice(clockPrefix.length) }
+    : deferred.startsWith(racePrefix)
+    ? { kind: "race", name: deferred.slice(racePrefix.length) }
+    : { kind: "signal", name: deferred }
+
+/** Takes one of the keys under which a body asks for results. */
+export const waitOf = (key: string): Wait => {
+  const [, kind, name] = /^(deferred|child|activity \d+) (.*)$/s.exec(key) ?? []
+  if (name === undefined) return { kind: "any", name: "" }
+  if (name.startsWith(clockPrefix)) return { kind: "sleep", name: name.slice(clockPrefix.length) }
+  return { kind: kind === "deferred" ? "signal" : kind === "child" ? "child" : "activity", name }
+}
+
+const shown = (json: string | undefined): Pick<Span, "detail" | "json"> =>
+  json !== undefined && json.length > maxListedBytes
+    ? { json: null, detail: `its value has ${json.length} characters, and is not shown` }
+    : { json: json ?? null, detail: null }
+
+const resultOf = (text: string): Pick<Span, "detail" | "json" | "outcome"> => {
+  if (text === interruptedExit) return { outcome: "interrupted", detail: null, json: null }
+  if (!isSuccess(text)) return { outcome: "failed", detail: describeExit(text), json: null }
+  const exit = exitOf(text)
+  return { outcome: "succeeded", ...shown(exit._tag === "Success" ? JSON.stringify(exit.value) : undefined) }
+}
+
+const blank = { name: "", attempt: null, outcome: null, dueAt: null, detail: null, json: null, child: null } as const
+
+const childOf = (
+  actorId: string
+) => ({ kind: "child", name: nameIn(actorId).workflow, child: nameIn(actorId) } as const)
+
+class Timeline {
+  readonly spans: Array<Span> = []
+  /** The indexes of the lines of waits, by their keys. */
+  private readonly waits = new Map<string, number>()
+  /** The times at which the body has got results. The first is the last one before this page. */
+  private readonly times: Array<number>
+
+  constructor(private readonly from: Mark) {
+    this.times = [from.at]
+  }
+
+  markAt(position: number): Mark {
+    return { position, turns: this.from.turns + this.times.length - 1, at: this.times.at(-1)! }
+  }
+
+  add(entry: Entry, position: number): void {
+    const { at, kind, millis, name, number, turn, value } = entry
+    const line = (fields: Partial<Span> & Pick<Span, "kind">): number =>
+      this.spans.push({ ...blank, position, startedAt: at, endedAt: at, ...fields }) - 1
+    const begin = (key: string, fields: Partial<Span> & Pick<Span, "kind">) =>
+      this.waits.set(key, line({ ...fields, endedAt: null }))
+    const end = (key: string, fields: Partial<Span> & Pick<Span, "kind">) => {
+      const index = this.waits.get(key)
+      if (index === undefined) this.waits.set(key, line({ ...fields, ...resultOf(value) }))
+      else this.spans[index] = { ...this.spans[index]!, ...resultOf(value), endedAt: at }
+    }
+    switch (kind) {
+      case "payload":
+        this.times[0] = at
+        line({ kind: "start", ...shown(value) })
+        break
+      case "activity":
+        // Effect runs a short sleep as an activity
+        line({
+          ...name.startsWith(clockPrefix) ? named(name) : { kind: "activity", name, attempt: number },
+          ...resultOf(value),
+          startedAt: at - millis
+        })
+        break
+      case "sleep":
+        begin(keys.deferred(name), { ...named(name), outcome: "open", dueAt: at + number })
+        break
+      case "start":
+      case "detach":
+        begin(keys.child(name), { ...childOf(name), outcome: kind === "start" ? "open" : "detached" })
+        break
+      case "signal":
+        end(keys.deferred(name), named(name))
+        break
+      case "timer":
+        end(keys.deferred(name), { ...named(name), startedAt: null })
+        break
+      case "child":
+        end(keys.child(name), { ...childOf(name), startedAt: null })
+        break
+      case "received":
+        if (turn !== null) this.stretch(name, turn.asked)
+        break
+      case "patch":
+        line({ kind, name, detail: number === 1 ? "takes the new path" : "takes the old path" })
+        break
+      case "interrupt":
+      case "resume":
+        line({ kind, detail: kind === "resume" && number === 1 ? "with force" : null })
+        break
+      case "ending":
+      case "result":
+        line({ kind: kind === "ending" ? "compensate" : "end", ...resultOf(value) })
+        break
+      case "calls":
+    }
+    if (turn !== null) this.times.push(at)
+  }
+
+  /** No entry marks the beginning of a wait for a signal. It began when the body got the last result before it asked. */
+  private stretch(key: string, asked: number): void {
+    const index = this.waits.get(key)
+    const span = index === undefined ? undefined : this.spans[index]
+    if (span?.kind !== "signal" && span?.kind !== "race") return
+    const at = this.times[asked - this.from.turns]
+    this.spans[index!] = { ...span, startedAt: at === undefined ? null : Math.min(at, span.endedAt!) }
+  }
+}
+
+/** `next` is undefined at the end of the history. */
+export const timelineOf = (
+  state: State,
+  entries: ReadonlyArray<Entry>,
+  from: Mark
+): { readonly items: ReadonlyArray<Span>; readonly next: Mark | undefined } => {
+  const timeline = new Timeline(from)
+  entries.forEach((entry, i) => timeline.add(entry, from.position + i))
+  const mark = timeline.markAt(from.position + entries.length)
+  const isLast = mark.position >= state.length
+  const unended: Partial<Span> = !isLast
+    ? { outcome: "continued" }
+    : hasEnded(state.status)
+    ? { outcome: "abandoned", endedAt: state.endedAt }
+    : {}
+  const signals = isLast && state.status === "waiting"
+    ? state.waits.map(waitOf).filter((one) => one.kind === "signal")
+    : []
+  return {
+    items: [
+      ...timeline.spans.map((span) => span.outcome === "open" ? { ...span, ...unended } : span),
+      ...signals.map(({ name }): Span => (
+        { ...blank, position: null, ...named(name), outcome: "open", startedAt: mark.at, endedAt: null }
+      ))
+    ],
+    next: isLast ? undefined : mark
+  }
+}

@@ -1,0 +1,125 @@
+/** One execution: why it is where it is, and the timeline of its activities and waits. */
+import type { ExecutionDescription, Span } from "../../contract/actors/executions.js"
+import { barsOf, reasonOf } from "../../contract/actors/executionTexts.js"
+import { useReading } from "../data/reading.js"
+import { linkTo, type Params } from "../data/routes.js"
+import { dateTime, duration, idText, number, visible } from "../data/text.js"
+import { ChangeButton } from "../parts/Change.js"
+import { Badge, Card, Empty, Heading, Loaded, Notice } from "../parts/layout.js"
+import { Pages, Table } from "../parts/tables.js"
+import { Cause, Json, Time } from "../parts/values.js"
+import * as changes from "./changes.js"
+import { actorIdOf, ExecutionLink, executionType, Name, Status, statusTones } from "./values.js"
+
+/** The entries of the history that one page reads. */
+const limit = 300
+
+const tones = {
+  succeeded: "good",
+  failed: "bad",
+  interrupted: "warn",
+  open: "busy",
+  abandoned: "neutral",
+  continued: "neutral",
+  detached: "neutral"
+} as const
+
+export const ExecutionView = ({ params: { cursor, executionId = "", workflow = "" } }: { params: Params }) => (
+  <Loaded reading={useReading("execution", { workflow, executionId, cursor, limit }, 2_000)}>
+    {(found) => (
+      <>
+        <Summary found={found} />
+        <Relatives title="Parents that wait for it" {...found.parents} />
+        <Card title="Timeline" aside={`${number(found.entries)} entries, ${number(found.bytes)} bytes`}>
+          <Pages reading={{ value: found.timeline }} empty={<Empty title="Nothing has happened yet" />}>
+            {(spans) => <Timeline spans={spans} />}
+          </Pages>
+        </Card>
+        <Relatives title="Children that have not reported their end" {...found.children} />
+      </>
+    )}
+  </Loaded>
+)
+
+const Summary = ({ found }: { found: ExecutionDescription }) => {
+  const { endedAt, executionId, isInterrupted, isPaused, status, version, waitsFor, workflow } = found
+  const name = { workflow, executionId }
+  const reason = reasonOf(found, idText)
+  const isOpen = endedAt === null && status !== "early"
+  const isResumable = status === "blocked" || status === "suspended" || waitsFor.some(({ kind }) => kind === "any")
+  const text = (
+    <>
+      <Status status={status} />
+      {version !== null && `Version ${version} · `}
+      <a href={linkTo("actor", { type: executionType, id: actorIdOf(name) })}>Its actor</a>
+    </>
+  )
+  return (
+    <>
+      <Heading title={<Name {...name} />} text={text}>
+        {isResumable && <ChangeButton {...changes.resume(name)} />}
+        {isOpen && !isInterrupted && <ChangeButton {...changes.interrupt(name)} />}
+        {isOpen && <ChangeButton {...changes.terminate(name)} />}
+      </Heading>
+      {isPaused && (
+        <Notice tone="warn" title="Its actor is paused">
+          It takes no step until you resume the actor.
+        </Notice>
+      )}
+      {reason !== null && (
+        <Notice tone={statusTones[status]} title="Reason">{reason.split("\n").map(visible).join("\n")}</Notice>
+      )}
+    </>
+  )
+}
+
+const Relatives = ({ isComplete, items, title }: ExecutionDescription["parents"] & { title: string }) =>
+  items.length === 0 ? null : (
+    <Card title={title} aside={!isComplete && "The list is cut"}>
+      <Table rows={items} columns={[["Execution", (one) => <ExecutionLink {...one} />]]} />
+    </Card>
+  )
+
+const Bar = ({ from, span: { endedAt, kind, outcome, startedAt }, to }: { span: Span; from: number; to: number }) => (
+  <div class="track" aria-hidden="true">
+    <i
+      class={`${tones[outcome ?? "detached"]} ${kind === "activity" || startedAt === endedAt ? "work" : "wait"}`}
+      style={{ left: `${100 * from}%`, width: `${100 * (to - from)}%` }}
+    />
+  </div>
+)
+
+const Timeline = ({ spans }: { spans: ReadonlyArray<Span> }) => {
+  const barOf = barsOf(spans)
+  return (
+    <Table
+      rows={spans}
+      keyOf={({ name, position }) => position ?? name}
+      columns={[
+        ["Time", ({ startedAt }) => startedAt !== null && <Time millis={startedAt} />, "tight"],
+        ["Step", ({ attempt, child, kind, name }) => (
+          <>
+            <span class="quiet">{kind}</span>{" "}
+            {child ? <ExecutionLink {...child} /> : name && <bdi class="id">{idText(name)}</bdi>}{" "}
+            {attempt !== null && attempt > 1 && <Badge>attempt {attempt}</Badge>}
+          </>
+        )],
+        ["Course", (span) => <Bar span={span} {...barOf(span)} />, "tight"],
+        [
+          "Duration",
+          ({ endedAt, startedAt }) =>
+            startedAt !== null && endedAt !== null && endedAt > startedAt && duration((endedAt - startedAt) / 1_000),
+          "number"
+        ],
+        ["Outcome", ({ outcome }) => outcome && <Badge tone={tones[outcome]}>{outcome}</Badge>, "tight"],
+        ["Detail", ({ detail, dueAt, endedAt, json }) => (
+          <>
+            {endedAt === null && dueAt !== null && <p>until {dateTime(dueAt)}</p>}
+            {detail !== null && <Cause text={detail} />}
+            {json !== null && <Json json={json} />}
+          </>
+        )]
+      ]}
+    />
+  )
+}

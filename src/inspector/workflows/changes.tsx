@@ -1,0 +1,38 @@
+/** What an operator can do with an execution, each with its consequences. */
+import type { ExecutionName } from "../../contract/actors/executions.js"
+import type { Change } from "../parts/Change.js"
+import { Name } from "./values.js"
+
+export const interrupt = (name: ExecutionName): Change => ({
+  verb: "Interrupt",
+  title: "Interrupt this execution?",
+  subject: <Name {...name} />,
+  text:
+    "Its running activities finish, and no new one begins. Its children are interrupted, and its compensations run.",
+  isDestructive: true,
+  call: (api) => api.change("interruptExecution", name),
+  done: "The execution is being interrupted.",
+  needless: "The execution had ended, or was already being interrupted."
+})
+
+export const terminate = (name: ExecutionName): Change => ({
+  verb: "Terminate",
+  title: "Terminate this execution?",
+  subject: <Name {...name} />,
+  text: "It ends at once, and so do its children. No compensation runs, so what it has done stays. You cannot undo it.",
+  isDestructive: true,
+  word: "terminate",
+  call: (api) => api.change("terminateExecution", name),
+  done: "The execution was terminated.",
+  needless: "The execution had already ended."
+})
+
+export const resume = (name: ExecutionName): Change => ({
+  verb: "Resume",
+  title: "Resume this execution?",
+  subject: <Name {...name} />,
+  text: "It replays its history, and goes on from there. If the cause remains, it stops again.",
+  call: (api) => api.change("resumeExecution", name),
+  done: "The execution runs again.",
+  needless: "The execution was neither suspended nor blocked."
+})

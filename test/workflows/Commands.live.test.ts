@@ -1,0 +1,103 @@
+/** An operator steers the executions of a real node with `synod actors`. */
+import { describe, expect, it } from "vitest"
+import { call, refusal } from "../cli/support.js"
+import { secretOf, served } from "../operations/served.js"
+import { oddName, operated } from "./operated.js"
+
+const commandAt = (url, role = "writer") => (words) =>
+  call(["actors", ...words.split(" "), "--endpoint", `${url}/#token=${secretOf(role)}`])
+
+describe("synod actors workflows", () => {
+  it("lists, shows and steers executions", async () => {
+    const { begin, log, provider, reaches, url } = await operated()
+    const actors = commandAt(url)
+    const [waiting, broken] = [await begin("a", "waiting"), await begin("broken", "suspended")]
+    const list = (await actors("workflows list")).stdout.split("\n")
+    expect(list[1]).toMatch(new RegExp(`^Payout +${broken} +1 +suspended .*<img .*\\\\u001b`))
+    expect(list[2]).toMatch(/waiting .* waits for signal webhook, sleep patience$/)
+    const filtered = await actors("workflows list --status waiting --workflow Payout --workflow-version 1 --json")
+    expect(JSON.parse(filtered.stdout).executionId).toBe(waiting)
+    const { stdout } = await actors(`workflows show Payout ${waiting}`)
+    expect(stdout).toMatch(/#+ +activity charge +succeeded\n.*\n.*-+ +sleep patience +open +until 2/)
+    expect(stdout).not.toContain("\u001b")
+    const first = await actors(`workflows show Payout ${waiting} --limit 2`)
+    const rest = await actors(`workflows show Payout ${waiting} --json ${/--cursor \S+/.exec(first.stderr)}`)
+    expect(JSON.parse(rest.stdout).timeline.items[0].name).toBe(oddName)
+    expect(await actors("status")).toMatchObject({
+      status: 0,
+      stdout: expect.stringContaining("Suspended executions: 1.")
+    })
+
+    expect(refusal(await commandAt(url, "reader")(`workflows interrupt Payout ${waiting}`))).toMatch(/role write/)
+    expect((await actors(`workflows interrupt Payout ${waiting} --json`)).stdout).toBe(`{"changed":true}\n`)
+    await reaches(waiting, "interrupted")
+    expect((await actors(`workflows show Payout ${waiting}`)).stdout).toMatch(/compensate .*\n.*activity refund/)
+    provider.isBroken = false
+    expect((await actors(`workflows resume Payout ${broken}`)).stdout).toMatch(/runs again/)
+    await reaches(broken, "waiting")
+    expect(refusal(await actors(`workflows terminate Payout ${broken}`))).toMatch(/--yes/)
+    expect((await actors(`workflows terminate Payout ${broken} --yes`)).stdout).toMatch(/is terminated/)
+    expect(log).toContain(`durable actors: terminate the execution "${broken}" of "Payout", by writer: done`)
+    expect(refusal(await actors("workflows show Payout none"))).toMatch(/"none" of "Payout" does not exist/)
+  })
+
+  it("refuses the repairs that would strand an execution", async () => {
+    const { begin, log, send, url } = await operated()
+    const actors = commandAt(url)
+    const [waiting, blocked] = [await begin("a", "waiting"), await begin("long", "blocked")]
+    const described = async (id) => (await send(`/api/describe?type=WorkflowExecution&id=Payout/${id}`)).body
+    const { reminders, revision, state } = await described(waiting)
+    const actor = `WorkflowExecution Payout/${waiting}`
+    for (
+      const [words, reason] of [
+        [`discard ${reminders.items[0].key}`, /would wait for it forever/],
+        [`discard ${(await described(blocked)).jobs.items[0].key}`, /would wait for it forever/],
+        [`purge ${actor} --yes`, /is waiting, .* Terminate it first/],
+        [`ask ${actor} ChildEnded {"child":"x","exit":""}`, /only the engine/],
+        [`set-state ${actor} ${state.replaceAll(" ", "")} --revision ${revision}`, /only the engine/]
+      ] as const
+    ) expect(await actors(words), words).toMatchObject({ status: 1, stderr: expect.stringMatching(reason) })
+    expect(log.filter((line) => line.includes("discard, by writer: this belongs to"))).toHaveLength(2)
+    expect((await actors(`ask Account ann Deposit {"amount":5}`)).stdout).toBe("5\n")
+    expect((await actors("discard job/0/none")).stdout).toMatch(/nothing to discard/)
+    await actors(`workflows terminate Payout ${waiting} --yes`)
+    expect((await actors(`purge ${actor} --yes`)).stdout).toMatch(/is erased/)
+
+    await expect.poll(() => actors("status"), { timeout: 30_000, interval: 500 }).toMatchObject({
+      status: 1,
+      stdout: expect.stringMatching(new RegExp(`Payout/${blocked} .*blocked, because its history has 12 entries`))
+    })
+  })
+
+  it("refuses odd input without a defect", async () => {
+    const { begin, send } = await operated()
+    const usual = { workflow: "Payout", executionId: await begin("a", "waiting") }
+    const routes = {
+      executions: ["status", "workflow", "version", "cursor"],
+      execution: ["workflow", "executionId", "cursor"],
+      "resume-execution": ["workflow", "executionId"],
+      discard: ["key"]
+    }
+    for (const [route, names] of Object.entries(routes)) {
+      for (const name of names) {
+        for (const odd of ["", "\0\ud800", "0/x", "reminder/0/:x", "waiting.", "%".repeat(1_000), "x".repeat(5_000)]) {
+          const given = { ...names.includes("executionId") && usual, [name]: odd }
+          const { status } = await (route.startsWith("execution")
+            ? send(`/api/${route}?${new URLSearchParams(given)}`)
+            : send(`/api/${route}`, given))
+          expect(status, `${route} ${name} ${odd.slice(0, 12)}`).toBeLessThan(500)
+        }
+      }
+    }
+  })
+
+  it("says that a node has no workflows, and has a help for each action", async () => {
+    const actors = commandAt((await served()).url)
+    expect(refusal(await actors("workflows list"))).toMatch(/this node runs no workflows/)
+    expect(refusal(await actors("workflows shw"))).toMatch(/actors workflows: unknown action "shw".*show/)
+    expect((await actors("workflows --help")).stdout).toMatch(/Usage: synod actors workflows ACTION[^]*\n {2}terminate/)
+    expect((await actors("workflows resume --help")).stdout).toMatch(
+      /synod actors workflows resume WORKFLOW ID[^]*--force/
+    )
+  })
+})

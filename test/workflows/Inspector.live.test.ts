@@ -1,0 +1,49 @@
+/** An operator steers executions with the inspector in Chromium. */
+import { chromium as driver } from "playwright-core"
+import { expect, it, onTestFinished } from "vitest"
+import { chromium, skipped } from "../lab/explorer/chromium.js"
+import { secretOf } from "../operations/served.js"
+import { operated } from "./operated.js"
+
+it.skipIf(chromium === undefined)(`the inspector lists, draws and steers executions${skipped}`, async () => {
+  const { begin, provider, reaches, url } = await operated()
+  const [waiting, broken] = [await begin("a", "waiting"), await begin("broken", "suspended")]
+  const browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
+  onTestFinished(() => browser.close())
+  const page = await browser.newPage()
+  const complaints: Array<string> = []
+  page.on("pageerror", ({ message }) => complaints.push(message))
+  page.on("console", (line) => complaints.push(line.text()))
+  const follow = (name: string) => page.getByRole("link", { name }).last().click()
+  const sees = (words: string) => page.locator("main").getByText(words).first().waitFor()
+  const confirm = async (name: string, word?: string) => {
+    await page.locator("main").getByRole("button", { name }).click()
+    if (word !== undefined) await page.locator("dialog input").fill(word)
+    await page.locator("dialog").getByRole("button", { name }).click()
+    await page.locator("dialog").waitFor({ state: "detached" })
+  }
+
+  await page.goto(`${url}/#token=${secretOf("writer")}`)
+  await follow("Workflows")
+  await sees("<img src=x onerror=alert(1)>\\u001b[2J")
+  await follow(broken)
+  provider.isBroken = false
+  await confirm("Resume")
+  await sees("waits for signal webhook, sleep patience")
+  const [charge, next] = await Promise.all([1, 2].map((row) => page.locator(".track i").nth(row).boundingBox()))
+  expect(next!.x).toBeGreaterThan(charge!.x)
+  expect(await page.locator("main img").count()).toBe(0)
+  await confirm("Terminate", "terminate")
+  await reaches(broken, "terminated")
+
+  await follow("Workflows")
+  await page.getByLabel("Status").selectOption("waiting")
+  await page.getByRole("link", { name: broken }).waitFor({ state: "detached" })
+  await follow(waiting)
+  await follow("Its actor")
+  await sees("This actor stores the execution")
+  await follow(waiting)
+  await confirm("Interrupt")
+  await sees("refund")
+  expect(complaints).toEqual([])
+})
