@@ -214,8 +214,9 @@ const shared = {
   "cluster/internal/(?!simulated)": ["durable/", "swarm/", "cli/internal/(actors|node)/"],
   "durable/internal/(actor-node/|stores/archive/)": ["swarm/", "cli/internal/actors/"],
   "durable/internal/journal/": ["lab/"],
+  "durable/internal/attachments": ["lab/applications/", "lab/testing/", "swarm/"],
   "lab/explorer/internal/page/": ["lab/story/"],
-  "durable/internal/(?!actor-node/|stores/archive/|journal/)": [
+  "durable/internal/(?!actor-node/|stores/archive/|journal/|attachments)": [
     "lab/applications/",
     "lab/testing/internal/durable/",
     "swarm/",

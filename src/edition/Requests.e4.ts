@@ -22,3 +22,6 @@ export const strip = <R>(references: Context.Context<R>): Context.Context<R> =>
 
 export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.updateContext(effect, strip<R>)
+
+export const without = (context: Context.Context<never>, around: Context.Context<never>): Context.Context<never> =>
+  Context.makeUnsafe(new Map([...context.mapUnsafe].filter(([key, service]) => around.mapUnsafe.get(key) !== service)))

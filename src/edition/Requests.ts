@@ -48,3 +48,7 @@ export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
     without
   )
 }
+
+/** Returns the services that are not the same as in `around`. */
+export const without = (context: Context.Context<never>, around: Context.Context<never>): Context.Context<never> =>
+  Context.unsafeMake(new Map([...context.unsafeMap].filter(([key, service]) => around.unsafeMap.get(key) !== service)))

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import { edition } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
+import { lastingMark } from "../attachments.js"
 import { Parked } from "../jobs/attempts.js"
 import { CurrentOrigin, type Origin } from "../step/Origin.js"
 import type { JobContext } from "../types.js"
@@ -14,7 +15,7 @@ import { keyless } from "./run/calls.js"
 import { Driver, type Verdict } from "./run/Driver.js"
 import { type Line, Link } from "./run/Link.js"
 import { instanceOf } from "./run/operations.js"
-import { placeOf } from "./run/Place.js"
+import { nowhere, placeOf } from "./run/Place.js"
 import { Run } from "./run/Run.js"
 import { maxValueBytesOf } from "./settings.js"
 
@@ -41,13 +42,13 @@ const runOnce = Effect.fnUntraced(
     const { id: actorId } = context
     const { ground: { isCheck, node } } = engine
     const { env } = origin.epoch
-    const [client, place] = [new Client(yield* node, actorId), placeOf(origin)]
+    const [client, place] = [new Client(yield* node, actorId), isCheck ? nowhere : placeOf(origin)]
     const line: Line = {
       ask: (request) => client.ask(request, { report: place.report }),
       awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
       maxValueBytes: maxValueBytesOf(env)
     }
-    const begun = yield* line.ask(new Begin({ job: job.job, incarnation: isCheck ? "check" : context.key }))
+    const begun = yield* line.ask(new Begin({ job: job.job, incarnation: isCheck ? lastingMark : context.key }))
     if (begun === null) return { _tag: "Done" } satisfies Verdict
     place.report(undefined)
     if (registration === undefined) {
@@ -106,7 +107,8 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
       return yield* parked("another run has taken over", Durations.sleep(lostAfter))
     case "Block":
       tasks.warn(`blocked ${name}`, `the execution ${context.id} is blocked, because ${verdict.cause}`)
-      return yield* blocked(verdict.cause, change)
+      // the code of a check never changes, and each further attempt would be a new state
+      return yield* engine.ground.isCheck ? Durations.sleep(Infinity) : blocked(verdict.cause, change)
     case "Crash":
       return yield* Effect.failCause(verdict.cause)
   }

@@ -5,12 +5,14 @@ import { reply } from "../../../declare/Actor.js"
 import { WorkflowEngine } from "../../../edition/Workflows.js"
 import type { Attachment } from "../attachments.js"
 import { attempt } from "./attempt.js"
+import { presentation } from "./checks.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, workflowIn } from "./execution/data.js"
 import { Execution } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
+import { notifyNeighbours } from "./neighbours.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
@@ -23,7 +25,10 @@ const handlersOf = (self: Self) => {
         const step = new Step(self, state, { settings, now, maxValueBytes: maxValueBytesOf(env) })
         const result = handle(step, message)
         const answer = (Effect.isEffect(result) ? result : Effect.succeed(result)) as Effect.Effect<A> // no answer is an Effect
-        return Effect.map(answer, (value) => ({ value, state: step.state }))
+        return Effect.map(answer, (value) => {
+          if (step.state.event !== state.event) notifyNeighbours(env, self.id)
+          return { value, state: step.state }
+        })
       }))
   const answering = <M, A>(handle: Handler<M, A>) => (state: State, message: M) =>
     Effect.map(request(handle)(state, message), (result) => reply(result.value, result.state))
@@ -55,9 +60,12 @@ export const behaviorOf = (settings: Settings) => {
   const attachment: Attachment = {
     pool: { size: settings.maxRunning, groupOf: workflowIn },
     servicesOn: (ground) => {
-      const engine = new Engine(settings, ground)
+      // any time can pass between two steps of a check, so each execution could be deleted before its caller has seen its end
+      const own = ground.isCheck ? { ...settings, retention: Infinity, earlySignalLifetime: Infinity } : settings
+      const engine = new Engine(own, ground)
       return Context.add(Context.make(CurrentEngine, engine), WorkflowEngine, workflowEngineOf(engine))
-    }
+    },
+    presentation
   }
   return { ...Execution.on(handlersOf, { Run: attempt }), attachment }
 }

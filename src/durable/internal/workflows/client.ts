@@ -8,7 +8,8 @@ import { EventsLost } from "../errors.js"
 import { events } from "../events/subscriptions.js"
 import type { Node } from "../node.js"
 import type { Event } from "./execution/data.js"
-import { Execution } from "./execution/declaration.js"
+import { Execution, Look } from "./execution/declaration.js"
+import { listenHere } from "./neighbours.js"
 import { type Patience, persistently } from "./retries.js"
 
 export class Client {
@@ -31,6 +32,21 @@ export class Client {
 
   /** Waits until one of these events may have followed the one with the number `after`. Returns a later number. */
   awaitEvent(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
+    return Effect.suspend(() => {
+      const here = listenHere(this.target)
+      if (here === undefined) return this.poll(after, kinds)
+      const next = Effect.flatMap(
+        this.ask(new Look()),
+        ({ event }) => event > after ? Effect.succeed(event) : Effect.as(here.change, undefined)
+      )
+      return Effect.flatMap(
+        Effect.ensuring(next, Effect.sync(here.stop)),
+        (event) => event === undefined ? this.awaitEvent(after, kinds) : Effect.succeed(event)
+      )
+    })
+  }
+
+  private poll(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
     const first = events(this.target, after, true).pipe(
       Stream.filter(({ event }) => kinds.some((kind) => kind === event)),
       Stream.runHead,

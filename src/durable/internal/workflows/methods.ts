@@ -153,7 +153,12 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
     register: (workflow, body) =>
       Effect.flatMap(Requests.outside(Effect.context<never>()), (context) => {
         checked("the name of the workflow", nameOf(workflow))
-        return engine.register({ workflow, body, context, engine: self })
+        return engine.register({
+          workflow,
+          body,
+          context: engine.ground.ownOf?.(context) ?? context,
+          engine: self
+        })
       }),
     execute: execute(engine),
     poll: (workflow, executionId) =>

@@ -37,6 +37,11 @@ const maxExtraIdleMillis = 600_000
 /** What a waiting run takes beside its history. */
 const runBytes = 32_768
 
+/** Whether such a branch gets further before its run leaves the memory depends on time, which a model check does not count. */
+const busyBranch =
+  "waits for a signal, a durable sleep or a child, while its body also sleeps or calls outside of an activity. " +
+  "Use DurableClock.sleep, or move that into an Activity"
+
 const fenced: Verdict = { _tag: "Fenced" }
 
 export class Driver {
@@ -54,10 +59,11 @@ export class Driver {
 
   readonly drive: Effect.Effect<Verdict> = Effect.gen(this, function*() {
     const { body, run } = this
+    const { checker } = run.setup.engine.ground
     yield* body.start
     for (;;) {
       let yields = 0
-      do yield* Effect.yieldNow()
+      do yield* checker?.settled ?? Effect.yieldNow()
       while (run.tasks.pending > 0 && ++yields < maxYields)
       run.isDirty = false
       const verdict = yield* this.next()
@@ -229,7 +235,7 @@ export class Driver {
 
   private get waits(): ReadonlyArray<string> {
     const waits = this.run.questions.waits(maxWaits + 1)
-    return waits.length > maxWaits ? [anyKey] : waits
+    return waits.length > maxWaits ? [anyKey] : waits.toSorted()
   }
 
   /** The run stays in memory for a while, so that a series of signals or children needs no series of replays. */
@@ -245,12 +251,15 @@ export class Driver {
       : suspendAfter + Math.min(maxExtraIdleMillis, history.length * suspendAfter / 10)
     const left = patience - this.quietMillis
     if (left <= 0) {
-      return this.rest({ status: "waiting", waits, failure: "", leaves: true }, () => {
-        // nothing would wake the execution for a question that has come meanwhile
-        const isChanged = questions.held.size > 0 || link.hasWrites || this.waits.join() !== waits.join() ||
-          this.body.exit !== undefined
-        return Effect.as(isChanged ? link.line.ask(new Resume({ force: false })) : Effect.void, { _tag: "Done" })
-      })
+      const leave = Effect.suspend(() =>
+        this.rest({ status: "waiting", waits, failure: "", leaves: true }, () => {
+          // nothing would wake the execution for a question that has come meanwhile
+          const isChanged = questions.held.size > 0 || link.hasWrites || this.waits.join() !== waits.join() ||
+            this.body.exit !== undefined
+          return Effect.as(isChanged ? link.line.ask(new Resume({ force: false })) : Effect.void, { _tag: "Done" })
+        })
+      )
+      return Effect.zipRight(engine.ground.checker?.requireRest(busyBranch) ?? Effect.void, leave)
     }
     if (this.restsOn !== waits.join()) {
       const onRest = () => Effect.sync(() => void (this.restsOn = waits.join()))

@@ -22,7 +22,7 @@ import type { Result } from "./History.js"
 import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
 
 /** Effect looks the result of a race up under this prefix before the race begins. That is no wait. */
-const racePrefix = "raceAll/"
+export const racePrefix = "raceAll/"
 
 /**
  * Effect counts the activities and waits of an instance, and holds a race back until that count is 0. Our waits stay in place
