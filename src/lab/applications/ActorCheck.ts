@@ -46,11 +46,11 @@ export type { Options, Report, Table, View } from "./internal/types.js"
  * @category constructors
  */
 export const make: {
-  <R>(options: WithServices<R>): Options<R>
-  <R = never>(options: Options<R>): Options<R>
-} = <R>(options: Options<R>): Options<R> => {
+  <R, P = never>(options: WithServices<R, P>): Options<R, P>
+  <R = never, P = never>(options: Options<R, P>): Options<R, P>
+} = <R, P>(options: Options<R, P>): Options<R, P> => {
   applicationOf(options)
-  const portable: Portable<R> = { ...options, [runner]: checkAsPromise }
+  const portable: Portable<R, P> = { ...options, [runner]: checkAsPromise }
   return portable
 }
 
@@ -61,9 +61,9 @@ export const make: {
  * @category running
  */
 export const run: {
-  <R>(options: WithServices<R>): Effect.Effect<Report>
-  <R = never>(options: Options<R>): Effect.Effect<Report>
-} = <R>(options: Options<R>): Effect.Effect<Report> => Effect.map(check(options), ({ report }) => report)
+  <R, P = never>(options: WithServices<R, P>): Effect.Effect<Report>
+  <R = never, P = never>(options: Options<R, P>): Effect.Effect<Report>
+} = <R, P>(options: Options<R, P>): Effect.Effect<Report> => Effect.map(check(options), ({ report }) => report)
 
 /**
  * Returns one of these values. The check tries each.

@@ -44,8 +44,8 @@ export type Sim = <A, E>(name: string, options: SimOptions, program: Effect.Effe
  * @category models
  */
 export interface Check {
-  <R>(name: string, options: WithServices<R> & Pick<SimOptions, "page">): void
-  <R = never>(name: string, options: ActorCheck.Options<R> & Pick<SimOptions, "page">): void
+  <R, P = never>(name: string, options: WithServices<R, P> & Pick<SimOptions, "page">): void
+  <R = never, P = never>(name: string, options: ActorCheck.Options<R, P> & Pick<SimOptions, "page">): void
 }
 
 type Environment = { readonly [name: string]: string | undefined }
@@ -106,7 +106,7 @@ const sim: Sim = (name, options, program) =>
 /** A search blocks its thread, so no other test may run beside it. */
 const alone = { timeout: 0, concurrent: false, sequential: true }
 
-const check: Check = <R>(name: string, options: ActorCheck.Options<R> & Pick<SimOptions, "page">) =>
+const check: Check = <R, P>(name: string, options: ActorCheck.Options<R, P> & Pick<SimOptions, "page">) =>
   effectIt(name, { ...alone }, async ({ annotate, task }) => {
     const { page = pagesOf(task), ...given } = options
     // this waits for the worker's open calls to vitest, which would time out during a search of more than a minute

@@ -2,7 +2,8 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type { Code } from "../../../declare/internal/types.js"
+import type { Code, Type } from "../../../declare/internal/types.js"
+import { attachmentOf, type Presentation } from "../../../durable/internal/attachments.js"
 import { type ActorType, typeOf } from "../../../durable/internal/schemas/ActorType.js"
 import { assertKnown } from "../../../durable/internal/stores/options.js"
 import { type Options, type Problem, problems, type View } from "./types.js"
@@ -18,9 +19,11 @@ export interface Claim {
 const limits = { maxFaults: 1, maxClockJumps: 2, maxReminders: Infinity, maxResends: 1, maxStates: 5_000_000 }
 
 export interface Application extends Readonly<typeof limits> {
-  readonly actors: Options<unknown>["actors"]
+  readonly actors: Options<unknown, unknown>["actors"]
   readonly types: ReadonlyMap<string, { readonly type: ActorType; readonly code: Code }>
   readonly services: Layer.Layer<never, unknown>
+  /** Set if the actors include the engine of workflows. */
+  readonly engine: Pick<Type<never>, "name"> & Presentation | undefined
   readonly clients: Options<unknown>["clients"]
   readonly claims: ReadonlyArray<Claim>
   readonly allow: ReadonlyArray<Problem | "variables">
@@ -95,8 +98,14 @@ const areExchangeable = (names: ReadonlyArray<string>): boolean =>
   names.length <= 4 && new Set(names).size === names.length &&
   names.every((name) => /^[\w-]{2,}$/.test(name) && name.length === names[0]!.length)
 
+const engineIn = (actors: ReadonlyArray<Type<never>>): Application["engine"] =>
+  actors.flatMap((actor) => {
+    const presentation = attachmentOf(actor)?.presentation
+    return presentation === undefined ? [] : { ...presentation, name: actor.name }
+  })[0]
+
 /** Throws a `RangeError` for an unknown or invalid option. */
-export const applicationOf = <R>(options: Options<R>): Application => {
+export const applicationOf = <R, P>(options: Options<R, P>): Application => {
   const others = ["actors", "services", "clients", "allow", "clock", "forceResends", "random", "symmetry", "timeout"]
   assertKnown("ActorCheck", options, [...others, ...kinds, ...Object.keys(limits)])
   const { actors, allow = [], clients, random, services = Layer.empty, symmetry = [], timeout = 120_000 } = options
@@ -141,7 +150,8 @@ export const applicationOf = <R>(options: Options<R>): Application => {
     ...bounds,
     actors,
     types,
-    services,
+    services: services as Application["services"], // the actors bring along what it needs
+    engine: engineIn(actors),
     clients,
     claims,
     allow,

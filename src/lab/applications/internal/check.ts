@@ -47,7 +47,7 @@ const isSynchronous = (): boolean => {
   return scheduler.deferred === false || scheduler.executionMode === "sync"
 }
 
-export const check = <R>(options: Options<R>): Effect.Effect<Checked> =>
+export const check = <R, P>(options: Options<R, P>): Effect.Effect<Checked> =>
   Effect.scoped(Effect.gen(function*() {
     const application = applicationOf(options)
     const prepared = yield* prepare(application)
@@ -60,4 +60,4 @@ export const promiseOf = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> =
   return exit.value
 }
 
-export const checkAsPromise = <R>(options: Options<R>): Promise<Checked> => promiseOf(check(options))
+export const checkAsPromise = <R, P>(options: Options<R, P>): Promise<Checked> => promiseOf(check(options))

@@ -10,6 +10,6 @@ export interface Checked {
   readonly toHtml: ((title: string) => string) | undefined
 }
 
-export interface Portable<R = never> extends Options<R> {
-  readonly [runner]: (options: Options<R>) => Promise<Checked>
+export interface Portable<R = never, P = never> extends Options<R, P> {
+  readonly [runner]: (options: Options<R, P>) => Promise<Checked>
 }

@@ -32,6 +32,11 @@ export const readingsOf = (claim: Claim, view: View): ReadonlyArray<string> => {
     idsOf: (type) => read(`the ids of ${type.name}`, view.idsOf(type)),
     rowsOf: (type, id, name) => read(`${name} of ${nameOf(type, id)}`, view.rowsOf(type, id, name)),
     eventsOf: (type, id) => read(`the events of ${nameOf(type, id)}`, view.eventsOf(type, id)),
+    executionsOf: (workflow) => {
+      const all = view.executionsOf(workflow)
+      for (const { executionId, ...rest } of all) read(`the execution ${executionId}`, rest)
+      return all.length === 0 ? read("the executions", all) : all
+    },
     entriesOf: (table) => {
       const entries = view.entriesOf(table)
       for (const [key, value] of entries) read(`${table.name}[${show(key)}]`, value)

@@ -135,6 +135,7 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
     "the outside systems do only what their stubs do",
     "the order of the fibers inside one handler, job or client does not matter",
     "the nodes run one release with default options, nothing is full, no key expires, and an operator only retries dead letters",
+    ...given.engine?.assumptions ?? [],
     uses.clock.size > 0 &&
     (given.clock === "stored"
       ? `${
@@ -172,8 +173,8 @@ const caveatsOf = (
   ].filter((text) => text !== false)
 }
 
-const neverRanOf = ({ types }: Application, ran: ReadonlySet<string>): ReadonlyArray<string> =>
-  [...types].flatMap(([name, { type: { declared } }]) =>
+const neverRanOf = ({ engine, types }: Application, ran: ReadonlySet<string>): ReadonlyArray<string> =>
+  [...types].filter(([name]) => name !== engine?.name).flatMap(([name, { type: { declared } }]) =>
     [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []].map((Class) => `${name}.${tagOf(Class)}`)
   ).filter((name) => !ran.has(name))
 

@@ -18,7 +18,8 @@ export const recordsOf = ({ isEnd, loop, moves }: Counterexample): ReadonlyArray
     story.tell(move)
   }
   if (isEnd && loop === undefined) story.add(noteOf("time", "the run", "ends, because nothing is left to do"))
-  return withVerdicts(story.records)
+  const records = withVerdicts(story.records)
+  return moves[0]?.application.engine?.retell(records) ?? records
 }
 
 const noteOf = (kind: NoteRecord["kind"], who: NoteRecord["who"], text: string, isUnusual = false): NoteRecord => ({

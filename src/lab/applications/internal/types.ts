@@ -40,6 +40,32 @@ export interface View {
   ) => C[Name] extends CollectionSchema<infer Key, infer Value> ? ReadonlyMap<Key, Value> : never
   readonly eventsOf: <Event>(type: Type<never, unknown, Event>, id: string) => ReadonlyArray<Event>
   readonly entriesOf: <Value>(table: Table<Value>) => ReadonlyArray<readonly [key: string, value: Value]>
+  /**
+   * Returns the executions of a workflow that have started, in the order of their ids.
+   *
+   * @since 0.5.0
+   */
+  readonly executionsOf: <Payload, Success, Failure>(workflow: {
+    readonly payloadSchema: { readonly Type: Payload }
+    readonly successSchema: { readonly Type: Success }
+    readonly errorSchema: { readonly Type: Failure }
+  }) => ReadonlyArray<{
+    readonly executionId: string
+    readonly payload: Payload
+    readonly status:
+      | "running"
+      | "waiting"
+      | "suspended"
+      | "blocked"
+      | "succeeded"
+      | "failed"
+      | "interrupted"
+      | "terminated"
+    /** Undefined unless it has succeeded. */
+    readonly result: Success | undefined
+    /** Undefined unless it has failed with a declared error. */
+    readonly error: Failure | undefined
+  }>
 }
 
 export type Claims = Readonly<Record<string, (view: View) => boolean>>
@@ -47,16 +73,23 @@ export type Claims = Readonly<Record<string, (view: View) => boolean>>
 export const problems = ["dead letters", "deadlocks", "crashes"] as const
 export type Problem = typeof problems[number]
 
+/** The layer of a workflow may need the engine, and the node for the calls of its activities. */
+type Services<R, P> = Layer.Layer<R, unknown, NoInfer<[P] extends [never] ? never : P | DurableActors>>
+
 /**
+ * `R` are the services of the layer, and `P` those that the actors bring along.
+ *
  * @since 0.4.0
  * @category models
  */
-export interface Options<R = never> {
-  readonly actors: ReadonlyArray<Behavior<never, unknown, unknown, NoInfer<R> | DurableActors>>
-  /** The stubs of the services that the handlers and jobs need. */
-  readonly services?: Layer.Layer<R, unknown> | undefined
+export interface Options<R = never, P = never> {
+  readonly actors: ReadonlyArray<
+    Behavior<never, unknown, unknown, NoInfer<R | P> | DurableActors> & { readonly _Provides?: () => P }
+  >
+  /** The stubs of the services that the handlers and jobs need, and the layers of workflows. */
+  readonly services?: Services<R, P> | undefined
   /** The programs that call the actors, by their names. They run at the same time. One ends if its call fails. */
-  readonly clients: Readonly<Record<string, Effect.Effect<unknown, unknown, NoInfer<R> | DurableActors>>>
+  readonly clients: Readonly<Record<string, Effect.Effect<unknown, unknown, NoInfer<R | P> | DurableActors>>>
   /** Claims that are true after each step, by their names. */
   readonly always?: Claims | undefined
   /** Claims that are true when nothing is left to do. Each run must then end. */
@@ -90,7 +123,7 @@ export interface Options<R = never> {
 }
 
 /** TypeScript may compare the actors with the default of `R` before it reads an inline layer. These options need no default. */
-export type WithServices<R> = Options<R> & { readonly services: Layer.Layer<R, unknown> }
+export type WithServices<R, P = never> = Options<R, P> & { readonly services: Services<R, P> }
 
 export type Verdict = "holds" | "violated" | "unknown"
 

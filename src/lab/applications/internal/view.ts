@@ -45,7 +45,7 @@ export const viewOf = (application: Application, visible: ReadonlyArray<Visible>
     viewed?.add(keyOf({ type: name, id }))
     return all("actor", keyOf({ type: name, id }))[0]?.stored
   }
-  return {
+  const view: View = {
     stateOf: (given, id) => {
       const [type, state] = [typeOf(given, id ?? null), storedOf(given, id)?.state]
       const value = state === undefined ? type.write("state", "", type.declared.initial(id)) : unpack(type, ["", state])
@@ -78,8 +78,19 @@ export const viewOf = (application: Application, visible: ReadonlyArray<Visible>
         .sort(
           byKey
         )
+    },
+    executionsOf: (workflow) => {
+      const { actors, engine } = application
+      if (engine === undefined) throw new TypeError("ActorWorkflows.engine() is not among the actors of the check")
+      const type = actors.find(({ name }) => name === engine.name)!
+      return engine.executionsOf(workflow, {
+        ids: view.idsOf(type),
+        stateOf: (id) => view.stateOf(type, id),
+        rowsOf: (id, collection) => view.rowsOf(type, id, collection as never)
+      }) as never
     }
   }
+  return view
 }
 
 /** Returns those of the `viewed` actors and tables that have no cell. */

@@ -71,8 +71,9 @@ export class Stage {
         return Effect.sync(() => void this.timers.delete(timer))
       })
     )
+    // `services` has what a type brings along, with the workflows that were registered there
     const actors = this.application.actors.map((actor): typeof actor =>
-      Object.create(actor, { code: { value: this.codeOf(actor.code) } })
+      Object.create(actor, { code: { value: this.codeOf(actor.code) }, attachment: { value: undefined } })
     )
     const layer = Layer.provide(DurableActors.layer(actors, options), ActorStore.layerMemoryWith({ partitions }))
     const add = (record: JournalRecord): void => {

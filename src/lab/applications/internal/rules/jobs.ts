@@ -1,4 +1,5 @@
 /** The rules of jobs: their attempts, their retries, and the attempts that outlast their job. */
+import * as Duration from "effect/Duration"
 import type { JobRecord } from "../../../../durable/internal/journal/Journal.js"
 import { unescaped } from "../../../../durable/internal/rows/rowKeys.js"
 import { manyAttempts } from "../tasks/job.js"
@@ -156,7 +157,9 @@ export const timeOut = (move: Move, name: string): void => {
   const { failures = 0, input } = jobOf(move, name)
   const { actor, job: [tag] } = input
   const options = move.application.types.get(actor.type)!.type.declared.jobOptions?.[tag]
-  const end = options?.timeout === undefined ? undefined : move.runner.run({ ...input, isTimedOut: true }, []).end
+  const end = Duration.toMillis(options?.timeout ?? Infinity) === Infinity
+    ? undefined
+    : move.runner.run({ ...input, isTimedOut: true }, []).end
   if (end?._tag !== "Failed") return move.end("impossible")
   const isEndless = end.maxAttempts === Infinity
   // a failover stands for one timeout, unless it would disturb more or the count of the attempts matters

@@ -1,5 +1,6 @@
 /** Continues a task until it waits or ends. All that it does in between concerns nobody else, so it is a part of one move. */
 import type { Tagged } from "../../../../actor/internal/types.js"
+import { lastingMark } from "../../../../durable/internal/attachments.js"
 import { show } from "../../../story/text.js"
 import { Restart } from "../Application.js"
 import {
@@ -126,7 +127,9 @@ const apply = (move: Move, name: string, output: Output): void => {
 const makeCall = (move: Move, task: string, wait: number, given: Call): void => {
   const [name, from] = [`${task} ${wait}`, ownerOf(move.get("task", task)!)]
   const { key, to } = given
-  const call = key?.isDerived === true ? { ...given, key: { ...key, text: identityOf(move, task) + key.text } } : given
+  const call = key?.isDerived === true && !key.text.includes(lastingMark)
+    ? { ...given, key: { ...key, text: identityOf(move, task) + key.text } }
+    : given
   move.set("call", name, { call, from, asker: [task, wait] })
   if (typeof from === "string") return
   move.deed(

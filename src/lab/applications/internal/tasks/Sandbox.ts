@@ -80,6 +80,8 @@ export class Sandbox implements Driver {
   private readonly ready: Array<() => void> = []
   /** The fibers that go on when no other one is ready. */
   private readonly yielded = new Set<() => void>()
+  /** The fibers that go on after those. */
+  private readonly settling = new Set<() => void>()
   private readonly timers = new Set<Timer>()
   private readonly waits = new Map<number, { readonly wait: Wait; readonly resume: (value?: string) => void }>()
 
@@ -102,6 +104,21 @@ export class Sandbox implements Driver {
   /** Whether the user's code waits for something that can come. */
   get isWaiting(): boolean {
     return this.waits.size > 0 || [...this.timers].some(({ isOfUser }) => isOfUser)
+  }
+
+  /** Whether the user's code waits for nothing but events. */
+  get isAtRest(): boolean {
+    return [...this.waits.values()].every(({ wait }) => wait._tag === "Poll" || isDetached(wait)) &&
+      ![...this.timers].some(({ isOfUser }) => isOfUser)
+  }
+
+  /** Waits until all other fibers wait, in whichever order they run. */
+  get settled(): Effect.Effect<void> {
+    return Effect.async((resume) => {
+      const run = () => this.settling.delete(run) && resume(Effect.void)
+      this.settling.add(run)
+      return Effect.sync(() => void this.settling.delete(run))
+    })
   }
 
   shouldYield(): number | false {
@@ -258,6 +275,7 @@ export class Sandbox implements Driver {
       }
       if (this.isHalted) return
       if (this.ready.length === 0 && this.yielded.size > 0) this.ready.push([...this.yielded][0]!)
+      if (this.ready.length === 0 && this.settling.size > 0) this.ready.push([...this.settling][0]!)
       if (this.ready.length === 0) this.onIdle()
       if (this.ready.length > 0) {
         this.shouldYield()

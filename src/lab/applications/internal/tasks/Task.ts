@@ -5,6 +5,7 @@
  * Inputs and tapes are JSON. Bytes are Latin-1 text, so that a symmetry can replace the names in them.
  */
 import { Buffer } from "node:buffer"
+import { lastingMark } from "../../../../durable/internal/attachments.js"
 import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
 import type { Repeat, Value } from "../../../../durable/internal/rows/records.js"
 import type { Address } from "../../../../durable/internal/rows/rowKeys.js"
@@ -86,6 +87,10 @@ export interface Call {
   /** A task knows only the end of a derived key. The rules put the name of its message or job before it. */
   readonly key?: { readonly text: string; readonly isDerived: boolean } | undefined
 }
+
+/** Returns the part of a derived key that does not depend on its task. */
+export const endOfKey = (text: string, tag: string): string =>
+  text.includes(lastingMark) ? text : text.slice(text.lastIndexOf(`/${tag}/`))
 
 /** Returns the messages of a call, each with its actor. */
 export const messagesOf = (call: Call): ReadonlyArray<Pick<Call, "message" | "to">> => call.parts ?? [call]

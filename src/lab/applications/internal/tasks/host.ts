@@ -29,7 +29,7 @@ import { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
 import { isOrderByChance, pageOf } from "./pages.js"
 import { storeOfQueries, unsupported } from "./queries.js"
 import type { Sandbox } from "./Sandbox.js"
-import { bytesOf, messagesOf, pack, type Wait } from "./Task.js"
+import { bytesOf, endOfKey, messagesOf, pack, type Wait } from "./Task.js"
 import { callOfBegin } from "./transactions.js"
 
 /** In production the store limits a step. A check assumes that each one fits. */
@@ -156,8 +156,7 @@ export const waitOf = (body: records.Body): Wait | undefined => {
   if (body._tag !== "Message") return undefined
   const { caller, id, isAsk, key: given, message, type } = body
   // the message stands in for its digest, in which a symmetry could not exchange names
-  const endOf = (text: string) =>
-    text.slice(text.lastIndexOf(`/${message.tag}/`)).replace(/=[\w-]+$/, () => `=${pack(message)[1]}`)
+  const endOf = (text: string) => endOfKey(text, message.tag).replace(/=[\w-]+$/, () => `=${pack(message)[1]}`)
   const key = given && { text: given.isDerived ? endOf(given.text) : given.text, isDerived: given.isDerived }
   return { _tag: "Call", call: { to: { type, id }, message: pack(message), isAsk, caller, key } }
 }

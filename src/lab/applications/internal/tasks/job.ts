@@ -9,7 +9,8 @@ import {
   type Attempted,
   isHopeless,
   lastMessage,
-  nextDelay
+  nextDelay,
+  Parked
 } from "../../../../durable/internal/jobs/attempts.js"
 import { contentOf } from "../../../../durable/internal/keys/digest.js"
 import type { Epoch } from "../../../../durable/internal/partition/Epoch.js"
@@ -55,6 +56,7 @@ const maxAttemptsOf = (
 ) =>
   Effect.gen(function*() {
     if (isHopeless(cause)) return 1
+    if (Cause.squash(cause) instanceof Parked) return Infinity
     const first = limits.get(history) ?? (yield* countAttempts(attempted, cause, firstAttempts))
     if (first < Infinity || limits.has(history)) return first
     const error = Cause.squash(cause)

@@ -53,6 +53,13 @@ export const placeOf = (input: Input): string => {
 }
 
 export const outsideOf = (sandbox: Sandbox, env: Environment, kind: Detachable = {}): OutsideService => ({
+  settled: sandbox.settled,
+  requireRest: (reason) =>
+    Effect.suspend(() => {
+      if (sandbox.isAtRest) return Effect.void
+      sandbox.refuse(reason)
+      return Effect.async<never>(constVoid)
+    }),
   choose: (texts, isAtOnce = false) =>
     Effect.flatMap(isAtOnce ? Effect.void : sandbox.delay(kind), () => {
       try {

@@ -6,7 +6,7 @@ import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
 import { type ClientOf, type Part, transactionType } from "../../../../durable/internal/rows/transactions.js"
 import { entriesIn } from "../../../../durable/internal/transactions/Ledger.js"
 import { PartItem } from "../../../../durable/internal/transactions/PartItem.js"
-import { type Call, pack, type StepEnd, textOfBytes } from "./Task.js"
+import { type Call, endOfKey, pack, type StepEnd, textOfBytes } from "./Task.js"
 
 const callOf = (parts: ReadonlyArray<Part>): Call => ({
   to: { type: transactionType, id: "" },
@@ -20,8 +20,7 @@ export const callOfBegin = ({ isAnonymous, key: { isDerived, text }, parts }: re
   const call = callOf(parts)
   if (isAnonymous) return call
   // the parts stand in for their digest, in which a symmetry could not exchange names
-  const end = () =>
-    text.slice(text.lastIndexOf("/transaction/")).replace(/=[\w-]+$/, () => `=${JSON.stringify(call.parts)}`)
+  const end = () => endOfKey(text, "transaction").replace(/=[\w-]+$/, () => `=${JSON.stringify(call.parts)}`)
   return { ...call, key: { text: isDerived ? end() : text, isDerived } }
 }
 

@@ -81,7 +81,8 @@ export const restampedView = (view: View, restamp: Restamp): View => ({
   stateOf: (type, id) => restamp(view.stateOf(type, id)),
   rowsOf: (type, id, name) => restamp(view.rowsOf(type, id, name)),
   eventsOf: (type, id) => restamp(view.eventsOf(type, id)),
-  entriesOf: (table) => restamp(view.entriesOf(table))
+  entriesOf: (table) => restamp(view.entriesOf(table)),
+  executionsOf: (workflow) => restamp(view.executionsOf(workflow))
 })
 
 const copier = (type: ActorType, restamp: Restamp) => (kind: Kind, value: Packed): Packed => {

@@ -1,16 +1,20 @@
 /* oxlint-disable eslint/no-restricted-properties -- the check intercepts these globals */
 /** Builds the services of a check, and begins to watch its variables. */
-import type * as Context from "effect/Context"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as FiberRef from "effect/FiberRef"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import crypto from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
+import { attachedServices } from "../../../../durable/internal/attachments.js"
+import { DurableActors, type Node } from "../../../../durable/internal/node.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
+import * as Requests from "../../../../edition/Requests.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import type { Application } from "../Application.js"
+import { withOutside } from "../Outside.js"
 import { isReadOfEffect, withChance } from "../tasks/effectReads.js"
 import { callers, isOwnFile, lineHere } from "../tasks/Findings.js"
 import { borrow, type Original, originals } from "../tasks/Sources.js"
@@ -61,9 +65,31 @@ const chance = {
 const isDrawOfEffect = (): boolean =>
   /[/\\]effect[/\\].*(Hash|tracer)\.js$/.test(callers(10).find(({ file }) => !isOwnFile(file))?.file ?? "")
 
+/** Builds the layer on the services that the actors bring along, and returns both. Those use the node of the running task. */
+const withAttached = ({ actors, services }: Application) =>
+  Effect.flatMap(Effect.context<never>(), (around) => {
+    const attached = attachedServices(actors, {
+      node: DurableActors as Effect.Effect<Node>, // each task has one
+      isCheck: true,
+      checker: {
+        settled: withOutside((outside) => outside.settled),
+        requireRest: (reason) => withOutside((outside) => outside.requireRest(reason))
+      },
+      ownOf: ownOf(around)
+    })
+    return Effect.map(Effect.provide(Layer.build(services), attached), (built) => Context.merge(attached, built))
+  })
+
+const ownOf = (around: Context.Context<never>) => {
+  const own = (context: Context.Context<never>) => Requests.without(context, around)
+  opaque.add(own) // the services of the test are none of the application's
+  return own
+}
+
 /** The Clock and the Random that the layer gets stand for those of the task that uses them. */
-const build = ({ clock, random, services }: Application, problems: Set<string>) =>
+const build = (application: Application, problems: Set<string>) =>
   Effect.clockWith((outer) => {
+    const { clock, random } = application
     const own = Clocks.make(
       () => Date.now(),
       () => BigInt(Date.now()) * 1_000_000n,
@@ -80,7 +106,7 @@ const build = ({ clock, random, services }: Application, problems: Set<string>) 
       )
     }
     return Effect.locally(
-      withChance(Effect.withClock(Effect.orDie(Layer.build(services)), own), chance),
+      withChance(Effect.withClock(Effect.orDie(withAttached(application)), own), chance),
       listener,
       onUse
     )

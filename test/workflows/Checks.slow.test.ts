@@ -1,0 +1,136 @@
+/** `ActorCheck` runs unchanged workflows. */
+import { expect, it } from "@effect/vitest"
+import { Activity, DurableDeferred, Workflow } from "@effect/workflow"
+import { Effect, Layer, Schema } from "effect"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { ActorCheck } from "synod/lab"
+import { gives } from "../applications/toys.js"
+import { body, declare, interrupt, Job, start, wait } from "./office.js"
+import { payoutCheck, refund, Wallet } from "./payouts.js"
+
+const checkOf = (services, rest = {}) => ({
+  actors: [Wallet, ActorWorkflows.engine()],
+  services,
+  clients: { shop: start() },
+  timeout: "10 minutes", // it counts real time, also on a busy machine
+  ...rest
+})
+const activity = (name, execute) => Activity.make({ name, execute: Effect.asVoid(execute) })
+const refunds = ({ stateOf }: ActorCheck.View) => stateOf(Wallet, "ann")
+const mails = ActorCheck.table<number>("mails")
+const mail = mails.update("ann", (count = 0) => count + 1)
+
+it("a check finds the race between a webhook and its timeout, and tells it in the words of workflows", async () => {
+  const { text } = await gives(
+    payoutCheck(false),
+    "violated",
+    `Payout {"id":"p1"} is started by shop`,
+    `reaches the end of the sleep "deadline"`,
+    `ends the race "webhook" with "late"`,
+    "The real runtime has repeated this run"
+  )
+  expect(text).not.toMatch(/WorkflowExecution|Write|Begin/)
+})
+
+it("the payout that first cancels its transfer holds with a fault", () => gives(payoutCheck(true), "holds", "1 fault"))
+
+it("a call in an activity takes effect once, also if a later job repeats the activity", () => {
+  // `resume` starts another job, whose run repeats the activity that has suspended the execution
+  const Fragile = declare("Fragile").annotate(Workflow.SuspendOnFailure, true)
+  const failsOnce = Effect.flatMap(mail, (count) => count === undefined ? Effect.die("once") : Effect.void)
+  const services = body(function*() {
+    yield* activity("refund", Effect.zipRight(refund, failsOnce))
+    return "done"
+  }, Fragile)
+  const resume = Effect.flatMap(Fragile.executionId({ id: "a" }), (id) => Fragile.resume(id))
+  return gives(
+    checkOf(services, {
+      clients: { shop: Effect.zipRight(start("a", Fragile), resume) },
+      maxFaults: 0,
+      always: { once: (view) => refunds(view) <= 1 },
+      sometimes: { repeated: ({ executionsOf }) => executionsOf(Fragile)[0]?.result === "done" }
+    }),
+    "holds"
+  )
+})
+
+it("equal calls of two activities both take effect, and a parent gets the result of its child", () => {
+  const Child = declare("Child")
+  const child = body(function*() {
+    yield* activity("one", refund)
+    yield* activity("two", refund)
+    return yield* Effect.fail("no")
+  }, Child)
+  const parent = body(function*(id) {
+    return yield* Child.execute({ id })
+  })
+  return gives(
+    checkOf(Layer.merge(child, parent), {
+      clients: { shop: Effect.flip(Job.execute({ id: "a" })) },
+      maxFaults: 0,
+      atEnd: {
+        twice: (view) => refunds(view) === 2,
+        failed: ({ executionsOf }) =>
+          executionsOf(Job).map(({ error, payload, status }) => `${payload.id} ${status} ${error}`).join() ===
+            "a failed no"
+      }
+    }),
+    "holds"
+  )
+})
+
+it("the loss of a host repeats what an activity does outside", () =>
+  gives(
+    checkOf(
+      body(function*() {
+        yield* activity("mail", mail)
+        return "done"
+      }),
+      { always: { once: ({ entriesOf }) => entriesOf(mails).every(([, count]) => count === 1) } }
+    ),
+    "violated",
+    "moves to another host"
+  ))
+
+it("an interruption compensates whatever has been done, whenever it comes", () =>
+  gives(
+    checkOf(
+      body(function*() {
+        yield* Workflow.withCompensation(activity("mail", mail), () => activity("refund", refund))
+        return yield* wait("never")
+      }),
+      {
+        clients: { shop: Effect.zipRight(start(), interrupt()) },
+        maxFaults: 0,
+        atEnd: { undone: (view) => refunds(view) === view.entriesOf(mails).length },
+        sometimes: { compensated: (view) => refunds(view) === 1 }
+      }
+    ),
+    "holds"
+  ))
+
+it("an execution without the layer of its workflow is a deadlock, with the cause", () =>
+  gives(checkOf(Layer.empty), "violated", "violated: no deadlocks", "BLOCKED, because this host has no version 1"))
+
+it("a body that changes a variable is not explored", () => {
+  let runs = 0
+  const services = body(function*() {
+    yield* activity("count", Effect.sync(() => runs++))
+    return "done"
+  })
+  return gives(checkOf(services, { maxFaults: 0 }), "unknown", "changes `runs`")
+})
+
+it("a plain timeout of a wait is not explored", () => {
+  const Late = DurableDeferred.make("late", { success: Schema.String })
+  const services = body(function*() {
+    yield* Effect.ignore(Effect.timeout(DurableDeferred.await(Late), 100))
+    yield* activity("refund", refund)
+    return "done"
+  })
+  return gives(
+    checkOf(services, { maxFaults: 0, always: { never: (view) => refunds(view) === 0 } }),
+    "unknown",
+    "Use DurableClock.sleep"
+  )
+})
