@@ -20,6 +20,8 @@ import type {
   Type
 } from "../../durable/DurableActor.js"
 import type * as DurableActors from "../../durable/DurableActors.js"
+import type { Provided } from "../../durable/internal/attachments.js"
+import { advanceTestClock } from "./internal/durable/advance.js"
 import * as internal from "./internal/durable/run.js"
 
 type Field<A, Name extends string> = NonNullable<A[Name & keyof A]>
@@ -114,8 +116,8 @@ export interface Handle<T> {
 }
 
 /**
- * Starts an actor, runs `test` with it, settles, and stops it. `test` also gets a Scope and `DurableActors`. A crash or a
- * dead letter interrupts `test`, and is the defect of the result.
+ * Starts an actor, runs `test` with it, settles, and stops it. `test` also gets a Scope, `DurableActors`, and the
+ * `WorkflowEngine` if `others` has `ActorWorkflows.engine()`. A crash or a dead letter interrupts `test`, and is the defect of the result.
  *
  * @example
  * ```ts
@@ -155,5 +157,21 @@ export const run: <
 ) => Effect.Effect<
   A,
   E,
-  NoInfer<Exclude<R | Needs<T, Jobs> | NeedsOf<Others[number]>, Scope.Scope | DurableActors.DurableActors>>
+  NoInfer<
+    Exclude<
+      R | Needs<T, Jobs> | NeedsOf<Others[number]>,
+      Scope.Scope | DurableActors.DurableActors | Provided<Others[number]>
+    >
+  >
 > = internal.run as never // the values of a handle have been decoded with the Schemas of its type
+
+/**
+ * `TestClock.adjust` for a node that the test has built itself, on a store in memory. `adjust` does not wait for commits, so the
+ * time could pass before a reminder or the sleep of a workflow is stored. This waits until nothing is left to do: at first, at
+ * each timer on the way, and at the end. Within `run`, use the `advance` of the handle.
+ *
+ * @since 0.5.0
+ * @category running
+ */
+export const advance: (duration: Duration.DurationInput) => Effect.Effect<void, never, DurableActors.DurableActors> =
+  advanceTestClock

@@ -18,21 +18,21 @@ import { withVerdicts } from "../../../story/verdicts.js"
 import { assertionIn } from "../Failures.js"
 import { DateClock, showInDate } from "./dates.js"
 import { ManualClock } from "./ManualClock.js"
-import { RealWork } from "./RealWork.js"
+import { RealWork, serviceOf } from "./RealWork.js"
 
 /** The node is idle after this number of turns of the event loop without work. */
-const quietTurns = 2
+export const quietTurns = 2
 /** Work at one time gets this number of turns, however slow the machine is. */
-const grantedTurns = 500
+export const grantedTurns = 500
 /** The most times at which one `advance` stops. */
-const maxStops = 200_000
+export const maxStops = 200_000
 const shownRecords = 30
 const pollMillis = 2
 
-const nextTurn = Effect.async<void>((resume) => void setImmediate(() => resume(Effect.void)))
+export const nextTurn = Effect.async<void>((resume) => void setImmediate(() => resume(Effect.void)))
 
 /** Waits in real time. */
-const pause = (millis: number): Effect.Effect<void> =>
+export const pause = (millis: number): Effect.Effect<void> =>
   Effect.async((resume) => {
     const timer = setTimeout(() => resume(Effect.void), millis)
     return Effect.sync(() => clearTimeout(timer))
@@ -43,7 +43,7 @@ export class Bench implements JournalService {
   node!: Node
   private failure: { readonly text: string; readonly cause?: Cause.Cause<unknown> | undefined } | undefined = undefined
   private readonly work: RealWork = new RealWork(
-    this,
+    (fiber) => serviceOf(fiber, Journal) === this,
     (cause) => this.failure ??= { text: "a background fiber has crashed", cause }
   )
   readonly clock: ManualClock
@@ -63,11 +63,15 @@ export class Bench implements JournalService {
     this.clock = new ManualClock(Clocks.timeOfDay(outer), () => this.work.forget())
   }
 
-  start(types: Environment["types"], settings: Settings): Effect.Effect<void, never, ActorStore | Scope.Scope> {
+  start(
+    types: Environment["types"],
+    settings: Settings,
+    attach: Parameters<typeof make>[3]
+  ): Effect.Effect<void, never, ActorStore | Scope.Scope> {
     return Effect.gen(this, function*() {
       const { clock, work: { hook } } = this
       const scope = yield* Scope.make()
-      this.node = yield* make(types, settings, true).pipe(
+      this.node = yield* make(types, settings, true, attach).pipe(
         Effect.provideService(Scope.Scope, scope),
         Effect.provideService(Journal, this),
         Effect.provideService(DateClock, clock),

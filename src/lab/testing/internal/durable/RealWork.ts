@@ -8,7 +8,6 @@ import * as Context from "effect/Context"
 import * as Option from "effect/Option"
 import { createHook } from "node:async_hooks"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import { Journal, type JournalService } from "../../../../durable/internal/journal/Journal.js"
 import { CurrentOrigin } from "../../../../durable/internal/step/Origin.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 
@@ -33,16 +32,16 @@ export class RealWork {
   /** The fiber that has waited for the running callback, unless it has continued. */
   private heir: AnyFiber | undefined = undefined
 
-  /** The fibers of the node are those that have this journal. `onCrash` gets the defect of one that has outlived its step. */
+  /** `isWatched` gets a fiber, and the type of its resource. `onCrash` gets the defect of one that has outlived its step. */
   constructor(
-    private readonly journal: JournalService,
+    private readonly isWatched: (fiber: AnyFiber, type: string) => boolean,
     private readonly onCrash: (cause: Cause.Cause<unknown>) => void
   ) {}
 
   readonly hook = createHook({
     init: (id, type, _trigger, resource) => {
       const fiber = Fibers.current() ?? this.heir
-      if (fiber === undefined || serviceOf(fiber, Journal) !== this.journal) return
+      if (fiber === undefined || !this.isWatched(fiber, type)) return
       this.observe(fiber)
       if (!counts(fiber)) return
       if (type === "PIPEWRAP") this.pipes.set(id, fiber)

@@ -1,20 +1,25 @@
 /** `DurableActorTest.run` without its types. */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { reply, type Tagged } from "../../../../actor/Actor.js"
 import { layerMemoryWith } from "../../../../durable/ActorStore.js"
+import { attachedServices, listedOf } from "../../../../durable/internal/attachments.js"
 import { call, type CallOptions, type Mode, targetOf } from "../../../../durable/internal/calls/calls.js"
 import { Journal, type StepRecord } from "../../../../durable/internal/journal/Journal.js"
-import { DurableActors, make } from "../../../../durable/internal/node.js"
+import { DurableActors, make, type Node } from "../../../../durable/internal/node.js"
+import type { Listed } from "../../../../durable/internal/partition/Environment.js"
 import { nameOf } from "../../../../durable/internal/runtime/Waits.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
 import { type Options as NodeOptions, type Settings, settingsOf } from "../../../../durable/internal/settings.js"
 import { assertKnown } from "../../../../durable/internal/stores/options.js"
 import type { Behavior, Code, Type } from "../../../../durable/internal/types.js"
+import * as Requests from "../../../../edition/Requests.js"
 import { tagOf } from "../../../../edition/Schemas.js"
 import { withVerdicts } from "../../../story/verdicts.js"
+import { millisToAdvance } from "./advance.js"
 import { Bench } from "./Bench.js"
 import { type Contents, remindersOf, rowsOf, stateOf, write } from "./contents.js"
 import { DateClock } from "./dates.js"
@@ -37,17 +42,26 @@ export const run = <A, E>(
     assertKnown(`the jobs of ${name}`, jobs, (declared.jobs ?? []).map((Class) => String(tagOf(Class))))
     assertKnown(`the collections of ${name}`, collections ?? {}, Object.keys(declared.collections ?? {}))
     const settings = settingsOf(options)
-    const types = new Map([[name, { type: typeOf(declared), code: { ...code, jobs: { ...code.jobs, ...jobs } } }]])
+    const types = new Map<string, Listed>([[name, {
+      type: typeOf(declared),
+      code: { ...code, jobs: { ...code.jobs, ...jobs } }
+    }]])
     for (const other of others) {
       if (types.has(other.name)) throw new RangeError(`the test has ${other.name} twice; remove it from \`others\``)
-      types.set(other.name, "code" in other ? { type: typeOf(other.declared), code: other.code } : stubOf(other))
+      types.set(other.name, "code" in other ? listedOf(other, other.code) : stubOf(other))
     }
     if (state !== undefined || collections !== undefined) yield* store(behavior, id, { collections, state }, settings)
     const stubs = new Set(others.flatMap((other) => "code" in other ? [] : [other.name]))
     const journal = Option.getOrUndefined(yield* Effect.serviceOption(Journal))
     const bench = new Bench(yield* Effect.clock, Duration.toMillis(patience), stubs, journal)
-    yield* bench.start(types, settings)
+    let attached = Context.empty()
+    const around = yield* Effect.context<never>()
+    const ownOf = (context: Context.Context<never>) => Requests.without(context, around)
+    const attach = (node: Node) =>
+      attached = attachedServices(others, { node: Effect.succeed(node), isCheck: false, ownOf })
+    yield* bench.start(types, settings, attach)
     const body = Effect.suspend(() => test(handleOf(bench, behavior, id))).pipe(
+      Effect.provide(attached),
       Effect.provideService(DurableActors, bench.node),
       Effect.provideService(DateClock, bench.clock),
       Effect.scoped,
@@ -100,9 +114,7 @@ const handleOf = (bench: Bench, type: Type<never>, id: string): object => {
     tell: (message: Tagged, options?: CallOptions) =>
       send(options?.caller === undefined ? "tell" : "execute", message, options),
     advance: (duration: Duration.DurationInput) =>
-      Duration.toMillis(duration) < Infinity && !String(duration).startsWith("-")
-        ? bench.advance(Duration.toMillis(duration))
-        : Effect.die(new RangeError("`advance` needs a finite duration that is not negative")),
+      Effect.flatMap(millisToAdvance(duration), (millis) => bench.advance(millis)),
     settle,
     state: Effect.zipRight(settle, stateOf(target)),
     rows: (collection: string) => Effect.zipRight(settle, rowsOf(target, collection)),
