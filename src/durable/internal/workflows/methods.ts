@@ -154,7 +154,13 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
     register: (workflow, body) =>
       Effect.flatMap(Requests.outside(Effect.context<never>()), (context) => {
         checked("the name of the workflow", nameOf(workflow))
-        return engine.register({ workflow, body, context, engine: self, runs: new Runs() })
+        return engine.register({
+          workflow,
+          body,
+          context: engine.ground.ownOf?.(context) ?? context,
+          engine: self,
+          runs: new Runs()
+        })
       }),
     execute: execute(engine),
     poll: (workflow, executionId) =>
