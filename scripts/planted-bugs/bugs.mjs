@@ -555,6 +555,77 @@ export const bugs = [
     bug: "false",
     feature: "fences",
     law: "a step agrees with the model"
+  },
+  // These are faults that the engine of workflows could have.
+  {
+    name: "signal-takes-no-turn",
+    file: "src/durable/internal/workflows/run/operations.ts",
+    at: "const [key, turn] = [keys.deferred(given.name), «run.turnOf(instance)»]",
+    bug: "null",
+    feature: "workflows"
+  },
+  {
+    name: "activities-share-their-keys",
+    file: "src/durable/internal/workflows/run/calls.ts",
+    at: "() => ({ name: «`${actorKey}/${incarnation}/${name}`» })",
+    bug: "`${actorKey}/${incarnation}`",
+    feature: "workflows"
+  },
+  {
+    name: "each-run-has-new-keys",
+    file: "src/durable/internal/workflows/run/calls.ts",
+    at: "const { history, setup: { incarnation, origin: { actorKey, epoch, job }, place } } = «run»",
+    bug: "{ ...run, setup: { ...run.setup, incarnation: String(run.setup.link.run) } }",
+    feature: "workflows"
+  },
+  {
+    name: "abandoned-run-compensates",
+    file: "src/durable/internal/workflows/run/Body.ts",
+    at: "«abandon(instance)»\n    const ends",
+    bug: "void Effect.runFork(Scope.close(instance.scope, Exit.failCause(interruption)))",
+    feature: "workflows"
+  },
+  {
+    name: "rest-ignores-newer-entries",
+    file: "src/durable/internal/workflows/execution/handlers.ts",
+    at: "if («state.length !== seen») return false",
+    bug: "false",
+    feature: "workflows"
+  },
+  {
+    name: "former-run-may-write",
+    file: "src/durable/internal/workflows/execution/handlers.ts",
+    at: "if («state.run !== run») return null\n  if (number <= state.write)",
+    bug: "(state.write = state.run === run ? state.write : 0, false)",
+    feature: "workflows"
+  },
+  {
+    name: "ending-is-not-stored",
+    file: "src/durable/internal/workflows/run/Body.ts",
+    at: "«isSuccess(value)» ? Effect.void",
+    bug: "true",
+    feature: "workflows"
+  },
+  {
+    name: "interruption-forgets-begun-activities",
+    file: "src/durable/internal/workflows/run/History.ts",
+    at: "turns: «number === 1» ?",
+    bug: "false",
+    feature: "workflows"
+  },
+  {
+    name: "arrival-wakes-nobody",
+    file: "src/durable/internal/workflows/execution/Step.ts",
+    at: "if («this.awaits(key)») this.wake()",
+    bug: "this.state.job !== 0 && this.awaits(key)",
+    feature: "workflows"
+  },
+  {
+    name: "finished-execution-keeps-its-timers",
+    file: "src/durable/internal/workflows/execution/Step.ts",
+    at: "«self.cancel(timerName(hash))»",
+    bug: "undefined",
+    feature: "workflows"
   }
 ]
 

@@ -24,6 +24,8 @@ export class Cluster {
   readonly nodes = new Map<string, Nodes.Node<DurableActors>>()
   /** The logged errors that the run causes on purpose. */
   expectedError: RegExp | undefined
+  /** Gets the text of each log message. */
+  onLog: ((text: string) => void) | undefined
 
   private readonly expected: Array<{ readonly text: string; isLogged: boolean }> = []
 
@@ -75,6 +77,7 @@ export class Cluster {
       const text = [message, ...Cause.isEmpty(cause) ? [] : [Cause.squash(cause)]].join(": ")
       this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
       this.stubborn.onLog(node, text)
+      this.onLog?.(text)
       for (const warning of this.expected) warning.isLogged ||= text.includes(warning.text)
       if (logLevel._tag === "Error" && !this.expectedError?.test(text)) {
         this.stage.violation("no defect", `${node}: ${text}`)

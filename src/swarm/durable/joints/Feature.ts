@@ -10,7 +10,7 @@ import type { Finding } from "../judges/Chains.js"
 import type { Stage } from "../Setting.js"
 import type { Clients } from "./Clients.js"
 import type { Disturbance } from "./Disturbance.js"
-import type { Fleet } from "./Fleet.js"
+import type { Addition, Fleet } from "./Fleet.js"
 import type { History } from "./History.js"
 import type { Lags } from "./Lags.js"
 import type { AnyModel, Model } from "./Model.js"
@@ -66,6 +66,12 @@ export interface Part extends Source {
   readonly keepBusy?: (plan: Plan, millis: number) => { readonly start: Action; readonly cancel: Action }
   /** Lets the actor start work that soon locks an actor for a while. Returns the step that has taken the lock, if one has. */
   readonly lock?: (actor: string) => Effect.Effect<Step | undefined>
+  /** What it adds to each node. Only a seed that has switched the feature on calls it, so the others start as without it. */
+  readonly attach?: (isFocused: boolean) => Addition
+  /** Runs beside the load of each round. */
+  readonly accompany?: Effect.Effect<void>
+  /** Ends the work of its own clients after the disturbances, and bounds its own waits. */
+  readonly settle?: Effect.Effect<void>
   readonly jobsAt?: (host: Host) => JobHandlers
   /** Looks at an actor from the outside, or makes a series of calls, beside the load and the disturbances. */
   readonly probe?: (actor: string) => Effect.Effect<unknown> | undefined

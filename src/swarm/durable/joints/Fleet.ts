@@ -15,6 +15,12 @@ import type { Host } from "./Plan.js"
 import { caller } from "./setting.js"
 import type { Release } from "./Specimen.js"
 
+/** A further type of actors at each node, and a layer that the hosts build on their node. */
+export interface Addition {
+  readonly behavior: Behavior<never>
+  readonly layerAt: (host: Host) => Layer.Layer<never, never, DurableActors.DurableActors>
+}
+
 export class Fleet {
   /** Set while all nodes must stay down. */
   isHalted = false
@@ -35,7 +41,7 @@ export class Fleet {
     return this.stage.setting.hosts
   }
 
-  start(behaviorAt: (host: Host) => Behavior<never>) {
+  start(behaviorAt: (host: Host) => Behavior<never>, additions: ReadonlyArray<Addition>) {
     const { hosts, options, partitions, tempo } = this.stage.setting
     const replicaAt = ({ name: node }: Process) =>
       Layer.provide(
@@ -45,9 +51,10 @@ export class Fleet {
     return this.cluster.start(this.store ?? { layer: replicaAt }, (process) => {
       const release = this.releaseOf(this.release)
       this.running.set(process.name, release)
-      return process.name === caller
-        ? DurableActors.layerCaller([release.type], options)
-        : DurableActors.layer([behaviorAt({ process, release })], options)
+      const [host, added] = [{ process, release }, additions.map(({ behavior }) => behavior)]
+      if (process.name === caller) return DurableActors.layerCaller([release.type, ...added], options)
+      const node = DurableActors.layer([behaviorAt(host), ...added], options)
+      return additions.reduce((below, { layerAt }) => Layer.provideMerge(layerAt(host), below), node)
     })
   }
 

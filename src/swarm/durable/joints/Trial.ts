@@ -105,7 +105,9 @@ export class Trial {
   private readonly start: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
     const { design, fleet } = this.run
     const handlers = new Handlers(this.run, [...this.parts.values()])
-    yield* fleet.start((host) => handlers.behaviorAt(host))
+    const additions = [...this.parts].filter(([, part]) => this.active.includes(part))
+      .flatMap(([{ name }, part]) => part.attach?.(name === this.frame.focus) ?? [])
+    yield* fleet.start((host) => handlers.behaviorAt(host), additions)
     if (design.isStrict) yield* Effect.forkScoped(watchStrictLetters(this.run))
     // a new cluster of Raft begins only when all of its members have answered
     if (design.isReplicated) {
@@ -143,7 +145,7 @@ export class Trial {
         const start = i === 0 ? 0 : draws.between(0, 2 * tempo)
         const [size, spread] = [draws.between(1, 6), draws.size(2, Math.min(tempo >> 1, 500))]
         return Array.from({ length: size }, () => Effect.delay(this.drawUse(actor), start + draws.between(0, spread)))
-      }).flat()
+      }).flat().concat(this.active.flatMap(({ accompany }) => accompany ? [accompany] : []))
     )
   })
 
@@ -187,6 +189,7 @@ export class Trial {
     for (const plan of script.plans) plan.crashes = 0
     const deletion = design.isPatient ? history.steps.find(({ plan }) => plan.deletes) : undefined
     if (deletion) yield* Effect.sleep(Math.max(0, deletion.beganAt + minute + design.tempo - now()))
+    for (const { settle } of this.active) if (settle) yield* settle
     yield* eventually("work ends", this.unfinishedWork)
     yield* together(this.active.flatMap(({ audit }) => audit ? [eventually("the healed cluster answers", audit)] : []))
     // an audit may have seen a step that only a later one can prove

@@ -13,6 +13,7 @@ import { reminders } from "./features/reminders.js"
 import { sends } from "./features/sends.js"
 import { state } from "./features/state.js"
 import { transactions } from "./features/transactions.js"
+import { workflows } from "./features/workflows.js"
 
 export const features: ReadonlyArray<Feature> = [
   state,
@@ -27,5 +28,6 @@ export const features: ReadonlyArray<Feature> = [
   quarantine,
   deploys,
   transactions,
-  fences
+  fences,
+  workflows
 ]

@@ -16,6 +16,7 @@ import { features } from "./features.js"
 import { rareEvents as ofCopies } from "./features/keptStates.js"
 import { rareEvents as ofLocks } from "./features/locks.js"
 import { rareEvents as ofTransactions } from "./features/transactions.js"
+import { rareEvents as ofWorkflows } from "./features/workflows.js"
 import type { History } from "./History.js"
 import { describe } from "./Plan.js"
 import { caller, designOf, drawSetting } from "./setting.js"
@@ -36,7 +37,8 @@ export const rareEvents = [
   ...ofLocks,
   ...ofTransactions,
   ...ofTroubles,
-  ...ofVictim
+  ...ofVictim,
+  ...ofWorkflows
 ]
 
 export interface Focus {

@@ -31,8 +31,8 @@ export const unconvertedOf = (name: string) =>
       const { manifest } = (yield* formats.fetch(type, value)) ?? type
       if (manifest.version < type.manifest.version) old.push(subject)
     }
-    for (const { id, name, version } of yield* Stream.runCollect(DurableActors.reminders)) {
-      if (version !== type.manifest.version) old.push(`the reminder "${name}" of ${id}`)
+    for (const { id, name, type: owner, version } of yield* Stream.runCollect(DurableActors.reminders)) {
+      if (owner === type.name && version !== type.manifest.version) old.push(`the reminder "${name}" of ${id}`)
     }
     return old
   })

@@ -155,7 +155,7 @@ class Reminders implements Part {
       const judge = history.look()
       const all = Effect.orElseSucceed(Stream.runCollect(DurableActors.reminders), () => undefined)
       const found = Option.getOrUndefined(yield* fleet.at(stage.draws.pick(fleet.hosts), () => all))
-      const listed = found && [...found]
+      const listed = found && [...found].filter(({ type }) => type === "Specimen")
       if (listed) {
         judge((replay, window) => actors.flatMap((actor) => [...this.judgeList(actor, listed, replay, window)]))
       }

@@ -1,0 +1,228 @@
+/**
+ * Workflows. Each round starts executions of random programs, whose activities call the specimen. The limits of the engine are
+ * so small that runs wait for slots, leave the memory, and are replayed.
+ *
+ * The first release has version 1 without its patches. The later ones add the patches, and version 2.
+ */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as ActorWorkflows from "../../../../durable/ActorWorkflows.js"
+import * as DurableActors from "../../../../durable/DurableActors.js"
+import { hasEnded, type State } from "../../../../durable/internal/workflows/execution/data.js"
+import { together } from "../../../workloads/callers.js"
+import type { Finding } from "../../judges/Chains.js"
+import type { Feature, Part, Run } from "../Feature.js"
+import type { Host } from "../Plan.js"
+import type { Replay } from "../Replay.js"
+import { caller } from "../setting.js"
+import { Body, declared, interrupted } from "../workflows/Body.js"
+import { Customers } from "../workflows/Customers.js"
+import { Journal } from "../workflows/Journal.js"
+import { judge } from "../workflows/judges.js"
+import { familyOf, type Program, Programs, worksOf } from "../workflows/Program.js"
+
+/** How many executions a round may start, and after how many, with their children, a run starts no more. */
+const sizes = { usual: { ofRound: 2, ofRun: 4 }, focused: { ofRound: 4, ofRun: 10 } }
+
+const drawOptions = ({ design: { tempo }, stage: { draws } }: Run): ActorWorkflows.Options => ({
+  maxRunning: draws.pick([1, 2, 2, 8]),
+  // a waiting run counts a little over 32 KB
+  maxWaitingBytes: draws.pick([1, 40_000, 80_000, undefined]),
+  suspendAfter: draws.size(1, 2 * tempo),
+  timeout: 400 * tempo
+})
+
+class Workflows implements Part {
+  private readonly journal: Journal
+  private readonly programs: Programs
+  private readonly customers: Customers
+  private readonly roots: Array<Program> = []
+  private readonly results = new Map<Program, string>()
+  /** The executions that have ended and are tidy, or that never start. */
+  private readonly closed = new Set<Program>()
+  private size = sizes.usual
+
+  constructor(private readonly run: Run) {
+    this.journal = new Journal(run)
+    this.programs = new Programs(run, run.stage.draws.fork("programs"))
+    this.customers = new Customers(run, this.journal)
+  }
+
+  readonly attach: NonNullable<Part["attach"]> = (isFocused) => {
+    if (isFocused) this.size = sizes.focused
+    const options = drawOptions(this.run)
+    this.run.stage.tell(`the engine of workflows has the options ${JSON.stringify(options)}`)
+    this.run.fleet.cluster.onLog = (text) => {
+      const [, id, cause] = /the execution (\S+) is blocked, because (.*)/s.exec(text) ?? []
+      const program = id && this.programs.all.find((one) => this.customers.actorIdOf(one) === id)
+      if (program) this.judgeBlock(program, cause!)
+    }
+    return { behavior: ActorWorkflows.engine(options), layerAt: (host) => this.layerAt(host) }
+  }
+
+  private codeAt(host: Host, isLater: boolean) {
+    const { journal, programs, run } = this
+    const layers = declared.filter(({ version }) => isLater || version === 1).map(({ version, workflow }) =>
+      workflow.toLayer(({ number }) => {
+        const program = programs.all[number]!
+        if (program.version !== version) run.stage.violation("an execution keeps its version", `execution ${number}`)
+        return new Body(run, journal, { ...host, program, hasPatches: isLater }).whole
+      })
+    )
+    return Layer.mergeAll(Layer.empty, ...layers)
+  }
+
+  /** A rollback blocks the executions that need the later code. So a host of the first release gets that code in the end. */
+  private layerAt(host: Host) {
+    const { design: { tempo }, history, stage: { isHealed } } = this.run
+    const needsCorrection = () => isHealed() && history.has("deploy")
+    const layer = host.release.number > 1 || needsCorrection()
+      ? this.codeAt(host, true)
+      : Layer.scopedDiscard(Effect.forkScoped(Effect.gen(this, function*() {
+        yield* Effect.scoped(Effect.gen(this, function*() {
+          yield* Layer.build(this.codeAt(host, false))
+          while (!needsCorrection()) yield* Effect.sleep(4 * tempo)
+        }))
+        yield* Layer.launch(this.codeAt(host, true))
+      })))
+    return layer as Layer.Layer<never, never, DurableActors.DurableActors> // the node has the engine
+  }
+
+  readonly accompany = Effect.suspend(() => {
+    const { customers, programs, run: { design: { tempo }, fleet, stage: { draws } } } = this
+    const fresh = Array.from(
+      { length: programs.all.length < this.size.ofRun ? draws.between(1, this.size.ofRound) : 0 },
+      () => programs.draw(fleet.release > 1 && draws.chance(0.4) ? 2 : 1)
+    )
+    this.roots.push(...fresh)
+    const starts = fresh.map((root) => Effect.delay(customers.begin(root), draws.size(1, tempo)))
+    return together([customers.continue(0.5), ...starts])
+  })
+
+  /** Only code that has really changed may block an execution. */
+  private judgeBlock(program: Program, cause: string): void {
+    const { history, stage: { count, violation } } = this.run
+    const notes = this.journal.of(program)
+    const patched = notes.find(({ kind }) => kind === "patches")
+    const isUnpatched = patched && notes.some(({ pass, position }) => !pass.hasPatches && position > patched.position)
+    if (cause.includes("has no version 2") && history.has("deploy")) count("a host lacks the version of an execution")
+    else if (cause.includes("its history has") && isUnpatched) count("a host lacks the patch of an execution")
+    else violation("unchanged code is never blocked", `execution ${program.number}: ${cause}`)
+  }
+
+  /** Returns what an execution has still to do. It wakes none, so a lost wake stays lost. */
+  private obstacleOf(program: Program): Effect.Effect<string | undefined> {
+    const { customers, run: { stage: { violation } } } = this
+    const name = `execution ${program.number}`
+    return Effect.gen(this, function*() {
+      const look = Effect.flatMap(customers.refOf(program), DurableActors.describe)
+      const { isStored, jobs, problems, reminders, sends, state } = yield* customers.insist(look, caller)
+      if (isStored === null) return problems.join("; ")
+      const { detail = "", status = "absent", waits }: Partial<State> = JSON.parse(state ?? "{}")
+      if (status === "blocked") this.judgeBlock(program, detail)
+      const isUnborn = program.isChild && (status === "absent" || status === "early") &&
+        !this.journal.of(program).some(({ isSure }) => isSure)
+      if (!isUnborn && !hasEnded(status)) return `${name} is ${status}: ${detail || waits}`
+      const [row] = [...jobs.items, ...sends.items]
+      if (row !== undefined) return `${name} has the row ${row.key}: ${row.json}`
+      const timers = reminders.items.map((one) => one.name).join()
+      if (timers !== (status === "absent" ? "" : "expire")) {
+        violation("a finished execution keeps only the timer of its retention", `${name} has [${timers}]`)
+      }
+      if (program.isChild && !isUnborn) this.results.set(program, yield* customers.resultOf(program))
+      this.closed.add(program)
+      return undefined
+    })
+  }
+
+  /** A child comes after its parent, which may still start it. */
+  private readonly unfinished = Effect.gen(this, function*() {
+    const obstacles: Array<string> = []
+    const visit = (program: Program): Effect.Effect<void> =>
+      Effect.map(
+        this.closed.has(program) ? Effect.succeed(undefined) : this.obstacleOf(program),
+        (obstacle) => void (obstacle !== undefined && obstacles.push(obstacle))
+      )
+    for (const program of this.roots.flatMap(familyOf)) {
+      yield* visit(program)
+      // a child that has not started counts as closed only if nothing is left that could start it
+      if (obstacles.length > 0 && program.isChild && !this.results.has(program)) this.closed.delete(program)
+    }
+    return obstacles.length > 0 ? obstacles.join("; ") : undefined
+  })
+
+  readonly settle = Effect.suspend(() => {
+    const { customers, results, run: { stage: { eventually } } } = this
+    const answers = this.roots.map((root) =>
+      Effect.map(customers.resultOf(root), (result) => results.set(root, result))
+    )
+    const ends = Effect.zipRight(
+      eventually("calls end", Effect.as(customers.continue(1), undefined)),
+      eventually("each execution ends", this.unfinished)
+    )
+    // the clients wait from now on, and get their time after the executions have had theirs
+    return Effect.scoped(Effect.gen(function*() {
+      let isAnswered = false
+      yield* Effect.forkScoped(Effect.map(together(answers), () => isAnswered = true))
+      yield* ends
+      yield* eventually(
+        "a waiting client gets the result",
+        Effect.sync(() => isAnswered ? undefined : "one still waits")
+      )
+    }))
+  })
+
+  readonly judge = (replay: Replay): Iterable<Finding> =>
+    [...this.results].flatMap(([program, result]) => {
+      const { customers: { tooLate }, run, run: { stage: { count } } } = this
+      const notes = this.journal.of(program)
+      const starts = notes.filter(({ kind }) => kind === "starts").map(({ subject }) => subject)
+      const undoers = new Set(notes.filter(({ kind }) => kind === "undoes").map(({ pass }) => pass))
+      if (new Set(starts).size < starts.length) count("an activity starts again")
+      if (undoers.size > 0) count(`${result === interrupted ? "an interruption" : "a failure"} is compensated`)
+      if (undoers.size > 1) count("a later run continues the compensations")
+      if (notes.some(({ kind }) => kind === "patches")) count("a patch applies")
+      return judge({ run, program, notes, result, tooLate }, replay)
+    })
+
+  /** An execution that calls the actor has run at its host before the later step, and has gone on at the host of that step. */
+  readonly isInUse: Part["isInUse"] = ({ actor, after, before }) =>
+    this.programs.all.some((program) => {
+      const notes = this.journal.of(program)
+      return notes.some(({ clock, pass }) => pass.process === before.process && clock < after.id) &&
+        notes.some(({ clock, pass }) => pass.process === after.process && clock >= after.id) &&
+        worksOf(program).some(({ calls }) => calls.some(({ plans }) => plans.some((plan) => plan.actor === actor)))
+    })
+}
+
+export const rareEvents = [
+  "a history is read in short pages",
+  "an execution is paused",
+  "an activity starts again",
+  "a failure is compensated",
+  "an interruption is compensated",
+  "a later run continues the compensations",
+  "a patch applies",
+  "a host lacks the version of an execution",
+  "a host lacks the patch of an execution"
+]
+
+export const workflows: Feature = {
+  name: "workflows",
+  share: 0.25,
+  laws: {
+    "crash":
+      "The next run takes the same decisions, starts no recorded activity, and compensates nothing for the crash.",
+    "handover": "An execution moves with its waits, and the calls of an activity that was cut off take effect once.",
+    "sleep": "A signal, a timer or a child wakes an execution that has left the memory, and its replay agrees.",
+    "deletion": "The calls of an activity take effect once, also if their actor is deleted between two of its starts.",
+    "pause": "An activity waits for a paused actor without failing, and a paused execution loses no wake.",
+    "retry": "An activity's call takes effect once beside the retry of a dead letter, and no execution makes one.",
+    "deploy": "An open execution keeps its version and its side of each patch, and unchanged code is not blocked.",
+    "rollback": "An execution that needs the later code is blocked without a compensation, and goes on with that code.",
+    "restore": "An execution goes on from the backup with its signals and timers, and each call takes effect once.",
+    "full store": "A refused write or call is repeated, so it fails no activity and loses no result.",
+    "slow commit": "A body gets no result before it is durable, and no signal is lost while its run comes to rest."
+  },
+  begin: (run) => new Workflows(run)
+}

@@ -1,0 +1,5 @@
+import { Workflow } from "../workflow.js"
+
+export * from "effect/workflow/Workflow"
+
+export const { make } = Workflow
