@@ -94,7 +94,7 @@ class Workflows implements Part {
       { length: programs.all.length < this.size.ofRun ? draws.between(1, this.size.ofRound) : 0 },
       () => programs.draw(fleet.release > 1 && draws.chance(0.4) ? 2 : 1)
     )
-    this.roots.push(...fresh)
+    for (const root of fresh) this.roots.push(root)
     const starts = fresh.map((root) => Effect.delay(customers.begin(root), draws.size(1, tempo)))
     return together([customers.continue(0.5), ...starts])
   })

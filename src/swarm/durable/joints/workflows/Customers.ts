@@ -73,7 +73,7 @@ export class Customers {
       yield* together(signals("early").map(({ send }) => send))
       const start = Effect.gen(this, function*() {
         yield* this.start(root)
-        this.later.push(...signals("late").map(({ send }) => send))
+        for (const { send } of signals("late")) this.later.push(send)
         if (draws.chance(0.1)) this.later.push(this.pause(draws.pick(family)))
         if (!root.isDoomed) return
         const time = draws.pick(["late", "soon", "on cue", "on cue"])
