@@ -29,6 +29,14 @@ const hasSucceeded = (outcome: string): boolean => outcome !== interrupted && !i
 function* judgeDecisions({ notes, program: { body, isDoomed }, result, tooLate }: Evidence): Iterable<Finding> {
   for (const part of partsOf(body)) {
     const { name } = part
+    const [applied] = sure(notes, "patches", name)
+    if (part.kind === "patch" && applied !== undefined) {
+      const old = new Set(partsOf(part.first).map((one) => one.name))
+      const work = [...sure(notes, "starts"), ...sure(notes, "gets")].find((one) => old.has(one.subject.split("/")[0]!))
+      if (work !== undefined) {
+        yield ["an execution keeps its side of a patch", `${name} applies, and ${work.subject} ran`]
+      }
+    }
     const got = sure(notes, "gets", name)
     const [outcome, other] = valuesOf(got)
     if (outcome === undefined) continue
