@@ -2,7 +2,7 @@
  * Workflows. Each round starts executions of random programs, whose activities call the specimen. The limits of the engine are
  * so small that runs wait for slots, leave the memory, and are replayed.
  *
- * The first release has version 1 without its patches. The later ones add the patches, and version 2.
+ * Release 1 has version 1 without its patches. The later ones add the patches, and version 2.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -72,7 +72,7 @@ class Workflows implements Part {
     return Layer.mergeAll(Layer.empty, ...layers)
   }
 
-  /** A rollback blocks the executions that need the later code. So a host of the first release gets that code in the end. */
+  /** A rollback blocks the executions that need the later code. So a host of release 1 gets that code in the end. */
   private layerAt(host: Host) {
     const { design: { tempo }, history, stage: { isHealed } } = this.run
     const needsCorrection = () => isHealed() && history.has("deploy")
