@@ -162,6 +162,24 @@ story("a patch applies only where no earlier run has passed", function*(office) 
   expect(yield* b.run(both)).toEqual(["false,false,true", "true,true,true"])
 })
 
+story("a rollback does not take the old path of a patch that has applied", function*({ host, log, step }) {
+  const release = (isPatched) =>
+    body(function*() {
+      return yield* isPatched && (yield* ActorWorkflows.patched("approval")) ? wait("approved") : step("pay")
+    })
+  const a = yield* host("a", release(true))
+  yield* a.run(start())
+  yield* Effect.sleep(5_000)
+  yield* a.stop
+  const b = yield* host("b", release(false))
+  yield* b.run(signal("approved"))
+  yield* Effect.sleep(15_000)
+  expect(log).toEqual([])
+  expect((yield* b.run(stateOf())).detail).toMatch(/has the patch "approval", but the body now asks for the activity/)
+  yield* b.stop
+  expect(yield* (yield* host("c", release(true))).run(finish())).toBe("approved")
+})
+
 story("a thousand signals need few replays, and a sleeping execution has no job", function*({ host }) {
   let runs = 0
   const a = yield* host(

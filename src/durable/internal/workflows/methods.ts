@@ -207,4 +207,4 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
 }
 
 export const patched = (name: string): Effect.Effect<boolean> =>
-  inBody("a patch", (scene) => operations.patch(scene, checked("the name of the patch", name)))
+  inBody("a patch", (scene, instance) => operations.patch(scene, instance, checked("the name of the patch", name)))

@@ -94,12 +94,14 @@ export const sizeOf = ({ name, value }: Entry): number => 64 + Buffer.byteLength
 export const keys = {
   activity: (name: string, attempt: number): string => `activity ${attempt} ${name}`,
   deferred: (name: string): string => `deferred ${name}`,
-  child: (actorId: string): string => `child ${actorId}`
+  child: (actorId: string): string => `child ${actorId}`,
+  patch: (name: string): string => `patch ${name}`
 }
 
 /** Returns a phrase such as `the activity "charge"`. */
 export const describeKey = (key: string): string => {
-  const [, kind, attempt = "1", name] = /^(activity|deferred|child) (?:(?<=^activity )(\d+) )?(.*)$/s.exec(key) ?? []
+  const [, kind, attempt = "1", name] = /^(activity|deferred|child|patch) (?:(?<=^activity )(\d+) )?(.*)$/s.exec(key) ??
+    []
   if (name === undefined) return "any result"
   if (name.startsWith(clockPrefix)) return `the sleep ${JSON.stringify(name.slice(clockPrefix.length))}`
   return `${attempt === "1" ? "" : `attempt ${attempt} of `}the ${kind} ${JSON.stringify(name)}`

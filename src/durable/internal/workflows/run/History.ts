@@ -39,6 +39,11 @@ export class History {
   /** The keys of the clocks and children that have been started. A child that is only detached maps to false. */
   readonly started = new Map<string, boolean>()
   readonly patches = new Map<string, boolean>()
+  /**
+   * The patches that apply, and after which the body's own fiber has got no result. Nothing else would show that code without
+   * their markers takes the old path, as it does after a rollback.
+   */
+  freshPatches: ReadonlyArray<TakenTurn> = []
   /** By the names of the activities. */
   readonly pins = new Map<string, Pins>()
   /** The positions of the latest `resume`, of the latest one with `force`, and of the latest entry from outside. */
@@ -80,6 +85,9 @@ export class History {
       case "detach":
         return void this.started.set(keys.child(name), kind === "start" || this.started.get(keys.child(name)) === true)
       case "patch":
+        if (number === 1 && turn !== null) {
+          this.freshPatches = [...this.freshPatches, { ...turn, key: keys.patch(name) }]
+        }
         return void this.patches.set(name, this.patches.get(name) ?? number === 1)
       case "calls":
         return this.pin(name, { formats: JSON.parse(value), generation: number, position })
@@ -100,6 +108,7 @@ export class History {
 
   private addTurn(key: string, turn: Turn | null): void {
     if (turn === null || this.keysWithTurns.has(key)) return
+    if (turn.isMain && !isSleep(key)) this.freshPatches = []
     this.keysWithTurns.add(key)
     this.turns.push({ ...turn, key })
   }

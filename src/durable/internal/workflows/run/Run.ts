@@ -203,7 +203,7 @@ export class Run {
       return result
     }
     const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect
-    const isNew = kind !== "wait" && turns.taken === history.turns.length && !this.isUnderWay(key)
+    const isNew = kind !== "wait" && !turns.isReplaying && turns.taken === history.turns.length && !this.isUnderWay(key)
     return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
   }
 

@@ -19,11 +19,12 @@ export class Turns {
 
   constructor(private readonly history: History) {
     this.recorded = history.turns.length
-    this.expected = history.turns.filter(({ key }) => !isSleep(key)).sort((a, b) => a.asked - b.asked).toReversed()
+    this.expected = [...history.turns.filter(({ key }) => !isSleep(key)), ...history.freshPatches]
+      .sort((a, b) => a.asked - b.asked).toReversed()
   }
 
   get isReplaying(): boolean {
-    return this.taken < this.recorded
+    return this.taken < this.recorded || this.missing !== undefined
   }
 
   onAsked(key: string): void {

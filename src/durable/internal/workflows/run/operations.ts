@@ -263,12 +263,14 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
  * A patch applies unless an earlier run may have passed this place without it. That run has then left turns behind, or has waited
  * here, or was lost and may have begun an activity of the old path.
  */
-export const patch = ({ run }: Scene, name: string): Effect.Effect<boolean> => {
+export const patch = ({ run }: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
   const { history: { ending, patches }, setup: { earlier }, turns } = run
+  turns.onAsked(keys.patch(name))
+  run.wake()
   const mayHavePassed = turns.isReplaying ||
     (turns.taken === turns.recorded && (earlier.wasLost || earlier.hasWaited || ending !== undefined))
   const stored = patches.has(name)
     ? Effect.void
-    : run.record(entryOf("patch", { name, number: Number(!mayHavePassed) }))
+    : run.record(entryOf("patch", { name, number: Number(!mayHavePassed), turn: run.turnOf(instance) }))
   return Effect.map(stored, () => patches.get(name)!)
 }
