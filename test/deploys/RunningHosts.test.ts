@@ -227,3 +227,21 @@ story("what a host without heartbeats stores during an admission counts too", fu
     return { ...store, coordinate }
   }
 })
+
+const heartbeats = new Map()
+
+story("a heartbeat that reaches the store after its host has ended refuses no release", function*(stage) {
+  const a = yield* stage.host("a", [old.type])
+  yield* a.run(old.total)
+  const [earlier] = heartbeats.get("a")
+  yield* Effect.delay(a.kill, 1_000)
+  yield* Effect.fork(Effect.delay(stage.store.coordinate(earlier, []), 1_000))
+  const b = yield* starts(stage, "b", required)
+  expect(b && (yield* b.run(required.total))).toBe(whole)
+}, {
+  wrap: (store) => {
+    const coordinate = (...given) =>
+      Effect.suspend(() => heartbeats.set(store.node, given) && store.coordinate(...given))
+    return { ...store, coordinate }
+  }
+})

@@ -43,6 +43,9 @@ import type { Failure } from "./refusals.js"
 /** How often a start looks at the heartbeats within `lostAfter`. */
 const looks = 10
 
+/** The last heartbeats of a host can reach the store after its end. This many show that one still runs. */
+const livingBeats = 3
+
 /** Whether a finding concerns each message of its class, and not only those with certain values. */
 const refusesAll = (finding: Finding): boolean => {
   const { before, change, fields = [], path, skipped } = finding
@@ -182,7 +185,7 @@ export class Senders {
    * Fails if a running host has a release for which `refusalOf` gives an error, unless a host already runs this release.
    *
    * The row of a host outlasts a kill, and a host that has just been admitted has none yet. So this watches the members for
-   * `periods` times `lostAfter`. Only a host whose heartbeat appears or changes counts as running.
+   * `periods` times `lostAfter`. Only a host whose heartbeat keeps changing counts as running.
    */
   watch(
     refusalOf: (node: string, other: Variant) => Effect.Effect<IncompatibleActor | undefined, ActorStoreError>,
@@ -193,13 +196,20 @@ export class Senders {
       if (store.isExclusive === true) return
       const beats = new Map((yield* this.hosts).map(([{ beat, id }]) => [id, beat]))
       let refusal: IncompatibleActor | undefined
-      for (let look = 0; look < periods * looks; look++) {
+      const counted = new Set<string>()
+      for (let look = 1, last = periods * looks; look <= last; look++) {
         yield* Durations.sleep(settings.lostAfter / looks)
         const hosts = yield* this.hosts
         refusal = undefined
-        for (const [{ id }, other] of hosts.filter(([{ beat, id }]) => beats.get(id) !== beat)) {
+        for (const [{ beat, id }, other] of hosts.filter(([{ beat, id }]) => beats.get(id) !== beat)) {
           if (this.isOwn(other)) return void (this.hasMetOwn = true)
-          refusal = (yield* refusalOf(nodeOf(id), other)) ?? refusal
+          const found = yield* refusalOf(nodeOf(id), other)
+          if (found === undefined) continue
+          if (counted.size < livingBeats && !counted.has(`${id} ${beat}`)) {
+            counted.add(`${id} ${beat}`)
+            last = Math.max(last, look + looks)
+          }
+          if (counted.size === livingBeats) refusal = found
         }
         if (refusal !== undefined && !hosts.some(([, other]) => this.isOwn(other))) break
       }
