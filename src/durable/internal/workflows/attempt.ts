@@ -24,7 +24,7 @@ const parked = (message: string, until: Effect.Effect<void>) => Effect.fail(new 
 const blocked = (cause: string, until: Effect.Effect<void>) =>
   Effect.fail(new Parked({ message: cause, until, obstacle: `the execution is blocked, because ${cause}` }))
 
-const absenceOf = (engine: Engine, name: string, job: Job): string => {
+export const absenceOf = (engine: Engine, name: string, job: Pick<Job, "edition" | "version">): string => {
   if (job.edition !== edition) {
     return `it has started on Effect ${job.edition}, which gives its children other ids. Run it on that edition`
   }

@@ -67,6 +67,7 @@ export const ask = <Q extends Tagged & AnyRequest>(
     located((scene) => {
       const client = new Client(node, actorId)
       if (scene?.run.phase === "abandoned") return Effect.interrupt
+      if (scene?.run.setup.isDry) return scene.run.setup.link.line.ask(request)
       if (scene !== undefined) {
         const { origin, place } = scene.run.setup
         return Effect.provideService(client.ask(request, { report: place.report }), CurrentOrigin, keyless(origin))

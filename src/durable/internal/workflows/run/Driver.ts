@@ -81,6 +81,7 @@ export class Driver {
     const answer = questions.nextAnswer(run.isAllowed)
     if (answer !== undefined) return this.progress(answer)
     if (turns.isReplaying) return this.exchange() ?? this.awaitReplay(turns.missing!) // nothing else holds a turn back
+    if (run.setup.isDry) return this.beginWork() ?? this.exchange() ?? this.endDry()
     return this.close() ?? this.beginWork() ?? this.exchange() ?? this.wait()
   }
 
@@ -191,6 +192,7 @@ export class Driver {
     if (wanted.length === 0) return undefined
     const { shortage } = run
     if (shortage !== undefined) return Effect.sync(() => void (run.stop = { _tag: "Block", cause: shortage }))
+    if (run.setup.isDry) return undefined
     const begun = wanted.filter(({ kind }) => kind === "activity").map(({ key }) => key)
     const attempting = place.isSuspect && begun.length > 0
       ? [...run.running.keys(), ...begun].slice(0, 8).map(describeKey).join(", ")
@@ -283,6 +285,14 @@ export class Driver {
     return this.hasLostWork
       ? moved
       : this.rest({ status: "running", waits: [], failure: "", leaves: false }, () => moved)
+  }
+
+  /** The line of a dry run refuses the rest until it has seen enough of the body. */
+  private endDry(): Move {
+    const { run: { stop }, waits } = this
+    return stop?._tag === "Block"
+      ? this.block(stop.cause)
+      : this.rest({ status: "waiting", waits, failure: "", leaves: true }, () => Effect.succeed({ _tag: "Done" }))
   }
 
   private block(cause: string): Move {

@@ -57,6 +57,8 @@ export interface Setup {
   readonly earlier: { readonly wasLost: boolean; readonly hasWaited: boolean }
   /** Milliseconds on a monotonic clock. */
   readonly now: () => number
+  /** True in the check of a deploy. The run then only replays: it begins no work, and runs no compensation. */
+  readonly isDry?: boolean
 }
 
 export class Run {
@@ -192,7 +194,7 @@ export class Run {
 
   /** The body's own fiber races with no other, so it need not wait for the driver. Returns null if it must after all. */
   private answerAtOnce(question: Omit<Question, "answer">): Result | undefined | null {
-    const { history, questions, setup: { place }, turns } = this
+    const { history, questions, setup: { isDry, place }, turns } = this
     const { key, kind } = question
     if (question.turn?.isMain !== true || !questions.isEmpty || !place.hasSlot || this.phase !== "body") return null
     const result = kind === "write" ? undefined : history.results.get(key)
@@ -202,7 +204,7 @@ export class Run {
       turns.take()
       return result
     }
-    const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect
+    const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry
     const isNew = kind !== "wait" && turns.taken === history.turns.length && !this.isUnderWay(key)
     return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
   }
