@@ -6,8 +6,11 @@
  */
 import type * as Effect from "effect/Effect"
 import type { WorkflowEngine, WorkflowInstance } from "../edition/Workflows.js"
+import type { ActorStoreError } from "./internal/stores/types.js"
 import type { Behavior } from "./internal/types.js"
 import { behaviorOf } from "./internal/workflows/behavior.js"
+import { check as checkDeploy, type CheckOptions } from "./internal/workflows/deploys/check.js"
+import type { CheckReport } from "./internal/workflows/deploys/report.js"
 import * as methods from "./internal/workflows/methods.js"
 import { type Options, settingsOf } from "./internal/workflows/settings.js"
 
@@ -44,3 +47,17 @@ export const engine = (options: Options = {}): Engine =>
  * @category combinators
  */
 export const patched: (name: string) => Effect.Effect<boolean, never, WorkflowInstance> = methods.patched
+
+export type { CheckOptions } from "./internal/workflows/deploys/check.js"
+export type { CheckReport } from "./internal/workflows/deploys/report.js"
+
+/**
+ * Says whether the open executions of a store can continue with the workflows that are registered at this node. Run it before a
+ * deploy, with the layers of the new release on `DurableActors.layerCaller`. It replays each history, changes no execution, and
+ * runs no activity and no compensation. Throws a `RangeError` for an invalid option.
+ *
+ * @since 0.5.0
+ * @category deploys
+ */
+export const check = (options: CheckOptions = {}): Effect.Effect<CheckReport, ActorStoreError, WorkflowEngine> =>
+  checkDeploy(options)

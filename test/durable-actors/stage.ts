@@ -88,7 +88,7 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
     const log = []
     let spent = 0
     /** `given` is a name, or a node that starts again. */
-    const start = (given, layer) => {
+    const launch = (given, layer) => {
       const name = given.name ?? given
       const commit = (batches) => Effect.delay(store.commit(batches), 2)
       const own = Effect.map(Network.Network, (network) => wrap({ ...store, node: name, network, commit }))
@@ -100,9 +100,9 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
         ))))
       const ground = Layer.mergeAll(Layer.effect(ActorStore.ActorStore, own), logInto(log), busy)
       const whole = Layer.provide(layer, ground)
-      const started = given === name ? cluster.start(name, whole) : given.restart({ layer: whole })
-      return Effect.tap(started, (node) => node.run(DurableActors.ready))
+      return given === name ? cluster.start(name, whole) : given.restart({ layer: whole })
     }
+    const start = (given, layer) => Effect.tap(launch(given, layer), (node) => node.run(DurableActors.ready))
     const copy = (source) =>
       Effect.gen(function*() {
         const archive = yield* Effect.provideService(all(source), ActorStore.ActorStore, store)
@@ -117,6 +117,8 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       cluster,
       store,
       start,
+      /** Like `start`, but does not wait until the node is ready. */
+      launch,
       host: (name, types, options = {}) => start(name, DurableActors.layer(types, options)),
       caller: (name, types, options = {}) => start(name, DurableActors.layerCaller(types, options)),
       /** Returns the lines of the log that match. */

@@ -1,0 +1,105 @@
+/** What the check of a deploy has found. Each list has a limit, and the counts go on beyond it. */
+import { executionIdIn, workflowIn } from "../execution/data.js"
+import type { Objection } from "./replay.js"
+
+/**
+ * @since 0.5.0
+ * @category models
+ */
+export interface CheckReport {
+  /**
+   * - `Safe`: each open execution was replayed, and can continue with this release.
+   * - `Unsafe`: a version is missing, or an execution would be blocked or diverted.
+   * - `Incomplete`: nothing of that was found, but some executions were not checked.
+   */
+  readonly _tag: "Safe" | "Unsafe" | "Incomplete"
+  /** The whole report as text. */
+  readonly message: string
+  /** Each open execution that the check has found counts in `open`, and in one of the others. */
+  readonly counts: {
+    readonly open: number
+    readonly passed: number
+    readonly blocked: number
+    readonly diverted: number
+    readonly unchecked: number
+  }
+  /** The versions that open executions need. */
+  readonly versions: ReadonlyArray<
+    { readonly workflow: string; readonly version: number; readonly open: number; readonly isMissing: boolean }
+  >
+  /** The patches for which open executions take the earlier path, or would with this release. */
+  readonly patches: ReadonlyArray<{ readonly workflow: string; readonly patch: string; readonly open: number }>
+  /** The first `maxFindings` executions of each kind that have not passed. */
+  readonly findings: ReadonlyArray<{
+    readonly kind: "blocked" | "diverted" | "unchecked"
+    readonly workflow: string
+    readonly executionId: string
+    readonly cause: string
+  }>
+  /** Why the counts, the versions or the patches may lack something. */
+  readonly gaps: ReadonlyArray<string>
+}
+
+/** Maximum number of versions, and of patches. */
+const maxNames = 1_000
+
+const kinds = ["blocked", "diverted", "unchecked"] as const
+
+type Counted<A> = Map<string, Omit<A, "open"> & { open: number }>
+
+const byName = <A>(map: ReadonlyMap<string, A>): ReadonlyArray<A> =>
+  [...map].sort(([a], [b]) => a < b ? -1 : 1).map(([, one]) => ({ ...one }))
+
+export class Tally {
+  readonly gaps = new Set<string>()
+  private readonly counts = { passed: 0, blocked: 0, diverted: 0, unchecked: 0 }
+  private readonly versions: Counted<CheckReport["versions"][number]> = new Map()
+  private readonly patches: Counted<CheckReport["patches"][number]> = new Map()
+  private readonly findings: Array<CheckReport["findings"][number]> = []
+
+  constructor(private readonly maxFindings: number) {}
+
+  private count<A extends object>(what: string, map: Map<string, A & { open: number }>, fields: A): void {
+    const key = JSON.stringify(fields)
+    const found = map.get(key)
+    if (found !== undefined) found.open++
+    else if (map.size < maxNames) map.set(key, { ...fields, open: 1 })
+    else this.gaps.add(`open executions have more than ${maxNames} ${what}, and the others are not listed`)
+  }
+
+  addVersion(workflow: string, version: number, isMissing: boolean): void {
+    this.count("versions", this.versions, { workflow, version, isMissing })
+  }
+
+  addPatch(workflow: string, patch: string): void {
+    this.count("patches", this.patches, { workflow, patch })
+  }
+
+  add(actorId: string, objection: Objection | undefined): void {
+    const count = ++this.counts[objection?.kind ?? "passed"]
+    if (objection === undefined || count > this.maxFindings) return
+    this.findings.push({ ...objection, workflow: workflowIn(actorId), executionId: executionIdIn(actorId) })
+  }
+
+  get report(): CheckReport {
+    const { blocked, diverted, passed, unchecked } = this.counts
+    const counts = { open: passed + blocked + diverted + unchecked, ...this.counts }
+    const [versions, patches, gaps] = [byName(this.versions), byName(this.patches), [...this.gaps]]
+    const findings = kinds.flatMap((kind) => this.findings.filter((one) => one.kind === kind))
+    const _tag = blocked + diverted > 0 ? "Unsafe" : unchecked + gaps.length > 0 ? "Incomplete" : "Safe"
+    const message = [
+      `${_tag}: ${counts.open} open, ${passed} passed, ${blocked} blocked, ${diverted} diverted, ${unchecked} unchecked`,
+      ...gaps,
+      ...versions.map(({ isMissing, open, version, workflow }) =>
+        `version ${version} of ${workflow}: ${open} open${isMissing ? ", and this release lacks it" : ""}`
+      ),
+      ...patches.map(({ open, patch, workflow }) =>
+        `the patch ${JSON.stringify(patch)} of ${workflow}: ${open} on the earlier path`
+      ),
+      ...findings.map(({ cause, executionId, kind, workflow }) => `${kind}: ${workflow}/${executionId}: ${cause}`),
+      ...kinds.filter((kind) => counts[kind] > this.maxFindings)
+        .map((kind) => `${kind}: ${counts[kind] - this.maxFindings} more (maxFindings)`)
+    ].join("\n")
+    return { _tag, message, counts, versions, patches, findings, gaps }
+  }
+}
