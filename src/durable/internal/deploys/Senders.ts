@@ -8,6 +8,7 @@
  * | goes back | if that host cannot read some of its messages, by the same rule. The order of the starts must not matter |
  * | goes back | if it can read no message of a class that both have. Other messages wait for the later release |
  * | has a class as a job that the host has as a message, or the reverse | always |
+ * | has the engine of workflows of the other edition of Effect | always |
  * | already runs at another host | never, because the releases run side by side anyway |
  *
  * What a later release sends is no reason to refuse it. Such messages wait, and arrive when its deploy ends.
@@ -39,6 +40,7 @@ import { hasSameJobs, moveAdvice, movedTags, type Variant } from "../schemas/rol
 import type { ActorStoreError } from "../stores/types.js"
 import { barOf } from "./Bars.js"
 import type { Failure } from "./refusals.js"
+import { editionConflict } from "./workflowEditions.js"
 
 /** How often a start looks at the heartbeats within `lostAfter`. */
 const looks = 10
@@ -114,6 +116,8 @@ export class Senders {
       const [format, key] = [other.formats[0]!, JSON.stringify([other.formats, other.jobs])]
       if (conflicts.has(key)) return conflicts.get(key)!
       const chain = yield* Effect.forEach(other.formats, (name) => formats.manifestOf(name))
+      const ofEditions = editionConflict(chain[0], type.manifest)
+      if (ofEditions.length > 0) return { reasons: ofEditions, isMutual: true }
       const [written, ranks] = [chain[0]!, yield* formats.ranks(type.name)]
       const isBack = (ranks.get(type.format) ?? Infinity) < (ranks.get(format) ?? Infinity)
       const spent = (yield* formats.historyOf(type)).spentFor(format)

@@ -16,6 +16,7 @@ import type { ActorType } from "../schemas/ActorType.js"
 import { kindOf, sideOf, tagIn } from "../schemas/manifests.js"
 import { rowsOf } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
+import { engineEditionOf } from "./workflowEditions.js"
 
 type Names = Effect.Effect<ReadonlyArray<string>, ActorStoreError>
 
@@ -54,6 +55,8 @@ export const noteAbsentTypes = (env: Environment): Effect.Effect<void, ActorStor
 
 /** Returns why a type may be another one under a new name. It ignores `version`, which may have been reset with the name. */
 const likenessOf = ({ chain, manifest }: ActorType, other: Manifest, isDroppedEarlier: boolean): string | undefined => {
+  // the engine of workflows has common tags, such as Start and Read, and cannot be renamed
+  if ((engineEditionOf(manifest) ?? engineEditionOf(other)) !== undefined) return undefined
   const canRead = (reader: Manifest) => {
     const relation = relateSides(sideOf(other, "state")!, sideOf(reader, "state")!, { isDry: true }) // each type has a state
     return !findingsOf(relation, true).some(({ change }) => change === "refused")

@@ -24,6 +24,7 @@ import {
 } from "../schemas/manifests.js"
 import { moveAdvice, movedTags } from "../schemas/roles.js"
 import { gapAdvice, keyAdvice, refusesKeys } from "../schemas/rowChanges.js"
+import { editionConflict, engineEditionOf } from "./workflowEditions.js"
 
 /**
  * - `Safe`: you can deploy the release, and go back. That also holds for the messages that wait in the store. The
@@ -224,6 +225,28 @@ const compareVersions = (before: Chain, after: Chain, note: Note): void => {
   }
 }
 
+/** The user does not declare the type of the engine of workflows, so the usual advice does not apply to it. */
+const engineDifference = (
+  before: Manifest | undefined,
+  after: Manifest | undefined
+): readonly [Level, string] | undefined => {
+  if (before === undefined && engineEditionOf(after) !== undefined) {
+    return [
+      "OneWay",
+      "The engine of workflows is new. Start executions only when all hosts have it, and go back only while none is stored."
+    ]
+  }
+  if (after === undefined && engineEditionOf(before) !== undefined) {
+    return [
+      "NeedsMigration",
+      "The engine of workflows is gone, and nothing would continue its open executions or delete the finished ones. " +
+      "Keep it until the store retains none, and then write the description again."
+    ]
+  }
+  const conflict = editionConflict(before, after)
+  return conflict.length === 0 ? undefined : ["NeedsMigration", conflict.join(" ")]
+}
+
 /** A release lacks the chain of a type that it does not have. */
 export const differencesOf = (
   type: string,
@@ -233,7 +256,9 @@ export const differencesOf = (
   const found = new Map<string, Difference>()
   const note: Note = (verdict, path, message) =>
     void found.set(message, { type, path, verdict, message: `${type}: ${message}` })
-  if (before === undefined) {
+  const ofEngine = engineDifference(before?.[0], after?.[0])
+  if (ofEngine !== undefined) note(ofEngine[0], "", ofEngine[1])
+  else if (before === undefined) {
     note("OneWay", "", `The type is new, and the earlier release does not serve it. ${untilHandled}`)
   } else if (after === undefined) {
     note(

@@ -7,7 +7,7 @@ import type { Attachment } from "../attachments.js"
 import { attempt } from "./attempt.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, workflowIn } from "./execution/data.js"
-import { Execution } from "./execution/declaration.js"
+import { editionTag, Execution } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
@@ -30,6 +30,7 @@ const handlersOf = (self: Self) => {
   const silent = <M>(handle: Handler<M, void>) => (state: State, message: M) =>
     Effect.map(request(handle)(state, message), (result) => result.state)
   return {
+    [editionTag]: silent(() => {}),
     Start: answering(handlers.start),
     Look: answering((step) => step.summary),
     Read: answering((step, { from }: { readonly from: number }) => step.page(from)),

@@ -142,7 +142,7 @@ const deferredDone = (engine: Engine): Methods["deferredDone"] => ({ deferredNam
       const refuse = (reason: string) =>
         Effect.die(new Error(`the execution ${actorId} has not got the signal ${name}, because ${reason}`))
       return Effect.try({ try: () => textOfExit(exit, maxValueBytesOf(env)), catch: briefOf }).pipe(
-        Effect.flatMap((text) => ask(engine, actorId, new Signal({ name, exit: text }))),
+        Effect.flatMap((text) => ask(engine, actorId, new Signal({ name, exit: text, edition }))),
         Effect.matchEffect({
           onFailure: refuse,
           onSuccess: (refusal) => refusal === null ? Effect.void : refuse(refusal)

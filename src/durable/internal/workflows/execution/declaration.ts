@@ -3,6 +3,7 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../declare/Actor.js"
 import { make, map } from "../../../../declare/DurableActor.js"
+import { edition } from "../../../../edition/Workflows.js"
 import { endings, Entry, Event, initialOf, State, Status, typeName } from "./data.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
@@ -24,8 +25,11 @@ export class Start extends Request("Start", {
 }) {}
 export class Look extends Request("Look", { success: Summary }) {}
 export class Read extends Request("Read", { payload: { from: Int }, success: Page }) {}
-/** Answers with the reason of a refusal. */
-export class Signal extends Request("Signal", { payload: { name: Text, exit: Text }, success: Schema.NullOr(Text) }) {}
+/** Answers with the reason of a refusal. `edition` is that of a sender which may have derived the id from a key. */
+export class Signal extends Request("Signal", {
+  payload: { name: Text, exit: Text, edition: Schema.optional(Int) },
+  success: Schema.NullOr(Text)
+}) {}
 /** These three answer with the status that they have found. */
 export class Interrupt extends Request("Interrupt", { payload: { isUnsafe: Flag }, success: Status }) {}
 export class Terminate extends Request("Terminate", { success: Status }) {}
@@ -75,6 +79,10 @@ export class Tidy extends Message("Tidy") {}
 export class Cascade extends Message("Cascade", { after: Text, before: Int, terminates: Flag }) {}
 export class Quarantined extends Message("Quarantined", { job: Int, cause: Text }) {}
 
+/** It is never sent. Its tag shows the edition to the admission of a release, which keeps the two editions apart. */
+export const editionTag = `OnEffect${edition}` as "OnEffect" // the type of the handlers needs one name
+class OnEffect extends Message(editionTag) {}
+
 /** Runs the body. With `heldFor` it only shows that cause to operators, until one of them replaces the job. */
 export class Run extends Message("Run", { job: Int, version: Int, edition: Int, heldFor: Schema.NullOr(Text) }) {}
 
@@ -97,7 +105,7 @@ export const Execution = make(typeName, {
     Tidy,
     Cascade
   ],
-  private: [Fire, Expire, Quarantined],
+  private: [OnEffect, Fire, Expire, Quarantined],
   jobs: [Run],
   jobOptions: {
     Run: {

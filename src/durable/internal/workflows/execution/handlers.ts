@@ -14,9 +14,15 @@ const maxFailureLength = 2_000
 
 // ---- Callers and operators
 
+/** A node that only calls may have been running since before the hosts changed their edition. */
+const otherEdition = (theirs: number): string =>
+  `the caller runs on Effect ${theirs}, and the hosts on Effect ${edition}. The two derive different execution ids from ` +
+  `one idempotency key, so move the caller to Effect ${edition}`
+
 export const start = Effect.fnUntraced(function*(step: Step, message: messages.Start) {
   const { circumstances, self, state: { status } } = step
   const { parent } = message
+  if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
   if (status === "absent" || status === "early") {
     if (status === "early") self.cancel("expire")
     step.set({ version: message.version, edition: message.edition, startedAt: circumstances.now })
@@ -43,7 +49,9 @@ const refusalOf = ({ circumstances: { settings }, isOpen, state: { signalBytes, 
 const count = (step: Step, entry: Entry): void =>
   step.set({ signals: step.state.signals + 1, signalBytes: step.state.signalBytes + sizeOf(entry) })
 
-export const signal = Effect.fnUntraced(function*(step: Step, { exit, name }: messages.Signal) {
+export const signal = Effect.fnUntraced(function*(step: Step, message: messages.Signal) {
+  const { edition: theirs = edition, exit, name } = message
+  if (theirs !== edition && step.state.version === 0) return otherEdition(theirs)
   const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
   if (hasEnded(step.state.status) || (yield* step.isSettled(key))) return null
   const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
