@@ -1,6 +1,7 @@
 /** The rules of the shop. Each handler is one step: its state, rows, sends, reminders and jobs commit together. */
-import { Clock, Context, Effect, Option, Stream } from "effect"
-import { Actor, DurableActors } from "synod/durable"
+import { Activity, Workflow } from "@effect/workflow"
+import { Clock, Context, Effect, Option, Schedule, Schema, Stream } from "effect"
+import { Actor, DurableActor, DurableActors } from "synod/durable"
 import { Charge, Expired, Held, Hold, Refund, Refunded, Rejected, Release, Sell, Taken } from "./shared.ts"
 import { Customer, hall, maxTickets, Order, priceOf, programme, sectionOf, Show } from "./shared.ts"
 import type { Checkout, SeatStatus, Ticket } from "./shared.ts"
@@ -122,9 +123,30 @@ export const OrderLive = Order.on((self) => {
   }
 }, {
   Charge: (charge, { key }) => Effect.flatMap(Payments, (provider) => Effect.asVoid(provider.charge(charge, key))),
-  Refund: (refund, { key }) =>
-    Effect.flatMap(Payments, (provider) => Effect.as(provider.refund(refund, key), new Refunded()))
+  // the job commits with the order's status, and a second attempt of it joins the first execution
+  Refund: ({ payment }, { id }) => Effect.asVoid(Repayment.execute({ order: id, payment }, { discard: true }))
 })
+
+const Repayment = Workflow.make({
+  name: "Repayment",
+  payload: { order: Schema.String, payment: Schema.String },
+  idempotencyKey: ({ order }) => order
+})
+
+/** Pays a late payment back, and then tells its order. After a crash it continues behind its last finished activity. */
+export const RepaymentLive = Repayment.toLayer(({ order, payment }) =>
+  Effect.gen(function*() {
+    const provider = yield* Payments
+    const refund = provider.refund(new Refund({ payment }), `refund of ${payment}`).pipe(
+      Effect.timeout("10 seconds"),
+      Effect.tapError((error) => Effect.logWarning(`the refund of the order ${order} has failed`, error)),
+      Effect.retry(Schedule.spaced("3 seconds")) // a debt is never given up
+    )
+    yield* Activity.make({ name: "refund", execute: Effect.orDie(refund) })
+    const report = Effect.flatMap(DurableActor.ref(Order, order), DurableActor.execute(new Refunded()))
+    yield* Activity.make({ name: "report", execute: Effect.orDie(report) })
+  })
+)
 
 export const CustomerLive = Customer.on((self) => ({
   RecentOrders: () =>

@@ -1,8 +1,9 @@
 /** Customers compete for one seat, in each order of events and with faults: `synod check examples/shop/check.ts`. */
 import { Effect, Layer } from "effect"
 import { DurableActor } from "synod/durable"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
-import { OrderLive, Payments, ShowLive } from "./actors.ts"
+import { OrderLive, Payments, RepaymentLive, ShowLive } from "./actors.ts"
 import { Declined, Order, Paid, Pay, Place } from "./shared.ts"
 
 const names = (process.env["CUSTOMERS"] ?? "ann,bob").split(",")
@@ -19,15 +20,14 @@ const provider = Layer.succeed(Payments, {
 const place = DurableActor.ask(new Place({ tickets: [{ show: "quorum", seat: 7 }] }))
 const pay = DurableActor.ask(new Pay({ card: "4242" }))
 const customer = (name: string) => DurableActor.ref(Order, name).pipe(Effect.tap(place), Effect.tap(pay))
-
 const buyers = ({ stateOf }: ActorCheck.View) => names.filter((name) => stateOf(Order, name).status === "paid")
 const charged = ({ entriesOf }: ActorCheck.View) =>
   entriesOf(payments).flatMap(([, { order, status }]) => status === "charged" ? order : [])
 const taken = ({ rowsOf }: ActorCheck.View) => rowsOf(ShowLive, "quorum", "taken")
 
 export default ActorCheck.make({
-  actors: [ShowLive, OrderLive],
-  services: provider,
+  actors: [ShowLive, OrderLive, ActorWorkflows.engine()],
+  services: Layer.provideMerge(RepaymentLive, provider),
   clients: Object.fromEntries(names.map((name) => [name, customer(name)])),
   symmetry: names,
   clock: "stored",

@@ -6,8 +6,9 @@ import { file } from "@effect/platform/HttpServerResponse"
 import { Effect, Layer } from "effect"
 import { createServer } from "node:http"
 import { ActorNode } from "synod/durable"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { gateway } from "./access.ts"
-import { CustomerLive, OrderLive, ShowLive } from "./actors.ts"
+import { CustomerLive, OrderLive, RepaymentLive, ShowLive } from "./actors.ts"
 import { PaymentsLive } from "./payments.ts"
 
 const { HOST = "127.0.0.1", PORT = "3000" } = process.env
@@ -18,7 +19,8 @@ const asset = (name: string) => HttpRouter.add("GET", `/${name}`, file(`public/$
 
 HttpRouter.serve(Layer.mergeAll(api, asset(""), asset("page.js"), asset("style.css")), { disableLogger: true }).pipe(
   Layer.provide(NodeHttpServer.layer(() => server, { host: HOST, port: Number(PORT) })),
-  Layer.provide(ActorNode.layer([ShowLive, OrderLive, CustomerLive])),
+  Layer.provide(RepaymentLive),
+  Layer.provide(ActorNode.layer([ShowLive, OrderLive, CustomerLive, ActorWorkflows.engine()])),
   Layer.provide(PaymentsLive),
   Layer.launch,
   NodeRuntime.runMain

@@ -86,17 +86,18 @@ export class Taken extends Actor.Message("Taken") {}
 // from the webhook of the payment provider
 export class Paid extends Actor.Message("Paid", { payment: Schema.String }) {}
 export class Declined extends Actor.Message("Declined") {}
+// from the workflow that pays a late payment back
+export class Refunded extends Actor.Message("Refunded") {}
 // from the order's own reminder and jobs
 export class Expired extends Actor.Message("Expired") {}
 export class Unanswered extends Actor.Message("Unanswered") {}
-export class Refunded extends Actor.Message("Refunded") {}
 // the jobs
 export class Charge extends Actor.Message("Charge", { order: Schema.String, cents: Schema.Int, card: Schema.String }) {}
 export class Refund extends Actor.Message("Refund", { payment: Schema.String }) {}
 
 export const Order = DurableActor.make("Order", {
-  messages: [Place, Pay, Cancel, Progress, Held, Taken, Paid, Declined],
-  private: [Expired, Unanswered, Refunded],
+  messages: [Place, Pay, Cancel, Progress, Held, Taken, Paid, Declined, Refunded],
+  private: [Expired, Unanswered],
   jobs: [Charge, Refund],
   jobOptions: {
     Charge: {

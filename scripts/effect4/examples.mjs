@@ -10,6 +10,8 @@ const renames = [
   ["Effect.zipRight(", "Effect.andThen("],
   ["Queue.unsafeOffer(", "Queue.offerUnsafe("],
   ["Config.string(", "Config.String("],
+  ["\"@effect/workflow\"", "\"effect/workflow\""],
+  [/Workflow\.make\(\{\n\s+name: ("\w+"),/g, "Workflow.make($1, {"],
   ["@effect/platform/HttpLayerRouter", "effect/http/HttpRouter"],
   ["@effect/platform/Http", "effect/http/Http"],
   [/Context\.Tag(\("\w+"\))(<\w+, \w+>\(\))/g, "Context.Service$2$1"],

@@ -1,11 +1,13 @@
 /** The races of the checkout in examples/shop, on virtual time. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Layer, TestClock } from "effect"
+import { Effect, Layer } from "effect"
 import { ActorStore, DurableActor, DurableActors } from "synod/durable"
-import { OrderLive, Payments, ShowLive } from "../../examples/shop/actors.js"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import * as DurableActorTest from "synod/lab/testing/DurableActorTest"
+import { OrderLive, Payments, RepaymentLive, ShowLive } from "../../examples/shop/actors.js"
 import { Declined, Order, Paid, Pay, Place, Progress, SeatMap, Show } from "../../examples/shop/shared.js"
 
-const pass = (seconds: number) => TestClock.adjust(seconds * 1_000)
+const pass = (seconds: number) => DurableActorTest.advance(seconds * 1_000)
 const send = (id: string, message: Place | Pay | Paid | Declined) =>
   Effect.flatMap(DurableActor.ref(Order, id), (ref) => DurableActor.execute(ref, message)).pipe(Effect.zipLeft(pass(1)))
 const place = (id: string, quorum: number, paxos: number) =>
@@ -34,7 +36,10 @@ const story = (
     const record = (keys: Set<string>) => (_: unknown, key: string) =>
       Effect.suspend(() => keys.add(key) && provider.losesAnswers ? Effect.fail("no answer") : Effect.void)
     const payments = Layer.succeed(Payments, { charge: record(provider.charges), refund: record(provider.refunds) })
-    const actors = DurableActors.layer([ShowLive, OrderLive], { lostAfter: "1 minute" })
+    const actors = Layer.provideMerge(
+      RepaymentLive,
+      DurableActors.layer([ShowLive, OrderLive, ActorWorkflows.engine()], { lostAfter: "1 minute" })
+    )
     return Effect.provide(tell(provider), Layer.provide(actors, [payments, ActorStore.layerMemory]))
   })
 
