@@ -37,9 +37,7 @@ const cause = new RegExp(
   `run on Effect ${other}, and this release runs on Effect ${edition}.*execute twice.*\\s+Stay on`
 )
 const refusalOf = (started) => Effect.map(Effect.flip(started), ({ message }) => message)
-const quick = body(function*(id) {
-  return id
-})
+const quick = Job.toLayer(({ id }) => Effect.succeed(id))
 
 story("the other edition is refused while an execution is retained, and admitted after it", function*(office) {
   const { caller, host, start: startNode } = office
