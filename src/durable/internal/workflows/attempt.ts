@@ -94,8 +94,10 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   }
   const place = engine.ground.isCheck ? nowhere : placeOf(origin)
   const once = runOnce(engine, origin, place, job, context, job.edition === edition ? found : undefined)
+  // a model check closes no layer, and would take the list of runs for a state outside of the actors
+  const runs = engine.ground.isCheck ? undefined : found?.runs
   const verdict: Verdict = yield* Effect.provideService(
-    found?.runs.include(place, handoverTimeout, once) ?? once,
+    runs?.include(place, handoverTimeout, once) ?? once,
     CurrentOrigin,
     keyless(origin)
   )
