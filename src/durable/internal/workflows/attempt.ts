@@ -25,7 +25,7 @@ const parked = (message: string, until: Effect.Effect<void>) => Effect.fail(new 
 const blocked = (cause: string, until: Effect.Effect<void>) =>
   Effect.fail(new Parked({ message: cause, until, obstacle: `the execution is blocked, because ${cause}` }))
 
-const absenceOf = (engine: Engine, name: string, job: Job): string => {
+export const absenceOf = (engine: Engine, name: string, job: Pick<Job, "edition" | "version">): string => {
   if (job.edition !== edition) {
     return `it has started on Effect ${job.edition}, which gives its children other ids. Run it on that edition`
   }
@@ -94,8 +94,10 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   }
   const place = engine.ground.isCheck ? nowhere : placeOf(origin)
   const once = runOnce(engine, origin, place, job, context, job.edition === edition ? found : undefined)
+  // a model check closes no layer, and would take the list of runs for a state outside of the actors
+  const runs = engine.ground.isCheck ? undefined : found?.runs
   const verdict: Verdict = yield* Effect.provideService(
-    found === undefined || engine.ground.isCheck ? once : found.runs.include(place, handoverTimeout, once),
+    runs?.include(place, handoverTimeout, once) ?? once,
     CurrentOrigin,
     keyless(origin)
   )

@@ -67,6 +67,7 @@ export const ask = <Q extends Tagged & AnyRequest>(
     located((scene) => {
       const client = new Client(node, actorId)
       if (scene?.run.phase === "abandoned") return Effect.interrupt
+      if (scene?.run.setup.isDry) return scene.run.setup.link.line.ask(request)
       if (scene !== undefined) {
         const { origin, place } = scene.run.setup
         return Effect.provideService(client.ask(request, { report: place.report }), CurrentOrigin, keyless(origin))
@@ -141,7 +142,7 @@ const deferredDone = (engine: Engine): Methods["deferredDone"] => ({ deferredNam
       const refuse = (reason: string) =>
         Effect.die(new Error(`the execution ${actorId} has not got the signal ${name}, because ${reason}`))
       return Effect.try({ try: () => textOfExit(exit, maxValueBytesOf(env)), catch: briefOf }).pipe(
-        Effect.flatMap((text) => ask(engine, actorId, new Signal({ name, exit: text }))),
+        Effect.flatMap((text) => ask(engine, actorId, new Signal({ name, exit: text, edition }))),
         Effect.matchEffect({
           onFailure: refuse,
           onSuccess: (refusal) => refusal === null ? Effect.void : refuse(refusal)
