@@ -1,0 +1,111 @@
+/** What the code of a body sees when its execution is suspended, interrupted or continued at another host. */
+import { Workflow, WorkflowEngine } from "@effect/workflow"
+import { Cause, Effect } from "effect"
+import { expect } from "vitest"
+import { range, together } from "../durable-actors/stage.js"
+import { body, declare, finish, interrupt, Job, poll, resume, signal, start, stateOf, story, wait } from "./office.js"
+
+const Child = declare("Child")
+
+story("a suspension closes the scope of the body, and no handler of failures sees it", function*({ host, log }) {
+  const note = (text) => Effect.sync(() => void log.push(text))
+  const a = yield* host(
+    "a",
+    body(function*() {
+      yield* Effect.addFinalizer(() => note("scope"))
+      yield* Workflow.addFinalizer(() => note("workflow"))
+      yield* Workflow.withCompensation(Effect.void, () => note("compensation"))
+      return yield* wait("go").pipe(Effect.catchAllCause(() => note("caught")), Effect.ensuring(note("ensuring")))
+    })
+  )
+  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  expect(log.splice(0)).toEqual(["ensuring", "scope"])
+  expect(yield* a.run(Effect.zipRight(signal("go"), finish()))).toBe("go")
+  expect(log).toEqual(["ensuring", "scope", "workflow"])
+})
+
+story("a signal that arrives while a slow finalizer ends a suspended run is not lost", function*({ host, log }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return yield* Effect.ensuring(wait("go"), Effect.suspend(() => (log.push("leaves"), Effect.sleep(5_000))))
+    })
+  )
+  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  expect(log).toEqual(["leaves"])
+  expect(yield* a.run(Effect.zipRight(signal("go"), Effect.timeout(finish(), 10_000)))).toBe("go")
+})
+
+story("`Workflow.suspend` rests until a resume", function*({ host, log, step }) {
+  let isOpen = false
+  const a = yield* host(
+    "a",
+    body(function*() {
+      yield* step("before")
+      if (!isOpen) yield* Workflow.suspend(yield* WorkflowEngine.WorkflowInstance)
+      return yield* step("after")
+    })
+  )
+  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  isOpen = true
+  expect(yield* a.run(Effect.delay(poll(), 3_000))).toMatchObject({ _tag: "Suspended" })
+  expect(yield* a.run(Effect.zipRight(resume(), finish()))).toBe("after")
+  expect(log).toEqual(["before", "after"])
+})
+
+story("an interruption outlasts all hosts, and the workflow's finalizer sees it", function*({ host, log, undoable }) {
+  const layer = body(function*() {
+    const instance = yield* WorkflowEngine.WorkflowInstance
+    yield* Workflow.addFinalizer(() => Effect.sync(() => log.push(`interrupted: ${instance.interrupted}`)))
+    yield* undoable("hold")
+    return yield* wait("go")
+  })
+  const a = yield* host("a", layer)
+  yield* a.run(Effect.zipRight(start(), Effect.delay(interrupt(), 3_000)))
+  yield* a.kill
+  expect(yield* (yield* host("b", layer)).run(finish())).toBe("interrupted")
+  expect(log).toEqual(["hold", "undo hold", "interrupted: true"])
+})
+
+story("a failure at the next host runs the compensations of the first, once", function*({ host, log, undoable }) {
+  const layer = body(function*() {
+    yield* undoable("hold")
+    return yield* Effect.fail(yield* wait("go"))
+  })
+  const a = yield* host("a", layer)
+  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 3_000))
+  expect(yield* (yield* host("b", layer)).run(Effect.zipRight(signal("go"), finish()))).toBe("failed: go")
+  expect(log).toEqual(["hold", "undo hold"])
+})
+
+story("a child that is not awaited outlives a success of its parent, but no interruption", function*({ host }) {
+  const a = yield* host("a", [
+    body(function*(id) {
+      yield* start(id, Child)
+      return id === "ends" ? id : yield* wait("never")
+    }),
+    body(function*() {
+      return yield* wait("go")
+    }, Child)
+  ])
+  yield* a.run(Effect.all([finish("ends"), start("waits"), Effect.delay(interrupt("waits"), 3_000), finish("waits")]))
+  const play = (id) => Effect.zipRight(Effect.delay(signal("go", "go", id, Child), 1_000), finish(id, Child))
+  expect(yield* a.run(together(["ends", "waits"], play))).toEqual(["go", "interrupted"])
+})
+
+story("parallel children of an activity all start, and each runs once", function*({ host, log, step }) {
+  const a = yield* host("a", [
+    body(function*() {
+      return yield* step("all", Effect.map(together(range(5), (n) => Child.execute({ id: `${n}` })), String))
+    }),
+    body(function*(id) {
+      yield* step(id)
+      return yield* wait("go")
+    }, Child)
+  ])
+  yield* a.run(Effect.zipRight(start(), Effect.sleep(4_000)))
+  expect(yield* a.run(stateOf())).toMatchObject({ status: "waiting", job: 0 })
+  yield* a.run(together(range(5), (n) => signal("go", `${n}`, `${n}`, Child)))
+  expect(yield* a.run(finish())).toBe("0,1,2,3,4")
+  expect(log.toSorted()).toEqual(["0", "1", "2", "3", "4", "all", "all"])
+})
