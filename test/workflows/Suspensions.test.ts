@@ -24,6 +24,42 @@ story("a suspension closes the scope of the body, and no handler of failures see
   expect(log).toEqual(["ensuring", "scope", "workflow"])
 })
 
+story("a finalizer of the body can tell a suspension from the end", function*({ host, log }) {
+  const a = yield* host("a", [
+    body(function*() {
+      const instance = yield* WorkflowEngine.WorkflowInstance
+      yield* Effect.addFinalizer(() => Effect.sync(() => log.push(instance.suspended)))
+      return yield* Child.execute({ id: "a" })
+    }),
+    body(function*() {
+      return yield* wait("go")
+    }, Child)
+  ])
+  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("go", "go", "a", Child), 3_000)))
+  expect(yield* a.run(finish())).toBe("go")
+  expect(log).toEqual([true, false])
+})
+
+for (const place of ["an activity", "the body"]) {
+  story(`with SuspendOnFailure a finalizer sees why ${place} has failed, also after a kill`, function*({ host, step }) {
+    const seen = []
+    const layer = body(function*() {
+      const instance = yield* WorkflowEngine.WorkflowInstance
+      yield* wait("go")
+      yield* Effect.addFinalizer(() =>
+        Effect.sync(() => seen.push([instance.suspended, instance.cause && Cause.squash(instance.cause)]))
+      )
+      return yield* place === "the body" ? Effect.die("no disk") : step("write", Effect.die("no disk"))
+    }, Job.annotate(Workflow.SuspendOnFailure, true))
+    const a = yield* host("a", layer)
+    yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 3_000))
+    const b = yield* host("b", layer)
+    yield* b.run(Effect.zipRight(signal("go"), Effect.sleep(1_000)))
+    expect(Cause.squash((yield* b.run(poll())).cause)).toBe("no disk")
+    expect(seen).toEqual([[true, "no disk"]])
+  }, { crashes: true })
+}
+
 story("a signal that arrives while a slow finalizer ends a suspended run is not lost", function*({ host, log }) {
   const a = yield* host(
     "a",

@@ -89,13 +89,27 @@ export class Body {
     )
     const main = Effect.flatMap(payload, (decoded) => {
       run.mainFiber = Fibers.current()
-      return Effect.scoped(body(decoded as object, instance.executionId)) // its Schema is a struct
+      const whole = body(decoded as object, instance.executionId) // its Schema is a struct
+      const suspends = Context.get(workflow.annotations, SuspendOnFailure)
+      return Effect.scoped(
+        Effect.onExit(whole, (exit) =>
+          Effect.sync(() => {
+            if (suspends && exit._tag === "Failure" && !isInterruption(exit)) this.markSuspended(exit.cause)
+          }))
+      )
     })
     return this.fork(Effect.onExit(main, (exit) =>
       Effect.sync(() => {
         this.exit = exit
         run.wake()
       })))
+  }
+
+  /** The finalizers of the body read these fields to tell a suspension from the end, as with Effect's own engines. */
+  private markSuspended(failure: Cause.Cause<unknown> | undefined): void {
+    const { instance } = this.run.setup
+    instance.suspended = true
+    if (failure !== undefined) instance.cause = Cause.die(Cause.squash(failure))
   }
 
   /** True if the body has called `Workflow.suspend`. */
@@ -157,6 +171,7 @@ export class Body {
       if (run.phase !== "closing") return
       run.phase = "ending"
       instance.interrupted = isInterrupted
+      instance.suspended = false
       Fibers.interrupt(main)
       run.wake()
       yield* Fibers.exitOf(main)
@@ -182,6 +197,8 @@ export class Body {
       running.origin.isCutOff = true
       abandon(running.instance)
     }
+    const failure = run.stop?._tag === "Suspend" && run.stop.failure !== "" ? exitOf(run.stop.failure) : undefined
+    this.markSuspended(failure?._tag === "Failure" ? failure.cause : undefined)
     abandon(instance)
     const ends = Effect.suspend(() => {
       for (const fiber of fibers) Fibers.interrupt(fiber)
