@@ -29,6 +29,10 @@ export const nameOf = (workflow: AnyWorkflow): string => workflow._tag
 
 export const interruption: Cause.Cause<never> = Cause.interrupt()
 
+export const isInterruptible: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
+  Effect.succeed(Reflect.get(fiber, "interruptible") === true)
+)
+
 export const suspended = (cause: Cause.Cause<never> | undefined): Result =>
   new Workflow.Suspended(cause === undefined ? {} : { cause, failed: true })
 

@@ -30,6 +30,9 @@ export const nameOf = (workflow: AnyWorkflow): string => workflow.name
 
 export const interruption: Cause.Cause<never> = Cause.interrupt(FiberId.none)
 
+/** False in a finalizer, and in any other region that cannot be interrupted. */
+export const isInterruptible: Effect.Effect<boolean> = Effect.checkInterruptible(Effect.succeed)
+
 export const suspended = (cause: Cause.Cause<never> | undefined): Result => new Workflow.Suspended({ cause })
 
 /** Returns a Schema whose encoded side is JSON. The fiber that uses it has the services that it needs. */

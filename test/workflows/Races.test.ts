@@ -115,3 +115,18 @@ story("a race of waits is suspended, and the next host enters no branch of a dec
   expect(yield* b.run(Effect.all([signal("x"), signal("end"), finish()]))).toContain("y end")
   expect(log).toEqual([])
 })
+
+story("the loser of a race runs the activity in its finalizer, once", function*({ host, log, step }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      const withdraw = step("withdraw", Effect.delay(Effect.sync(() => void log.push("withdrawn")), 100))
+      const offer = Effect.onInterrupt(wait("accepted"), () => Effect.ignore(withdraw))
+      const winner = yield* race("r", [offer, timer("bell", 500)])
+      return `${winner} ${yield* wait("end")}`
+    })
+  )
+  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("end"), 4_000)))
+  expect(yield* a.run(finish())).toBe("bell end")
+  expect(log).toEqual(["withdraw", "withdrawn"])
+})

@@ -103,6 +103,21 @@ story("an interruption outlasts all hosts, and the workflow's finalizer sees it"
   expect(log).toEqual(["hold", "undo hold", "interrupted: true"])
 })
 
+story("an activity in a finalizer of the body runs at an interruption, and at no suspension", function*(office) {
+  const { host, log, step } = office
+  const a = yield* host(
+    "a",
+    body(function*() {
+      const tidy = step("tidy", Effect.delay(Effect.sync(() => void log.push("tidied")), 100))
+      return yield* Effect.ensuring(wait("go"), Effect.ignore(tidy))
+    })
+  )
+  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  expect(log).toEqual([])
+  expect(yield* a.run(Effect.zipRight(interrupt(), finish()))).toBe("interrupted")
+  expect(log).toEqual(["tidy", "tidied"])
+})
+
 story("a failure at the next host runs the compensations of the first, once", function*({ host, log, undoable }) {
   const layer = body(function*() {
     yield* undoable("hold")

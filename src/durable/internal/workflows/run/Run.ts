@@ -136,6 +136,18 @@ export class Run {
     })
   }
 
+  /**
+   * Runs an activity for a fiber that cannot be interrupted. `intoResult` would open that fiber to interruption again, and so
+   * skip the activity in a finalizer. Only the end of the run cuts it off.
+   */
+  shielded<A, R>(work: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
+    return Effect.flatMap(Effect.fork(Effect.interruptible(work)), (fiber) =>
+      Effect.ensuring(
+        Effect.flatMap(this.park<Effect.Effect<A>>((answer) => void fiber.addObserver(answer)), (exit) => exit),
+        Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
+      ))
+  }
+
   /** Call it after the fibers of the body have been interrupted. */
   interruptWaits(): void {
     for (const resume of this.parked) resume(Effect.interrupt)

@@ -10,6 +10,7 @@ import {
   Complete,
   type Instance,
   intoResult,
+  isInterruptible,
   type Result as Returned,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"
@@ -74,7 +75,8 @@ const perform = (
   { run, within }: Scene,
   activity: AnyActivity,
   attempt: number,
-  turn: Turn | null
+  turn: Turn | null,
+  mayBeCut: boolean
 ): Effect.Effect<Stop | undefined> =>
   Effect.uninterruptible(Effect.suspend(() => {
     const { setup: { instance: { executionId, interrupted, workflow }, link, now } } = run
@@ -91,7 +93,8 @@ const perform = (
     run.running.set(key, running)
     // `intoResult` lets the activity be interrupted, and the fiber that asks has the services that it needs
     const work = intoResult(activity.executeEncoded) as Effect.Effect<Returned, never, WorkflowInstance>
-    return Effect.mapInputContext(work, (given: Context.Context<never>) => Context.merge(given, own)).pipe(
+    const guarded = mayBeCut ? work : run.shielded(work)
+    return Effect.mapInputContext(guarded, (given: Context.Context<never>) => Context.merge(given, own)).pipe(
       Effect.matchCauseEffect({
         onFailure: (cause): Effect.Effect<Stop | undefined> =>
           Cause.isInterruptedOnly(cause) ? Effect.failCause(cause) : Effect.succeed({ _tag: "Crash", cause }),
@@ -153,7 +156,7 @@ export const activity = (
     if (result !== undefined) return Effect.succeed(result)
     if (run.isUnderWay(key) || run.phase === "abandoned") return obtain
     return Effect.flatMap(
-      perform(scene, given, attempt, turn),
+      Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
       (stop) => stop === undefined ? resultOf(scene, key, turn) : run.halt(stop)
     )
   })
