@@ -116,6 +116,23 @@ story("a race of waits is suspended, and the next host enters no branch of a dec
   expect(log).toEqual([])
 })
 
+story("a branch that sleeps in memory beats a missing signal, and delays no stop", function*({ host, step }) {
+  const layer = body(function*(id) {
+    const raced = race("r", [wait("missing"), Effect.as(Effect.sleep(5_000), "too late")])
+    const winner = yield* id === "body" ? raced : step("outer", raced)
+    return `${winner} ${yield* wait("end")}`
+  })
+  const ids = ["body", "activity"]
+  const a = yield* host("a", layer)
+  yield* a.run(together(ids, (id) => start(id)))
+  yield* Effect.delay(Effect.timeout(a.stop, 1_000), 2_000)
+  const b = yield* host("b", layer)
+  const rests = { job: 0, waits: ["deferred end"] }
+  expect(yield* b.run(Effect.delay(together(ids, (id) => stateOf(id)), 8_000))).toMatchObject([rests, rests])
+  const results = together(ids, (id) => Effect.zipRight(signal("end", "end", id), finish(id)))
+  expect(yield* b.run(results)).toEqual(["too late end", "too late end"])
+})
+
 story("the loser of a race runs the activity in its finalizer, once", function*({ host, log, step }) {
   const a = yield* host(
     "a",

@@ -37,6 +37,7 @@ import {
 } from "../exits.js"
 import { originOfBody } from "./calls.js"
 import { CurrentScene, type Run, type Stop } from "./Run.js"
+import { countingSleeps } from "./sleeps.js"
 
 export interface Outcome {
   readonly status: (typeof endings)[number]
@@ -98,7 +99,7 @@ export class Body {
           }))
       )
     })
-    return this.fork(Effect.onExit(main, (exit) =>
+    return this.fork(Effect.onExit(countingSleeps(run, main), (exit) =>
       Effect.sync(() => {
         this.exit = exit
         run.wake()

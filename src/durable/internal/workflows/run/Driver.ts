@@ -214,7 +214,8 @@ export class Driver {
     if (isInterrupted && hasHalted) run.stop = undefined
     if (run.stop !== undefined) return this.halt(run.stop)
     const isHeld = [...questions.held].some((one) => run.isWanted(one))
-    if (place.isLeaving && (isHeld || (working.length > 0 && !isInterrupted))) return this.moveOn()
+    const isAsleep = working.length + run.sleepsInRaces > 0
+    if (place.isLeaving && (isHeld || (isAsleep && !isInterrupted))) return this.moveOn()
     // the body runs code of its own, after which it may still register a compensation
     if (questions.isEmpty && working.length === 0 && !hasHalted) return this.pause()
     if (isInterrupted) return body.close(true)
@@ -224,7 +225,7 @@ export class Driver {
     }
     place.releaseSlot()
     place.onProgress()
-    return working.length > 0 ? this.pause() : this.idle()
+    return isAsleep ? this.pause() : this.idle()
   }
 
   private get waits(): ReadonlyArray<string> {

@@ -73,6 +73,8 @@ export class Run {
   readonly origins: Array<Origin> = []
   /** The races that have begun, each with the turn that its result will take. */
   readonly races = new Map<string, Turn>()
+  /** The number of plain sleeps that are under way in the branches of races. */
+  sleepsInRaces = 0
   /** The keys of the activities that the body has asked for. */
   readonly activities = new Set<string>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
