@@ -75,6 +75,8 @@ export class Run {
   readonly origins: Array<Origin> = []
   /** The races that have begun, each with the turn that its result will take. */
   readonly races = new Map<string, Turn>()
+  /** The number of plain sleeps that are under way in the branches of races. */
+  sleepsInRaces = 0
   /** The keys of the activities that the body has asked for. */
   readonly activities = new Set<string>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
@@ -136,6 +138,18 @@ export class Run {
         this.wake()
       })
     })
+  }
+
+  /**
+   * Runs an activity for a fiber that cannot be interrupted. `intoResult` would open that fiber to interruption again, and so
+   * skip the activity in a finalizer. Only the end of the run cuts it off.
+   */
+  shielded<A, R>(work: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
+    return Effect.flatMap(Effect.fork(Effect.interruptible(work)), (fiber) =>
+      Effect.ensuring(
+        Effect.flatMap(this.park<Effect.Effect<A>>((answer) => void fiber.addObserver(answer)), (exit) => exit),
+        Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
+      ))
   }
 
   /** Call it after the fibers of the body have been interrupted. */
