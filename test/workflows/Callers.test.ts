@@ -4,10 +4,11 @@ import * as RpcTest from "@effect/rpc/RpcTest"
 import { Workflow, WorkflowEngine, WorkflowProxy, WorkflowProxyServer } from "@effect/workflow"
 import { Effect, Exit, Fiber, Schedule, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { makeRoutes } from "synod/gateway/internal/routes/routes"
 import { makeServer } from "synod/gateway/internal/server/Server"
 import { expect } from "vitest"
-import { call, notes, post, puppet, together, work } from "../durable-actors/stage.js"
+import { call, message, notes, post, puppet, together, work } from "../durable-actors/stage.js"
 import { rules } from "../gateway/desk.js"
 import { body, declare, finish, interrupt, Job, poll, resume, signal, start, stateOf, story, wait } from "./office.js"
 
@@ -178,3 +179,46 @@ story("an activity is in the trace of the start or the signal that has begun its
   const ids = [yield* traced(start()), yield* Effect.delay(traced(signal("go")), 3_000)]
   expect(yield* a.run(finish())).toBe(ids.join(" "))
 })
+
+story(
+  "a handler that runs again with another version joins the execution that it has started",
+  function*({ host, step }) {
+    const versions = [Job, Job.annotate(ActorWorkflows.Version, 2)]
+    let attempts = 0
+    const Desk = puppet("Desk", {
+      open: () =>
+        Effect.suspend(() => {
+          const isFirst = attempts++ === 0
+          return Effect.zipRight(
+            start("a", versions[isFirst ? 0 : 1]),
+            isFirst ? Effect.die("once") : Effect.succeed("opened")
+          )
+        }),
+      pass: (self) => self.send(Desk, "b", message("open"))
+    })
+    const a = yield* host(
+      "a",
+      versions.map((workflow, i) =>
+        body(function*() {
+          return yield* step(`${i + 1}`)
+        }, workflow)
+      ),
+      { actors: [Desk] }
+    )
+    yield* a.run(Effect.zipRight(post(Desk, "a", "pass"), Effect.sleep(5_000)))
+    expect(yield* a.run(Effect.all([notes(Desk, "b"), finish()]))).toEqual([["opened"], "1"])
+  },
+  { crashes: true }
+)
+
+story("the longest name of a workflow fits into the index, and a longer one is refused", function*({ host }) {
+  const longest = declare("\u{20ac}".repeat(100))
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return yield* Effect.succeed("done")
+    }, longest)
+  )
+  expect(yield* a.run(finish("a", longest))).toBe("done")
+  expect(yield* a.run(finish("a", declare("x".repeat(101))))).toMatch(/has 101 characters, and the maximum is 100/)
+}, { crashes: true })

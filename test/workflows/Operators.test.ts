@@ -54,7 +54,7 @@ story("a timeline has each activity and each wait with its times", function*({ h
   yield* Effect.sleep("5 seconds")
   const open = yield* a.run(operate("describe"))
   expect(open).toMatchObject({ status: "waiting", version: 1, cause: null, endedAt: null })
-  expect(open.waitsFor).toEqual([{ kind: "signal", name: "webhook" }, { kind: "sleep", name: "patience" }])
+  expect(open.waitsFor).toEqual([{ kind: "sleep", name: "patience" }, { kind: "signal", name: "webhook" }])
   const past = [
     "start 0..0",
     "activity charge succeeded 0..3",

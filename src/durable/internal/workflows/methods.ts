@@ -32,15 +32,15 @@ import { keyless } from "./run/calls.js"
 import * as operations from "./run/operations.js"
 import { CurrentScene, type Scene } from "./run/Run.js"
 import { Runs } from "./Runs.js"
-import { maxNameLength, maxValueBytesOf } from "./settings.js"
+import { maxNameLength, maxValueBytesOf, maxWorkflowLength } from "./settings.js"
 
-const checked = (what: string, name: string): string => {
-  if (name.length <= maxNameLength) return name
-  throw new RangeError(`${what} has ${name.length} characters, and the maximum is ${maxNameLength}`)
+const checked = (what: string, name: string, most = maxNameLength): string => {
+  if (name.length <= most) return name
+  throw new RangeError(`${what} has ${name.length} characters, and the maximum is ${most}`)
 }
 
 const idOf = (workflow: string, executionId: string): string =>
-  actorIdOf(checked("the name of the workflow", workflow), checked("the execution id", executionId))
+  actorIdOf(checked("the name of the workflow", workflow, maxWorkflowLength), checked("the execution id", executionId))
 
 /** Passes where the running fiber is, if it belongs to a body. */
 const located = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
@@ -56,6 +56,20 @@ export const inBody = <A>(what: string, f: (scene: Scene, instance: Instance) =>
       ? Effect.die(new Error(`${what} works only in a workflow that runs on durable actors`))
       : f(scene, instance)
   )
+
+/**
+ * A handler's call would get its key from its position. A step that runs again after a deploy may start another version, and would
+ * then be refused. The call still follows the earlier steps of its actor, and a part of a transaction still cannot make it.
+ */
+const inStep = <A>(call: Effect.Effect<A>): Effect.Effect<A> =>
+  Effect.flatMap(Effect.serviceOption(CurrentOrigin), (found) => {
+    const origin = Option.getOrUndefined(found)
+    if (origin?.isOfStep !== true || origin.isEnded || origin.isInTransaction) return call
+    return Effect.zipRight(
+      origin.beforeRead("calls a workflow"),
+      Effect.provideService(call, CurrentOrigin, keyless(origin))
+    )
+  })
 
 /** A workflow repeats the call until it is answered, and others until their time is over. */
 export const ask = <Q extends Tagged & AnyRequest>(
@@ -74,7 +88,7 @@ export const ask = <Q extends Tagged & AnyRequest>(
       }
       const { now } = node.env.tasks
       const deadline = engine.ground.isCheck ? Infinity : now() + engine.settings.timeout
-      return client.ask(request, { isOver: () => deadline < Infinity && now() >= deadline })
+      return inStep(client.ask(request, { isOver: () => deadline < Infinity && now() >= deadline }))
     }))
 
 const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effect<Result | undefined> => {
@@ -154,7 +168,7 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
   const self: WorkflowEngine = engineOf({
     register: (workflow, body) =>
       Effect.flatMap(Requests.outside(Effect.context<never>()), (context) => {
-        checked("the name of the workflow", nameOf(workflow))
+        checked("the name of the workflow", nameOf(workflow), maxWorkflowLength)
         return engine.register({
           workflow,
           body,

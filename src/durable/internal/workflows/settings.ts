@@ -71,7 +71,10 @@ export const settingsOf = (options: Options): Settings => {
   return settings
 }
 
-/** Maximum length of the name of a workflow, an activity, a deferred, a clock or a patch, and of an execution id. */
+/** The name of a workflow is a part of the key of an index, which is limited. */
+export const maxWorkflowLength = 100
+
+/** Maximum length of the name of an activity, a deferred, a clock or a patch, and of an execution id. */
 export const maxNameLength = 1_000
 
 /** Maximum size of a payload, a result or a signal. One step may store such a value, and send it on, and answer with it. */

@@ -69,7 +69,7 @@ const isDrawOfEffect = (): boolean =>
 const withAttached = ({ actors, services }: Application) =>
   Effect.flatMap(Effect.context<never>(), (around) => {
     const attached = attachedServices(actors, {
-      node: DurableActors as Effect.Effect<Node>, // each task has one
+      node: Effect.map(DurableActors, (node) => node) as Effect.Effect<Node>, // each task has one
       isCheck: true,
       checker: {
         settled: withOutside((outside) => outside.settled),
