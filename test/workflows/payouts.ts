@@ -52,7 +52,7 @@ const provider = Effect.gen(function*() {
 const isPaid = ({ entriesOf }: ActorCheck.View) => entriesOf(transfers).some(([, status]) => status === "paid")
 
 /** Unless it `cancels` the transfer first, the provider may still pay after the refund. */
-export const payoutCheck = (cancels: boolean) =>
+export const payoutCheck = (cancels: boolean, options = {}) =>
   ActorCheck.make({
     actors: [Wallet, ActorWorkflows.engine()],
     services: layerOf(cancels),
@@ -62,5 +62,6 @@ export const payoutCheck = (cancels: boolean) =>
     atEnd: {
       "the result is true": (view) => view.executionsOf(Payout)[0]?.result === (isPaid(view) ? "paid" : "refunded")
     },
-    sometimes: { "ann gets a refund": ({ stateOf }) => stateOf(Wallet, "ann") === 1 }
+    sometimes: { "ann gets a refund": ({ stateOf }) => stateOf(Wallet, "ann") === 1 },
+    ...options
   })
