@@ -32,7 +32,8 @@ it("a check finds the race between a webhook and its timeout, and tells it in th
   expect(text).not.toMatch(/WorkflowExecution|Write|Begin/)
 })
 
-it("the payout that first cancels its transfer holds with a fault", () => gives(payoutCheck(true), "holds", "1 fault"))
+it("the payout that first cancels its transfer holds with a fault", () =>
+  gives(payoutCheck(true, { maxFaults: 0 }), "holds", "1 fault"))
 
 it("a call in an activity takes effect once, also if a later job repeats the activity", () => {
   // `resume` starts another job, whose run repeats the activity that has suspended the execution
