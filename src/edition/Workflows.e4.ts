@@ -1,8 +1,12 @@
 import * as Cause from "effect/Cause"
+import type * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type * as Activity from "effect/workflow/Activity"
@@ -10,6 +14,7 @@ import type * as DurableClock from "effect/workflow/DurableClock"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import * as Clocks from "./Clocks.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -64,6 +69,31 @@ export const release = (instance: Instance): Effect.Effect<void> =>
     Effect.asVoid
   )
 
+export const countFinalizers = ({ scope: { state } }: Instance): number =>
+  state._tag === "Open" ? Number(state.finalizer !== undefined) + (state.finalizers?.size ?? 0) : 0
+
+/** Schedules read the time directly, as loggers do. */
+export const clockOfBody = (
+  real: Clock.Clock,
+  read: (isCertain: boolean) => number,
+  sleep: (duration: Duration.Duration) => Effect.Effect<void>
+): Clock.Clock => ({
+  ...Clocks.make(() => Clocks.timeOfDay(real), () => Clocks.monotonic(real), sleep),
+  currentTimeMillis: Effect.sync(() => read(true)),
+  currentTimeMillisUnsafe: () => read(false)
+})
+
+const noTry = { ...Schedule.CurrentMetadata.defaultValue() }
+
+export const betweenTries: Context.Context<never> = Context.make(Schedule.CurrentMetadata, noTry)
+
+export const isBetweenTries = (context: Context.Context<never>): boolean =>
+  Context.get(context, Schedule.CurrentMetadata) === noTry
+
+export const CompletedDeferred = Context.Reference<AnyDeferred | undefined>("synod/ActorWorkflows/Deferred", {
+  defaultValue: () => undefined
+})
+
 export interface Methods {
   register(
     workflow: AnyWorkflow,
@@ -91,8 +121,8 @@ export interface Methods {
   scheduleClock(clock: DurableClock.DurableClock): Effect.Effect<void>
 }
 
-export const engineOf = (methods: Methods): Engine =>
-  makeUnsafe({
+export const engineOf = (methods: Methods): Engine => {
+  const engine = makeUnsafe({
     ...methods,
     execute: (workflow, options) => {
       const isPatient = workflow.suspendedRetrySchedule === undefined
@@ -104,3 +134,9 @@ export const engineOf = (methods: Methods): Engine =>
     deferredResult: (deferred) => Effect.map(methods.deferredResult(deferred), Option.fromUndefinedOr),
     scheduleClock: (_, { clock }) => methods.scheduleClock(clock)
   })
+  return {
+    ...engine,
+    deferredDone: (deferred, options) =>
+      Effect.provideService(engine.deferredDone(deferred, options), CompletedDeferred, deferred)
+  }
+}

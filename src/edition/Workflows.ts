@@ -5,11 +5,16 @@ import type * as DurableDeferred from "@effect/workflow/DurableDeferred"
 import * as Workflow from "@effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "@effect/workflow/WorkflowEngine"
 import * as Cause from "effect/Cause"
+import type * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as FiberId from "effect/FiberId"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import * as Clocks from "./Clocks.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "@effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -54,6 +59,36 @@ export const abandon = (instance: Instance): void =>
 
 /** Frees the resources in the scope of an abandoned instance. Effect 3 cannot tell them from compensations, and keeps them. */
 export const release: (instance: Instance) => Effect.Effect<void> = () => Effect.void
+
+/** Returns the number of compensations and other finalizers in the scope of an instance. */
+export const countFinalizers = ({ scope }: Instance): number =>
+  (Reflect.get(scope, "state") as { readonly finalizers?: Map<unknown, unknown> }).finalizers?.size ?? 0 // it is Effect's own
+
+/** Schedules and `DateTime` read the time with an Effect, and only loggers and tracers read it directly. */
+export const clockOfBody = (
+  real: Clock.Clock,
+  read: (isCertain: boolean) => number,
+  sleep: (duration: Duration.Duration) => Effect.Effect<void>
+): Clock.Clock => ({
+  ...Clocks.make(() => Clocks.timeOfDay(real), () => Clocks.monotonic(real), sleep),
+  currentTimeMillis: Effect.sync(() => read(true))
+})
+
+const noTry = { ...Schedule.CurrentIterationMetadata.defaultValue() }
+
+/**
+ * Effect retries an activity that interrupts itself. Each try gets metadata of its own, so a fiber that still has these is
+ * outside of the application's code.
+ */
+export const betweenTries: Context.Context<never> = Context.make(Schedule.CurrentIterationMetadata, noTry)
+
+export const isBetweenTries = (context: Context.Context<never>): boolean =>
+  Context.get(context, Schedule.CurrentIterationMetadata) === noTry
+
+/** The deferred of a running `deferredDone`. Effect passes only its name to the engine. */
+export class CompletedDeferred extends Context.Reference<CompletedDeferred>()("synod/ActorWorkflows/Deferred", {
+  defaultValue: (): AnyDeferred | undefined => undefined
+}) {}
 
 /** `Encoded` of Effect, with the methods of both editions. `isPatient` is false if the caller limits its waiting. */
 export interface Methods {
@@ -104,6 +139,8 @@ export const engineOf = (methods: Methods): Engine => {
             ? Effect.succeed(result)
             : Effect.map(Effect.orDie(decodeExit(activity, result.exit)), (exit) => new Workflow.Complete({ exit }))
       ) as Effect.Effect<never, never, WorkflowInstance>, // the Schemas of the activity have decoded it
+    deferredDone: (deferred, options) =>
+      Effect.provideService(patient.deferredDone(deferred, options), CompletedDeferred, deferred),
     execute: (workflow, options) =>
       (options.suspendedRetrySchedule === undefined ? patient : limited).execute(workflow, options)
   }

@@ -167,7 +167,7 @@ story("a name that is used twice gets its first result, with a warning", functio
     })
   )
   expect(yield* a.run(finish())).toBe("same,same,same")
-  expect([log, logged(/for a second activity/).length]).toEqual([["same"], 1])
+  expect([log, logged(/the activity "same" a second time/).length]).toEqual([["same"], 1])
 })
 
 story(

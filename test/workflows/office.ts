@@ -62,6 +62,9 @@ export const stateOf = (id = "a", workflow = Job) =>
     return Option.getOrUndefined(Option.map(json, JSON.parse))
   })
 
+export const statusAfter = (node, millis, id = "a", workflow = Job) =>
+  Effect.map(Effect.delay(node.run(stateOf(id, workflow)), millis), ({ status }) => status)
+
 /**
  * A story with an office. Its `log` lists the activities that have begun, and `step` makes one that notes itself there. `host`
  * starts a host with these layers of workflows.

@@ -332,6 +332,12 @@ export class Origin {
     if (unused.size > maxUnused) unused.delete(unused.keys().next().value!)
   }
 
+  /** Gives the next calls the keys of the first ones, because the handler begins again. */
+  restart(): void {
+    this.series = undefined
+    this.unanswered.length = 0
+  }
+
   /** Keeps the key of a call that has ended without an answer. */
   reuse(key: DerivedKey): void {
     if (this.unanswered.push(key) > 1_000) this.unanswered.shift()

@@ -12,7 +12,7 @@ import { executionIdIn, workflowIn } from "./execution/data.js"
 import { Begin, Block, type Run as Job } from "./execution/declaration.js"
 import { Body } from "./run/Body.js"
 import { keyless } from "./run/calls.js"
-import { Driver, type Verdict } from "./run/Driver.js"
+import { Driver, type Stay, type Verdict } from "./run/Driver.js"
 import { type Line, Link } from "./run/Link.js"
 import { instanceOf } from "./run/operations.js"
 import { nowhere, type Place, placeOf } from "./run/Place.js"
@@ -41,7 +41,8 @@ const runOnce = Effect.fnUntraced(
     place: Place,
     job: Job,
     context: JobContext,
-    registration: Registration | undefined
+    registration: Registration | undefined,
+    mustStay: boolean
   ) {
     const { id: actorId } = context
     const { ground: { isCheck, node } } = engine
@@ -73,6 +74,7 @@ const runOnce = Effect.fnUntraced(
       instance,
       incarnation: begun.incarnation,
       earlier: begun,
+      mustStay,
       now
     })
     return yield* new Driver(run, new Body(run, registration)).drive
@@ -93,10 +95,15 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
     return yield* parked("its workflow is not registered", Effect.raceFirst(change, Durations.sleep(grace)))
   }
   const place = engine.ground.isCheck ? nowhere : placeOf(origin)
-  const once = runOnce(engine, origin, place, job, context, job.edition === edition ? found : undefined)
+  const runFrom = (mustStay: boolean): Effect.Effect<Exclude<Verdict, Stay>> =>
+    Effect.flatMap(
+      runOnce(engine, origin, place, job, context, job.edition === edition ? found : undefined, mustStay),
+      (verdict) => verdict._tag === "Stay" ? runFrom(true) : Effect.succeed(verdict)
+    )
+  const once = runFrom(false)
   // a model check closes no layer, and would take the list of runs for a state outside of the actors
   const runs = engine.ground.isCheck ? undefined : found?.runs
-  const verdict: Verdict = yield* Effect.provideService(
+  const verdict = yield* Effect.provideService(
     runs?.include(place, handoverTimeout, once) ?? once,
     CurrentOrigin,
     keyless(origin)

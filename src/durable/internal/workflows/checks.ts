@@ -10,13 +10,13 @@ import {
   executionIdIn,
   hasEnded,
   keys,
+  racePrefix,
   type State,
   typeName,
   workflowIn
 } from "./execution/data.js"
 import type * as messages from "./execution/declaration.js"
 import { describeExit, exitOf } from "./exits.js"
-import { racePrefix } from "./run/operations.js"
 
 const decode = (schema: unknown, value: unknown): unknown => Schema.decodeUnknownSync(jsonOf(schema))(value)
 

@@ -10,7 +10,9 @@ import * as Fibers from "../../../edition/Fibers.js"
 import * as Requests from "../../../edition/Requests.js"
 import {
   type AnyWorkflow,
+  checkExit,
   Complete,
+  CompletedDeferred,
   edition,
   type Engine as WorkflowEngine,
   engineOf,
@@ -28,9 +30,10 @@ import { type Engine, versionOf } from "./Engine.js"
 import { actorIdOf, hasEnded, keys } from "./execution/data.js"
 import { Interrupt, Look, Resume, Signal, Start, type Summary } from "./execution/declaration.js"
 import { decodeResult, encodePayload, exitOf, textOfExit } from "./exits.js"
+import { activity } from "./run/activities.js"
 import { keyless } from "./run/calls.js"
 import * as operations from "./run/operations.js"
-import { CurrentScene, type Scene } from "./run/Run.js"
+import { type Scene, sceneOf } from "./run/Run.js"
 import { Runs } from "./Runs.js"
 import { maxNameLength, maxValueBytesOf, maxWorkflowLength } from "./settings.js"
 
@@ -42,16 +45,25 @@ const checked = (what: string, name: string, most = maxNameLength): string => {
 const idOf = (workflow: string, executionId: string): string =>
   actorIdOf(checked("the name of the workflow", workflow, maxWorkflowLength), checked("the execution id", executionId))
 
-/** Passes where the running fiber is, if it belongs to a body. */
-const located = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
+const inScene = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
   withFiber((fiber) => {
-    const context = Fibers.contextOf(fiber)
-    const scene = Option.getOrUndefined(Context.getOption(context, CurrentScene))
-    return f(scene, Option.getOrUndefined(Context.getOption(context, WorkflowInstance))!) // a scene has one
+    const instance = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), WorkflowInstance))
+    return f(sceneOf(fiber), instance!) // a scene has one
+  })
+
+/** Passes where the running fiber is, if it belongs to a body. One that has outlived its activity or its run does not. */
+const located = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
+  inScene((scene, instance) => {
+    if (scene === undefined || scene.run.setup.isDry === true) return f(scene, instance)
+    const { run, within } = scene
+    const isOutside = run.isOver || (within?.origin.isEnded === true && !within.origin.isCutOff)
+    return isOutside
+      ? Effect.provideService(f(undefined, instance), CurrentOrigin, keyless(run.setup.origin))
+      : f(scene, instance)
   })
 
 export const inBody = <A>(what: string, f: (scene: Scene, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
-  located((scene, instance) =>
+  inScene((scene, instance) =>
     scene === undefined
       ? Effect.die(new Error(`${what} works only in a workflow that runs on durable actors`))
       : f(scene, instance)
@@ -84,7 +96,8 @@ export const ask = <Q extends Tagged & AnyRequest>(
       if (scene?.run.setup.isDry) return scene.run.setup.link.line.ask(request)
       if (scene !== undefined) {
         const { origin, place } = scene.run.setup
-        return Effect.provideService(client.ask(request, { report: place.report }), CurrentOrigin, keyless(origin))
+        const call = client.ask(request, { report: place.report })
+        return scene.run.busy(Effect.provideService(call, CurrentOrigin, keyless(origin)))
       }
       const { now } = node.env.tasks
       const deadline = engine.ground.isCheck ? Infinity : now() + engine.settings.timeout
@@ -152,16 +165,23 @@ const deferredDone = (engine: Engine): Methods["deferredDone"] => ({ deferredNam
   Effect.flatMap(engine.ground.node, ({ env }) =>
     located((scene) => {
       const [actorId, name] = [idOf(workflowName, executionId), checked("the name of the deferred", deferredName)]
-      if (scene?.run.setup.actorId === actorId) return operations.complete(scene, name, exit)
+      const own = scene?.run.setup.actorId === actorId ? scene : undefined
+      if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
       const refuse = (reason: string) =>
         Effect.die(new Error(`the execution ${actorId} has not got the signal ${name}, because ${reason}`))
-      return Effect.try({ try: () => textOfExit(exit, maxValueBytesOf(env)), catch: briefOf }).pipe(
-        Effect.flatMap((text) => ask(engine, actorId, new Signal({ name, exit: text, edition }))),
-        Effect.matchEffect({
-          onFailure: refuse,
-          onSuccess: (refusal) => refusal === null ? Effect.void : refuse(refusal)
-        })
-      )
+      // a value such as NaN can be encoded, and would block the execution when it is read back
+      const storable = Effect.flatMap(CompletedDeferred, (deferred) => {
+        const text = textOfExit(exit, maxValueBytesOf(env))
+        return Effect.as(deferred === undefined ? Effect.void : checkExit(deferred, exitOf(text, "encoded")), text)
+      })
+      return Effect.matchCauseEffect(storable, {
+        onFailure: (cause) => refuse(`it cannot be stored as JSON: ${briefOf(cause)}`),
+        onSuccess: (text) =>
+          own !== undefined ? operations.complete(own, name, text) : Effect.flatMap(
+            ask(engine, actorId, new Signal({ name, exit: text, edition })),
+            (refusal) => refusal === null ? Effect.void : refuse(refusal)
+          )
+      })
     }))
 
 export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
@@ -201,10 +221,10 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
       Effect.asVoid(
         Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), new Resume({ force: false })))
       ),
-    activityExecute: (activity, attempt) =>
+    activityExecute: (given, attempt) =>
       inBody("an activity", (scene, instance) => {
-        checked("the name of the activity", activity.name)
-        return operations.activity(scene, instance, activity, attempt)
+        checked("the name of the activity", given.name)
+        return activity(scene, instance, given, attempt)
       }),
     deferredResult: (deferred) =>
       inBody("a wait for a deferred", (scene, instance) => {

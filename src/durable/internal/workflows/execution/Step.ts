@@ -95,10 +95,15 @@ export class Step {
     else if (this.state.job !== 0) this.publish("entry")
   }
 
+  /** Returns entries of about `maxValueBytes` in all. It reads at most 16 times that, however their sizes are spread. */
   page(from: number): Effect.Effect<Page> {
-    const { circumstances: { maxValueBytes }, self, state: { event, largest, length } } = this
-    const limit = Math.max(1, Math.min(length - from, maxPageEntries, Math.floor(maxValueBytes / largest)))
-    const pageOf = (entries: ReadonlyArray<Entry>): Page => ({ entries, length, event })
+    const { circumstances: { maxValueBytes }, self, state: { bytes, event, largest, length } } = this
+    const fitting = Math.floor(maxValueBytes / Math.max(bytes / length, largest / 16))
+    const limit = Math.max(1, Math.min(length - from, maxPageEntries, fitting))
+    const pageOf = (read: ReadonlyArray<Entry>): Page => {
+      let sum = 0
+      return { entries: read.filter((entry, i) => (sum += sizeOf(entry)) <= maxValueBytes || i === 0), length, event }
+    }
     if (from >= length) return Effect.succeed(pageOf([]))
     const { history } = self.collections
     // a range always reads the store, while an entry that was just written is still in the cache

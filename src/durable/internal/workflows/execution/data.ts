@@ -35,7 +35,11 @@ const Turn = Schema.Struct({
   /** True if the body's own fiber asked, and no concurrent branch. */
   isMain: Flag,
   /** The milliseconds since the run had begun. */
-  age: Num
+  age: Num,
+  /** The keys of the durable races within which it asked, the outermost first. */
+  races: Schema.optional(Schema.Array(Text)),
+  /** True if a compensation or a finalizer asked. Those get their results in any order. */
+  isFinal: Schema.optional(Flag)
 })
 export type Turn = typeof Turn.Type
 
@@ -44,7 +48,9 @@ export type Turn = typeof Turn.Type
  * |---|---|---|---|
  * | `payload` | | | the JSON of the payload |
  * | `activity` | the activity | its attempt | an exit |
- * | `signal`, `timer` | the deferred | | an exit |
+ * | `signal` | the deferred | one of `signalSources` | an exit |
+ * | `timer` | the deferred of a clock | | an exit |
+ * | `time` | | the number of turns before it | the time of day that the body has read |
  * | `child` | the id of the child's actor | | an exit |
  * | `received` | the key of a signal, timer or child whose result the body has taken | | |
  * | `sleep` | the deferred of a clock | milliseconds | |
@@ -52,7 +58,8 @@ export type Turn = typeof Turn.Type
  * | `patch` | the patch | 1 if it applies | |
  * | `calls` | an activity | how often its calls were forced | the Schemas with which it has first called types of actors |
  * | `interrupt` | | 1 if activities may have been running | |
- * | `resume` | | 1 with `force` | |
+ * | `resume` | | one of `forces` | |
+ * | `skip` | | the number of turns after which the body has left its recorded work aside | |
  * | `ending` | | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  */
@@ -62,6 +69,7 @@ export const Entry = Schema.Struct({
     "activity",
     "signal",
     "timer",
+    "time",
     "child",
     "received",
     "sleep",
@@ -71,6 +79,7 @@ export const Entry = Schema.Struct({
     "calls",
     "interrupt",
     "resume",
+    "skip",
     "ending",
     "result"
   ),
@@ -84,11 +93,21 @@ export const Entry = Schema.Struct({
 })
 export type Entry = typeof Entry.Type
 
+/** A replay skips the branches of a race that has ended, unless they have registered compensations. */
+export const signalSources = { outside: 0, body: 1, raceToReplay: 2 } as const
+
+/** What an operator has allowed with a `resume`. */
+export const forces = { none: 0, repeatCalls: 1, skipHistory: 2 } as const
+
+/** Begins the cause of a block for code that does not follow its history. */
+export const divergence = "its history has the "
+
 export const entryOf = (kind: Entry["kind"], fields: Partial<Entry> = {}): Entry => (
   { kind, name: "", number: 0, value: "", turn: null, at: 0, millis: 0, ...fields }
 )
 
-export const sizeOf = ({ name, value }: Entry): number => 64 + Buffer.byteLength(name) + Buffer.byteLength(value)
+export const sizeOf = ({ name, turn, value }: Entry): number =>
+  64 + Buffer.byteLength(name) + Buffer.byteLength(value) + Buffer.byteLength(turn?.races?.join() ?? "")
 
 /** The keys under which a body asks for results. */
 export const keys = {
@@ -104,6 +123,7 @@ export const describeKey = (key: string): string => {
     []
   if (name === undefined) return "any result"
   if (name.startsWith(clockPrefix)) return `the sleep ${JSON.stringify(name.slice(clockPrefix.length))}`
+  if (name.startsWith(racePrefix)) return `the race ${JSON.stringify(name.slice(racePrefix.length))}`
   return `${attempt === "1" ? "" : `attempt ${attempt} of `}the ${kind} ${JSON.stringify(name)}`
 }
 
@@ -112,6 +132,9 @@ export const anyKey = "*"
 
 /** Effect gives the deferred of a clock this prefix, and also the activity that stands for a short sleep. */
 export const clockPrefix = "DurableClock/"
+
+/** Effect stores the result of a durable race as a deferred with this prefix. */
+export const racePrefix = "raceAll/"
 
 export const State = Schema.Struct({
   workflow: Text,

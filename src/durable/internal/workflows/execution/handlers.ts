@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { edition } from "../../../../edition/Workflows.js"
 import { hashed } from "../../rows/rowKeys.js"
 import { describeExit, interruptedExit, voidExit } from "../exits.js"
-import { type Entry, entryOf, hasEnded, keys, sizeOf } from "./data.js"
+import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, keys, sizeOf } from "./data.js"
 import * as messages from "./declaration.js"
 import { type Step, timerName } from "./Step.js"
 
@@ -39,15 +39,23 @@ export const start = Effect.fnUntraced(function*(step: Step, message: messages.S
   return summary
 })
 
-/** Signals have a budget of their own, so a flood of them cannot block the execution. */
-const refusalOf = ({ circumstances: { settings }, isOpen, state: { signalBytes, signals } }: Step, size: number) =>
-  !isOpen && signals >= settings.maxEarlySignals
+/**
+ * Signals have a budget of their own, so a flood of them cannot block the execution. One with more waits than its state lists
+ * gets a second budget, because any signal may be one that it needs.
+ */
+const refusalOf = (
+  { circumstances: { settings }, isOpen, state: { signalBytes, signals, waits } }: Step,
+  size: number
+) => {
+  const factor = waits.includes(anyKey) ? 2 : 1
+  return !isOpen && signals >= settings.maxEarlySignals
     ? `it has not started, and has ${signals} signals (maxEarlySignals)`
-    : signals >= settings.maxHistoryEntries
+    : signals >= factor * settings.maxHistoryEntries
     ? `it has ${signals} signals (maxHistoryEntries)`
-    : signalBytes + size > settings.maxHistoryBytes
-    ? `its signals would have more than ${settings.maxHistoryBytes} bytes (maxHistoryBytes)`
+    : signalBytes + size > factor * settings.maxHistoryBytes
+    ? `its signals would have more than ${factor * settings.maxHistoryBytes} bytes (maxHistoryBytes)`
     : null
+}
 
 const count = (step: Step, entry: Entry): void =>
   step.set({ signals: step.state.signals + 1, signalBytes: step.state.signalBytes + sizeOf(entry) })
@@ -89,11 +97,12 @@ export const terminate = Effect.fnUntraced(function*(step: Step) {
 
 /** The entry reaches a run that is just about to suspend. That run would otherwise miss it. */
 export const resume = (step: Step, { force }: messages.Resume) => {
-  const { job, status } = step.state
+  const { detail, job, status } = step.state
   if (!step.isOpen) return status
   const isIdle = job === 0 || status === "blocked"
-  const entry = entryOf("resume", { number: Number(force && status === "blocked") })
-  if (entry.number === 1 || (!isIdle && refusalOf(step, 0) === null)) {
+  const allowed = detail.startsWith(divergence) ? forces.skipHistory : forces.repeatCalls
+  const entry = entryOf("resume", { number: force && status === "blocked" ? allowed : forces.none })
+  if (entry.number !== forces.none || (!isIdle && refusalOf(step, 0) === null)) {
     count(step, entry)
     step.append(entry)
   }
@@ -168,7 +177,8 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
       return step.append({ ...entry, value: "" })
     case "ending":
       step.append(entry)
-      return number === 1 ? step.cascade({ after: "", before: position, terminates: false }) : undefined
+      // on Effect 3, a body ends as interrupted if one of its children does
+      return value === interruptedExit ? step.cascade({ after: "", before: position, terminates: false }) : undefined
     default:
       return step.append(entry)
   }

@@ -37,7 +37,7 @@ import {
 } from "../exits.js"
 import { originOfBody } from "./calls.js"
 import { CurrentScene, type Run, type Stop } from "./Run.js"
-import { countingSleeps } from "./sleeps.js"
+import { Time } from "./Time.js"
 
 export interface Outcome {
   readonly status: (typeof endings)[number]
@@ -51,11 +51,15 @@ export class Body {
   exit: AnyExit | undefined = undefined
   /** Set when its compensations and finalizers have ended too. */
   outcome: Outcome | undefined = undefined
+  readonly time: Time
   private readonly fibers: Array<AnyFiber> = []
   private readonly origin: Origin
+  /** Lets a body that has stopped close its own Scope. */
+  private unwind = (): void => {}
 
   constructor(private readonly run: Run, private readonly registration: Registration) {
     this.origin = originOfBody(run)
+    this.time = new Time(run)
   }
 
   /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */
@@ -91,19 +95,30 @@ export class Body {
     const main = Effect.flatMap(payload, (decoded) => {
       run.mainFiber = Fibers.current()
       const whole = body(decoded as object, instance.executionId) // its Schema is a struct
-      const suspends = Context.get(workflow.annotations, SuspendOnFailure)
-      return Effect.scoped(
-        Effect.onExit(whole, (exit) =>
-          Effect.sync(() => {
-            if (suspends && exit._tag === "Failure" && !isInterruption(exit)) this.markSuspended(exit.cause)
-          }))
-      )
+      return Effect.scoped(Effect.onExit(whole, (exit) => this.beforeUnwinding(exit)))
     })
-    return this.fork(Effect.onExit(countingSleeps(run, main), (exit) =>
+    return this.fork(Effect.onExit(this.time.provide(main), (exit) =>
       Effect.sync(() => {
-        this.exit = exit
+        this.exit ??= exit
         run.wake()
       })))
+  }
+
+  /**
+   * A failure that only stops the run must not release what an activity has acquired, because the next run will rely on it. So the
+   * body's Scope stays open until the run is abandoned or closed.
+   */
+  private beforeUnwinding(exit: AnyExit): Effect.Effect<void> {
+    const { run } = this
+    if (exit._tag === "Success" || run.phase !== "body") return Effect.void
+    const stop = this.stopFor(exit)
+    if (stop === undefined) return Effect.void
+    if (stop._tag === "Suspend") this.markSuspended(exit.cause)
+    return Effect.async((resume) => {
+      this.exit = exit
+      this.unwind = () => resume(Effect.void)
+      run.wake()
+    })
   }
 
   /** The finalizers of the body read these fields to tell a suspension from the end, as with Effect's own engines. */
@@ -120,8 +135,11 @@ export class Body {
 
   /** Returns why the end of the body is not the end of the workflow, if its annotations say so. */
   get stop(): Stop | undefined {
-    const { exit, registration: { workflow: { annotations } } } = this
-    if (this.hasSuspended) return { _tag: "Suspend", failure: "" }
+    return this.hasSuspended ? { _tag: "Suspend", failure: "" } : this.stopFor(this.exit)
+  }
+
+  private stopFor(exit: AnyExit | undefined): Stop | undefined {
+    const { annotations } = this.registration.workflow
     if (exit?._tag !== "Failure" || isInterruption(exit)) return undefined
     if (Context.get(annotations, SuspendOnFailure)) return { _tag: "Suspend", failure: failureText(exit.cause) }
     return !Context.get(annotations, CaptureDefects) && Cause.isDie(exit.cause)
@@ -174,8 +192,10 @@ export class Body {
       instance.interrupted = isInterrupted
       instance.suspended = false
       Fibers.interrupt(main)
+      this.unwind()
       run.wake()
       yield* Fibers.exitOf(main)
+      if (exit._tag === "Failure") this.warnOfUnfinished()
       const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
       const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)
       const [, last] = isClean ? [exit, text] : yield* this.encoded(
@@ -187,13 +207,23 @@ export class Body {
     }))
   }
 
-  /** Ends all fibers of the run. No compensation runs, nothing is recorded, and no further call leaves. */
-  readonly abandon: Effect.Effect<void> = Effect.suspend(() => {
-    const { fibers, run, run: { setup: { instance } } } = this
-    const wasEnding = run.phase === "ending"
+  /** Effect registers a compensation only when its step returns, so nothing else would show such a step. */
+  private warnOfUnfinished(): void {
+    const { setup: { actorId, origin }, unfinished } = this.run
+    if (unfinished.size === 0) return
+    const text =
+      `the execution ${actorId} has cut off the activities ${JSON.stringify([...unfinished].slice(0, 8))}. ` +
+      "They may have had their effect, and are not compensated. Make such a step uninterruptible"
+    origin.epoch.env.tasks.warn(`unfinished ${actorId}`, text)
+  }
+
+  /** From now on no compensation runs, nothing is recorded, and no further call leaves. */
+  private cutOff(): void {
+    const { run, run: { setup: { instance } } } = this
+    if (run.phase === "abandoned") return
     run.phase = "abandoned"
     this.origin.isCutOff = true
-    if (this.outcome !== undefined) return Effect.void
+    if (this.outcome !== undefined) return
     for (const running of run.running.values()) {
       running.origin.isCutOff = true
       abandon(running.instance)
@@ -201,9 +231,24 @@ export class Body {
     const failure = run.stop?._tag === "Suspend" && run.stop.failure !== "" ? exitOf(run.stop.failure) : undefined
     this.markSuspended(failure?._tag === "Failure" ? failure.cause : undefined)
     abandon(instance)
+  }
+
+  /** Abandons only the branches that wait for the engine. The body ends with them, unless a race has a branch that still works. */
+  abandonWaits(): void {
+    this.cutOff()
+    this.run.interruptWaiters()
+  }
+
+  /** Ends all fibers of the run. */
+  readonly abandon: Effect.Effect<void> = Effect.suspend(() => {
+    const { fibers, run, run: { setup: { instance } } } = this
+    const wasEnding = run.phase === "ending"
+    this.cutOff()
+    if (this.outcome !== undefined) return Effect.void
     const ends = Effect.suspend(() => {
       for (const fiber of fibers) Fibers.interrupt(fiber)
       run.interruptWaits()
+      this.unwind()
       return Effect.forEach(fibers, Fibers.exitOf, { discard: true })
     })
     // a scope that is being closed must learn of it before its next finalizer begins

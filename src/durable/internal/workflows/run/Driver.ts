@@ -2,21 +2,27 @@
  * Takes a run from its start to its end. It does one thing at a time, and only when no fiber of the body is ready to run. So each
  * result has had all its consequences before the next one is handed out, in the first run and in each replay alike.
  */
-import type * as Cause from "effect/Cause"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../errors.js"
-import { anyKey, describeKey, entryOf } from "../execution/data.js"
+import { anyKey, describeKey, divergence, entryOf } from "../execution/data.js"
 import { Block, End, Rest, Resume } from "../execution/declaration.js"
 import type { Body, Outcome } from "./Body.js"
-import type { TakenTurn } from "./History.js"
+import type { Trace } from "./History.js"
 import type { Run, Stop } from "./Run.js"
+
+/** The body still works where it waits. The next run begins at once, and is not suspended at that place. */
+export interface Stay {
+  readonly _tag: "Stay"
+}
 
 /** How a run has ended. With `Done` its job ends too. */
 export type Verdict =
   | { readonly _tag: "Done" | "Fenced" | "Moved" | "Again" }
+  | Stay
   | Extract<Stop, { readonly _tag: "Block" }>
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
 
@@ -70,8 +76,12 @@ export class Driver {
       if (verdict !== undefined) return verdict
     }
   }).pipe(Effect.ensuring(Effect.suspend(() => {
-    this.run.setup.engine.waiting.remove(this)
-    return this.body.abandon
+    const { body, run } = this
+    run.setup.engine.waiting.remove(this)
+    return Effect.map(body.abandon, () => {
+      run.isOver = true
+      this.body.time.endUnrecorded()
+    })
   })))
 
   evict(): void {
@@ -85,8 +95,12 @@ export class Driver {
     if (outcome !== undefined) return link.hasWrites ? this.write() : this.end(outcome)
     if (phase === "closing") return this.exchange() ?? run.nextChange
     const answer = questions.nextAnswer(run.isAllowed)
-    if (answer !== undefined) return this.progress(answer)
+    // an activity that has waited works again, and an interruption must learn of that
+    if (answer !== undefined) return !run.isActive && run.running.size > 0 ? this.write() : this.progress(answer)
     if (turns.isReplaying) return this.exchange() ?? this.awaitReplay(turns.missing!) // nothing else holds a turn back
+    if (phase === "ending" && this.body.time.hasDue) return this.progress(() => this.body.time.endUnrecorded())
+    const final = phase === "ending" && questions.held.size > 0 ? turns.missingFinal : undefined
+    if (final !== undefined) return this.exchange() ?? this.awaitReplay(final)
     if (run.setup.isDry) return this.beginWork() ?? this.exchange() ?? this.endDry()
     return this.close() ?? this.beginWork() ?? this.exchange() ?? this.wait()
   }
@@ -124,14 +138,24 @@ export class Driver {
     return now - (this.quietSince ??= now)
   }
 
-  /** Waits until something happens, or the time is over. Meanwhile it follows the actor, if the body waits for a result. */
+  /**
+   * Waits until something happens, or the time is over. Meanwhile it follows the actor, unless it only waits for activities,
+   * whose results would bring it up to date.
+   */
   private pause(millis = Infinity): Move {
     const { run, run: { questions } } = this
     const change = millis === Infinity ? run.nextChange : Effect.raceFirst(run.nextChange, Durations.sleep(millis))
-    if (questions.hasWaits) return this.watcher === undefined ? Effect.zipRight(this.watch, change) : change
+    if (questions.hasWaits || (run.phase === "body" && !this.isWorking && !run.turns.isReplaying)) {
+      return this.watcher === undefined ? Effect.zipRight(this.watch, change) : change
+    }
     if (this.watcher !== undefined) Fibers.interrupt(this.watcher)
     this.watcher = undefined
     return change
+  }
+
+  private get isWorking(): boolean {
+    for (const { isSleep, nested } of this.run.running.values()) if (nested === 0 && !isSleep) return true
+    return false
   }
 
   private readonly watch: Effect.Effect<void> = Effect.suspend(() => {
@@ -151,25 +175,45 @@ export class Driver {
    * The body has not asked for recorded work. That proves a change of its code if the body has ended, or if its own fiber has asked
    * for something else. A concurrent branch may only be slow, so it gets the time that it took in the first run, and more.
    */
-  private awaitReplay(missing: TakenTurn): Move {
+  private awaitReplay(missing: Trace): Move {
     const { body, run, run: { questions: { ofMain }, setup: { engine: { settings }, place }, turns } } = this
-    const block = (what: string, { key } = missing) =>
-      this.block(
-        `its history has ${
-          describeKey(key)
-        }, but the body ${what}. Deploy the code that it has started with, and make the change with a version or a patch`
-      )
+    const { time } = body
+    const diverge = (what: string) => this.diverge(missing, what)
     if (place.isLeaving) return Effect.succeed({ _tag: "Moved" })
     if (run.stop !== undefined || body.hasSuspended) return this.halt(run.stop ?? body.stop!)
-    if (body.exit?._tag === "Failure") return block(`now fails before it: ${briefOf(body.exit.cause)}`)
-    if (body.exit !== undefined) {
+    const exit = missing.isFinal === true ? undefined : body.exit
+    if (exit?._tag === "Failure") return diverge(`now fails before it: ${briefOf(exit.cause)}`)
+    if (exit !== undefined) {
       // a branch that the body does not wait for may not have got that far
       const bypassed = turns.unasked.find(({ isMain }) => isMain)
-      return bypassed === undefined ? Effect.sync(() => turns.skipUnasked()) : block("now ends without it", bypassed)
+      return bypassed === undefined
+        ? Effect.sync(() => turns.skip(({ isFinal }) => isFinal !== true))
+        : this.diverge(bypassed, "now ends without it")
     }
-    if (missing.isMain && ofMain !== undefined) return block(`now asks for ${describeKey(ofMain.key)} instead`)
-    const left = settings.replayTimeout + 2 * missing.age - this.quietMillis
-    return left > 0 ? this.pause(left) : block("has not asked for it in time (replayTimeout)")
+    if (missing.isMain && ofMain !== undefined) return diverge(`now asks for ${describeKey(ofMain.key)} instead`)
+    const { quietMillis } = this
+    // a sleep without an entry was added by a change of code, or had lost its race. So it ends only if the replay needs that
+    if (time.hasDue) {
+      return quietMillis < minIdleMillis && !run.setup.engine.ground.isCheck
+        ? this.pause(minIdleMillis - quietMillis)
+        : this.progress(() => time.endUnrecorded())
+    }
+    const left = settings.replayTimeout + 2 * missing.age - quietMillis
+    return left > 0 ? this.pause(left) : diverge("has not asked for it in time (replayTimeout)")
+  }
+
+  private diverge({ asked, key }: Trace, what: string): Move {
+    const { history, setup: { link }, turns } = this.run
+    if (history.maySkip) {
+      link.add(entryOf("skip", { number: asked }))
+      return this.progress(() => turns.skip((trace) => trace.asked >= asked))
+    }
+    return this.block(
+      `${divergence}${
+        describeKey(key).replace(/^the /, "")
+      }, but the body ${what}. Deploy the code that it has started with, ` +
+        "and make the change with a version or a patch. A resume with force lets it leave its recorded work aside instead"
+    )
   }
 
   // ---- New work
@@ -190,42 +234,59 @@ export class Driver {
   private beginWork(): Move | undefined {
     const { run, run: { history, questions, setup: { link, place } } } = this
     if (run.stop !== undefined || (run.phase === "body" && history.ending !== undefined)) return undefined
+    const [{ shortage }, { time }] = [run, this.body]
+    const block = (cause: string) => Effect.sync(() => void (run.stop = { _tag: "Block", cause }))
+    const isInterrupted = history.interruption !== undefined
     const claims = questions.takeUnclaimed(run.isAllowed)
+    const isDue = time.hasDue && !isInterrupted
+    if (shortage !== undefined && !isInterrupted && (claims.length > 0 || isDue)) return block(shortage)
     for (const { key, turn } of claims) link.add(entryOf("received", { name: key, turn }))
+    if (isDue) time.recordDue()
     const wanted = [...questions.held].filter((one) =>
       run.isWanted(one) && (one.kind === "write" || !(place.isLeaving || run.isUnderWay(one.key)))
-    )
+    ).slice(0, Math.max(1, run.room))
     if (wanted.length === 0) return undefined
-    const { shortage } = run
-    if (shortage !== undefined) return Effect.sync(() => void (run.stop = { _tag: "Block", cause: shortage }))
+    if (shortage !== undefined) return block(shortage)
     if (run.setup.isDry) return undefined
     const begun = wanted.filter(({ kind }) => kind === "activity").map(({ key }) => key)
     const attempting = place.isSuspect && begun.length > 0
       ? [...run.running.keys(), ...begun].slice(0, 8).map(describeKey).join(", ")
       : ""
     // a result that is waiting for its turn may end the race in which such an activity would begin
-    if (claims.length > 0 || (begun.length > 0 && (!run.isActive || attempting !== this.attempting))) {
+    const isUnstored = !run.isActive || link.urgent > 0 || attempting !== this.attempting
+    if (claims.length > 0 || isDue || (begun.length > 0 && isUnstored)) {
       if (begun.length > 0) this.attempting = attempting
       return this.write()
     }
+    if (link.isBehind && !this.isWorking) return link.catchUp
     return this.progress(() => wanted.forEach((question) => questions.answer(question, undefined)))
   }
 
   // ---- No fiber of the body can go on
 
   private wait(): Move {
-    const { body, run, run: { history: { ending, interruption }, phase, questions, setup: { engine, place } } } = this
-    const working = [...run.running.values()].filter(({ nested }) => nested === 0)
-    if (working.some(({ isSleep }) => !isSleep)) return this.pause()
+    const { body, body: { time }, run, run: { history: { ending, interruption }, phase, questions, setup } } = this
+    const { engine, link, place } = setup
+    if (this.isWorking) return this.pause()
+    const running = [...run.running.values()]
     const isInterrupted = phase === "body" && (ending?.isInterrupted ?? interruption !== undefined)
-    const hasHalted = run.stop?._tag === "Suspend"
+    const hasHalted = run.stop?._tag === "Suspend" || (run.stop?._tag === "Block" && run.stop.isOfArrival === true)
     if (isInterrupted && hasHalted) run.stop = undefined
     if (run.stop !== undefined) return this.halt(run.stop)
+    if (phase === "body" && !isInterrupted && ending === undefined) {
+      time.persistLong()
+      link.storeDeferred()
+      if (link.hasWrites) return this.write()
+    }
     const isHeld = [...questions.held].some((one) => run.isWanted(one))
-    const isAsleep = working.length + run.sleepsInRaces > 0
-    if (place.isLeaving && (isHeld || (isAsleep && !isInterrupted))) return this.moveOn()
+    const isNapping = running.some(({ nested }) => nested === 0)
+    const isAsleep = isNapping || time.isAsleep || run.busyCount > 0
     // the body runs code of its own, after which it may still register a compensation
-    if (questions.isEmpty && working.length === 0 && !hasHalted) return this.pause()
+    if (questions.isEmpty && !isNapping && !hasHalted) return this.pause()
+    // beside a concurrent wait, a branch may be about to ask, so only a later run can tell when the body rests
+    if (place.isLeaving && (isHeld || (!isInterrupted && (isAsleep || questions.ofMain === undefined)))) {
+      return this.moveOn()
+    }
     if (isInterrupted) return body.close(true)
     if (phase === "body" && ending !== undefined) {
       const left = engine.settings.replayTimeout - this.quietMillis
@@ -233,7 +294,10 @@ export class Driver {
     }
     place.releaseSlot()
     place.onProgress()
-    return isAsleep ? this.pause() : this.idle()
+    if (isAsleep) return this.pause()
+    const mayWork = running.some(({ concurrent }) => concurrent > 0) ||
+      (setup.mustStay === true && run.turns.taken <= run.turns.recorded)
+    return mayWork && !engine.ground.isCheck ? this.announce() ?? this.pause() : this.idle()
   }
 
   private get waits(): ReadonlyArray<string> {
@@ -241,36 +305,68 @@ export class Driver {
     return waits.length > maxWaits ? [anyKey] : waits.toSorted()
   }
 
+  /** Tells the actor what the run waits for, unless it knows. */
+  private announce(): Move | undefined {
+    const { waits } = this
+    if (this.restsOn === waits.join()) return undefined
+    const onRest = () => Effect.sync(() => void (this.restsOn = waits.join()))
+    return this.rest({ status: "waiting", waits, failure: "", leaves: false }, onRest)
+  }
+
   /** The run stays in memory for a while, so that a series of signals or children needs no series of replays. */
   private idle(): Move {
-    const {
-      run: { history, questions, setup: { engine, engine: { settings: { suspendAfter } }, link, place } },
-      waits
-    } = this
+    const { history, questions, setup: { engine, engine: { settings: { suspendAfter } }, place } } = this.run
     const patience = engine.ground.isCheck
       ? 0
       : place.isLeaving || this.isEvicted
-      ? minIdleMillis
+      ? questions.ofMain === undefined ? suspendAfter : minIdleMillis
       : suspendAfter + Math.min(maxExtraIdleMillis, history.length * suspendAfter / 10)
     const left = patience - this.quietMillis
-    if (left <= 0) {
-      const leave = Effect.suspend(() =>
-        this.rest({ status: "waiting", waits, failure: "", leaves: true }, () => {
-          // nothing would wake the execution for a question that has come meanwhile
-          const isChanged = questions.held.size > 0 || link.hasWrites || this.waits.join() !== waits.join() ||
-            this.body.exit !== undefined
-          return Effect.as(isChanged ? link.line.ask(new Resume({ force: false })) : Effect.void, { _tag: "Done" })
-        })
-      )
-      return Effect.zipRight(engine.ground.checker?.requireRest(busyBranch) ?? Effect.void, leave)
-    }
-    if (this.restsOn !== waits.join()) {
-      const onRest = () => Effect.sync(() => void (this.restsOn = waits.join()))
-      return this.rest({ status: "waiting", waits, failure: "", leaves: false }, onRest)
-    }
+    if (left <= 0) return this.suspend()
+    const announcement = this.announce()
+    if (announcement !== undefined) return announcement
     if (!this.isEvicted) engine.waiting.add(this, runBytes + 2 * history.bytes)
     return this.pause(left)
   }
+
+  private suspend(): Move {
+    const { run: { phase, questions, races, setup: { engine: { ground }, link } }, waits } = this
+    const fields = { status: "waiting", waits, failure: "", leaves: true } as const
+    const done = Effect.succeed<Verdict>({ _tag: "Done" })
+    if (phase === "body" && races.open.size > 0 && !ground.isCheck) {
+      return this.announce() ?? Effect.flatMap(this.endRaces, (hasEnded): Move =>
+        hasEnded
+          ? Effect.map(this.rest(fields, () => done), (verdict) => verdict ?? { _tag: "Again" })
+          : Effect.succeed({ _tag: "Stay" }))
+    }
+    const leave = Effect.suspend(() =>
+      this.rest(fields, () => {
+        // nothing would wake the execution for a question that has come meanwhile
+        const isChanged = questions.held.size > 0 || link.hasWrites || this.waits.join() !== waits.join() ||
+          this.body.exit !== undefined
+        return isChanged ? Effect.zipRight(link.line.ask(new Resume({ force: false })), done) : done
+      })
+    )
+    return Effect.zipRight(ground.checker?.requireRest(busyBranch) ?? Effect.void, leave)
+  }
+
+  /**
+   * A branch of a durable race may wait for a promise, which the engine cannot see. Such a race outlasts the end of its other
+   * branches, and must not be suspended. Returns false if the body has not ended with them.
+   */
+  private readonly endRaces: Effect.Effect<boolean> = Effect.suspend(() => {
+    const { body, run, run: { setup: { engine: { settings }, now } } } = this
+    const deadline = now() + Math.max(settings.suspendAfter, minIdleMillis)
+    const look = (): Effect.Effect<boolean> => {
+      const { exit } = body
+      if (exit !== undefined) return Effect.succeed(exit._tag === "Failure" && Cause.isInterrupted(exit.cause))
+      if (now() >= deadline) return Effect.succeed(false)
+      run.isDirty = false
+      return Effect.flatMap(Effect.raceFirst(run.nextChange, Durations.sleep(deadline - now())), look)
+    }
+    body.abandonWaits()
+    return look()
+  })
 
   private rest(fields: Pick<Rest, "failure" | "leaves" | "status" | "waits">, onRest: () => Move): Move {
     const { run, run: { history, setup: { link } } } = this
@@ -294,7 +390,7 @@ export class Driver {
     const moved = Effect.succeed<Verdict>({ _tag: "Moved" })
     return this.hasLostWork
       ? moved
-      : this.rest({ status: "running", waits: [], failure: "", leaves: false }, () => moved)
+      : this.rest({ status: "running", waits: this.waits, failure: "", leaves: false }, () => moved)
   }
 
   /** The line of a dry run refuses the rest until it has seen enough of the body. */

@@ -1,6 +1,6 @@
 /** The history of an execution as a run has it in memory, arranged for the questions of a replay. */
 import type { JobNote } from "../../rows/records.js"
-import { clockPrefix, type Entry, keys, sizeOf, type Turn } from "../execution/data.js"
+import { clockPrefix, type Entry, forces, keys, signalSources, sizeOf, type Turn } from "../execution/data.js"
 
 export interface Result {
   readonly exit: string
@@ -9,9 +9,10 @@ export interface Result {
   readonly hasArrived: boolean
 }
 
-/** The body has got a result. A replay repeats these moments in their order. */
-export interface TakenTurn extends Turn {
+/** The body has asked for something. `position` is that of the entry which shows it. */
+export interface Trace extends Turn {
   readonly key: string
+  readonly position: number
 }
 
 /** The Schemas with which an activity has first called each type of actors. The keys of its calls depend on them. */
@@ -24,7 +25,7 @@ export interface Pins {
 
 const sleepKey = new RegExp(`^(deferred|activity \\d+) ${clockPrefix}`)
 
-/** A sleep until a date gets shorter with each replay, and Effect leaves it out when nothing remains. */
+/** A sleep has no effect, so code may add, remove or shorten one. */
 export const isSleep = (key: string): boolean => sleepKey.test(key)
 
 export class History {
@@ -34,7 +35,17 @@ export class History {
   readonly own = { entries: 0, bytes: 0 }
   payload = ""
   readonly results = new Map<string, Result>()
-  readonly turns: Array<TakenTurn> = []
+  /** The moments at which the body has got a result. A replay repeats them in their order. */
+  readonly turns: Array<Trace> = []
+  /** The other work that a replay must ask for: children, activities that have called actors, and those of compensations. */
+  private readonly begun: Array<Trace> = []
+  private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
+  /** The races within which the body has done recorded work. */
+  readonly racesWithWork = new Set<string>()
+  /** The races that have ended, and whose branches a replay runs again. */
+  readonly racesToReplay = new Set<string>()
+  /** The times of day that the body has read, by the number of turns before them. */
+  readonly times = new Map<number, number>()
   readonly keysWithTurns = new Set<string>()
   /** The keys of the clocks and children that have been started. A child that is only detached maps to false. */
   readonly started = new Map<string, boolean>()
@@ -43,11 +54,13 @@ export class History {
    * The patches that apply, and after which the body's own fiber has got no result. Nothing else would show that code without
    * their markers takes the old path, as it does after a rollback.
    */
-  freshPatches: ReadonlyArray<TakenTurn> = []
+  private freshPatches: ReadonlyArray<Trace> = []
   /** By the names of the activities. */
   readonly pins = new Map<string, Pins>()
-  /** The positions of the latest `resume`, of the latest one with `force`, and of the latest entry from outside. */
+  /** The positions of the latest `resume`, of the latest one that lets calls be repeated, and of the latest entry from outside. */
   readonly latest = { resume: -1, force: -1, arrival: -1 }
+  /** True if an operator lets the body leave its recorded work aside. That lasts until it has got further. */
+  maySkip = false
   /** An activity may have begun before the interruption if it was asked for after at most `turns` turns. */
   interruption: { readonly position: number; readonly turns: number } | undefined = undefined
   /** Set when the outcome is fixed, and only compensations remain. */
@@ -57,7 +70,7 @@ export class History {
     const { kind, name, number, turn, value } = entry
     const position = this.length++
     this.bytes += sizeOf(entry)
-    if (kind !== "signal" && kind !== "resume") {
+    if (kind === "signal" ? number !== signalSources.outside : kind !== "resume") {
       this.own.entries++
       this.own.bytes += sizeOf(entry)
     }
@@ -66,7 +79,8 @@ export class History {
         return void (this.payload = value)
       case "activity":
         this.results.set(keys.activity(name, number), { exit: value, position, hasArrived: false })
-        return this.addTurn(keys.activity(name, number), turn)
+        this.maySkip = false
+        return this.addTurn(keys.activity(name, number), turn, position)
       case "signal":
       case "timer":
       case "child":
@@ -76,20 +90,26 @@ export class History {
           position,
           hasArrived: true
         })
-        return
+        if (kind === "signal" && number === signalSources.raceToReplay) this.racesToReplay.add(keys.deferred(name))
+        return this.addTurn(keys.deferred(name), turn, position)
+      case "time":
+        return void this.times.set(number, this.times.get(number) ?? Number(value))
       case "received":
-        return this.addTurn(name, turn)
+        this.maySkip = false
+        return this.addTurn(name, turn, position)
       case "sleep":
         return void this.started.set(keys.deferred(name), true)
       case "start":
       case "detach":
+        this.addBegun(keys.child(name), turn, position)
         return void this.started.set(keys.child(name), kind === "start" || this.started.get(keys.child(name)) === true)
       case "patch":
-        if (number === 1 && turn !== null) {
-          this.freshPatches = [...this.freshPatches, { ...turn, key: keys.patch(name) }]
+        if (number === 1 && turn !== null && turn.isFinal !== true) {
+          this.freshPatches = [...this.freshPatches, { ...turn, key: keys.patch(name), position }]
         }
         return void this.patches.set(name, this.patches.get(name) ?? number === 1)
       case "calls":
+        this.addBegun(keys.activity(name, 1), turn, position)
         return this.pin(name, { formats: JSON.parse(value), generation: number, position })
       case "interrupt":
         return void (this.interruption = {
@@ -98,19 +118,40 @@ export class History {
         })
       case "resume":
         this.latest.resume = this.latest.arrival = position
-        if (number === 1) this.latest.force = position
+        if (number === forces.repeatCalls) this.latest.force = position
+        this.maySkip ||= number === forces.skipHistory
         return
+      case "skip":
+        this.maySkip = false
+        return void this.skips.push({ from: number, position })
       case "ending":
         return void (this.ending = { exit: value, isInterrupted: number === 1 })
       case "result":
     }
   }
 
-  private addTurn(key: string, turn: Turn | null): void {
+  /** The work that unchanged code asks for again in a replay. */
+  get expected(): ReadonlyArray<Trace> {
+    const isSkipped = (race: string) => this.results.has(race) && !this.racesToReplay.has(race)
+    return [...this.turns, ...this.begun, ...this.freshPatches].filter(({ asked, key, position, races = [] }) =>
+      !isSleep(key) && !races.some(isSkipped) &&
+      !this.skips.some((skip) => skip.position > position && skip.from <= asked)
+    )
+  }
+
+  private addBegun(key: string, turn: Turn | null, position: number): void {
+    if (turn === null) return
+    for (const race of turn.races ?? []) this.racesWithWork.add(race)
+    this.begun.push({ ...turn, key, position })
+  }
+
+  private addTurn(key: string, turn: Turn | null, position: number): void {
     if (turn === null || this.keysWithTurns.has(key)) return
+    if (turn.isFinal === true) return this.addBegun(key, turn, position)
     if (turn.isMain && !isSleep(key)) this.freshPatches = []
+    for (const race of turn.races ?? []) this.racesWithWork.add(race)
     this.keysWithTurns.add(key)
-    this.turns.push({ ...turn, key })
+    this.turns.push({ ...turn, key, position })
   }
 
   private pin(activity: string, added: Pins): void {

@@ -30,7 +30,11 @@ export class Link {
   event = 0
   onEntry: (entry: Entry) => void = () => {}
   private readonly queue: Array<Queued> = []
+  /** Entries that are not worth a write of their own. */
+  private readonly deferred: Array<Entry> = []
   private writes = 0
+  /** The number of entries that must be stored before an activity begins. */
+  urgent = 0
 
   constructor(readonly line: Line, readonly run: number) {}
 
@@ -38,8 +42,27 @@ export class Link {
     return this.queue.length > 0
   }
 
+  get queued(): number {
+    return this.queue.length
+  }
+
   add(entry: Entry, onStored?: () => void): void {
+    for (const earlier of this.deferred.splice(0)) this.queue.push({ entry: earlier, onStored: undefined })
     this.queue.push({ entry, onStored })
+  }
+
+  /** Stores an entry with the next one that is added. */
+  defer(entry: Entry): void {
+    this.deferred.push(entry)
+  }
+
+  /** Queues the deferred entries as urgent ones. Returns false if there are none. */
+  storeDeferred(): boolean {
+    const last = this.deferred.pop()
+    if (last === undefined) return false
+    this.urgent++
+    this.add(last, () => this.urgent--)
+    return true
   }
 
   private ingest(entries: ReadonlyArray<Entry>): void {

@@ -7,16 +7,15 @@ export interface Question {
   readonly key: string
   /** A `wait` needs a result. An `activity` needs its result or leave to begin. A `write` needs leave to begin a clock or a child. */
   readonly kind: "wait" | "activity" | "write"
-  /**
-   * Null if a replay may never ask again, and so cannot wait for it: within an activity or a race, whose own result replaces all
-   * that has happened inside, and among the compensations.
-   */
+  /** Null if its result takes no turn: within an activity, whose own result replaces it, and among the compensations. */
   readonly turn: Turn | null
   /** The number of turns that had been taken when it was asked. */
   readonly asked: number
   readonly isInActivity: boolean
   readonly answer: (result: Result | undefined) => void
 }
+
+type Permission = (question: Question, result: Result) => boolean
 
 export class Questions {
   /** The questions for activities and writes that the history cannot answer. */
@@ -75,6 +74,11 @@ export class Questions {
     question.answer(result)
   }
 
+  /** Ends the waits for a key without a result. */
+  release(key: string): void {
+    for (const question of this.byKey.get(key) ?? []) this.answer(question, undefined)
+  }
+
   /** Call it when the history has got a result. */
   onKey(key: string): void {
     for (const question of this.byKey.get(key) ?? []) this.onResult(question)
@@ -104,11 +108,11 @@ export class Questions {
   }
 
   /** Returns a function that hands out the next result, if there is one. A result that is not `isAllowed` waits. */
-  nextAnswer(isAllowed: (result: Result) => boolean): (() => void) | undefined {
+  nextAnswer(isAllowed: Permission): (() => void) | undefined {
     const { history, ready: { free }, turns } = this
     this.sort()
     while (free.length > 0 && !this.isOpen(free.at(-1)!)) free.pop()
-    const question = free.findLast((one) => this.isOpen(one) && isAllowed(this.resultOf(one)))
+    const question = free.findLast((one) => this.isOpen(one) && isAllowed(one, this.resultOf(one)))
     if (question !== undefined) return () => this.answer(question, this.resultOf(question))
     const key = turns.next
     if (key === undefined) return undefined
@@ -127,11 +131,11 @@ export class Questions {
   }
 
   /** Returns the questions for which a turn must be written now, in the order in which their results have arrived. */
-  takeUnclaimed(isAllowed: (result: Result) => boolean): ReadonlyArray<Question> {
+  takeUnclaimed(isAllowed: Permission): ReadonlyArray<Question> {
     if (this.ready.unclaimed.length === 0) return []
     this.sort()
     const open = this.ready.unclaimed.filter((one) => this.isOpen(one))
-    this.ready.unclaimed = open.filter((one) => !isAllowed(this.resultOf(one)))
-    return open.toReversed().filter((one) => isAllowed(this.resultOf(one)) && this.claim(one.key))
+    this.ready.unclaimed = open.filter((one) => !isAllowed(one, this.resultOf(one)))
+    return open.toReversed().filter((one) => isAllowed(one, this.resultOf(one)) && this.claim(one.key))
   }
 }

@@ -3,8 +3,11 @@
  * `drive` decides when each gets its answer, and when the run ends.
  */
 import type * as Cause from "effect/Cause"
+import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Requests from "../../../../edition/Requests.js"
 import type { Instance } from "../../../../edition/Workflows.js"
@@ -15,6 +18,7 @@ import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
 import { type Question, Questions } from "./Questions.js"
+import { Races } from "./Races.js"
 import { Turns } from "./Turns.js"
 
 /** An activity that has begun and not ended. */
@@ -24,8 +28,11 @@ export interface Running {
   readonly origin: Origin
   /** True for a short sleep of the body. It takes no concurrency slot, and nothing waits for its end. */
   readonly isSleep: boolean
-  /** The number of its own activities and waits that are under way. While it has any, it only waits for them. */
+  fiber: AnyFiber | undefined
+  /** The number of its own activities and waits that are under way. While it has any, it counts as waiting. */
   nested: number
+  /** The part of them that other fibers than its own have asked for. It may then be working as well. */
+  concurrent: number
 }
 
 /** Where a fiber of a body is. */
@@ -37,9 +44,13 @@ export interface Scene {
 export class CurrentScene extends Context.Tag("synod/ActorWorkflows/Scene")<CurrentScene, Scene>() {}
 Requests.addService(CurrentScene)
 
+export const sceneOf = (fiber: AnyFiber): Scene | undefined =>
+  Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentScene))
+
 /** A reason to end the run without a result. Running activities finish first, so that they need not run again. */
 export type Stop =
-  | { readonly _tag: "Block"; readonly cause: string }
+  /** With `isOfArrival` it hides no step that needs a compensation, so an interruption goes before it. */
+  | { readonly _tag: "Block"; readonly cause: string; readonly isOfArrival?: boolean }
   /** `failure` is an exit, or empty after `Workflow.suspend`. */
   | { readonly _tag: "Suspend"; readonly failure: string }
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
@@ -59,11 +70,15 @@ export interface Setup {
   readonly now: () => number
   /** True in the check of a deploy. The run then only replays: it begins no work, and runs no compensation. */
   readonly isDry?: boolean
+  /** True if the last run has found that the body still works where it waits. */
+  readonly mustStay?: boolean
 }
 
 export class Run {
   /** In `closing` the outcome is being stored. In `ending` the compensations and finalizers run. */
   phase: "body" | "closing" | "ending" | "abandoned" = "body"
+  /** True if the driver has ended. A fiber that outlives the run then is a caller like any other. */
+  isOver = false
   stop: Stop | undefined = undefined
   /** The tasks of the body's fibers that have been scheduled and have not begun. */
   readonly tasks = { pending: 0 }
@@ -73,12 +88,15 @@ export class Run {
   readonly unrecorded = new Set<string>()
   /** The origins whose calls have left automatic keys. */
   readonly origins: Array<Origin> = []
-  /** The races that have begun, each with the turn that its result will take. */
-  readonly races = new Map<string, Turn>()
-  /** The number of plain sleeps that are under way in the branches of races. */
-  sleepsInRaces = 0
-  /** The keys of the activities that the body has asked for. */
-  readonly activities = new Set<string>()
+  /** The names of the activities that have begun, and whose results the body has not got. */
+  readonly unfinished = new Set<string>()
+  readonly races = new Races()
+  /** The Clock of the node. The body has one that records. */
+  realClock: Clock.Clock | undefined = undefined
+  /** The number of calls and unrecorded sleeps that the body itself has under way. A suspension would cut them off. */
+  busyCount = 0
+  /** The keys of the activities, sleeps and races that the body has asked for. */
+  readonly named = new Set<string>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
   readonly history: History
@@ -89,7 +107,7 @@ export class Run {
   /** True if something has happened since the driver has last looked. */
   isDirty = true
   private onWake: (() => void) | undefined = undefined
-  private readonly parked = new Set<(effect: Effect.Effect<never>) => void>()
+  private readonly parked = new Map<(effect: Effect.Effect<never>) => void, AnyFiber | undefined>()
   private readonly beganAt: number
 
   constructor(readonly setup: Setup) {
@@ -129,7 +147,7 @@ export class Run {
   private park<A>(register: (answer: (value: A) => void) => (() => void) | void): Effect.Effect<A> {
     return Effect.async<A>((resume) => {
       if (this.phase === "abandoned") return resume(Effect.interrupt)
-      this.parked.add(resume)
+      this.parked.set(resume, Fibers.current())
       const withdraw = register((value) => this.parked.delete(resume) && resume(Effect.succeed(value)))
       this.wake()
       return Effect.sync(() => {
@@ -154,8 +172,23 @@ export class Run {
 
   /** Call it after the fibers of the body have been interrupted. */
   interruptWaits(): void {
-    for (const resume of this.parked) resume(Effect.interrupt)
+    for (const resume of this.parked.keys()) resume(Effect.interrupt)
     this.parked.clear()
+  }
+
+  /** Interrupts only the fibers that wait for the engine, as Effect's own engines do at a suspension. */
+  interruptWaiters(): void {
+    for (const fiber of this.parked.values()) if (fiber !== undefined) Fibers.interrupt(fiber)
+  }
+
+  /** Runs code of the engine on a fiber of the body. It keeps the run in memory, and a replay need not repeat its delays. */
+  busy<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const add = (count: number) =>
+      Effect.sync(() => {
+        this.busyCount += count
+        this.wake()
+      })
+    return Effect.acquireUseRelease(add(1), () => Effect.withClock(effect, this.realClock!), () => add(-1))
   }
 
   /** Ends the run for this reason, unless it has one. The calling fiber waits for that end. */
@@ -168,34 +201,54 @@ export class Run {
     return this.park<void>((answer) => this.setup.link.add(entry, answer))
   }
 
-  /** Returns the turn for a question that the running fiber asks now. A race gives its branches a copy of the instance. */
-  turnOf(instance: Instance): Turn | null {
-    if (instance !== this.setup.instance || this.phase === "ending") return null
-    const age = Math.round(this.setup.now() - this.beganAt)
-    return { asked: this.turns.taken, isMain: Fibers.current() === this.mainFiber, age }
+  /** Returns the turn for a question that the running fiber asks now, or null within an activity. */
+  turnOf({ within }: Pick<Scene, "within">, instance: Instance): Turn | null {
+    if (within !== undefined) return null
+    const races = this.races.pathOf(instance)
+    const isFinal = this.phase === "ending"
+    return {
+      asked: this.turns.taken,
+      isMain: !isFinal && Fibers.current() === this.mainFiber,
+      age: Math.round(this.setup.now() - this.beganAt),
+      ...races.length > 0 && { races },
+      ...isFinal && { isFinal }
+    }
   }
-
-  /** After an interruption the body gets nothing that has arrived later. Its compensations do. */
-  readonly isAllowed = ({ hasArrived, position }: Result): boolean =>
-    !hasArrived || this.phase === "ending" || position < (this.history.interruption?.position ?? Infinity)
 
   /**
-   * Whether new work is wanted at all. After an interruption that is only so for an activity that may already have begun, perhaps
-   * in a run that was lost. It must finish, or nobody would compensate what it has done.
+   * After an interruption the body gets nothing that has arrived later. Its compensations do. An activity that was waiting then
+   * gets nothing at all, because the next host would not know that it has to finish.
    */
-  isWanted({ asked, isInActivity, kind }: Omit<Question, "answer">): boolean {
-    const { ending, interruption } = this.history
-    if (this.phase !== "body") return this.phase === "ending"
-    if (ending !== undefined) return false
-    return interruption === undefined || isInActivity || (kind === "activity" && asked <= interruption.turns)
+  readonly isAllowed = ({ isInActivity }: Question, { hasArrived, position }: Result): boolean => {
+    const { interruption } = this.history
+    if (!hasArrived || this.phase === "ending" || interruption === undefined) return true
+    return position < interruption.position && !(isInActivity && interruption.turns < 0)
   }
 
-  /** Returns why the history has no room for new work. Compensations get as much room again. */
+  /**
+   * Whether new work is wanted at all. After an interruption that is only so for an activity that may have begun in a run that was
+   * lost. It must finish, or nobody would compensate what it has done.
+   */
+  isWanted({ asked, isInActivity, kind }: Omit<Question, "answer">): boolean {
+    const { history: { ending, interruption }, setup: { earlier }, turns } = this
+    if (this.phase !== "body") return this.phase === "ending"
+    if (ending !== undefined) return false
+    if (interruption === undefined || isInActivity) return true
+    return kind === "activity" && earlier.wasLost && asked <= Math.min(interruption.turns, turns.recorded)
+  }
+
+  /** The number of further entries that the history takes, beside those of the work under way. Compensations get as much again. */
+  get room(): number {
+    const { history: { own }, phase, running, setup: { engine: { settings }, link } } = this
+    return (phase === "ending" ? 2 : 1) * settings.maxHistoryEntries - own.entries - link.queued - running.size
+  }
+
+  /** Returns why the history has no room for new work. */
   get shortage(): string | undefined {
     const { history: { own }, phase, setup: { engine: { settings } } } = this
     const factor = phase === "ending" ? 2 : 1
-    const limit = own.entries >= factor * settings.maxHistoryEntries
-      ? `${own.entries} entries (maxHistoryEntries)`
+    const limit = this.room <= 0
+      ? `${factor * settings.maxHistoryEntries} entries (maxHistoryEntries)`
       : own.bytes >= factor * settings.maxHistoryBytes
       ? `${own.bytes} bytes (maxHistoryBytes)`
       : undefined
@@ -208,7 +261,7 @@ export class Run {
 
   /** The body's own fiber races with no other, so it need not wait for the driver. Returns null if it must after all. */
   private answerAtOnce(question: Omit<Question, "answer">): Result | undefined | null {
-    const { history, questions, setup: { isDry, place }, turns } = this
+    const { history, questions, setup: { isDry, link, place }, turns } = this
     const { key, kind } = question
     if (question.turn?.isMain !== true || !questions.isEmpty || !place.hasSlot || this.phase !== "body") return null
     const result = kind === "write" ? undefined : history.results.get(key)
@@ -218,7 +271,8 @@ export class Run {
       turns.take()
       return result
     }
-    const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry
+    const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry &&
+      !link.isBehind && link.urgent === 0
     const isNew = kind !== "wait" && !turns.isReplaying && turns.taken === history.turns.length && !this.isUnderWay(key)
     return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
   }
@@ -227,9 +281,10 @@ export class Run {
   ask(
     key: string,
     kind: Question["kind"],
-    turn: Turn | null,
+    given: Turn | null,
     within: Running | undefined
   ): Effect.Effect<Result | undefined> {
+    const turn = given?.isFinal === true ? null : given
     return Effect.suspend(() => {
       const asked = { key, kind, turn, asked: turn?.asked ?? this.turns.taken, isInActivity: within !== undefined }
       if (kind !== "write") this.turns.onAsked(key)

@@ -8,7 +8,8 @@ import { isMigrated } from "../../rows/jobNotes.js"
 import type { ActorType } from "../../schemas/ActorType.js"
 import { ageOf } from "../../schemas/manifests.js"
 import { Origin, type RunningJob } from "../../step/Origin.js"
-import { entryOf } from "../execution/data.js"
+import { entryOf, keys, type Turn, workflowIn } from "../execution/data.js"
+import { isSuccess } from "../exits.js"
 import { persistently } from "../retries.js"
 import type { Run, Stop } from "./Run.js"
 
@@ -18,8 +19,19 @@ const maxOrigins = 1_000
 /** The calls that compensations make directly count as those of an activity with this name. */
 const compensations = "(compensations)"
 
+interface Caller {
+  readonly name: string
+  readonly attempt: number
+  readonly turn: Turn | null
+}
+
 /** Stores the Schemas on which the keys of an activity's calls depend, before the first such call leaves. */
-const pin = (run: Run, name: string, types: ReadonlyArray<ActorType>, halt: (stop: Stop) => Effect.Effect<never>) =>
+const pin = (
+  run: Run,
+  { attempt, name, turn }: Caller,
+  types: ReadonlyArray<ActorType>,
+  halt: (stop: Stop) => Effect.Effect<never>
+) =>
   Effect.gen(function*() {
     const { history, setup: { origin: { epoch: { env } }, place } } = run
     const pins = history.pins.get(name)
@@ -46,12 +58,23 @@ const pin = (run: Run, name: string, types: ReadonlyArray<ActorType>, halt: (sto
     }
     if (added.length === 0) return
     const value = JSON.stringify(added.map(({ format, manifest, name }) => [name, format, manifest.version]))
-    yield* run.record(
-      entryOf("calls", { name, number: (pins?.generation ?? 0) + Number(migrated !== undefined), value })
-    )
+    const number = (pins?.generation ?? 0) + Number(migrated !== undefined)
+    // the turn shows a replay that the activity has begun. A later attempt follows a result, which shows that too
+    yield* run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
   }).pipe(Effect.orDie)
 
-const originOf = (run: Run, name: string, halt: (stop: Stop) => Effect.Effect<never>, check: () => void): Origin => {
+/** A retry around several activities runs a successful one again. Its author may expect its calls to take effect again. */
+const warnOfRepetition = ({ history, setup: { actorId, origin } }: Run, { attempt, name }: Caller): void => {
+  const last = history.results.get(keys.activity(name, attempt - 1))
+  if (last === undefined || !isSuccess(last.exit)) return
+  const text =
+    `the workflow ${workflowIn(actorId)} retries the activity ${JSON.stringify(name)}, which has succeeded. The ` +
+    "calls of actors that it repeats take no effect again. If another activity has undone them, add the attempt to its name"
+  origin.epoch.env.tasks.warn(`repetition ${workflowIn(actorId)} ${name}`, text)
+}
+
+const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>, check: () => void): Origin => {
+  const { name } = caller
   const { history, setup: { incarnation, origin: { actorKey, epoch, job }, place } } = run
   let isKept = false
   const own: RunningJob = {
@@ -69,7 +92,8 @@ const originOf = (run: Run, name: string, halt: (stop: Stop) => Effect.Effect<ne
       isKept = true
       // the loss of a host must not fail the activity, because the workflow would then undo valid work
       const patient = hasTimeout ? call : persistently(call, { report: place.report, isOver: () => origin.isCutOff })
-      return Effect.zipRight(pin(run, name, types, halt), patient)
+      const whole = name === compensations ? run.busy(patient) : patient
+      return Effect.zipRight(pin(run, caller, types, halt), whole)
     }
   }
   const origin: Origin = new Origin(
@@ -83,12 +107,12 @@ const originOf = (run: Run, name: string, halt: (stop: Stop) => Effect.Effect<ne
 }
 
 /** `halt` ends the run from within the activity. */
-export const originOfActivity = (run: Run, name: string, halt: (stop: Stop) => Effect.Effect<never>): Origin =>
-  originOf(run, name, halt, () => {})
+export const originOfActivity = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>): Origin =>
+  originOf(run, caller, halt, () => warnOfRepetition(run, caller))
 
 /** All compensations run again after a crash, so their calls can be counted together. */
 export const originOfBody = (run: Run): Origin =>
-  originOf(run, compensations, (stop) => run.halt(stop), () => {
+  originOf(run, { name: compensations, attempt: 1, turn: null }, (stop) => run.halt(stop), () => {
     if (run.phase === "ending") return
     throw new Error(
       "the body of a workflow cannot call an actor, because each replay would call again and might get another answer. " +

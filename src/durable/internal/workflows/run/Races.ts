@@ -1,0 +1,57 @@
+/**
+ * The durable races of a run. While one is open, a replay repeats its branches like any other code. Once its result is stored,
+ * Effect skips the branches, so a replay must know which recorded work belongs to them.
+ *
+ * Effect gives the branches a copy of the instance, and tells the engine nothing else. So the instance gets a getter, whose value
+ * the copy keeps.
+ */
+import * as Fibers from "../../../../edition/Fibers.js"
+import { countFinalizers, type Instance } from "../../../../edition/Workflows.js"
+import type { Turn } from "../execution/data.js"
+
+/** The keys of the races around a place in the body, the outermost first. */
+export type Path = ReadonlyArray<string>
+
+export interface Race {
+  /** Null within an activity. */
+  readonly turn: Turn | null
+  /** The number of finalizers that the workflow had when the race began. */
+  readonly finalizers: number
+}
+
+const mark = Symbol("races")
+
+export class Races {
+  readonly open = new Map<string, Race>()
+  /** The paths of the instances that have the getter. */
+  private readonly paths = new WeakMap<Instance, Path>()
+  /** The fibers that have looked a race up, and are about to copy their instance. */
+  private readonly beginning = new WeakMap<object, Path>()
+
+  pathOf(instance: Instance): Path {
+    return this.paths.get(instance) ?? Reflect.get(instance, mark) ?? []
+  }
+
+  /** Call it on the fiber that begins the race. */
+  begin(key: string, instance: Instance, turn: Turn | null): void {
+    const { beginning } = this
+    this.open.set(key, { turn, finalizers: countFinalizers(instance) })
+    if (turn === null) return
+    const own = this.pathOf(instance)
+    this.paths.set(instance, own)
+    beginning.set(Fibers.current()!, [...own, key])
+    const get = (): Path => {
+      const fiber = Fibers.current() ?? this
+      const path = beginning.get(fiber) ?? own
+      beginning.delete(fiber)
+      return path
+    }
+    Object.defineProperty(instance, mark, { configurable: true, enumerable: true, get })
+  }
+
+  end(key: string): Race | undefined {
+    const race = this.open.get(key)
+    this.open.delete(key)
+    return race
+  }
+}

@@ -1,0 +1,130 @@
+/** Runs an activity, or returns its recorded result. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { withFiber } from "../../../../actor/internal/fiber.js"
+import {
+  type AnyActivity,
+  betweenTries,
+  checkExit,
+  Complete,
+  type Instance,
+  intoResult,
+  isInterruptible,
+  type Result as Returned,
+  WorkflowInstance
+} from "../../../../edition/Workflows.js"
+import { briefOf } from "../../errors.js"
+import { CurrentOrigin } from "../../step/Origin.js"
+import { clockPrefix, entryOf, keys, type Turn } from "../execution/data.js"
+import { type AnyExit, defectExit, exitOf, failureText, textOfExit } from "../exits.js"
+import { originOfActivity } from "./calls.js"
+import { isSleep, type Result } from "./History.js"
+import { decoded, instanceOf, nested, resultOf, warnOfReuse } from "./operations.js"
+import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
+
+/** Returns the text that stands for an activity's exit. One that cannot be stored becomes a defect, so that it does not run again. */
+const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<string> =>
+  Effect.suspend(() => {
+    const text = textOfExit(exit, run.setup.link.line.maxValueBytes)
+    return Effect.as(checkExit(activity, exitOf(text)), text)
+  }).pipe(Effect.catchAllCause((cause) =>
+    Effect.succeed(
+      defectExit(`the activity ${activity.name} has run, but its result cannot be stored as JSON: ${briefOf(cause)}`)
+    )
+  ))
+
+/** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
+const perform = (
+  { run, within }: Scene,
+  activity: AnyActivity,
+  attempt: number,
+  turn: Turn | null,
+  mayBeCut: boolean
+): Effect.Effect<Stop | undefined> =>
+  Effect.uninterruptible(Effect.suspend(() => {
+    const { setup: { instance: { executionId, interrupted, workflow }, link, now } } = run
+    const { name } = activity
+    const [key, beganAt] = [keys.activity(name, attempt), now()]
+    const instance = Object.assign(instanceOf(workflow, executionId), { interrupted })
+    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
+    const isNap = within === undefined && isSleep(key)
+    const running: Running = { key, instance, origin, isSleep: isNap, fiber: undefined, nested: 0, concurrent: 0 }
+    const scene: Scene = { run, within: running }
+    const own = betweenTries.pipe(
+      Context.add(WorkflowInstance, instance),
+      Context.add(CurrentScene, scene),
+      Context.add(CurrentOrigin, origin)
+    )
+    run.running.set(key, running)
+    if (!isSleep(key) && turn?.races === undefined) run.unfinished.add(name)
+    const record = (exit: AnyExit) =>
+      Effect.map(textOf(run, activity, exit), (value) => {
+        run.unrecorded.add(key)
+        link.add(entryOf("activity", { name, number: attempt, value, turn, millis: Math.round(now() - beganAt) }))
+        return undefined
+      })
+    const execute = withFiber((fiber) => (running.fiber = fiber, activity.executeEncoded))
+    // `intoResult` lets the activity be interrupted, and the fiber that asks has the services that it needs
+    const work = intoResult(execute) as Effect.Effect<Returned, never, WorkflowInstance>
+    const guarded = mayBeCut ? work : run.shielded(work)
+    return Effect.mapInputContext(guarded, (given: Context.Context<never>) => Context.merge(given, own)).pipe(
+      Effect.matchCauseEffect({
+        onFailure: (cause): Effect.Effect<Stop | undefined> =>
+          Cause.isInterruptedOnly(cause)
+            ? Effect.failCause(cause)
+            // an interruption waits for the activity, which would otherwise be repeated without an end
+            : run.phase === "body" && run.history.interruption !== undefined
+            ? record(Exit.failCause(cause))
+            : Effect.succeed({ _tag: "Crash", cause }),
+        onSuccess: (result): Effect.Effect<Stop | undefined> => {
+          if (result._tag === "Suspended") {
+            return Effect.succeed({
+              _tag: "Suspend",
+              failure: result.cause === undefined ? "" : failureText(result.cause)
+            })
+          }
+          const { exit } = result
+          if (exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)) return Effect.interrupt
+          return record(exit)
+        }
+      }),
+      Effect.ensuring(Effect.sync(() => {
+        origin.isEnded = true
+        run.running.delete(key)
+        run.wake()
+      }))
+    )
+  }))
+
+export const activity = (
+  scene: Scene,
+  instance: Instance,
+  given: AnyActivity,
+  attempt: number
+): Effect.Effect<Returned> => {
+  const { run, within } = scene
+  const { name } = given
+  const turn = run.turnOf(scene, instance)
+  // a sleep until a date is a clock at first, and an activity in a replay shortly before that date
+  const isClock = name.startsWith(clockPrefix) && run.history.started.has(keys.deferred(name))
+  const key = isClock ? keys.deferred(name) : keys.activity(name, attempt)
+  const complete = ({ exit: text, position }: Result): Effect.Effect<Returned> => {
+    const exit = exitOf(text)
+    run.unfinished.delete(name)
+    // this run has checked its own results before it stored them
+    const check = position < run.firstLength ? decoded(run, key, () => checkExit(given, exit)) : Effect.void
+    return Effect.as(check, new Complete({ exit }))
+  }
+  const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within), (result) => {
+    if (result !== undefined) return Effect.succeed(result)
+    if (run.isUnderWay(key) || run.phase === "abandoned") return obtain
+    return Effect.flatMap(
+      Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
+      (stop) => stop === undefined ? resultOf(scene, key, turn) : run.halt(stop)
+    )
+  })
+  warnOfReuse(run, key)
+  return nested(scene, Effect.flatMap(isClock ? resultOf(scene, key, turn) : obtain, complete))
+}

@@ -1,0 +1,136 @@
+/** Changed code repeats no work that has begun. It is blocked, until a deploy or an operator decides. */
+import { Workflow } from "@effect/workflow"
+import { Effect } from "effect"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { expect } from "vitest"
+import { call, notes, puppet } from "../durable-actors/stage.js"
+import { body, declare, finish, Job, race, resume, signal, sleep, start, statusAfter, story, wait } from "./office.js"
+
+const Child = declare("Child")
+
+story("a patch in a race is false where the old path has run", function*({ host, log, step }) {
+  const old = Effect.zipRight(step("old charge", Effect.sleep(700)), step("old mail"))
+  const layerOf = (branch) =>
+    body(function*() {
+      return yield* race("r", [branch, wait("never")])
+    })
+  const a = yield* host("a", layerOf(old))
+  yield* a.run(start())
+  yield* Effect.delay(a.stop, 300)
+  const b = yield* host(
+    "b",
+    layerOf(Effect.flatMap(ActorWorkflows.patched("p"), (yes) => yes ? step("new charge") : old))
+  )
+  yield* b.run(finish())
+  expect(log).toEqual(["old charge", "old mail"])
+})
+
+story("a patch is false where the old path has started a child", function*({ host, log, step }) {
+  const old = start("c", Child)
+  const layersOf = (first) => [
+    body(function*() {
+      yield* first
+      yield* sleep("nap", 2_000)
+      return "done"
+    }),
+    body(function*() {
+      return yield* step("old charge")
+    }, Child)
+  ]
+  const a = yield* host("a", layersOf(old))
+  yield* a.run(start())
+  yield* Effect.delay(a.stop, 500)
+  const b = yield* host(
+    "b",
+    layersOf(Effect.flatMap(ActorWorkflows.patched("p"), (yes) => yes ? step("new charge") : old))
+  )
+  yield* b.run(finish())
+  expect(log).toEqual(["old charge"])
+})
+
+story("a renamed activity of an open race blocks", function*({ host, log, step }) {
+  const layerOf = (name) =>
+    body(function*() {
+      return yield* race("r", [Effect.zipRight(step(name), wait("go")), wait("never")])
+    })
+  const a = yield* host("a", layerOf("charge"))
+  yield* a.run(start())
+  yield* Effect.delay(a.stop, 2_000)
+  const b = yield* host("b", layerOf("charge card"))
+  yield* b.run(signal("go"))
+  expect([yield* statusAfter(b, 12_000), log]).toEqual(["blocked", ["charge"]])
+})
+
+story("a replaced open child blocks", function*({ host, log, step }) {
+  const layersOf = (id) => [
+    body(function*() {
+      return yield* Child.execute({ id })
+    }),
+    body(function*(own) {
+      yield* step(`charge ${own}`)
+      return yield* wait("go")
+    }, Child)
+  ]
+  const a = yield* host("a", layersOf("old"))
+  yield* a.run(start())
+  yield* Effect.delay(a.stop, 2_000)
+  const b = yield* host("b", layersOf("new"))
+  yield* b.run(signal("go", "go", "old", Child))
+  expect([yield* statusAfter(b, 12_000), log]).toEqual(["blocked", ["charge old"]])
+})
+
+for (const isCompensation of [false, true]) {
+  story(
+    `a renamed ${isCompensation ? "compensation" : "activity"} that has called an actor blocks`,
+    function*({ host, step }) {
+      const Wallet = puppet("Wallet")
+      const layerOf = (name) =>
+        body(function*() {
+          const pay = step(name, Effect.zipRight(Effect.orDie(call(Wallet, "w", "note paid")), Effect.sleep(2_000)))
+          if (!isCompensation) return yield* pay
+          yield* Workflow.withCompensation(step("hold"), () => Effect.ignore(pay))
+          return yield* Effect.fail("no")
+        })
+      const options = { actors: [Wallet], engine: { replayTimeout: 500 } }
+      const a = yield* host("a", layerOf("refund"), options)
+      yield* a.run(start())
+      yield* Effect.delay(a.kill, 500)
+      const b = yield* host("b", layerOf("release"), options)
+      expect([yield* statusAfter(b, 15_000), yield* b.run(notes(Wallet, "w"))]).toEqual(["blocked", ["paid"]])
+    }
+  )
+}
+
+story(
+  "a resume with force lets the body leave its recorded work aside, once",
+  function*({ host, log, step, undoable }) {
+    const layerOf = (...names) =>
+      body(function*() {
+        for (const name of names) yield* undoable(name)
+        yield* wait("go")
+        yield* undoable("last")
+        yield* wait("end")
+        return yield* Effect.fail("no")
+      })
+    const a = yield* host("a", layerOf("fraud", "hold"))
+    yield* a.run(start())
+    yield* Effect.delay(a.stop, 2_000)
+    const b = yield* host("b", layerOf("hold"))
+    yield* b.run(Effect.zipRight(signal("go"), Effect.delay(resume(), 300)))
+    expect(yield* statusAfter(b, 300)).toBe("blocked")
+    yield* b.run(Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true })))
+    expect([yield* statusAfter(b, 3_000), log]).toEqual(["waiting", ["fraud", "hold", "last"]])
+    yield* b.stop
+    const c = yield* host(
+      "c",
+      body(function*() {
+        return yield* Effect.zipRight(wait("go"), step("renamed"))
+      })
+    )
+    yield* c.run(signal("end"))
+    expect(yield* statusAfter(c, 1_000)).toBe("blocked")
+    yield* c.stop
+    const d = yield* host("d", layerOf("hold"))
+    expect([yield* d.run(finish()), log.slice(3)]).toEqual(["failed: no", ["undo last", "undo hold"]])
+  }
+)
