@@ -560,7 +560,7 @@ export const bugs = [
   {
     name: "signal-takes-no-turn",
     file: "src/durable/internal/workflows/run/operations.ts",
-    at: "const [key, turn] = [keys.deferred(given.name), «run.turnOf(instance)»]",
+    at: "const [key, turn] = [keys.deferred(given.name), «run.turnOf(scene, instance)»]",
     bug: "null",
     feature: "workflows"
   },
@@ -581,7 +581,7 @@ export const bugs = [
   {
     name: "abandoned-run-compensates",
     file: "src/durable/internal/workflows/run/Body.ts",
-    at: "«abandon(instance)»\n    const ends",
+    at: "«abandon(instance)»\n  }",
     bug: "void Effect.runFork(Scope.close(instance.scope, Exit.failCause(interruption)))",
     feature: "workflows"
   },

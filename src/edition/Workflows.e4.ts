@@ -69,6 +69,8 @@ export const release = (instance: Instance): Effect.Effect<void> =>
     Effect.asVoid
   )
 
+export const protectFinalizers: (instance: Instance) => void = () => {}
+
 export const countFinalizers = ({ scope: { state } }: Instance): number =>
   state._tag === "Open" ? Number(state.finalizer !== undefined) + (state.finalizers?.size ?? 0) : 0
 

@@ -10,7 +10,9 @@ import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
+import * as HashSet from "effect/HashSet"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
@@ -59,6 +61,21 @@ export const abandon = (instance: Instance): void =>
 
 /** Frees the resources in the scope of an abandoned instance. Effect 3 cannot tell them from compensations, and keeps them. */
 export const release: (instance: Instance) => Effect.Effect<void> = () => Effect.void
+
+type Finalizer = (exit: AnyExit) => Effect.Effect<void>
+
+/**
+ * A compensation keeps the FiberRefs of the fiber that has added it, and so inherits a pending interruption. That would end it
+ * before it has begun, and the ones before it too. So it runs on a fiber of its own, which cannot be interrupted.
+ */
+export const protectFinalizers = ({ scope }: Instance): void => {
+  const add: (finalizer: Finalizer) => Effect.Effect<void> = Reflect.get(scope, "addFinalizer").bind(scope)
+  const apart = (finalizer: Finalizer): Finalizer => (exit) =>
+    Effect.flatten(Effect.flatMap(Effect.forkDaemon(Effect.uninterruptible(finalizer(exit))), Fiber.await))
+  const addFinalizer = (finalizer: Finalizer) =>
+    Effect.descriptorWith(({ interruptors }) => add(HashSet.size(interruptors) > 0 ? apart(finalizer) : finalizer))
+  Object.assign(scope, { addFinalizer })
+}
 
 /** Returns the number of compensations and other finalizers in the scope of an instance. */
 export const countFinalizers = ({ scope }: Instance): number =>

@@ -155,8 +155,9 @@ story("parallel children of an activity all start, and each runs once", function
     }, Child)
   ])
   yield* a.run(Effect.zipRight(start(), Effect.sleep(4_000)))
-  expect(yield* a.run(stateOf())).toMatchObject({ status: "waiting", job: 0 })
+  // another branch of the activity might be working, so its run stays in memory
+  expect(yield* a.run(stateOf())).toMatchObject({ status: "waiting", job: 1 })
   yield* a.run(together(range(5), (n) => signal("go", `${n}`, `${n}`, Child)))
   expect(yield* a.run(finish())).toBe("0,1,2,3,4")
-  expect(log.toSorted()).toEqual(["0", "1", "2", "3", "4", "all", "all"])
+  expect(log.toSorted()).toEqual(["0", "1", "2", "3", "4", "all"])
 })

@@ -16,6 +16,7 @@ import {
   abandon,
   CaptureDefects,
   interruption,
+  protectFinalizers,
   release,
   SuspendOnFailure,
   WorkflowEngine,
@@ -60,6 +61,7 @@ export class Body {
   constructor(private readonly run: Run, private readonly registration: Registration) {
     this.origin = originOfBody(run)
     this.time = new Time(run)
+    protectFinalizers(run.setup.instance)
   }
 
   /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */

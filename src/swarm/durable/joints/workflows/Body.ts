@@ -87,7 +87,13 @@ export class Body {
         return DurableDeferred.await(deferredOf(name))
       case "sleep":
         return Effect.as(
-          DurableClock.sleep({ name, duration: part.millis, inMemoryThreshold: part.isDurable ? 1 : part.millis }),
+          part.way === "plain"
+            ? Effect.sleep(part.millis)
+            : DurableClock.sleep({
+              name,
+              duration: part.millis,
+              inMemoryThreshold: part.way === "durable" ? 1 : part.millis
+            }),
           name
         )
       case "child":

@@ -32,6 +32,9 @@ export interface Signal {
   readonly fails: boolean
 }
 
+/** A `short` sleep is an activity, and a `plain` one is `Effect.sleep`. */
+const sleeps = ["durable", "durable", "short", "plain", "plain"] as const
+
 /** Only the later releases have the marker of a `patch`. They run `second` if it applies, and otherwise `first`. */
 interface Pair {
   readonly kind: "sequence" | "parallel" | "race" | "durable race" | "patch"
@@ -44,7 +47,7 @@ export type Part =
   | Activity
   | Signal
   | Pair
-  | { readonly kind: "sleep"; readonly name: string; readonly millis: number; readonly isDurable: boolean }
+  | { readonly kind: "sleep"; readonly name: string; readonly millis: number; readonly way: (typeof sleeps)[number] }
   | { readonly kind: "child"; readonly name: string; readonly program: Program }
   | { readonly kind: "catch"; readonly name: string; readonly first: Part }
 
@@ -67,8 +70,6 @@ interface Place {
   readonly isSteady: boolean
   /** True if an interruption is certain to reach it. */
   readonly mayHang: boolean
-  /** A replay skips a durable race that has ended, so compensations and decisions inside of it would not last. */
-  readonly isInDurableRace: boolean
 }
 
 export class Programs {
@@ -80,14 +81,14 @@ export class Programs {
   /** Draws a program with its children, and adds them to `all`. */
   draw(version: Program["version"]): Program {
     const isDoomed = this.draws.chance(0.3)
-    const place = { mayFail: true, isSteady: true, mayHang: isDoomed, isInDurableRace: false }
+    const place = { mayFail: true, isSteady: true, mayHang: isDoomed }
     return this.program({ version, isDoomed, isChild: false }, this.draws.between(2, 8), place)
   }
 
   private program(fields: Omit<Program, "body" | "number">, size: number, place: Place): Program {
     const { design: { actors }, script } = this.run
     const shared = Object.assign(script.plain(this.draws.pick(actors), "nested"), { repeats: true })
-    const body = this.part(fields, shared, size, { ...place, isSteady: true, isInDurableRace: false })
+    const body = this.part(fields, shared, size, { ...place, isSteady: true })
     const program = { ...fields, body, number: this.all.length }
     this.all.push(program)
     return program
@@ -107,14 +108,14 @@ export class Programs {
     }
     if (draws.chance(0.06)) return { kind: "catch", name: this.nameOf("catch"), first: inner(size, { mayFail: true }) }
     if (size === 1) return this.leaf(shared, place)
-    const decisions = place.isInDurableRace || size > 4 ? [] : ["race", "race", "durable race", "patch"] as const
+    const decisions = size > 4 ? [] : ["race", "race", "durable race", "patch"] as const
     const kind = draws.pick(["sequence", "sequence", "sequence", "parallel", ...decisions])
     const [name, left] = [this.nameOf(kind.replace(" ", "-")), draws.between(1, size - 1)]
     const cut = { isSteady: false, mayHang: false }
     const changes = kind === "race"
       ? cut
       : kind === "durable race"
-      ? { ...cut, mayFail: false, isInDurableRace: true }
+      ? { ...cut, mayFail: false }
       : kind !== "parallel"
       ? {}
       : place.mayFail && draws.chance(0.4)
@@ -127,18 +128,23 @@ export class Programs {
   private endless(): Part {
     return this.draws.chance(0.5)
       ? { kind: "signal", name: this.nameOf("signal"), time: "never", fails: false }
-      : { kind: "sleep", name: this.nameOf("sleep"), millis: endlessMillis, isDurable: true }
+      : {
+        kind: "sleep",
+        name: this.nameOf("sleep"),
+        millis: endlessMillis,
+        way: this.draws.pick(["durable", "plain"] as const)
+      }
   }
 
-  private leaf(shared: Plan, { isInDurableRace, isSteady, mayFail, mayHang }: Place): Part {
+  private leaf(shared: Plan, { isSteady, mayFail, mayHang }: Place): Part {
     const { draws, run: { design: { tempo } } } = this
     if (mayHang && draws.chance(0.1)) return this.endless()
     const kind = draws.pick(["activity", "activity", "activity", "signal", "signal", "sleep"])
     const [name, fails] = [this.nameOf(kind), mayFail && draws.chance(0.12)]
     if (kind === "signal") return { kind, name, fails, time: draws.pick(["early", "on cue", "on cue", "late", "late"]) }
-    if (kind === "sleep") return { kind, name, millis: draws.size(tempo / 20, 4 * tempo), isDurable: draws.chance(0.7) }
+    if (kind === "sleep") return { kind, name, millis: draws.size(tempo / 20, 4 * tempo), way: draws.pick(sleeps) }
     const retries = draws.pick([0, 0, 1, 2])
-    const undo = !isInDurableRace && draws.chance(0.7) ? this.work(`undo-${name}`, shared) : undefined
+    const undo = draws.chance(0.7) ? this.work(`undo-${name}`, shared) : undefined
     const failures = fails ? retries + 1 : draws.between(0, retries)
     return { ...this.work(name, shared), kind, retries, failures, undo, isSteady }
   }
@@ -179,7 +185,7 @@ export const textOf = (part: Part): string => {
     case "signal":
       return `${part.name}[${part.time}${part.fails ? ", fails" : ""}]`
     case "sleep":
-      return `${part.name}[${part.millis} ms${part.isDurable ? ", durable" : ""}]`
+      return `${part.name}[${part.millis} ms, ${part.way}]`
     case "child":
       return `${part.name}[execution ${part.program.number}]`
     case "catch":
