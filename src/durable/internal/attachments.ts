@@ -53,6 +53,8 @@ export interface Presentation {
   readonly executionsOf: (workflow: object, committed: Committed) => ReadonlyArray<object>
   /** Tells its steps and jobs in the words of its users. */
   readonly retell: (records: ReadonlyArray<JournalRecord>) => ReadonlyArray<JournalRecord>
+  /** The tags of the messages whose second arrival a check leaves out. `assumptions` must say so. */
+  readonly repeatable: ReadonlyArray<string>
   readonly assumptions: ReadonlyArray<string>
 }
 
