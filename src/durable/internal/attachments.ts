@@ -55,6 +55,8 @@ export interface Presentation {
   readonly retell: (records: ReadonlyArray<JournalRecord>) => ReadonlyArray<JournalRecord>
   /** The tags of the messages whose second arrival a check leaves out. `assumptions` must say so. */
   readonly repeatable: ReadonlyArray<string>
+  /** The numbers in its job and in the answer to that job's first call, which the job only copies into its messages to its actor. */
+  readonly echoed: { readonly ofJob: string; readonly ofAnswer: string }
   readonly assumptions: ReadonlyArray<string>
 }
 

@@ -183,6 +183,7 @@ export const presentation: Presentation = {
   // A second arrival of the first five changes nothing. One of the others can at most end the run that has sent it, or show it
   // later entries, as the loss of its host does. A second `Resume` or `Interrupt` can start another run, so these two are missing
   repeatable: ["Start", "Signal", "Terminate", "Look", "Read", "Begin", "Write", "Rest", "Block", "End"],
+  echoed: { ofJob: "job", ofAnswer: "run" },
   assumptions: [
     "a call that the engine of workflows repeats does no more than a slow call or the loss of a host, unless it resumes or interrupts",
     "no execution of a workflow and no early signal expires, and each caller of a workflow outlasts any outage",
