@@ -1,10 +1,12 @@
 /** `ActorCheck` runs unchanged workflows. */
 import { expect, it } from "@effect/vitest"
 import { Activity, DurableDeferred, Workflow } from "@effect/workflow"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Schedule, Schema } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
 import { gives } from "../applications/toys.js"
+import { walkerOf } from "../applications/walks.js"
+import { scaled } from "../scale.js"
 import { body, declare, interrupt, Job, start, wait } from "./office.js"
 import { payoutCheck, refund, Wallet } from "./payouts.js"
 
@@ -33,7 +35,26 @@ it("a check finds the race between a webhook and its timeout, and tells it in th
 })
 
 it("the payout that first cancels its transfer holds with a fault", () =>
-  gives(payoutCheck(true, { maxFaults: 0 }), "holds", "1 fault"))
+  gives(payoutCheck(true), "holds", "at most 1 fault", "a call that the engine of workflows repeats"))
+
+it("the real runtime repeats random runs with two faults, although the check hides their numbers from the body", async () => {
+  const settings = { followsPromises: true, outwardTypes: [] }
+  const { replay, unexplored, walk } = walkerOf(payoutCheck(true, { clock: "stored" }), settings)
+  const repeat = () => Array.from({ length: scaled(4, 40) }, (_, seed) => replay(walk(seed)) ?? []).flat()
+  // an execution id comes from a promise, whose reactions only a callback of the event loop can run
+  expect(await new Promise((resolve) => setImmediate(() => resolve(repeat())))).toEqual([])
+  expect([...unexplored]).toEqual([])
+})
+
+it("the Schedule of a retry in an activity is no read of the clock", async () => {
+  const failsOnce = Effect.flatMap(mail, (count) => count === undefined ? Effect.fail("once") : Effect.void)
+  const services = body(function*() {
+    yield* activity("mail", Effect.orDie(Effect.retry(failsOnce, Schedule.spaced(100))))
+    return "done"
+  })
+  const { text } = await gives(checkOf(services, { maxFaults: 0 }), "holds")
+  expect(text).not.toContain("clock")
+})
 
 it("a call in an activity takes effect once, also if a later job repeats the activity", () => {
   // `resume` starts another job, whose run repeats the activity that has suspended the execution

@@ -3,7 +3,7 @@ import { deadLetterOf } from "../../../../durable/internal/errors.js"
 import { digestOf, isSameMessage } from "../../../../durable/internal/keys/digest.js"
 import { reuseOf } from "../../../../durable/internal/keys/KeyTable.js"
 import type { Refusal } from "../../../../durable/internal/rows/records.js"
-import { unpack } from "../tasks/Task.js"
+import { type Call, unpack } from "../tasks/Task.js"
 import { type Cells, keyOf, type Pending } from "./cells.js"
 import type { Move } from "./Move.js"
 import { answer, beginStep, encoded, keyNameOf, requireIdle } from "./steps.js"
@@ -35,6 +35,17 @@ const repeated = (move: Move, { call, from }: Pending, first: Cells["key"]): str
   return detail === undefined ? first.outcome ?? encoded({ _tag: "Done" }) : refusal("KeyReused", detail)
 }
 
+/**
+ * The engine of workflows repeats each call of an execution until it is answered. So a refused one is only slow, and the search
+ * has that run without a fault. Each failure would give the rest of its task another tape, for which all its code runs again.
+ */
+const faultsOf = (move: Move, name: string, { message: [tag], to }: Call) => {
+  const { engine } = move.application
+  const isOfEngine = to.type === engine?.name
+  const mayArrive = !isBehind(move, name) && !(isOfEngine && engine.repeatable.includes(tag))
+  return [...isOfEngine ? [] : ["Refused"], ...mayArrive ? ["OutcomeUnknown"] : []]
+}
+
 /** The moves of a call. */
 export const deliverCall = (move: Move, name: string, pending: Pending): void => {
   const { asker, call, from, identity, isNotice, outcomes, transaction } = pending
@@ -46,7 +57,7 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     answer(move, pending, outcome)
   }
   move.isOptional = (asker ?? outcomes) === undefined && isNotice !== true
-  const fault = asker && move.fault(isBehind(move, name) ? ["Refused"] : ["Refused", "OutcomeUnknown"])
+  const fault = asker && move.fault(faultsOf(move, name, call))
   if (fault !== undefined) {
     const isLost = fault === "Refused"
     move.note("fault", from, `gets ${fault} for ${textOfCall(move, call)}${isLost ? "" : ", which may still arrive"}`)

@@ -10,6 +10,7 @@ import type { Prepared } from "../variables/prepare.js"
 import type { Variables } from "../variables/Variables.js"
 import { Cases } from "./Cases.js"
 import { Findings } from "./Findings.js"
+import { withoutNumbers } from "./numbers.js"
 import { perform, type Performed, placeOf, type Setup } from "./perform.js"
 import { decides, namesOf, probeFractions, unordered } from "./probes.js"
 import { ReusedHandlers } from "./ReusedHandlers.js"
@@ -73,6 +74,12 @@ export class Runner {
     // a task that comes from a state has its fields in another order
     let run = this.runs.get(key) ?? this.runs.get(canonical([input, tape]))
     if (run !== undefined) return run
+    const shared = withoutNumbers(this.application, input, tape)
+    if (shared !== undefined) {
+      run = shared.restore(this.run(shared.input, shared.tape))
+      if (!run.isUnexplored) this.runs.set(key, run) // it may only be late
+      return run
+    }
     this.histories.set(placeOf(input), (this.histories.get(placeOf(input)) ?? 0) + 1)
     if (tape.length > maxTape / 8) this.lengthy.add(placeOf(input))
     this.isLate ||= performance.now() > this.deadline
@@ -172,7 +179,10 @@ export class Runner {
 
   private verified(input: Input, tape: ReadonlyArray<Entry>): Run {
     const { application, findings, reused, variables } = this
-    const run = this.watched(placeOf(input), () => unlessEndless(() => this.perform(input, tape)))
+    // the steps of the engine of workflows run no code of the user, so they end, and are pure
+    const isOwn = input._tag === "Step" && input.actor.type === application.engine?.name
+    const once = () => this.perform(input, tape)
+    const run = isOwn ? once() : this.watched(placeOf(input), () => unlessEndless(once))
     if (run === undefined) {
       this.noteEndless(placeOf(input))
       return unexplored
@@ -183,13 +193,13 @@ export class Runner {
     }
     if (run.isUnexplored) return run
     if (tape.length > maxTape) return note(`calls or chooses more than ${maxTape} times. Limit its repetitions`)
-    const handlers = input._tag === "Step"
+    const handlers = input._tag === "Step" && !isOwn
       ? reused.of(input.actor, application.types.get(input.actor.type)!.code)
       : undefined
-    const again = this.watched(placeOf(input), () => this.perform(input, tape, handlers))
+    const again = isOwn ? run : this.watched(placeOf(input), () => this.perform(input, tape, handlers))
     // the runs have not begun with the values of production, so a violation might not be real
     if (variables.hasChanged) return unexplored
-    if (effectsOf(again) !== effectsOf(run)) return note(impure)
+    if (again !== run && effectsOf(again) !== effectsOf(run)) return note(impure)
     // a host that loses an actor interrupts its handler
     const isInterruptible = input._tag === "Job" || (input._tag === "Step" && application.maxFaults > 0)
     if (isInterruptible && Array.from({ length: run.pauses }).some((_, at) => this.hasCleanup(input, tape, at))) {

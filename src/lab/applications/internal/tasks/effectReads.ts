@@ -24,7 +24,9 @@ const isForEffect = (): boolean => {
 export const isReadOfEffect = (isEffect: boolean): boolean => {
   if (isEffect) return isForEffect()
   const caller = callers(10).find(({ file }) => !isOwnFile(file))
-  return bookkeeping.test(`${caller?.file} ${caller?.name}`)
+  if (bookkeeping.test(`${caller?.file} ${caller?.name}`)) return true
+  // the body of a workflow has a Clock of its own, whose Effects read that of the task directly
+  return /[/\\]internal[/\\]fiberRuntime\.js$/.test(caller?.file ?? "") && isForEffect()
 }
 
 export interface Chance {
@@ -36,17 +38,33 @@ export interface Chance {
 /** The file that draws the ids of spans. */
 const spanIds = /[/\\]effect[/\\]dist[/\\]\w+[/\\]internal[/\\]tracer\.js$/
 
+/** The task for which the tracer is making a span. Each digit of its ids is a draw, and would otherwise cost a stack trace. */
+let spanning: Globals.World | undefined
+
 /** Replaces the globals that Effect itself uses, and returns the functions that restore them. */
 export const borrowForEffect = (): ReadonlyArray<() => void> => [
   Globals.replace<() => number>(Math, "random", (real) => () => {
     const world = Globals.current()
-    const caller = world && callers(6).find(({ file }) => !isOwnFile(file))
-    return world && spanIds.test(caller?.file ?? "") ? world.hash() * Math.SQRT2 % 1 : real()
+    const isForSpan = () =>
+      world === spanning || spanIds.test(callers(7).find(({ file }) => !isOwnFile(file))?.file ?? "")
+    return world && isForSpan() ? world.hash() * Math.SQRT2 % 1 : real()
   })
 ]
 
 /** The default tracer is that of the first copy of Effect in the process. In the command, `spanIds` is not its file. */
-const tracer = Context.get(DefaultServices.liveServices, Tracer.Tracer)
+const native = Context.get(DefaultServices.liveServices, Tracer.Tracer)
+
+const tracer = Tracer.make({
+  span: (...args) => {
+    spanning = Globals.current()
+    try {
+      return native.span(...args)
+    } finally {
+      spanning = undefined
+    }
+  },
+  context: (run) => run()
+})
 
 export const withChance = <A, E, R>(effect: Effect.Effect<A, E, R>, chance: Chance): Effect.Effect<A, E, R> =>
   Effect.withRandom(
