@@ -59,75 +59,83 @@ export const ShowLive = Show.on((self) => {
   }
 })
 
-export const OrderLive = Order.on((self) => {
-  const tellShows = (tickets: ReadonlyArray<Ticket>, Message: typeof Hold | typeof Sell | typeof Release) => {
-    for (const show of showsOf(tickets)) {
-      const seats = tickets.filter((ticket) => ticket.show === show).map(({ seat }) => seat)
-      self.send(Show, show, new Message({ order: self.id, seats }))
-    }
-  }
-  /** Undoes a checkout that is still open. A `Release` cannot overtake its `Hold`. */
-  const cancel = (order: Checkout, reason: string): Checkout => {
-    if (!["holding", "held", "paying"].includes(order.status)) return order
-    tellShows(order.tickets, Release)
-    self.cancel("expiry")
-    self.cancelJob("charge")
-    return { ...order, status: "cancelled", reason }
-  }
+type RefundJob<R> = (job: Refund, context: DurableActor.JobContext) => Effect.Effect<Refunded | void, unknown, R>
 
-  return {
-    Place: (order, { tickets }) =>
-      Effect.gen(function*() {
-        if (order.status !== "new") return yield* reject("This order has been placed before.")
-        if (!isCart(tickets)) return yield* reject(`Choose 1 to ${maxTickets} different seats.`)
-        tellShows(tickets, Hold)
-        self.remind("expiry", { after: holdMillis }, new Expired())
-        return accept({
-          status: "holding",
-          customer: self.caller ?? "box office",
-          tickets,
-          cents: priceOf(tickets),
-          expiresAt: (yield* Clock.currentTimeMillis) + holdMillis,
-          awaited: showsOf(tickets).size
-        })
-      }),
-    Held: (order): Checkout => {
-      if (order.status !== "holding") return order
-      return { ...order, awaited: order.awaited - 1, status: order.awaited > 1 ? "holding" : "held" }
-    },
-    Pay: (order, { card }) => {
-      if (order.status !== "held") return reject("This order does not wait for a payment.")
-      self.run(new Charge({ order: self.id, cents: order.cents, card }), { name: "charge" })
-      return accept({ ...order, status: "paying" })
-    },
-    Paid: (order, { payment }): Checkout => {
-      switch (order.status) {
-        case "paying":
-          tellShows(order.tickets, Sell)
-          self.cancel("expiry")
-          return { ...order, status: "paid" }
-        case "cancelled": // too late: another customer may have the seats
-          self.run(new Refund({ payment }))
-          return { ...order, status: "refunding" }
-        default: // the provider has repeated its webhook
-          return order
+/** `refund` is a parameter, so that the check of several customers can put a plain job in the place of the workflow. */
+export const orderWith = <R>(refund: RefundJob<R>) =>
+  Order.on((self) => {
+    const tellShows = (tickets: ReadonlyArray<Ticket>, Message: typeof Hold | typeof Sell | typeof Release) => {
+      for (const show of showsOf(tickets)) {
+        const seats = tickets.filter((ticket) => ticket.show === show).map(({ seat }) => seat)
+        self.send(Show, show, new Message({ order: self.id, seats }))
       }
-    },
-    Refunded: (order): Checkout => ({ ...order, status: "refunded" }),
-    Taken: (order) => cancel(order, "Somebody else was quicker."),
-    Declined: (order) => cancel(order, "The card was declined."),
-    Unanswered: (order) => cancel(order, "The payment provider did not answer."),
-    Expired: (order) => cancel(order, "The time ran out."),
-    Cancel: (order) => cancel(order, "You cancelled this order."),
-    Progress: (order) => Actor.reply(order, order)
-  }
-}, {
-  Charge: (charge, { key }) => Effect.flatMap(Payments, (provider) => Effect.asVoid(provider.charge(charge, key))),
-  // the job commits with the order's status, and a second attempt of it joins the first execution
-  Refund: ({ payment }, { id }) => Effect.asVoid(Repayment.execute({ order: id, payment }, { discard: true }))
-})
+    }
+    /** Undoes a checkout that is still open. A `Release` cannot overtake its `Hold`. */
+    const cancel = (order: Checkout, reason: string): Checkout => {
+      if (!["holding", "held", "paying"].includes(order.status)) return order
+      tellShows(order.tickets, Release)
+      self.cancel("expiry")
+      self.cancelJob("charge")
+      return { ...order, status: "cancelled", reason }
+    }
 
-const Repayment = Workflow.make({
+    return {
+      Place: (order, { tickets }) =>
+        Effect.gen(function*() {
+          if (order.status !== "new") return yield* reject("This order has been placed before.")
+          if (!isCart(tickets)) return yield* reject(`Choose 1 to ${maxTickets} different seats.`)
+          tellShows(tickets, Hold)
+          self.remind("expiry", { after: holdMillis }, new Expired())
+          return accept({
+            status: "holding",
+            customer: self.caller ?? "box office",
+            tickets,
+            cents: priceOf(tickets),
+            expiresAt: (yield* Clock.currentTimeMillis) + holdMillis,
+            awaited: showsOf(tickets).size
+          })
+        }),
+      Held: (order): Checkout => {
+        if (order.status !== "holding") return order
+        return { ...order, awaited: order.awaited - 1, status: order.awaited > 1 ? "holding" : "held" }
+      },
+      Pay: (order, { card }) => {
+        if (order.status !== "held") return reject("This order does not wait for a payment.")
+        self.run(new Charge({ order: self.id, cents: order.cents, card }), { name: "charge" })
+        return accept({ ...order, status: "paying" })
+      },
+      Paid: (order, { payment }): Checkout => {
+        switch (order.status) {
+          case "paying":
+            tellShows(order.tickets, Sell)
+            self.cancel("expiry")
+            return { ...order, status: "paid" }
+          case "cancelled": // too late: another customer may have the seats
+            self.run(new Refund({ payment }))
+            return { ...order, status: "refunding" }
+          default: // the provider has repeated its webhook
+            return order
+        }
+      },
+      Refunded: (order): Checkout => ({ ...order, status: "refunded" }),
+      Taken: (order) => cancel(order, "Somebody else was quicker."),
+      Declined: (order) => cancel(order, "The card was declined."),
+      Unanswered: (order) => cancel(order, "The payment provider did not answer."),
+      Expired: (order) => cancel(order, "The time ran out."),
+      Cancel: (order) => cancel(order, "You cancelled this order."),
+      Progress: (order) => Actor.reply(order, order)
+    }
+  }, {
+    Charge: (charge, { key }) => Effect.flatMap(Payments, (provider) => Effect.asVoid(provider.charge(charge, key))),
+    Refund: refund
+  })
+
+// the job commits with the order's status, and a second attempt of it joins the first execution
+export const OrderLive = orderWith(({ payment }, { id }) =>
+  Effect.asVoid(Repayment.execute({ order: id, payment }, { discard: true }))
+)
+
+export const Repayment = Workflow.make({
   name: "Repayment",
   payload: { order: Schema.String, payment: Schema.String },
   idempotencyKey: ({ order }) => order

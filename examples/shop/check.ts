@@ -1,10 +1,9 @@
 /** Customers compete for one seat, in each order of events and with faults: `synod check examples/shop/check.ts`. */
 import { Effect, Layer } from "effect"
 import { DurableActor } from "synod/durable"
-import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
-import { OrderLive, Payments, RepaymentLive, ShowLive } from "./actors.ts"
-import { Declined, Order, Paid, Pay, Place } from "./shared.ts"
+import { orderWith, Payments, ShowLive } from "./actors.ts"
+import { Declined, Order, Paid, Pay, Place, type Refund, Refunded } from "./shared.ts"
 
 const names = (process.env["CUSTOMERS"] ?? "ann,bob").split(",")
 const payments = ActorCheck.table<{ order: string; status: "charged" | "declined" | "refunded" }>("payments")
@@ -17,6 +16,7 @@ const provider = Layer.succeed(Payments, {
     })),
   refund: ({ payment }) => ActorCheck.mayFail(payments.update(payment, (one) => one && { ...one, status: "refunded" }))
 })
+const refund = (job: Refund) => Effect.flatMap(Payments, (to) => Effect.as(to.refund(job, job.payment), new Refunded()))
 const place = DurableActor.ask(new Place({ tickets: [{ show: "quorum", seat: 7 }] }))
 const pay = DurableActor.ask(new Pay({ card: "4242" }))
 const customer = (name: string) => DurableActor.ref(Order, name).pipe(Effect.tap(place), Effect.tap(pay))
@@ -26,8 +26,8 @@ const charged = ({ entriesOf }: ActorCheck.View) =>
 const taken = ({ rowsOf }: ActorCheck.View) => rowsOf(ShowLive, "quorum", "taken")
 
 export default ActorCheck.make({
-  actors: [ShowLive, OrderLive, ActorWorkflows.engine()],
-  services: Layer.provideMerge(RepaymentLive, provider),
+  actors: [ShowLive, orderWith(refund)], // this job stands for the workflow, which check-refund.ts runs
+  services: provider,
   clients: Object.fromEntries(names.map((name) => [name, customer(name)])),
   symmetry: names,
   clock: "stored",

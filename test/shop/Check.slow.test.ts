@@ -1,8 +1,9 @@
-/** The unchanged check of examples/shop finds bugs that are planted in a copy of its handlers. */
+/** The unchanged checks of examples/shop find bugs that are planted in a copy of its handlers. */
 import { expect, it } from "@effect/vitest"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import type { ActorCheck } from "synod/lab"
+import refundCheck from "../../examples/shop/check-refund.js"
 import { gives } from "../applications/toys.js"
 import { isSoak } from "../scale.js"
 
@@ -18,11 +19,11 @@ const load = async (name: string, files: Record<string, string>): Promise<ActorC
   return (await import(/* @vite-ignore */ `${folder}/check.ts`)).default
 }
 
-const planted = (name: string, right: string, wrong: string) => {
+const planted = (name: string, right: string, wrong: string, check = "check") => {
   const shop = (file: string) => read(`examples/shop/${file}.ts`)
   const parts = shop("actors").split(right)
   expect(parts.length).toBe(2)
-  return load(name, { actors: parts.join(wrong), check: shop("check"), shared: shop("shared") })
+  return load(name, { actors: parts.join(wrong), check: shop(check), shared: shop("shared") })
 }
 
 it("has at most 40 lines", () => {
@@ -41,6 +42,16 @@ it("finds a refund that never comes, because a cancelled order ignores its payme
     expect(text, "the README shows parts of this story").toContain(part)
     text = text.slice(text.indexOf(part) + part.length)
   }
+})
+
+// these searches run the engine of workflows, and a limit of real time would depend on the load of the machine
+const ofRefund = { maxFaults: isSoak ? 1 : 0, timeout: "10 minutes" } as const
+
+it("the workflow refunds a late payment", () => gives({ ...refundCheck, ...ofRefund }, "holds"))
+
+it("finds a workflow that reports a refund which has failed", async () => {
+  const check = await planted("report", `Effect.retry(Schedule.spaced("3 seconds"))`, "Effect.ignore", "check-refund")
+  await gives({ ...check, ...ofRefund }, "violated", "violated: no refund is reported too early")
 })
 
 if (isSoak) {
