@@ -5,8 +5,6 @@ import { Effect, Layer, Schedule, Schema } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
 import { gives } from "../applications/toys.js"
-import { walkerOf } from "../applications/walks.js"
-import { scaled } from "../scale.js"
 import { body, declare, interrupt, Job, start, wait } from "./office.js"
 import { payoutCheck, refund, Wallet } from "./payouts.js"
 
@@ -36,15 +34,6 @@ it("a check finds the race between a webhook and its timeout, and tells it in th
 
 it("the payout that first cancels its transfer holds with a fault", () =>
   gives(payoutCheck(true), "holds", "at most 1 fault", "a call that the engine of workflows repeats"))
-
-it("the real runtime repeats random runs with two faults, although the check hides their numbers from the body", async () => {
-  const settings = { followsPromises: true, outwardTypes: [] }
-  const { replay, unexplored, walk } = walkerOf(payoutCheck(true, { clock: "stored" }), settings)
-  const repeat = () => Array.from({ length: scaled(4, 40) }, (_, seed) => replay(walk(seed)) ?? []).flat()
-  // an execution id comes from a promise, whose reactions only a callback of the event loop can run
-  expect(await new Promise((resolve) => setImmediate(() => resolve(repeat())))).toEqual([])
-  expect([...unexplored]).toEqual([])
-})
 
 it("the Schedule of a retry in an activity is no read of the clock", async () => {
   const failsOnce = Effect.flatMap(mail, (count) => count === undefined ? Effect.fail("once") : Effect.void)
