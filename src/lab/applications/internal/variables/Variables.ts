@@ -28,6 +28,9 @@ const schema = kindOfEffect("Schema")
 const hidesThis = (source: string): boolean =>
   /^(\(|[\w$]+\s*=>)/.test(source) && /\bthis\.[#\w]/.test(source) && !/\b(class|function)\b/.test(source)
 
+/** On Effect 4, the methods of a workflow hide it in that way. It never changes, and its layer leads to its functions. */
+const workflows = /[/\\]effect[/\\]dist[/\\]workflow[/\\]Workflow\.js$/
+
 const refPrototype: object = Object.getPrototypeOf(Effect.runSync(Ref.make(0)))
 
 /** These members of a Schema do not decide a value. */
@@ -336,7 +339,7 @@ export class Variables {
     if (isIgnored(file)) return
     const [source, isOfUser] = [sourceOf(f), this.isOfUser(f)]
     if (isOfUser) this.noteDates(source, { name: shortPath(file) })
-    else if (hidesThis(source) && !isOwnFile(file)) this.visitHiddenObject(source, path)
+    else if (hidesThis(source) && !isOwnFile(file) && !workflows.test(file)) this.visitHiddenObject(source, path)
     const words = new Set(source.match(/[\p{ID_Continue}$]+/gu))
     const variables = variablesOf(slots, isOfUser)
     const named = [...new Set(source.match(/(?<![\p{ID_Continue}$]|[\w)\]]\.)[\p{ID_Continue}$]+/gu))]
