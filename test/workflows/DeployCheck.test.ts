@@ -190,6 +190,27 @@ story("the check knows the limit of a history, and a migration under an unfinish
   expect(yield* causeWith({ engine: { maxHistoryEntries: 2 } })).toMatch(/maxHistoryEntries/)
 })
 
+story("the check names the unfinished activities that have called actors", function*(office) {
+  const { step } = office
+  const Notes = puppet("Notes")
+  const note = (id) => Effect.orDie(call(Notes, "n", `note ${id}`))
+  const layer = body(function*(id) {
+    yield* step("finished", note(id))
+    if (id === "silent") return yield* step("hangs", Effect.never)
+    if (id !== "retried") return yield* step("hold", Effect.zipRight(note(id), Effect.never))
+    const rest = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? Effect.fail("once") : Effect.never)
+    return yield* Activity.retry(step("again", Effect.zipRight(note(id), rest)), { times: 1 })
+  })
+  yield* opened(office, layer, ["a", "b", "silent", "retried"], { actors: [Notes] })
+  expect((yield* checked(office, layer, {}, { actors: [Notes] })).message.split("\n")).toEqual([
+    "Safe: 4 open, 4 passed, 0 blocked, 0 diverted, 0 unchecked",
+    expect.stringMatching(/safe only if .* same messages.* takes effect again/),
+    `the activity "again" of Job: 1 unfinished after calls of actors`,
+    `the activity "hold" of Job: 2 unfinished after calls of actors`,
+    "version 1 of Job: 4 open"
+  ])
+})
+
 story("what the check has not replayed is never safe", function*(office) {
   const release = (first) =>
     body(function*(id) {
@@ -240,12 +261,17 @@ story("a store that is slow, fails or lacks a row gives no verdict of safety", f
   scan = (ranges, read) => read(ranges)
 }, { wrap: (store) => ({ ...store, scan: (ranges) => scan(ranges, store.scan) }) })
 
-story("the check needs no host, on a restored backup or on a store without workflows", function*(office) {
+story("the check needs no host, but a store that none has served is not safe", function*(office) {
   const release = (name) =>
     body(function*() {
       yield* office.step(name)
       return yield* wait("go")
     })
+  expect(yield* checked(office, release("old"))).toMatchObject({
+    _tag: "Incomplete",
+    gaps: [expect.stringMatching(/no host has ever served this store/)]
+  })
+  yield* (yield* office.start("plain", DurableActors.layer([puppet("Notes")]))).stop
   expect(yield* checked(office, release("old"))).toMatchObject({ _tag: "Safe", counts: counts({ open: 0 }) })
   const a = yield* opened(office, release("old"))
   yield* office.restoreBackup

@@ -5,6 +5,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { edition } from "../../../../edition/Workflows.js"
+import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
 import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../errors.js"
 import type { Node } from "../../node.js"
@@ -37,6 +38,10 @@ type Limits = Readonly<typeof defaults>
 
 /** A body that cannot be interrupted holds the report back only for this time. */
 const stopMillis = 1_000
+
+/** The layer of a store creates one where it finds none, and an empty store would pass the check. */
+const unusedGap = "no host has ever served this store, so it may be a new one that a mistyped database, schema or " +
+  "folder has created. Check the settings of the store"
 
 const limitsOf = (options: CheckOptions): Limits => {
   const limits = { ...defaults }
@@ -95,6 +100,7 @@ class Check {
       const objection = this.absence(actorId, stored.state) ??
         (yield* replay.with(engine.find(name, stored.state.version)!))
       for (const [patch, applies] of replay.link.history.patches) if (!applies) tally.addPatch(name, patch)
+      for (const activity of replay.unfinishedCallers) tally.addActivity(name, activity)
       end(objection)
     }).pipe(
       Effect.catchAllDefect((error) =>
@@ -104,6 +110,7 @@ class Check {
   }
 
   readonly work: Effect.Effect<void, ActorStoreError> = Effect.gen(this, function*() {
+    if (isUnused((yield* this.node.env.store.coordinate([], [])).partitions)) this.tally.gaps.add(unusedGap)
     yield* Stream.runForEach(listOpen(this.node), (found) => Effect.sync(() => found && this.onListed(found)))
     this.hasListedAll = true
     const { concurrency } = this.limits

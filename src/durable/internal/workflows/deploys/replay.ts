@@ -37,10 +37,16 @@ const settleMillis = 1_000
 
 const maxPauseMillis = 200
 
+/** Returns the names of the activities that the body would begin next. */
+const heldActivities = ({ questions }: Run): ReadonlyArray<string> =>
+  [...questions.held].flatMap(({ key }) => /^activity \d+ (.*)$/s.exec(key)?.[1] ?? [])
+
 export class Replay implements Line {
   readonly maxValueBytes: number
   readonly awaitEntry = (): Effect.Effect<number> => Effect.never
   readonly link = new Link(this, 0)
+  /** The activities that have called actors and will run again. Their calls are recognized only by the same messages. */
+  readonly unfinishedCallers = new Set<string>()
   private objection: Objection | undefined = undefined
   /** When the body came to the end of the history. */
   private endedAt: number | undefined = undefined
@@ -48,7 +54,11 @@ export class Replay implements Line {
 
   constructor(private readonly engine: Engine, private readonly env: Environment, private readonly stored: Stored) {
     this.maxValueBytes = maxValueBytesOf(env)
-    for (const entry of stored.entries) this.link.history.add(entry)
+    for (const entry of stored.entries) {
+      this.link.history.add(entry)
+      if (entry.kind === "calls") this.unfinishedCallers.add(entry.name)
+      else if (entry.kind === "activity") this.unfinishedCallers.delete(entry.name)
+    }
   }
 
   readonly ask = <Q extends Tagged & AnyRequest>(request: Q): Effect.Effect<Success<Q>> =>
@@ -78,8 +88,8 @@ export class Replay implements Line {
   }
 
   /** An activity that has called actors would call them again, and a migration of their messages changes the keys. */
-  private migratedCall({ history: { latest, pins }, questions }: Run): string | undefined {
-    const held = [...questions.held].map(({ key }) => /^activity \d+ (.*)$/s.exec(key)?.[1])
+  private migratedCall(run: Run): string | undefined {
+    const [{ latest, pins }, held] = [run.history, heldActivities(run)]
     for (const [name, { formats, position }] of pins) {
       const found = formats.find((one) => isMigrated(this.env.types, one))
       if (found === undefined || latest.force > position || !held.includes(name)) continue
@@ -98,6 +108,8 @@ export class Replay implements Line {
     const isOver = exit !== undefined || run.stop !== undefined
     const patience = lost !== undefined ? this.engine.settings.replayTimeout : run.questions.isEmpty ? settleMillis : 0
     if (!isOver && elapsed < patience) return Effect.as(Durations.sleep(Math.min(1 + elapsed, maxPauseMillis)), false)
+    // a further attempt has no entry for its calls, because it shares the keys of the first
+    for (const name of heldActivities(run)) if (run.history.pins.has(name)) this.unfinishedCallers.add(name)
     const migrated = this.migratedCall(run)
     if (migrated !== undefined) this.objection ??= { kind: "blocked", cause: migrated }
     const isFailure = exit?._tag === "Failure" && !this.current!.body.hasSuspended

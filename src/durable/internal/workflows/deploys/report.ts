@@ -8,9 +8,9 @@ import type { Objection } from "./replay.js"
  */
 export interface CheckReport {
   /**
-   * - `Safe`: each open execution was replayed, and can continue with this release.
+   * - `Safe`: each open execution was replayed, and can continue with this release. See `activities` for a condition.
    * - `Unsafe`: a version is missing, or an execution would be blocked or diverted.
-   * - `Incomplete`: nothing of that was found, but some executions were not checked.
+   * - `Incomplete`: nothing of that was found, but some executions were not checked, or the store is new.
    */
   readonly _tag: "Safe" | "Unsafe" | "Incomplete"
   /** The whole report as text. */
@@ -29,6 +29,11 @@ export interface CheckReport {
   >
   /** The patches for which open executions take the earlier path, or would with this release. */
   readonly patches: ReadonlyArray<{ readonly workflow: string; readonly patch: string; readonly open: number }>
+  /**
+   * The unfinished activities that have called actors. They will run again with this release, and a message whose content it has
+   * changed is another call, which takes effect again. The check runs no activity, so it cannot see that.
+   */
+  readonly activities: ReadonlyArray<{ readonly workflow: string; readonly activity: string; readonly open: number }>
   /** The first `maxFindings` executions of each kind that have not passed. */
   readonly findings: ReadonlyArray<{
     readonly kind: "blocked" | "diverted" | "unchecked"
@@ -36,14 +41,18 @@ export interface CheckReport {
     readonly executionId: string
     readonly cause: string
   }>
-  /** Why the counts, the versions or the patches may lack something. */
+  /** Why the counts or the lists may lack something. */
   readonly gaps: ReadonlyArray<string>
 }
 
-/** Maximum number of versions, and of patches. */
+/** Maximum number of versions, of patches, and of activities. */
 const maxNames = 1_000
 
 const kinds = ["blocked", "diverted", "unchecked"] as const
+
+const condition =
+  "the activities below will run again, and that is safe only if this release sends the same messages in " +
+  "them. A message with any other content is another call, and takes effect again. The check cannot see that"
 
 type Counted<A> = Map<string, Omit<A, "open"> & { open: number }>
 
@@ -55,6 +64,7 @@ export class Tally {
   private readonly counts = { passed: 0, blocked: 0, diverted: 0, unchecked: 0 }
   private readonly versions: Counted<CheckReport["versions"][number]> = new Map()
   private readonly patches: Counted<CheckReport["patches"][number]> = new Map()
+  private readonly activities: Counted<CheckReport["activities"][number]> = new Map()
   private readonly findings: Array<CheckReport["findings"][number]> = []
 
   constructor(private readonly maxFindings: number) {}
@@ -75,6 +85,10 @@ export class Tally {
     this.count("patches", this.patches, { workflow, patch })
   }
 
+  addActivity(workflow: string, activity: string): void {
+    this.count("unfinished activities", this.activities, { workflow, activity })
+  }
+
   add(actorId: string, objection: Objection | undefined): void {
     const count = ++this.counts[objection?.kind ?? "passed"]
     if (objection === undefined || count > this.maxFindings) return
@@ -85,11 +99,16 @@ export class Tally {
     const { blocked, diverted, passed, unchecked } = this.counts
     const counts = { open: passed + blocked + diverted + unchecked, ...this.counts }
     const [versions, patches, gaps] = [byName(this.versions), byName(this.patches), [...this.gaps]]
+    const activities = byName(this.activities)
     const findings = kinds.flatMap((kind) => this.findings.filter((one) => one.kind === kind))
     const _tag = blocked + diverted > 0 ? "Unsafe" : unchecked + gaps.length > 0 ? "Incomplete" : "Safe"
     const message = [
       `${_tag}: ${counts.open} open, ${passed} passed, ${blocked} blocked, ${diverted} diverted, ${unchecked} unchecked`,
       ...gaps,
+      ...activities.length > 0 ? [condition] : [],
+      ...activities.map(({ activity, open, workflow }) =>
+        `the activity ${JSON.stringify(activity)} of ${workflow}: ${open} unfinished after calls of actors`
+      ),
       ...versions.map(({ isMissing, open, version, workflow }) =>
         `version ${version} of ${workflow}: ${open} open${isMissing ? ", and this release lacks it" : ""}`
       ),
@@ -100,6 +119,6 @@ export class Tally {
       ...kinds.filter((kind) => counts[kind] > this.maxFindings)
         .map((kind) => `${kind}: ${counts[kind] - this.maxFindings} more (maxFindings)`)
     ].join("\n")
-    return { _tag, message, counts, versions, patches, findings, gaps }
+    return { _tag, message, counts, versions, patches, activities, findings, gaps }
   }
 }
