@@ -216,7 +216,8 @@ export class JobRunner extends JobTable implements Runnable {
   }
 
   private park(job: Job, { obstacle, until }: Parked): void {
-    this.suspects.clear(job.suspect)
+    // each host may park it while it starts or stops. If that cleared the suspicion, the losses would never add up
+    this.suspects.putBack(job.suspect)
     if (obstacle !== undefined) noteObstacle(job, obstacle)
     whileWaiting(job, until, () => this.offer(job))
   }

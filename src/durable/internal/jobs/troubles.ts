@@ -17,7 +17,7 @@ const firstAttemptOf = ({ epoch, failures, firstStartedAt }: Job, now: number): 
 }
 
 const troubleOf = (job: Job): Trouble | undefined => {
-  const { epoch, failures, lastError, obstacle, options, row: { id, job: { tag }, type }, status } = job
+  const { epoch, failures, lastError, obstacle, options, row: { id, job: { tag }, type }, status, suspect } = job
   const { settings, tasks } = epoch.env
   const isRunning = status === "running"
   if (!isRunning && epoch.pauses.holdsAll) return undefined
@@ -26,6 +26,12 @@ const troubleOf = (job: Job): Trouble | undefined => {
   const topic = topics.job(job.key)
   if (obstacle !== undefined && now - obstacle.since >= stuckMillis) {
     return { type, id, since: Math.min(since, obstacle.since), topic, reason: `the job ${tag} waits: ${obstacle.text}` }
+  }
+  if (suspect?.status === "queued" && suspect.losses > 0) {
+    const times = suspect.losses === 1 ? "once" : `${suspect.losses} times`
+    const reason = `the job ${tag} may end or block its process: its host was lost ${times} while it ran alone. ` +
+      "It waits for its turn to run alone again"
+    return { type, id, since: Math.min(since, job.since), reason }
   }
   const isOld = now - since >= settings.warnAfter
   if (failures !== undefined && (isOld || failures.count >= stuckFailures)) {

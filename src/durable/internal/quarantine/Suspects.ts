@@ -168,6 +168,14 @@ export class Suspects {
     epoch.step({ writes: [removal("counters", key)], onCommitted: () => this.release(suspect) })
   }
 
+  /**
+   * Ends the time alone of a job that has left without doing its work. That proves nothing, so it keeps its mark and its losses,
+   * and asks again.
+   */
+  putBack(suspect: Suspect | undefined): void {
+    if (this.alone?.suspect === suspect) this.alone?.end?.(0)
+  }
+
   private release(suspect: Suspect): void {
     if (this.alone?.suspect !== suspect) return
     const { timer } = this.alone
