@@ -55,15 +55,14 @@ const declineOf = (item: Draft["input"]): string => topics.message(item.identity
 
 const timesOf = ({ attempts }: Series): string => attempts === 1 ? "once" : `${attempts} times`
 
-const reasonOf = (series: Series): string => {
+const reasonOf = (series: Series, mayDiscard: boolean): string => {
   const { detail, kind, tag } = series
   if (kind === "start") return detail
   if (kind === "postpone") return `a send of ${tag} waits for its next attempt: ${detail}`
   if (kind === "decline") {
-    return `the reminder or result ${tag} was declined ${
-      timesOf(series)
-    }: ${detail}. It runs when that cause is gone. ` +
-      "To give it up, discard the key that `synod actors describe` shows for it"
+    const advice = mayDiscard ? ". To give it up, discard the key that `synod actors describe` shows for it" : ""
+    const declined = `the reminder or result ${tag} was declined ${timesOf(series)}`
+    return `${declined}: ${detail}. It runs when that cause is gone${advice}`
   }
   const what = { crash: `${tag} has crashed`, wake: "onWake has failed" }
   return `${what[kind]} ${timesOf(series)}: ${detail}`
@@ -206,7 +205,9 @@ export class Failures implements Feature {
       for (const [name, one] of series) {
         if (!isStuck(name, one, actors.get(key), now)) continue
         const covers = one.kind === "postpone" ? topics.crash(one.tag) : undefined
-        yield { type, id, reason: reasonOf(one), since: one.since, topic: name, covers }
+        // only the executions of workflows have a pool, and their reminders cannot be discarded
+        const reason = reasonOf(one, epoch.env.types.get(type)?.pool === undefined)
+        yield { type, id, reason, since: one.since, topic: name, covers }
       }
     }
   }

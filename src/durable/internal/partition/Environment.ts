@@ -47,6 +47,8 @@ export interface PoolOptions {
   readonly size: number
   /** Returns the group of an actor's jobs. The groups share the pool fairly. */
   readonly groupOf: (id: string) => string
+  /** The tag of the call that brings new work. A filling outbox refuses it first, so that the work under way can still end. */
+  readonly intake: string
 }
 
 export interface Environment {

@@ -58,6 +58,11 @@ export const chargeOfJob = (actorKey: string, className: string, bytes: number):
 /** A transaction frees its memory only by way of locks, so those have their own account. */
 export const transactionAccounts = { called: "X", ofActor: "x", started: "S", locks: "L" } as const
 
+/** New work can take four fifths of the memory. The steps that continue such work can take sixteen seventeenths. */
+const intakeMultiple = 4
+
+const remedy = "Wait until some have ended, or raise that option"
+
 const total = ""
 const maxMarks = 128
 
@@ -131,11 +136,13 @@ export class Outbox {
 
   /**
    * Returns why there is no room for these charges. `relay` describes a step that handles a send. It frees
-   * that send, so it gets a larger share, and some room also while the node is beyond its limit.
+   * that send, so it gets a larger share, and some room also while the node is beyond its limit. A call that
+   * `isIntake` gets a smaller share.
    */
   shortage(
     charges: () => ReadonlyArray<Charge>,
-    relay?: { readonly type: string; readonly bytes: number }
+    relay?: { readonly type: string; readonly bytes: number },
+    isIntake = false
   ): { readonly detail: string; readonly receiver?: string | undefined } | undefined {
     const { settings: { maxOutboxBytes }, store } = this.env
     const free = maxOutboxBytes - this.bytes
@@ -151,20 +158,20 @@ export class Outbox {
       const used = this.usedBy(account)
       const { describe, multiple } = kinds[account[0]!]!
       const share = relay === undefined
-        ? multiple * free
+        ? Math.min(multiple, isIntake ? intakeMultiple : Infinity) * free
         : multiple === 1
         ? 3 * Math.max(free, maxOutboxBytes / 8)
         : Math.max(multiple * free, maxOutboxBytes / 8)
       if (used === 0 || used < share) continue
       const name = account.slice(1)
       return {
-        detail: `${describe(name)} take ${used} bytes, and ${limit}`,
+        detail: `${describe(name)} take ${used} bytes, and ${limit}. ${remedy}`,
         receiver: account.startsWith("t") ? name : undefined
       }
     }
     return isShrinking || free + (relay === undefined ? 0 : maxOutboxBytes) > 0
       ? undefined
-      : { detail: `${limit}, and ${this.largest()}` }
+      : { detail: `${limit}, and ${this.largest()}. ${remedy}` }
   }
 
   usedBy(account: string): number {

@@ -69,7 +69,9 @@ const checkOutbox = (memory: Memory, outbox: Outbox, draft: Draft): Refused | Cr
     if (added > capacity) return crashed(new RangeError(detail))
     return { _tag: "Refused", reason: "OutboxFull", detail, isOwn: true }
   }
-  const shortage = outbox.shortage(() => [...sends.map(chargeOfSend), ...charges], relay)
+  const intake = epoch.env.types.get(type.name)?.pool?.intake
+  const isIntake = intake !== undefined && input.message?.tag === intake
+  const shortage = outbox.shortage(() => [...sends.map(chargeOfSend), ...charges], relay, isIntake)
   if (shortage !== undefined) {
     return { _tag: "Refused", reason: "OutboxFull", detail: shortage.detail, isOwn: shortage.receiver === key }
   }

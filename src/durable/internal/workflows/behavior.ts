@@ -60,7 +60,7 @@ const handlersOf = (self: Self) => {
 
 export const behaviorOf = (settings: Settings) => {
   const attachment: Attachment = {
-    pool: { size: settings.maxRunning, groupOf: workflowIn },
+    pool: { size: settings.maxRunning, groupOf: workflowIn, intake: "Start" },
     operatorOf,
     servicesOn: (ground) => {
       // any time can pass between two steps of a check, so each execution could be deleted before its caller has seen its end
