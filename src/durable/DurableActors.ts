@@ -11,10 +11,10 @@ import type { Description } from "../contract/actors/data.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import type { Ref } from "./DurableActor.js"
-import { attachedServices, listedOf, type Provided } from "./internal/attachments.js"
+import { attachedServices, guardRepair, listedOf, type Provided } from "./internal/attachments.js"
 import * as inspection from "./internal/calls/inspection.js"
 import * as deploys from "./internal/deploys/operations.js"
-import type { IncompatibleActor, OperationRefused, QueryRefused, Refused } from "./internal/errors.js"
+import { type IncompatibleActor, type OperationRefused, type QueryRefused, Refused } from "./internal/errors.js"
 import { type Health, healthOf } from "./internal/health.js"
 import * as queries from "./internal/indexes/find.js"
 import { DurableActors, make, type Node } from "./internal/node.js"
@@ -191,15 +191,25 @@ export const resend: {
   return Effect.flatMap(DurableActors, (node) => inspection.removeDeadLetter(node, key, true, options?.force === true))
 }
 
+/** The log names this as the operator of a change that code has made. */
+const application = "the application"
+
 /**
  * Deletes the dead letter, the send, job or reminder, or the kept state with this `key`. Returns false for an unknown key. A send
- * leaves the store when the earlier sends of its sender to that actor have.
+ * leaves the store when the earlier sends of its sender to that actor have. What an execution of a workflow needs is refused with
+ * the reason `Unsupported`.
  *
  * @since 0.3.0
  * @category inspection
  */
 export const discard = (key: string): Effect.Effect<boolean, Refused | OutcomeUnknown, DurableActors> =>
-  Effect.flatMap(DurableActors, (node) => deploys.discard(node, key))
+  Effect.flatMap(DurableActors, (node) =>
+    guardRepair(node, application, { action: "discard", key }).pipe(
+      Effect.mapError(({ _tag, message }) =>
+        new Refused({ reason: _tag === "OperationRefused" ? "Unsupported" : "Unreachable", detail: message })
+      ),
+      Effect.zipRight(deploys.discard(node, key))
+    ))
 
 const listed = ({ env }: Node, { declared }: Type<never>): ActorType => {
   const type = typeOf(declared)
@@ -304,7 +314,7 @@ export const migrationStatus = (
 ): Effect.Effect<deploys.MigrationStatus, ActorStoreError, DurableActors> =>
   Effect.flatMap(DurableActors, (node) => deploys.migrationStatus(node, listed(node, type), false))
 
-const operator = Effect.map(DurableActors, (node) => operatorOf(node, "the application"))
+const operator = Effect.map(DurableActors, (node) => operatorOf(node, application))
 
 type Change<A> = Effect.Effect<A, OperationRefused | Refused | OutcomeUnknown | ActorStoreError, DurableActors>
 
@@ -351,8 +361,14 @@ export const resume = (target: Ref<never> | "store"): Change<boolean> =>
 /**
  * Erases an actor with its collections, reminders, jobs, events and dead letters. It refuses one that has unfinished sends.
  * A purge that has begun ends without its caller, so a job can purge its own actor. Calls get `Paused` meanwhile.
+ * It also refuses the actor of an open execution of a workflow.
  *
  * @since 0.4.0
  * @category operations
  */
-export const purge = (ref: Ref<never>): Change<void> => Effect.flatMap(operator, (one) => one.purge(ref))
+export const purge = (ref: Ref<never>): Change<void> =>
+  Effect.flatMap(DurableActors, (node) =>
+    Effect.zipRight(
+      guardRepair(node, application, { action: "purge", type: ref.type, id: ref.id }),
+      operatorOf(node, application).purge(ref)
+    ))

@@ -124,6 +124,10 @@ export const findWorkflows = (node: Node, by: string): WorkflowOperator | undefi
   return types.find(({ attachment }) => attachment !== undefined)?.attachment?.operatorOf(node, by)
 }
 
+/** Each way to a repair begins with this. A node without the engine of workflows refuses none. */
+export const guardRepair = (node: Node, by: string, repair: Repair): Effect.Effect<void, ReadError> =>
+  findWorkflows(node, by)?.guard(repair) ?? Effect.void
+
 export const workflowsAt = (node: Node, by: string): Effect.Effect<WorkflowOperator, OperationRefused> => {
   const found = findWorkflows(node, by)
   const detail = "this node runs no workflows: its list of actors has no ActorWorkflows.engine()"

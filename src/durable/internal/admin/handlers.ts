@@ -8,7 +8,7 @@ import type { Admin } from "../../../cluster/internal/Services.js"
 import { type Failure, type Input, routes } from "../../../contract/actors/api.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as ActorArchive from "../../ActorArchive.js"
-import { findWorkflows, type Repair, workflowsAt } from "../attachments.js"
+import { findWorkflows, guardRepair, type Repair, workflowsAt } from "../attachments.js"
 import { type OperationRefused, type QueryRefused, type Refused, type StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
@@ -64,7 +64,7 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
     const as = ({ token }: Client) => operatorOf(node, token.name)
     const workflows = ({ token }: Client) => workflowsAt(node, token.name)
     const guarded = <A>({ token }: Client, repair: Repair, call: Effect.Effect<A, Failure>) =>
-      Effect.zipRight(read(findWorkflows(node, token.name)?.guard(repair) ?? Effect.void), call)
+      Effect.zipRight(read(guardRepair(node, token.name, repair)), call)
     const handlers: Admin["handlers"] = {
       overview: (_, client) =>
         Effect.map(

@@ -1,6 +1,6 @@
 /**
  * The repairs that suit other actors would strand an execution: nothing replaces its job, its timer or the message of its child,
- * and no report would show that it waits forever. So the API for operators refuses them, and names the call that is safe.
+ * and no report would show that it waits forever. So they are refused, to operators and to code, with the call that is safe.
  */
 import * as Effect from "effect/Effect"
 import type { Repair } from "../../attachments.js"
