@@ -14,7 +14,7 @@ describe("synod actors workflows", () => {
     const [waiting, broken] = [await begin("a", "waiting"), await begin("broken", "suspended")]
     const list = (await actors("workflows list")).stdout.split("\n")
     expect(list[1]).toMatch(new RegExp(`^Payout +${broken} +1 +suspended .*<img .*\\\\u001b`))
-    expect(list[2]).toMatch(/waiting .* waits for signal webhook, sleep patience$/)
+    expect(list[2]).toMatch(/waiting .* waits for sleep patience, signal webhook$/)
     const filtered = await actors("workflows list --status waiting --workflow Payout --workflow-version 1 --json")
     expect(JSON.parse(filtered.stdout).executionId).toBe(waiting)
     const { stdout } = await actors(`workflows show Payout ${waiting}`)
@@ -39,6 +39,21 @@ describe("synod actors workflows", () => {
     expect((await actors(`workflows terminate Payout ${broken} --yes`)).stdout).toMatch(/is terminated/)
     expect(log).toContain(`durable actors: terminate the execution "${broken}" of "Payout", by writer: done`)
     expect(refusal(await actors("workflows show Payout none"))).toMatch(/"none" of "Payout" does not exist/)
+  })
+
+  it("takes an execution as the log names it, and promises nothing for a blocked one", async () => {
+    const { begin, url } = await operated()
+    const actors = commandAt(url)
+    const id = await begin("long", "blocked")
+    expect((await actors(`workflows show Payout/${id}`)).stdout).toMatch(/Status +blocked/)
+    expect(refusal(await actors("workflows show Payout"))).toMatch(/ID is missing/)
+    expect(refusal(await actors("workflows resume Payout/long"))).toMatch(/not the idempotency key.*workflows list/)
+    expect(refusal(await actors("workflows show a/b/c%2Fd"))).toContain(`"c/d" of "a/b" does not exist`)
+    const other = await begin("long too", "blocked")
+    for (const words of [`resume Payout/${other}`, `interrupt Payout/${id}`]) {
+      expect((await actors(`workflows ${words}`)).stdout).toMatch(/is tried again.* stays blocked.*\n.*12 entries/)
+    }
+    expect((await actors(`workflows terminate Payout/${other} --yes`)).stdout).toMatch(/is terminated/)
   })
 
   it("refuses the repairs that would strand an execution", async () => {

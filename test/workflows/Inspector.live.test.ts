@@ -29,7 +29,7 @@ it.skipIf(chromium === undefined)(`the inspector lists, draws and steers executi
   await follow(broken)
   provider.isBroken = false
   await confirm("Resume")
-  await sees("waits for signal webhook, sleep patience")
+  await sees("waits for sleep patience, signal webhook")
   const [charge, next] = await Promise.all([1, 2].map((row) => page.locator(".track i").nth(row).boundingBox()))
   expect(next!.x).toBeGreaterThan(charge!.x)
   expect(await page.locator("main img").count()).toBe(0)

@@ -1,11 +1,11 @@
 /** Operators see executions, and steer them. */
 import { Activity, Workflow } from "@effect/workflow"
-import { Effect, Fiber, Schema } from "effect"
-import { DurableActors } from "synod"
+import { Effect, Fiber, Layer, Schema } from "effect"
+import { DurableActor, DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { findWorkflows } from "synod/durable/internal/attachments"
 import { expect } from "vitest"
-import { outcomeOf, range, together } from "../durable-actors/stage.js"
+import { call, outcomeOf, puppet, range, together } from "../durable-actors/stage.js"
 import { operatorAt } from "../operations/operator.js"
 import { body, declare, finish, Job, race, signal, sleep, start, story, wait } from "./office.js"
 
@@ -259,4 +259,124 @@ story("the start of a child cannot be discarded while it waits for its receiver"
   const [{ key }] = (yield* operatorAt(a).describe(actor)).incoming.items
   const operator = findWorkflows(yield* a.run(Effect.map(DurableActors.DurableActors, (node) => node)), "on call")
   expect(yield* a.run(outcomeOf(operator.guard({ action: "discard", key })))).toBe("Conflict")
+})
+
+story("code cannot discard the timer of an execution, or purge an open one", function*({ host }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return yield* Effect.as(sleep("rest", "2 minutes"), "rested")
+    })
+  )
+  const id = `Job/${yield* a.run(start())}`
+  yield* Effect.sleep(5_000)
+  const [{ key }] = (yield* operatorAt(a).describe({ type: "WorkflowExecution", id })).reminders.items
+  const purge = Effect.flatMap(DurableActor.ref(ActorWorkflows.engine(), id), DurableActors.purge)
+  expect(yield* a.run(Effect.all([DurableActors.discard(key), purge].map(Effect.flip)))).toMatchObject([
+    { _tag: "Refused", reason: "Unsupported", detail: expect.stringMatching(/would wait for it forever/) },
+    { _tag: "OperationRefused", reason: "Conflict", detail: expect.stringMatching(/Terminate it first/) }
+  ])
+  expect(yield* a.run(finish())).toBe("rested")
+  yield* a.run(purge)
+  expect(yield* a.run(outcomeOf(operate("describe")))).toBe("NotFound")
+})
+
+story("a timeline shows an activity that has called actors and has no result", function*({ host, step }) {
+  const [Notes, Books] = [puppet("Notes"), puppet("Books")]
+  const note = (type) => Effect.orDie(call(type, "n", "note x"))
+  const layer = body(function*() {
+    yield* Workflow.withCompensation(step("first", note(Notes)), () => note(Books))
+    return yield* step("debit", Effect.as(Effect.all([note(Notes), note(Books), Effect.sleep("1 minute")]), "done"))
+      .pipe(Effect.zipRight(Effect.fail("no")))
+  })
+  const a = yield* host("a", layer, { actors: [Notes, Books] })
+  yield* a.run(together(["a", "b"], (id) => start(id)))
+  yield* Effect.sleep(5_000)
+  const lines = (id) =>
+    Effect.map(a.run(operate("describe", id)), (one) => linesOf(one).map((line) => line.replace(/ \S+$/, "")))
+  expect(yield* lines("a")).toEqual(["start", "activity first succeeded", "activity debit open"])
+  yield* a.run(operate("terminate"))
+  expect((yield* a.run(operate("describe"))).timeline.items.slice(2)).toMatchObject([
+    {
+      name: "debit",
+      outcome: "abandoned",
+      detail: expect.stringMatching(/calls of Notes, Books may have taken effect/)
+    },
+    { kind: "end" }
+  ])
+  yield* a.run(finish("b"))
+  expect((yield* lines("b")).slice(2)).toEqual(["activity debit succeeded", "compensate failed", "end failed"])
+})
+
+/** The execution "poison" ends its host, and "slow" has an activity that never ends. */
+const poisoned = ({ host, step }, { before = Layer.empty } = {}) => {
+  const lab = { node: undefined, hosts: 0, deaths: 0, isDead: false }
+  const layer = body(function*(id) {
+    const kill = Effect.sync(() => {
+      lab.deaths++
+      lab.isDead = true
+      Effect.runFork(lab.node.kill)
+    })
+    return yield* step("work", Effect.zipRight(id === "poison" ? Effect.delay(kill, 50) : Effect.void, Effect.never))
+  })
+  const next = Effect.gen(function*() {
+    lab.isDead = false
+    lab.node = yield* host(`${lab.hosts++}`, Layer.provide(layer, before), { handoverTimeout: 30_000 })
+  })
+  /** Waits for some time, and replaces each host that is lost meanwhile. */
+  const watch = (seconds, isOver = () => false) =>
+    Effect.gen(function*() {
+      for (let i = 0; i < 10 * seconds && !isOver(); i++) yield* lab.isDead ? next : Effect.sleep(100)
+    })
+  return { lab, next, watch }
+}
+
+story("the quarantine finds an activity although each host registers its workflow late", function*(office) {
+  const { lab, next, watch } = poisoned(office, { before: Layer.effectDiscard(Effect.sleep(6_000)) })
+  yield* next
+  yield* lab.node.run(start("poison"))
+  yield* watch(20, () => lab.deaths > 6)
+  expect(lab.deaths).toBe(5)
+  expect((yield* lab.node.run(operate("describe", "poison"))).cause).toMatch(/quarantined.*the activity "work"/)
+})
+
+story("a suspect that waits for its turn is stuck, and a clean stop does not acquit it", function*(office) {
+  const { lab, next, watch } = poisoned(office)
+  yield* next
+  yield* lab.node.run(together(range(4), (i) => start(`slow ${i}`)))
+  yield* Effect.sleep(1_000)
+  const id = `Job/${yield* lab.node.run(start("poison"))}`
+  yield* watch(60, () => lab.deaths === 4)
+  yield* next
+  const stuck = Effect.map(operatorAt(lab.node).report(), ({ stuck }) => stuck)
+  for (let i = 0; i < 50 && (yield* stuck).length === 0 && !lab.isDead; i++) yield* Effect.sleep(100)
+  expect(yield* stuck).toMatchObject([{ id, reason: expect.stringMatching(/lost 2 times while it ran alone/) }])
+  // its turn comes while the layer of the workflow waits for the slow activities
+  yield* lab.node.stop
+  yield* next
+  yield* watch(120, () => lab.deaths > 5)
+  expect(lab.deaths).toBe(5)
+  expect((yield* lab.node.run(operate("describe", "poison"))).status).toBe("blocked")
+}, { partitions: 1 })
+
+story("starts leave room in the outbox for the executions that are open", function*({ host, step }) {
+  const layer = body(function*(id) {
+    if (id.startsWith("busy")) return yield* step("hangs", Effect.never)
+    yield* id === "timer" ? sleep("rest", "70 seconds") : wait("go")
+    return yield* id === "interrupted" ? Effect.succeed(id) : step("last", id === "timer" ? Effect.void : Effect.never)
+  })
+  const a = yield* host("a", layer, { maxOutboxBytes: 12_000, engine: { timeout: 1_000 } })
+  yield* a.run(together(["timer", "interrupted", "signal", ...range(5).map(String)], (id) => start(id)))
+  yield* Effect.sleep(5_000)
+  const starts = yield* a.run(together(range(30), (i) => Effect.exit(start(`busy ${i}`))))
+  expect(String(starts.find(({ _tag }) => _tag === "Failure").cause)).toMatch(/maxOutboxBytes.* raise that option/)
+  expect(yield* a.run(outcomeOf(operate("interrupt", "interrupted")))).toBe(true)
+  yield* a.run(signal("go", "", "signal"))
+  expect(yield* a.run(finish("interrupted"))).toBe("interrupted")
+  // these take the rest of the room, so that the timer is declined
+  yield* a.run(together(range(5), (i) => Effect.exit(signal("go", "", `${i}`))))
+  yield* Effect.sleep("80 seconds")
+  expect((yield* operatorAt(a).report()).stuck).toMatchObject([
+    { reason: expect.stringMatching(/Fire was declined.*It runs when that cause is gone$/) }
+  ])
 })

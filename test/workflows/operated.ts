@@ -20,7 +20,7 @@ export const operated = async () => {
   const layer = body(function*(id) {
     yield* Workflow.withCompensation(step("charge"), () => Effect.ignore(step("refund")))
     yield* step(oddName)
-    for (let i = 0; i < (id === "long" ? 20 : 0); i++) yield* step(`round ${i}`, Effect.void)
+    for (let i = 0; i < (id.startsWith("long") ? 20 : 0); i++) yield* step(`round ${i}`, Effect.void)
     if (id === "broken" && provider.isBroken) yield* Effect.fail(oddName)
     return yield* race("answer", [wait("webhook"), Effect.as(sleep("patience", "3 days"), "late")])
   }, Payout)

@@ -15,6 +15,13 @@ export const reasonOf = (
   ].join(", and ") || null
 }
 
+/** What `interrupt` and `resume` achieve for a blocked execution. It follows a name, or "The execution". */
+export const ifBlocked = {
+  interrupt: "is tried again with the interruption. If its cause still holds, it stays blocked, and runs no " +
+    "compensation until that is removed.",
+  resume: "is tried again. If its cause still holds, it stays blocked until that is removed."
+}
+
 /**
  * Places the lines of a page on one axis, as fractions from 0 to 1. The axis ends at the last time that the page has, and not
  * at the present: after a wait of a month, all else would be a point. A wait that has not ended reaches the edge.

@@ -69,11 +69,12 @@ const Span = Struct({
     "end"
   ),
   name: Text,
-  /** Only an activity has one. */
+  /** Only an activity that has ended has one. */
   attempt: NullOr(Num),
   /**
-   * Null for a moment that has none. A wait is `open` if it lasts, `abandoned` if its execution has ended first, and `continued`
-   * if a later page may have its end. A `detached` child does not report its end.
+   * Null for a moment that has none. A wait, or an activity that has called actors, is `open` if it lasts, `abandoned` if its
+   * execution has ended first, and `continued` if a later page may have its end.
+   * A `detached` child does not report its end.
    */
   outcome: NullOr(Literal("succeeded", "failed", "interrupted", "open", "abandoned", "continued", "detached")),
   /** Null if an earlier page has its beginning. */

@@ -57,8 +57,8 @@ const Summary = ({ found }: { found: ExecutionDescription }) => {
   return (
     <>
       <Heading title={<Name {...name} />} text={text}>
-        {isResumable && <ChangeButton {...changes.resume(name)} />}
-        {isOpen && !isInterrupted && <ChangeButton {...changes.interrupt(name)} />}
+        {isResumable && <ChangeButton {...changes.resume(name, status === "blocked")} />}
+        {isOpen && !isInterrupted && <ChangeButton {...changes.interrupt(name, status === "blocked")} />}
         {isOpen && <ChangeButton {...changes.terminate(name)} />}
       </Heading>
       {isPaused && (

@@ -1,9 +1,10 @@
 /** What an operator can do with an execution, each with its consequences. */
 import type { ExecutionName } from "../../contract/actors/executions.js"
+import { ifBlocked } from "../../contract/actors/executionTexts.js"
 import type { Change } from "../parts/Change.js"
 import { Name } from "./values.js"
 
-export const interrupt = (name: ExecutionName): Change => ({
+export const interrupt = (name: ExecutionName, isBlocked: boolean): Change => ({
   verb: "Interrupt",
   title: "Interrupt this execution?",
   subject: <Name {...name} />,
@@ -11,7 +12,7 @@ export const interrupt = (name: ExecutionName): Change => ({
     "Its running activities finish, and no new one begins. Its children are interrupted, and its compensations run.",
   isDestructive: true,
   call: (api) => api.change("interruptExecution", name),
-  done: "The execution is being interrupted.",
+  done: `The execution ${isBlocked ? ifBlocked.interrupt : "is being interrupted."}`,
   needless: "The execution had ended, or was already being interrupted."
 })
 
@@ -27,12 +28,12 @@ export const terminate = (name: ExecutionName): Change => ({
   needless: "The execution had already ended."
 })
 
-export const resume = (name: ExecutionName): Change => ({
+export const resume = (name: ExecutionName, isBlocked: boolean): Change => ({
   verb: "Resume",
   title: "Resume this execution?",
   subject: <Name {...name} />,
   text: "It replays its history, and goes on from there. If the cause remains, it stops again.",
   call: (api) => api.change("resumeExecution", name),
-  done: "The execution runs again.",
+  done: `The execution ${isBlocked ? ifBlocked.resume : "runs again."}`,
   needless: "The execution was neither suspended nor blocked."
 })

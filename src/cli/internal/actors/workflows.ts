@@ -1,23 +1,38 @@
 /** The actions of `synod actors workflows`. */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import {
   type ExecutionDescription,
   type ExecutionName,
   executionStatuses,
   type Span
 } from "../../../contract/actors/executions.js"
-import { barsOf, reasonOf } from "../../../contract/actors/executionTexts.js"
+import { barsOf, ifBlocked, reasonOf } from "../../../contract/actors/executionTexts.js"
 import { BadInput } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { choice, integer } from "../arguments/options.js"
 import { flag, maybe, remote } from "./action.js"
 import { saying } from "./changes.js"
+import type { Api } from "./connection.js"
 import { paging, printPages } from "./reads.js"
 import { report } from "./report.js"
 import { type Cell, duration, table, time, word } from "./text.js"
 
-const execution = { workflow: Options.argument("WORKFLOW"), executionId: Options.argument("ID") }
+/** Logs and reports have both names in one word. That of a workflow may have slashes, so those of an id are escaped there. */
+const execution = Options.all({
+  first: Options.argument("WORKFLOW"),
+  id: Options.argument("ID").pipe(
+    Options.withDefault(undefined),
+    Options.withDescription("the execution id, not the idempotency key; WORKFLOW/ID, as the log has it, works too")
+  )
+}).pipe(Options.parse(({ first, id }): Either.Either<ExecutionName, Options.Problem> => {
+  if (id !== undefined) return Either.right({ workflow: first, executionId: id })
+  const [, workflow, escaped] = /^(.+)\/([^/]+)$/s.exec(first) ?? []
+  return workflow === undefined || escaped === undefined
+    ? Options.refuse("ID is missing; give WORKFLOW ID or WORKFLOW/ID")
+    : Either.right({ workflow, executionId: escaped.replaceAll("%2F", "/").replaceAll("%25", "%") })
+}))
 
 const nameOf = ({ executionId, workflow }: ExecutionName): string => `${word(workflow)} ${word(executionId)}`
 
@@ -111,18 +126,18 @@ const maxEntries = 1_000
 const show = remote(
   "show an execution, and the timeline of its activities and waits",
   {
-    ...execution,
+    execution,
     ...paging,
     limit: Options.withDescription(`read at most this many entries of the history; defaults to ${maxEntries}`)(
       paging.limit
     )
   },
-  (api, { all, cursor: first, executionId, json, limit, workflow }) =>
+  (api, { all, cursor: first, execution, json, limit }) =>
     Effect.gen(function*() {
       let [cursor, left, isFirst] = [first, limit ?? (all ? Infinity : maxEntries), true]
       do {
         const size = Math.min(maxEntries, left)
-        const found = yield* api.call("execution", { workflow, executionId, cursor, limit: size })
+        const found = yield* api.call("execution", { ...execution, cursor, limit: size })
         report(json, found, [...isFirst ? summaryLines(found) : [], "", ...timelineLines(found.timeline.items)])
         cursor = found.timeline.cursor ?? undefined
         left -= size
@@ -132,37 +147,59 @@ const show = remote(
     })
 )
 
+/** Returns the cause of a block, or null. Read it before a change, which makes the execution `running` for a moment. */
+const blockOf = (api: Api, name: ExecutionName) =>
+  Effect.map(api.call("execution", { ...name, limit: 1 }), ({ cause, status }) => status === "blocked" ? cause : null)
+
+const saidOf = (name: ExecutionName, json: boolean, cause: string | null, changed: string, unchanged: string) =>
+  Effect.map((answer: { readonly changed: boolean }) =>
+    report(json, answer, [
+      `${nameOf(name)} ${answer.changed ? changed : unchanged}`,
+      ...cause === null ? [] : table([], [["Cause", cause]])
+    ])
+  )
+
 const interrupt = remote(
   "end an execution after its running activities, and run its compensations",
-  execution,
-  (api, given) =>
-    api.call("interruptExecution", given).pipe(saying(
-      given.json,
-      `${nameOf(given)} is being interrupted.`,
-      `${nameOf(given)} has ended, or is already being interrupted.`
-    ))
+  { execution },
+  (api, { execution, json }) =>
+    Effect.flatMap(blockOf(api, execution), (cause) =>
+      api.call("interruptExecution", execution).pipe(saidOf(
+        execution,
+        json,
+        cause,
+        cause === null ? "is being interrupted." : ifBlocked.interrupt,
+        cause === null
+          ? "has ended, or is already being interrupted."
+          : "was interrupted before, and stays blocked until its cause is removed."
+      )))
 )
 
 const terminate = remote(
   "end an execution and its children at once, without compensations",
-  { ...execution, yes: flag("yes", "confirm it; what the execution has done is not undone") },
-  (api, given) =>
-    given.yes
-      ? api.call("terminateExecution", given).pipe(
-        saying(given.json, `${nameOf(given)} is terminated.`, `${nameOf(given)} has already ended.`)
+  { execution, yes: flag("yes", "confirm it; what the execution has done is not undone") },
+  (api, { execution, json, yes }) =>
+    yes
+      ? api.call("terminateExecution", execution).pipe(
+        saying(json, `${nameOf(execution)} is terminated.`, `${nameOf(execution)} has already ended.`)
       )
       : new BadInput({
-        message: `terminating ${nameOf(given)} skips its compensations, and cannot be undone; confirm it with --yes`
+        message: `terminating ${nameOf(execution)} skips its compensations, and cannot be undone; confirm it with --yes`
       })
 )
 
 const resume = remote(
   "run a suspended or blocked execution again",
-  { ...execution, force: flag("force", "let calls of actors take effect again, if a migration has hidden them") },
-  (api, given) =>
-    api.call("resumeExecution", given).pipe(
-      saying(given.json, `${nameOf(given)} runs again.`, `${nameOf(given)} is neither suspended nor blocked.`)
-    )
+  { execution, force: flag("force", "let calls of actors take effect again, if a migration has hidden them") },
+  (api, { execution, force, json }) =>
+    Effect.flatMap(blockOf(api, execution), (cause) =>
+      api.call("resumeExecution", { ...execution, force }).pipe(saidOf(
+        execution,
+        json,
+        cause,
+        cause === null ? "runs again." : ifBlocked.resume,
+        "is neither suspended nor blocked."
+      )))
 )
 
 export const workflows = {

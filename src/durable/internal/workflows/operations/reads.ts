@@ -27,7 +27,8 @@ const summaryOf = (actorId: string, state: PresentState): ExecutionSummary => {
     status,
     cause: detail || null,
     isInterrupted,
-    waitsFor: status === "waiting" ? waits.map(waitOf) : [],
+    // the stored order is the one in which the branches happened to ask
+    waitsFor: status === "waiting" ? waits.toSorted().map(waitOf) : [],
     startedAt: status === "early" ? null : startedAt,
     endedAt: hasEnded(status) ? endedAt : null,
     entries: length,

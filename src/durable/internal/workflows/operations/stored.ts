@@ -48,7 +48,9 @@ export const conflict = (detail: string) => new OperationRefused({ reason: "Conf
 export const missing = (name: ExecutionName) =>
   new OperationRefused({
     reason: "NotFound",
-    detail: `${subjectOf(name)} does not exist. It has never started, or its retention has ended, or it was purged`
+    detail: `${subjectOf(name)} does not exist. It has never started, or its retention has ended, or it was purged. ` +
+      "Give the execution id, and not the idempotency key: `synod actors workflows list` shows it, and the workflow's " +
+      "`executionId(payload)` computes it"
   })
 
 export const checkName = (name: string): Effect.Effect<void, OperationRefused> =>

@@ -4,6 +4,7 @@
  */
 import type { Span, Wait } from "../../../../contract/actors/executions.js"
 import { maxListedBytes } from "../../operations/values.js"
+import { cached } from "../../schemas/manifests.js"
 import { clockPrefix, type Entry, hasEnded, keys, type State } from "../execution/data.js"
 import { describeExit, exitOf, interruptedExit, isSuccess } from "../exits.js"
 import { nameIn } from "./stored.js"
@@ -51,10 +52,18 @@ const childOf = (
   actorId: string
 ) => ({ kind: "child", name: nameIn(actorId).workflow, child: nameIn(actorId) } as const)
 
+/** The calls that compensations make directly are stored as those of an activity with this name, which never gets a result. */
+const compensations = "(compensations)"
+
 class Timeline {
-  readonly spans: Array<Span> = []
+  private readonly spans: Array<Span> = []
   /** The indexes of the lines of waits, by their keys. */
   private readonly waits = new Map<string, number>()
+  /** By their names, the activities that have called these types of actors, and have no result on this page. */
+  private readonly callers = new Map<
+    string,
+    { readonly position: number; readonly at: number; readonly types: Set<string> }
+  >()
   /** The times at which the body has got results. The first is the last one before this page. */
   private readonly times: Array<number>
 
@@ -64,6 +73,23 @@ class Timeline {
 
   markAt(position: number): Mark {
     return { position, turns: this.from.turns + this.times.length - 1, at: this.times.at(-1)! }
+  }
+
+  /** An operator who undoes work by hand must also see the calls of an activity that has not ended. */
+  linesAt({ status }: State): ReadonlyArray<Span> {
+    const hasCompensated = hasEnded(status) && status !== "terminated"
+    const unfinished = [...this.callers].filter(([name]) => !(hasCompensated && name === compensations))
+      .map(([name, { at, position, types }]): Span => ({
+        ...blank,
+        position,
+        kind: "activity",
+        name,
+        outcome: "open",
+        startedAt: at,
+        endedAt: null,
+        detail: `its calls of ${[...types].join(", ")} may have taken effect`
+      }))
+    return [...this.spans, ...unfinished].sort((a, b) => a.position! - b.position!) // each comes from an entry
   }
 
   add(entry: Entry, position: number): void {
@@ -83,6 +109,7 @@ class Timeline {
         line({ kind: "start", ...shown(value) })
         break
       case "activity":
+        this.callers.delete(name)
         // Effect runs a short sleep as an activity
         line({
           ...name.startsWith(clockPrefix) ? named(name) : { kind: "activity", name, attempt: number },
@@ -120,7 +147,10 @@ class Timeline {
       case "result":
         line({ kind: kind === "ending" ? "compensate" : "end", ...resultOf(value) })
         break
-      case "calls":
+      case "calls": {
+        const caller = cached(this.callers, name, () => ({ position, at, types: new Set<string>() }))
+        for (const [type] of JSON.parse(value) as ReadonlyArray<readonly [string]>) caller.types.add(type) // a run has written it
+      }
     }
     if (turn !== null) this.times.push(at)
   }
@@ -155,7 +185,7 @@ export const timelineOf = (
     : []
   return {
     items: [
-      ...timeline.spans.map((span) => span.outcome === "open" ? { ...span, ...unended } : span),
+      ...timeline.linesAt(state).map((span) => span.outcome === "open" ? { ...span, ...unended } : span),
       ...signals.map(({ name }): Span => (
         { ...blank, position: null, ...named(name), outcome: "open", startedAt: mark.at, endedAt: null }
       ))
