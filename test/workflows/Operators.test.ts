@@ -13,7 +13,10 @@ const Child = declare("a/Child")
 
 /** Calls `ActorWorkflows[name]` for the execution with the payload `{ id }`. */
 const operate = (name, id = "a", options?, workflow = Job) =>
-  Effect.flatMap(workflow.executionId({ id }), (executionId) => ActorWorkflows[name](workflow, executionId, options))
+  Effect.flatMap(
+    workflow.executionId({ id }),
+    (executionId) => Reflect.get(ActorWorkflows, name)(workflow, executionId, options)
+  )
 
 /** The lines of a timeline, with whole seconds since the start. */
 const linesOf = ({ startedAt: zero, timeline }) =>
@@ -76,7 +79,7 @@ story("a timeline has each activity and each wait with its times", function*({ h
   expect(linesOf(yield* a.run(operate("describe")))).toEqual([
     ...past,
     "sleep patience abandoned 95..100",
-    "signal webhook succeeded 100..100",
+    "signal webhook succeeded 95..100",
     "race answer succeeded 95..100",
     "end succeeded 100..100"
   ])

@@ -95,7 +95,7 @@ story("a release may add and remove plain sleeps between recorded steps", functi
   yield* Effect.delay(a.stop, 3_000)
   const b = yield* host("b", layerOf(0, 100))
   yield* b.run(signal("go"))
-  expect([yield* statusAfter(b, 1_000), log]).toEqual(["succeeded", ["one", "two"]])
+  expect([yield* statusAfter(b, 2_000), log]).toEqual(["succeeded", ["one", "two"]])
 })
 
 story("bodies in a plain pause leave their slots to others", function*({ host, step }) {

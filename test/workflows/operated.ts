@@ -10,7 +10,7 @@ import { body, declare, race, sleep, start, wait } from "./office.js"
 /** A name that would act as markup, and would clear a terminal. */
 export const oddName = "<img src=x onerror=alert(1)>\u001b[2J"
 
-export const Payout = declare("Payout").annotate(Workflow.SuspendOnFailure, true)
+const Payout = declare("Payout").annotate(Workflow.SuspendOnFailure, true)
 
 /** The execution "long" is blocked by its history, and "broken" fails until it is repaired. */
 export const operated = async () => {

@@ -95,10 +95,10 @@ export class Engine {
     return Effect.acquireRelease(add, () => remove)
   }
 
-  /** Returns how long a missing body still blocks nothing. `now` is the time since the node's start. */
-  graceAt(now: number): number {
+  /** Returns how long a missing body still blocks nothing. `now` is the time since the node's start. A layer takes `closingMillis` to close. */
+  graceAt(now: number, closingMillis: number): number {
     const { closings, lastChange } = this
-    if (closings !== lastChange.closings) this.lastChange = { closings, at: now }
+    if (closings !== lastChange.closings) this.lastChange = { closings, at: now + closingMillis }
     return this.ground.isCheck ? 0 : this.lastChange.at + graceMillis - now
   }
 

@@ -90,7 +90,7 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   if (epoch.handover !== undefined) return yield* moved()
   const found = engine.find(name, job.version)
   const change = engine.awaitChange(name, job.version, found)
-  const grace = found === undefined ? engine.graceAt(tasks.now()) : 0
+  const grace = found === undefined ? engine.graceAt(tasks.now(), handoverTimeout) : 0
   if (grace > 0) {
     return yield* parked("its workflow is not registered", Effect.raceFirst(change, Durations.sleep(grace)))
   }

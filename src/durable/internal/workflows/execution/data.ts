@@ -136,6 +136,9 @@ export const clockPrefix = "DurableClock/"
 /** Effect stores the result of a durable race as a deferred with this prefix. */
 export const racePrefix = "raceAll/"
 
+/** The calls that compensations make directly count as those of an activity with this name, which never gets a result. */
+export const compensations = "(compensations)"
+
 export const State = Schema.Struct({
   workflow: Text,
   version: Int,

@@ -5,7 +5,16 @@
 import type { Span, Wait } from "../../../../contract/actors/executions.js"
 import { maxListedBytes } from "../../operations/values.js"
 import { cached } from "../../schemas/manifests.js"
-import { clockPrefix, type Entry, hasEnded, keys, type State } from "../execution/data.js"
+import {
+  clockPrefix,
+  compensations,
+  type Entry,
+  forces,
+  hasEnded,
+  keys,
+  racePrefix,
+  type State
+} from "../execution/data.js"
 import { describeExit, exitOf, interruptedExit, isSuccess } from "../exits.js"
 import { nameIn } from "./stored.js"
 
@@ -15,9 +24,6 @@ export interface Mark {
   readonly turns: number
   readonly at: number
 }
-
-/** Effect stores the result of a durable race as a deferred with this prefix. */
-const racePrefix = "raceAll/"
 
 const named = (deferred: string): Pick<Span, "name"> & { readonly kind: "race" | "signal" | "sleep" } =>
   deferred.startsWith(clockPrefix)
@@ -51,9 +57,6 @@ const blank = { name: "", attempt: null, outcome: null, dueAt: null, detail: nul
 const childOf = (
   actorId: string
 ) => ({ kind: "child", name: nameIn(actorId).workflow, child: nameIn(actorId) } as const)
-
-/** The calls that compensations make directly are stored as those of an activity with this name, which never gets a result. */
-const compensations = "(compensations)"
 
 class Timeline {
   private readonly spans: Array<Span> = []
@@ -128,7 +131,7 @@ class Timeline {
         end(keys.deferred(name), named(name))
         break
       case "timer":
-        end(keys.deferred(name), { ...named(name), startedAt: null })
+        end(keys.deferred(name), { ...named(name), startedAt: turn === null ? null : at - millis })
         break
       case "child":
         end(keys.child(name), { ...childOf(name), startedAt: null })
@@ -141,18 +144,22 @@ class Timeline {
         break
       case "interrupt":
       case "resume":
-        line({ kind, detail: kind === "resume" && number === 1 ? "with force" : null })
+        line({ kind, detail: kind === "resume" && number !== forces.none ? "with force" : null })
         break
       case "ending":
       case "result":
         line({ kind: kind === "ending" ? "compensate" : "end", ...resultOf(value) })
+        break
+      case "time":
+      case "skip":
         break
       case "calls": {
         const caller = cached(this.callers, name, () => ({ position, at, types: new Set<string>() }))
         for (const [type] of JSON.parse(value) as ReadonlyArray<readonly [string]>) caller.types.add(type) // a run has written it
       }
     }
-    if (turn !== null) this.times.push(at)
+    const isTurn = kind === "activity" || kind === "received" || kind === "timer"
+    if (isTurn && turn !== null && turn.isFinal !== true) this.times.push(at)
   }
 
   /** No entry marks the beginning of a wait for a signal. It began when the body got the last result before it asked. */

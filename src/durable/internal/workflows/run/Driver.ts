@@ -60,6 +60,7 @@ export class Driver {
   private isEvicted = false
   private watcher: AnyFiber | undefined = undefined
   private hasWarned = false
+  private hasNewSleeps = false
 
   constructor(private readonly run: Run, private readonly body: Body) {}
 
@@ -192,11 +193,12 @@ export class Driver {
     }
     if (missing.isMain && ofMain !== undefined) return diverge(`now asks for ${describeKey(ofMain.key)} instead`)
     const { quietMillis } = this
-    // a sleep without an entry was added by a change of code, or had lost its race. So it ends only if the replay needs that
+    // a sleep without an entry had lost its race, or was added by a change of code. Only a replay that is stuck shows the second
     if (time.hasDue) {
-      return quietMillis < minIdleMillis && !run.setup.engine.ground.isCheck
-        ? this.pause(minIdleMillis - quietMillis)
-        : this.progress(() => time.endUnrecorded())
+      const delay = this.hasNewSleeps || run.setup.engine.ground.isCheck ? 0 : settings.replayTimeout / 10 - quietMillis
+      if (delay > 0) return this.pause(delay)
+      this.hasNewSleeps = true
+      return this.progress(() => time.endUnrecorded())
     }
     const left = settings.replayTimeout + 2 * missing.age - quietMillis
     return left > 0 ? this.pause(left) : diverge("has not asked for it in time (replayTimeout)")

@@ -8,16 +8,13 @@ import { isMigrated } from "../../rows/jobNotes.js"
 import type { ActorType } from "../../schemas/ActorType.js"
 import { ageOf } from "../../schemas/manifests.js"
 import { Origin, type RunningJob } from "../../step/Origin.js"
-import { entryOf, keys, type Turn, workflowIn } from "../execution/data.js"
+import { compensations, entryOf, keys, type Turn, workflowIn } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { persistently } from "../retries.js"
 import type { Run, Stop } from "./Run.js"
 
 /** A run retires the keys of at most this many activities early. The others expire after the execution has been deleted. */
 const maxOrigins = 1_000
-
-/** The calls that compensations make directly count as those of an activity with this name. */
-const compensations = "(compensations)"
 
 interface Caller {
   readonly name: string

@@ -4,7 +4,7 @@ import type { Run } from "../Feature.js"
 import type { Replay } from "../Replay.js"
 import { callOf, interrupted } from "./Body.js"
 import type { Note, Pass } from "./Journal.js"
-import { isFailure, outcomesOf, partsOf, type Program, worksOf } from "./Program.js"
+import { isFailure, outcomesOf, type Part, partsOf, type Program, worksOf } from "./Program.js"
 
 export interface Evidence {
   readonly run: Run
@@ -26,7 +26,22 @@ const plain = (outcome: string): string => outcome.replaceAll(/#\d+/g, "")
 
 const hasSucceeded = (outcome: string): boolean => outcome !== interrupted && !isFailure(outcome)
 
-function* judgeDecisions({ notes, program: { body, isDoomed }, result, tooLate }: Evidence): Iterable<Finding> {
+/**
+ * A run that lacks a patch is blocked at its first recorded step. Plain sleeps before that step have no effect and leave no entry,
+ * so what it gets from them alone is no decision.
+ */
+const withoutIdleSleeps = (notes: ReadonlyArray<Note>, body: Part): ReadonlyArray<Note> => {
+  const patched = notes.find(({ kind }) => kind === "patches")?.position ?? Infinity
+  const sleeps = new Set(
+    partsOf(body).filter((one) => one.kind === "sleep" && one.way === "plain").map(({ name }) => name)
+  )
+  return notes.filter(({ kind, pass, position, value }) =>
+    kind !== "gets" || pass.hasPatches || position < patched || !value.match(/\w+/g)!.every((name) => sleeps.has(name))
+  )
+}
+
+function* judgeDecisions({ notes: all, program: { body, isDoomed }, result, tooLate }: Evidence): Iterable<Finding> {
+  const notes = withoutIdleSleeps(all, body)
   for (const part of partsOf(body)) {
     const { name } = part
     const [applied] = sure(notes, "patches", name)
