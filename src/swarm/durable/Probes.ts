@@ -17,20 +17,30 @@ export class Probes {
     this.bound = 6 * stage.setting.tempo + 500
   }
 
-  /** Makes one call in each tempo. An error or a delay beyond the bound and the `grace` violates the law. */
-  run(law: string, grace = 0): Effect.Effect<void> {
-    const { tempo } = this.stage.setting
+  /**
+   * Makes one call in each tempo. An error or a delay beyond the bound and the `grace` violates the law. A call that has waited for
+   * `expiresAfter` may end with `SessionExpired`. A new call to its actor must then be answered in the rest of its time.
+   */
+  run(law: string, grace = 0, expiresAfter = Infinity): Effect.Effect<void> {
+    const { now, setting: { tempo }, violation } = this.stage
     const probe = (round: number) =>
-      Effect.map(this.probe(round, this.bound + grace), (problem) => problem && this.stage.violation(law, problem))
+      Effect.map(
+        Effect.suspend(() => this.probe(round, now(), this.bound + grace, expiresAfter)),
+        (problem) => problem && violation(law, problem)
+      )
     return together(Array.from({ length: rounds }, (_, round) => Effect.delay(probe(round), round * tempo)))
   }
 
-  private probe(round: number, bound: number): Effect.Effect<string | undefined> {
+  private probe(round: number, since: number, bound: number, expiresAfter: number): Effect.Effect<string | undefined> {
     const { clients, parts: { calls, history, script }, stage: { now } } = this
     return Effect.gen(this, function*() {
-      const [operation, since] = [this.operationOf(round), now()]
+      const operation = this.operationOf(round)
       const error = yield* clients.anywhere(calls.ask(operation))
       if (Option.isNone(error)) return undefined
+      if (error.value?.includes("SessionExpired") && now() - since >= expiresAfter) {
+        // that round has the same actor, and other names
+        return yield* this.probe(round + rounds, since, bound, Infinity)
+      }
       if (error.value !== undefined) return `${describe(operation)}: ${error.value}`
       if (now() - since > bound) return `${describe(operation)} has taken ${now() - since} ms`
       yield* Effect.sleep(bound)

@@ -55,8 +55,16 @@ const setClock = (
 const failCommits = ({ probes, stage: { draws, setting: { hosts, options, tempo }, violation }, store }: Scene) =>
   Effect.gen(function*() {
     const [host, before] = [draws.pick(hosts), store.owners]
-    store.refused.set(host, draws.pick(["commit", "commit", "read"] as const))
-    yield* probes.run("the others take over a host whose commits fail", 3 * options.lostAfter + options.handoverTimeout)
+    const refused = draws.pick(["commit", "commit", "read"] as const)
+    store.refused.set(host, refused)
+    // A host that cannot read still forgets idle callers, while calls wait for their actors. The next owner cannot tell such a call
+    // from one whose receipt was forgotten. It must refuse both, if they have waited for as long as a session lasts.
+    const grace = 3 * options.lostAfter + options.handoverTimeout
+    yield* probes.run(
+      "the others take over a host whose commits fail",
+      grace,
+      refused === "read" ? options.sessionLifetime : Infinity
+    )
     store.refused.clear()
     // the longest rest of a sick host is 48 times `lostAfter`
     for (let waited = 0; String(store.owners) !== String(before); waited += tempo) {
