@@ -31,6 +31,8 @@ export class SharedStore {
   readonly cutOff = new Set<string>()
   /** The nodes whose commits or reads it refuses, while their heartbeats arrive. */
   readonly refused = new Map<string, "commit" | "read">()
+  /** When a process has learned that a batch does not fit. That ends the epoch of its partition, with all running jobs. */
+  readonly overflows: Array<{ readonly process: Process; readonly partition: number; readonly at: number }> = []
   /** The number of failed calls that will still take effect. */
   lateWrites = 0
   /** The longest usual delay of a request or a reply. */
@@ -50,7 +52,7 @@ export class SharedStore {
 
   /** The store as one process reaches it. */
   layer(process: Process): Layer.Layer<ActorStore, unknown, Network> {
-    const { allows, setting: { maxCommitBytes, partitions, remote }, violation } = this.stage
+    const { allows, now, setting: { maxCommitBytes, partitions, remote }, violation } = this.stage
     return Layer.scoped(
       ActorStore,
       Effect.gen(this, function*() {
@@ -71,10 +73,15 @@ export class SharedStore {
           commit: (batches) => {
             const refusal = checkCommit(own, batches)
             if (refusal !== undefined) violation("commits are valid", Effect.runSync(Effect.flip(refusal)).detail)
-            return this.call(process, "commit", () =>
+            const answer = this.call(process, "commit", () =>
               Effect.tap(memory.commit(batches), (verdicts) => {
                 if (verdicts.includes("Fenced")) this.stage.count("fenced commit")
               }))
+            return Effect.tap(answer, (verdicts) => {
+              for (const [i, { partition }] of batches.entries()) {
+                if (verdicts[i] === "Full") this.overflows.push({ process, partition, at: now() })
+              }
+            })
           },
           get: (keys) => this.call(process, "read", () => memory.get(keys)),
           scan: scanOf(memory),

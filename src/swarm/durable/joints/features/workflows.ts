@@ -8,7 +8,8 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as ActorWorkflows from "../../../../durable/ActorWorkflows.js"
 import * as DurableActors from "../../../../durable/DurableActors.js"
-import { hasEnded, type State } from "../../../../durable/internal/workflows/execution/data.js"
+import { actorKey, partitionOf } from "../../../../durable/internal/rows/rowKeys.js"
+import { hasEnded, type State, typeName } from "../../../../durable/internal/workflows/execution/data.js"
 import { together } from "../../../workloads/callers.js"
 import type { Finding } from "../../judges/Chains.js"
 import type { Feature, Part, Run } from "../Feature.js"
@@ -18,7 +19,7 @@ import { caller } from "../setting.js"
 import { Body, declared, interrupted } from "../workflows/Body.js"
 import { Customers } from "../workflows/Customers.js"
 import { Journal } from "../workflows/Journal.js"
-import { judge } from "../workflows/judges.js"
+import { type Cut, judge } from "../workflows/judges.js"
 import { familyOf, type Program, Programs, worksOf } from "../workflows/Program.js"
 
 /** How many executions a round may start, and after how many, with their children, a run starts no more. */
@@ -40,6 +41,8 @@ class Workflows implements Part {
   private readonly results = new Map<Program, string>()
   /** The executions that have ended and are tidy, or that never start. */
   private readonly closed = new Set<Program>()
+  /** When the layer of release 1 has closed after all of `handoverTimeout`, and so has cut its running activities off. */
+  private readonly lateCloses: Array<Cut> = []
   private size = sizes.usual
 
   constructor(private readonly run: Run) {
@@ -74,15 +77,17 @@ class Workflows implements Part {
 
   /** A rollback blocks the executions that need the later code. So a host of release 1 gets that code in the end. */
   private layerAt(host: Host) {
-    const { design: { tempo }, history, stage: { isHealed } } = this.run
+    const { design: { tempo }, history, stage: { isHealed, now, setting: { options } } } = this.run
     const needsCorrection = () => isHealed() && history.has("deploy")
     const layer = host.release.number > 1 || needsCorrection()
       ? this.codeAt(host, true)
       : Layer.scopedDiscard(Effect.forkScoped(Effect.gen(this, function*() {
-        yield* Effect.scoped(Effect.gen(this, function*() {
+        const closingSince = yield* Effect.scoped(Effect.gen(this, function*() {
           yield* Layer.build(this.codeAt(host, false))
           while (!needsCorrection()) yield* Effect.sleep(4 * tempo)
+          return now()
         }))
+        if (now() - closingSince >= options.handoverTimeout) this.lateCloses.push({ process: host.process, at: now() })
         yield* Layer.launch(this.codeAt(host, true))
       })))
     return layer as Layer.Layer<never, never, DurableActors.DurableActors> // the node has the engine
@@ -172,6 +177,12 @@ class Workflows implements Part {
     }))
   })
 
+  private cutsOf(program: Program): ReadonlyArray<Cut> {
+    const { fleet: { store }, stage: { setting: { partitions } } } = this.run
+    const own = partitionOf(actorKey(typeName, this.customers.actorIdOf(program)), partitions)
+    return [...this.lateCloses, ...store?.overflows.filter(({ partition }) => partition === own) ?? []]
+  }
+
   readonly judge = (replay: Replay): Iterable<Finding> =>
     [...this.results].flatMap(([program, result]) => {
       const { customers: { tooLate }, run, run: { stage: { count } } } = this
@@ -182,7 +193,7 @@ class Workflows implements Part {
       if (undoers.size > 0) count(`${result === interrupted ? "an interruption" : "a failure"} is compensated`)
       if (undoers.size > 1) count("a later run continues the compensations")
       if (notes.some(({ kind }) => kind === "patches")) count("a patch applies")
-      return judge({ run, program, notes, result, tooLate }, replay)
+      return judge({ run, program, notes, result, tooLate, cuts: this.cutsOf(program) }, replay)
     })
 
   /** An execution that calls the actor has run at its host before the later step, and has gone on at the host of that step. */

@@ -1,10 +1,17 @@
 /** Compares the notes of one execution, and its result, with the model of its program. */
+import type { Process } from "../../../../lab/testing/internal/Process.js"
 import type { Finding } from "../../judges/Chains.js"
 import type { Run } from "../Feature.js"
 import type { Replay } from "../Replay.js"
 import { callOf, interrupted } from "./Body.js"
 import type { Note, Pass } from "./Journal.js"
 import { isFailure, outcomesOf, partsOf, type Program, worksOf } from "./Program.js"
+
+/** A fault that ends a run although its host goes on: a full store has refused its partition, or its layer could wait no longer. */
+export interface Cut {
+  readonly process: Process
+  readonly at: number
+}
 
 export interface Evidence {
   readonly run: Run
@@ -14,6 +21,7 @@ export interface Evidence {
   readonly result: string
   /** The signals that were first sent after the interruption of the execution had been answered. */
   readonly tooLate: ReadonlySet<string>
+  readonly cuts: ReadonlyArray<Cut>
 }
 
 const sure = (notes: ReadonlyArray<Note>, kind: Note["kind"], subject?: string): ReadonlyArray<Note> =>
@@ -57,9 +65,9 @@ function* judgeDecisions({ notes, program: { body, isDoomed }, result, tooLate }
 
 const moves = new Set(["crash", "handover", "deploy", "rollback", "restore"])
 
-function* judgeStarts({ notes, program, run: { design, history } }: Evidence): Iterable<Finding> {
+function* judgeStarts({ cuts, notes, program, run: { design, history } }: Evidence): Iterable<Finding> {
   const starts = notes.filter(({ kind }) => kind === "starts")
-  for (const { clock, pass, position, subject } of starts) {
+  for (const { at, clock, pass, position, subject } of starts) {
     const [recalled] = sure(notes, "recalls", subject)
     const began = notes.find((note) => note.pass === pass)!
     // a frozen process continues with the history that it has read before
@@ -69,7 +77,9 @@ function* judgeStarts({ notes, program, run: { design, history } }: Evidence): I
     }
     const earlier = starts.findLast((one) => one.subject === subject && one.position < position)
     if (earlier?.pass.process !== pass.process || design.storeFails || design.isReplicated) continue
-    if (!history.between(earlier.clock, clock + 1).some(({ kind }) => moves.has(kind))) {
+    const isCut = earlier.pass !== pass &&
+      cuts.some((cut) => cut.process === pass.process && earlier.at <= cut.at && cut.at <= at)
+    if (!isCut && !history.between(earlier.clock, clock + 1).some(({ kind }) => moves.has(kind))) {
       yield ["without a fault an activity starts once", subject]
     }
   }
