@@ -116,8 +116,8 @@ export const terminate = (
   Effect.flatMap(operator, (one) => one.terminate(executionOf(workflow, executionId)))
 
 /**
- * Runs a suspended or blocked execution again, and returns false for any other. `force` is for an execution that is blocked
- * because an activity has called an actor whose messages have been migrated since. Those calls then take effect again.
+ * Runs a suspended or blocked execution again, and returns false for any other. Give `force` only if the cause of a block offers
+ * it. The body then leaves aside the recorded work that it no longer asks for, or repeats calls that a migration has hidden.
  *
  * @since 0.5.0
  * @category operations

@@ -190,7 +190,7 @@ const terminate = remote(
 
 const resume = remote(
   "run a suspended or blocked execution again",
-  { execution, force: flag("force", "let calls of actors take effect again, if a migration has hidden them") },
+  { execution, force: flag("force", "skip recorded work, or repeat calls, as the cause of its block offers") },
   (api, { execution, force, json }) =>
     Effect.flatMap(blockOf(api, execution), (cause) =>
       api.call("resumeExecution", { ...execution, force }).pipe(saidOf(
