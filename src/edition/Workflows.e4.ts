@@ -74,15 +74,19 @@ export const protectFinalizers: (instance: Instance) => void = () => {}
 export const countFinalizers = ({ scope: { state } }: Instance): number =>
   state._tag === "Open" ? Number(state.finalizer !== undefined) + (state.finalizers?.size ?? 0) : 0
 
-/** Schedules read the time directly, as loggers do. */
+const nanosOf = (millis: number | undefined) =>
+  millis === undefined ? undefined : BigInt(Math.round(millis)) * 1_000_000n
+
+/** Schedules read the time directly, as loggers do. Only tracers read the nanoseconds of the day directly. */
 export const clockOfBody = (
   real: Clock.Clock,
-  read: (isCertain: boolean) => number,
+  read: (isCertain: boolean) => number | undefined,
   sleep: (duration: Duration.Duration) => Effect.Effect<void>
 ): Clock.Clock => ({
-  ...Clocks.make(() => Clocks.timeOfDay(real), () => Clocks.monotonic(real), sleep),
-  currentTimeMillis: Effect.sync(() => read(true)),
-  currentTimeMillisUnsafe: () => read(false)
+  ...Clocks.make(() => Clocks.timeOfDay(real), () => nanosOf(read(true)) ?? Clocks.monotonic(real), sleep),
+  currentTimeMillis: Effect.sync(() => read(true) ?? Clocks.timeOfDay(real)),
+  currentTimeMillisUnsafe: () => read(false) ?? Clocks.timeOfDay(real),
+  currentTimeNanos: Effect.sync(() => nanosOf(read(true)) ?? real.currentTimeNanosUnsafe())
 })
 
 const noTry = { ...Schedule.CurrentMetadata.defaultValue() }

@@ -81,14 +81,21 @@ export const protectFinalizers = ({ scope }: Instance): void => {
 export const countFinalizers = ({ scope }: Instance): number =>
   (Reflect.get(scope, "state") as { readonly finalizers?: Map<unknown, unknown> }).finalizers?.size ?? 0 // it is Effect's own
 
-/** Schedules and `DateTime` read the time with an Effect, and only loggers and tracers read it directly. */
+const nanosOf = (millis: number | undefined) =>
+  millis === undefined ? undefined : BigInt(Math.round(millis)) * 1_000_000n
+
+/**
+ * Returns a Clock whose time is that of `read`, or the real one if that gives none. Schedules and `DateTime` read the time with an
+ * Effect, and only loggers and tracers read it directly.
+ */
 export const clockOfBody = (
   real: Clock.Clock,
-  read: (isCertain: boolean) => number,
+  read: (isCertain: boolean) => number | undefined,
   sleep: (duration: Duration.Duration) => Effect.Effect<void>
 ): Clock.Clock => ({
   ...Clocks.make(() => Clocks.timeOfDay(real), () => Clocks.monotonic(real), sleep),
-  currentTimeMillis: Effect.sync(() => read(true))
+  currentTimeMillis: Effect.sync(() => read(true) ?? Clocks.timeOfDay(real)),
+  currentTimeNanos: Effect.sync(() => nanosOf(read(true)) ?? Clocks.monotonic(real))
 })
 
 const noTry = { ...Schedule.CurrentIterationMetadata.defaultValue() }

@@ -1,6 +1,7 @@
 /** No loop and no value gets a history past its limits, or makes it unreadable. */
 import { DurableDeferred } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Actor, DurableActor } from "synod/durable"
 import { expect } from "vitest"
 import { range, together } from "../durable-actors/stage.js"
 import { body, Job, race, signal, sleep, start, stateOf, statusAfter, story, wait } from "./office.js"
@@ -88,4 +89,26 @@ story("a signal that could not be read back is refused", function*({ host }) {
   const sent = yield* a.run(Effect.exit(DurableDeferred.succeed(Amount, { token, value: NaN })))
   // Effect 4 has a JSON form of NaN
   expect([["Failure", "waiting"], ["Success", "succeeded"]]).toContainEqual([sent._tag, yield* statusAfter(a, 500)])
+})
+
+class Add extends Actor.Message("Add") {}
+
+story("executions that fill the outbox after a takeover can still make their transactions", function*({ host, step }) {
+  const Wallet = DurableActor.make("Wallet", { messages: [Add], state: Schema.Int, initial: () => 0 }).on({
+    Add: (n) => n + 1
+  })
+  const pay = (id) =>
+    Effect.orDie(
+      DurableActor.transaction(["from", "to"].map((side) => DurableActor.part(Wallet, side + id, new Add())))
+    )
+  const layerOf = (work) =>
+    body(function*(id) {
+      return yield* step("pay", work(id))
+    })
+  const ids = range(12).map(String)
+  const a = yield* host("a", layerOf(() => Effect.never), { actors: [Wallet] })
+  yield* a.run(together(ids, (id) => start(id)))
+  yield* a.stop
+  const b = yield* host("b", layerOf(pay), { actors: [Wallet], maxOutboxBytes: 5_000 })
+  expect(yield* together(ids, (id) => statusAfter(b, 45_000, id))).toEqual(ids.map(() => "succeeded"))
 })

@@ -222,3 +222,115 @@ story("a suspension in a compensation runs no earlier one", function*({ host, lo
   yield* a.run(finish())
   expect(log).toEqual(["lock", "pay", "refund", "unlock"])
 })
+
+for (const pause of [0, 5_000]) {
+  story(
+    `an uninterruptible loser of a race is compensated after ${pause} ms`,
+    function*({ host, log, step, undoable }) {
+      const a = yield* host(
+        "a",
+        body(function*() {
+          yield* race("r", [
+            Effect.uninterruptible(undoable("hold", Effect.sleep(500))),
+            step("quick", Effect.sleep(100))
+          ])
+          return yield* Effect.flatMap(wait("no"), Effect.fail)
+        })
+      )
+      yield* a.run(start())
+      yield* Effect.delay(a.run(signal("no")), 800 + pause)
+      yield* statusAfter(a, 2_000)
+      expect(log).toContain("undo hold")
+    }
+  )
+
+  story(`what the winner of a race has acquired is released after ${pause} ms`, function*({ host, log, step }) {
+    const a = yield* host(
+      "a",
+      body(function*() {
+        yield* race("r", [Effect.acquireRelease(step("lock"), () => Effect.ignore(step("unlock"))), wait("never")])
+        return yield* wait("go")
+      })
+    )
+    yield* a.run(start())
+    yield* Effect.delay(a.run(signal("go")), 300 + pause)
+    expect([yield* statusAfter(a, 2_000), log]).toEqual(["succeeded", ["lock", "unlock"]])
+  })
+}
+
+for (const pause of [0, 5_000]) {
+  story(
+    `an uninterruptible loser of a race is compensated after ${pause} ms`,
+    function*({ host, log, step, undoable }) {
+      const a = yield* host(
+        "a",
+        body(function*() {
+          yield* race("r", [
+            Effect.uninterruptible(undoable("hold", Effect.sleep(500))),
+            step("quick", Effect.sleep(100))
+          ])
+          return yield* Effect.flatMap(wait("no"), Effect.fail)
+        })
+      )
+      yield* a.run(start())
+      yield* Effect.delay(a.run(signal("no")), 800 + pause)
+      yield* statusAfter(a, 2_000)
+      expect(log).toContain("undo hold")
+    }
+  )
+
+  story(`what the winner of a race has acquired is released after ${pause} ms`, function*({ host, log, step }) {
+    const a = yield* host(
+      "a",
+      body(function*() {
+        yield* race("r", [Effect.acquireRelease(step("lock"), () => Effect.ignore(step("unlock"))), wait("never")])
+        return yield* wait("go")
+      })
+    )
+    yield* a.run(start())
+    yield* Effect.delay(a.run(signal("go")), 300 + pause)
+    expect([yield* statusAfter(a, 2_000), log]).toEqual(["succeeded", ["lock", "unlock"]])
+  })
+}
+
+const rivals = {
+  "a failing sibling": (one, step) => together([one, step("bad", Effect.delay(Effect.fail("no"), 100))], (x) => x),
+  "a timeout": (one) => Effect.timeout(one, 100),
+  "a plain race": (one, step) => Effect.race(one, step("quick", Effect.sleep(100)))
+}
+
+for (const [name, rival] of Object.entries(rivals)) {
+  story(
+    `an uninterruptible step is finished and compensated beside ${name}`,
+    function*({ host, log, step, undoable }) {
+      const work = Effect.zipRight(Effect.sleep(500), Effect.sync(() => log.push("held")))
+      const a = yield* host(
+        "a",
+        body(function*() {
+          yield* Effect.ignore(rival(Effect.uninterruptible(undoable("hold", work)), step))
+          return yield* Effect.flatMap(wait("no"), Effect.fail)
+        })
+      )
+      yield* a.run(start())
+      yield* Effect.delay(a.run(signal("no")), 3_000)
+      yield* statusAfter(a, 1_000)
+      expect(log.filter((one) => /h[eo]ld/.test(one))).toEqual(["hold", "held", "undo hold"])
+    }
+  )
+}
+
+story(
+  "a finalizer's activity is finished although its branch is interrupted meanwhile",
+  function*({ host, log, step }) {
+    const a = yield* host(
+      "a",
+      body(function*() {
+        const unlock = step("unlock", Effect.zipRight(Effect.sleep(500), Effect.sync(() => log.push("unlocked"))))
+        yield* Effect.ignore(Effect.timeout(Effect.ensuring(step("work"), Effect.ignore(unlock)), 100))
+        return yield* step("end", Effect.sleep(1_000))
+      })
+    )
+    yield* a.run(start())
+    expect([yield* statusAfter(a, 3_000), log]).toEqual(["succeeded", expect.arrayContaining(["unlocked"])])
+  }
+)

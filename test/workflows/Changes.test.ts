@@ -1,6 +1,6 @@
 /** Changed code repeats no work that has begun. It is blocked, until a deploy or an operator decides. */
 import { Workflow } from "@effect/workflow"
-import { Effect } from "effect"
+import { Effect, Option } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../durable-actors/stage.js"
@@ -134,3 +134,59 @@ story(
     expect([yield* d.run(finish()), log.slice(3)]).toEqual(["failed: no", ["undo last", "undo hold"]])
   }
 )
+
+story("a renamed activity under a timeout blocks, and does not time out", function*({ host, log, step }) {
+  const layerOf = (name) =>
+    body(function*() {
+      if (Option.isNone(yield* Effect.timeoutOption(step(name), 2_000))) return "not charged"
+      yield* wait("go")
+      return yield* step("ship")
+    })
+  const a = yield* host("a", layerOf("charge"))
+  yield* a.run(start())
+  yield* Effect.delay(a.stop, 3_000)
+  const b = yield* host("b", layerOf("charge card"))
+  yield* b.run(signal("go"))
+  expect([yield* statusAfter(b, 13_000), log]).toEqual([expect.stringMatching(/^blocked/), ["charge"]])
+})
+
+story("one force is enough for a race whose branches give another result", function*({ host, step, undoable }) {
+  const layerOf = (text) =>
+    body(function*() {
+      yield* race("r", [Effect.as(undoable("hold"), text), wait("never")])
+      yield* wait("x")
+      yield* step("next")
+      return yield* wait("y")
+    })
+  const a = yield* host("a", layerOf("old"))
+  yield* a.run(start())
+  yield* Effect.delay(a.stop, 3_000)
+  const b = yield* host("b", layerOf("new"))
+  yield* b.run(signal("x"))
+  expect(yield* statusAfter(b, 1_000)).toMatch(/^blocked/)
+  yield* b.run(Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true })))
+  expect(yield* statusAfter(b, 5_000)).toBe("waiting")
+  yield* b.run(signal("y"))
+  expect(yield* statusAfter(b, 2_000)).toBe("succeeded")
+})
+
+for (const first of [["fraud", "hold"], ["hold"]]) {
+  story(`a force excuses no later release, after ${first.join(" and ")}`, function*({ host, log, step }) {
+    const layerOf = (...names) =>
+      body(function*() {
+        for (const name of names) yield* step(name)
+        return yield* wait("go")
+      })
+    const options = { engine: { replayTimeout: 300, suspendAfter: 100 } }
+    const a = yield* host("a", layerOf(...first), options)
+    yield* a.run(start())
+    yield* Effect.delay(a.stop, 1_000)
+    const b = yield* host("b", [], options)
+    const layer = (...names) => Effect.provide(Effect.sleep(1_000), layerOf(...names))
+    const force = Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true }))
+    yield* b.run(Effect.all([resume(), layer("other"), force, layer("hold")]))
+    expect(yield* statusAfter(b, 1)).toBe("waiting")
+    yield* b.run(Effect.all([signal("go"), layer("reserve")]))
+    expect([yield* statusAfter(b, 1), log]).toEqual(["blocked", first])
+  })
+}

@@ -3,7 +3,20 @@ import { DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
 import { expect } from "vitest"
 import { range, together } from "../durable-actors/stage.js"
-import { body, declare, finish, interrupt, race, signal, sleep, start, statusAfter, story, wait } from "./office.js"
+import {
+  body,
+  declare,
+  finish,
+  interrupt,
+  race,
+  signal,
+  sleep,
+  start,
+  statusAfter,
+  story,
+  timed,
+  wait
+} from "./office.js"
 
 const Child = declare("Child")
 
@@ -116,7 +129,8 @@ story(
     // Effect 4 turns the child's interruption into a defect of the parent
     expect([["interrupted", "interrupted"], ["failed", "waiting"]])
       .toContainEqual([yield* statusAfter(a, 500), yield* statusAfter(a, 1, "y", Child)])
-  }
+  },
+  { crashes: true }
 )
 
 story("an interruption ends an execution that a signal has blocked", function*({ host, log, undoable }) {
@@ -131,4 +145,50 @@ story("an interruption ends an execution that a signal has blocked", function*({
   expect(yield* statusAfter(a, 500)).toBe("blocked")
   yield* a.run(interrupt())
   expect([yield* statusAfter(a, 500), log]).toEqual(["interrupted", ["hold", "undo hold"]])
+})
+
+story(
+  "the timeout of a hanging activity still fires after an interruption",
+  function*({ host, log, step, undoable }) {
+    const a = yield* host(
+      "a",
+      body(function*() {
+        yield* undoable("hold")
+        return yield* timed(step("call", Effect.never), 2_000, Effect.fail("late"))
+      })
+    )
+    yield* a.run(start())
+    yield* Effect.delay(a.run(interrupt()), 500)
+    expect([yield* statusAfter(a, 20_000), log]).toEqual(["interrupted", ["hold", "call", "undo hold"]])
+  }
+)
+
+story("an interruption waits for an activity that works beside a wait", function*({ host, log, step, undoable }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      const pay = Effect.zipRight(Effect.sleep(1_000), Effect.sync(() => log.push("paid")))
+      yield* undoable("pay", Effect.race(wait("abort"), pay))
+      return yield* wait("go")
+    })
+  )
+  yield* a.run(start())
+  yield* Effect.delay(a.run(interrupt()), 300)
+  expect([yield* statusAfter(a, 3_000), log]).toEqual(["interrupted", ["pay", "paid", "undo pay"]])
+})
+
+story("a child that two parents await ends only with the second of them", function*({ host }) {
+  const a = yield* host("a", [
+    body(function*() {
+      return yield* Child.execute({ id: "c" })
+    }),
+    body(function*() {
+      return yield* wait("never")
+    }, Child)
+  ])
+  yield* a.run(Effect.all([start("x"), start("y"), Effect.delay(interrupt("x"), 300)]))
+  const statuses = () => Effect.all([statusAfter(a, 300, "x"), statusAfter(a, 1, "y"), statusAfter(a, 1, "c", Child)])
+  expect(yield* statuses()).toEqual(["interrupted", "waiting", "waiting"])
+  yield* a.run(interrupt("y"))
+  expect(yield* statuses()).toEqual(["interrupted", "interrupted", "interrupted"])
 })

@@ -175,7 +175,7 @@ story("a rollback does not take the old path of a patch that has applied", funct
   yield* b.run(signal("approved"))
   yield* Effect.sleep(15_000)
   expect(log).toEqual([])
-  expect((yield* b.run(stateOf())).detail).toMatch(/has the patch "approval", but the body now asks for the activity/)
+  expect((yield* b.run(stateOf())).detail).toMatch(/has the patch "approval", which this release lacks/)
   yield* b.stop
   expect(yield* (yield* host("c", release(true))).run(finish())).toBe("approved")
 })

@@ -32,6 +32,9 @@ export const sleep = (name, duration) => DurableClock.sleep({ name, duration })
 export const race = (name, effects) =>
   DurableDeferred.raceAll({ name, success: Schema.String, error: Schema.String, effects })
 
+/** Runs `other` if the effect fails, or takes longer than this. */
+export const timed = (effect, duration, other) => Effect.orElse(Effect.timeout(effect, duration), () => other)
+
 export const start = (id = "a", workflow = Job) => workflow.execute({ id }, { discard: true })
 /** Gives the result, or the error after "failed: ", or "interrupted", or the message of a defect after "died: ". */
 export const finish = (id = "a", workflow = Job) =>

@@ -49,6 +49,8 @@ export interface PoolOptions {
   readonly groupOf: (id: string) => string
   /** The tag of the call that brings new work. A filling outbox refuses it first, so that the work under way can still end. */
   readonly intake: string
+  /** The name under which the outbox counts its jobs. */
+  readonly className: string
 }
 
 export interface Environment {

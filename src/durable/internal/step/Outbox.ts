@@ -145,10 +145,10 @@ export class Outbox {
     isIntake = false
   ): { readonly detail: string; readonly receiver?: string | undefined } | undefined {
     const { settings: { maxOutboxBytes }, store } = this.env
-    const free = maxOutboxBytes - this.bytes
-    if (free > this.bytes) return undefined
+    if (maxOutboxBytes - this.bytes > this.bytes) return undefined
     const limit = `${store.node} divides ${maxOutboxBytes} bytes among all unfinished sends and jobs (maxOutboxBytes)`
     const all = charges()
+    const free = maxOutboxBytes - this.bytes + this.excessBeside(all)
     const isShrinking = relay !== undefined &&
       all.reduce((sum, { bytes }) => sum + bytes, 0) <= overheadBytes + relay.bytes
     for (const account of new Set(all.flatMap(({ accounts }) => accounts))) {
@@ -172,6 +172,17 @@ export class Outbox {
     return isShrinking || free + (relay === undefined ? 0 : maxOutboxBytes) > 0
       ? undefined
       : { detail: `${limit}, and ${this.largest()}. ${remedy}` }
+  }
+
+  /**
+   * The jobs of a pool may need sends and transactions in order to end. After a takeover they can fill the whole outbox, so other
+   * charges count only the part that new work could have taken. Returns the rest.
+   */
+  private excessBeside(charges: ReadonlyArray<Charge>): number {
+    const pools = [...this.env.types.values()].flatMap(({ pool }) => pool === undefined ? [] : `J${pool.className}`)
+    if (charges.some(({ accounts }) => accounts.some((account) => pools.includes(account)))) return 0
+    const used = pools.reduce((sum, account) => sum + this.usedBy(account), 0)
+    return Math.max(0, used - this.env.settings.maxOutboxBytes * intakeMultiple / (intakeMultiple + 1))
   }
 
   usedBy(account: string): number {

@@ -4,10 +4,11 @@ import * as Effect from "effect/Effect"
 import { reply } from "../../../declare/Actor.js"
 import { WorkflowEngine } from "../../../edition/Workflows.js"
 import type { Attachment } from "../attachments.js"
+import { classOf } from "../jobs/Places.js"
 import { attempt } from "./attempt.js"
 import { presentation } from "./checks.js"
 import { CurrentEngine, Engine } from "./Engine.js"
-import { type State, workflowIn } from "./execution/data.js"
+import { type State, typeName, workflowIn } from "./execution/data.js"
 import { editionTag, Execution } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
 import { type Self, Step } from "./execution/Step.js"
@@ -60,7 +61,7 @@ const handlersOf = (self: Self) => {
 
 export const behaviorOf = (settings: Settings) => {
   const attachment: Attachment = {
-    pool: { size: settings.maxRunning, groupOf: workflowIn, intake: "Start" },
+    pool: { size: settings.maxRunning, groupOf: workflowIn, intake: "Start", className: classOf(typeName, "Run") },
     operatorOf,
     servicesOn: (ground) => {
       // any time can pass between two steps of a check, so each execution could be deleted before its caller has seen its end

@@ -157,12 +157,12 @@ export class Step {
 
   /** Interrupts or terminates the children that were started `before` a position. Later ones belong to compensations. */
   cascade({ after, before, terminates }: Pick<Cascade, "after" | "before" | "terminates">): Effect.Effect<void> {
-    const { self, self: { collections: { children } } } = this
+    const { self, self: { collections: { children }, id: parent } } = this
     return Effect.gen(function*() {
       const rows = (yield* children.size) === 0 ? [] : yield* children.range({ after, limit: batchSize })
       for (const [, { id, position }] of rows) {
         if (position < before) {
-          self.send(Execution, id, terminates ? new Terminate() : new Interrupt({ isUnsafe: false }))
+          self.send(Execution, id, terminates ? new Terminate({ parent }) : new Interrupt({ isUnsafe: false, parent }))
         }
       }
       if (rows.length === batchSize) {

@@ -38,7 +38,7 @@ const Turn = Schema.Struct({
   age: Num,
   /** The keys of the durable races within which it asked, the outermost first. */
   races: Schema.optional(Schema.Array(Text)),
-  /** True if a compensation or a finalizer asked. Those get their results in any order. */
+  /** True if a compensation or a finalizer asked. */
   isFinal: Schema.optional(Flag)
 })
 export type Turn = typeof Turn.Type
@@ -50,7 +50,7 @@ export type Turn = typeof Turn.Type
  * | `activity` | the activity | its attempt | an exit |
  * | `signal` | the deferred | one of `signalSources` | an exit |
  * | `timer` | the deferred of a clock | | an exit |
- * | `time` | | the number of turns before it | the time of day that the body has read |
+ * | `time` | | the number of turns before it, and a half more among compensations | the time of day that the body has read |
  * | `child` | the id of the child's actor | | an exit |
  * | `received` | the key of a signal, timer or child whose result the body has taken | | |
  * | `sleep` | the deferred of a clock | milliseconds | |
@@ -59,7 +59,9 @@ export type Turn = typeof Turn.Type
  * | `calls` | an activity | how often its calls were forced | the Schemas with which it has first called types of actors |
  * | `interrupt` | | 1 if activities may have been running | |
  * | `resume` | | one of `forces` | |
- * | `skip` | | the number of turns after which the body has left its recorded work aside | |
+ * | `skip` | a race whose branches no longer run, if any | otherwise the number of turns after which the body has left its recorded work aside | |
+ * | `asked` | the key of work that was left aside, and that the body has asked for after all | | |
+ * | `forget` | a plain sleep that must end anew, if any | the number of turns after which the time must be read anew | |
  * | `ending` | | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  */
@@ -80,6 +82,8 @@ export const Entry = Schema.Struct({
     "interrupt",
     "resume",
     "skip",
+    "asked",
+    "forget",
     "ending",
     "result"
   ),
@@ -114,17 +118,21 @@ export const keys = {
   activity: (name: string, attempt: number): string => `activity ${attempt} ${name}`,
   deferred: (name: string): string => `deferred ${name}`,
   child: (actorId: string): string => `child ${actorId}`,
+  start: (actorId: string): string => `start ${actorId}`,
   patch: (name: string): string => `patch ${name}`
 }
 
 /** Returns a phrase such as `the activity "charge"`. */
 export const describeKey = (key: string): string => {
-  const [, kind, attempt = "1", name] = /^(activity|deferred|child|patch) (?:(?<=^activity )(\d+) )?(.*)$/s.exec(key) ??
-    []
+  const [, kind, attempt = "1", name] =
+    /^(activity|deferred|child|start|patch) (?:(?<=^activity )(\d+) )?(.*)$/s.exec(key) ??
+      []
   if (name === undefined) return "any result"
   if (name.startsWith(clockPrefix)) return `the sleep ${JSON.stringify(name.slice(clockPrefix.length))}`
   if (name.startsWith(racePrefix)) return `the race ${JSON.stringify(name.slice(racePrefix.length))}`
-  return `${attempt === "1" ? "" : `attempt ${attempt} of `}the ${kind} ${JSON.stringify(name)}`
+  return `${attempt === "1" ? "" : `attempt ${attempt} of `}the ${kind === "start" ? "child" : kind} ${
+    JSON.stringify(name)
+  }`
 }
 
 /** In `waits` it stands for any key. */
@@ -132,6 +140,9 @@ export const anyKey = "*"
 
 /** Effect gives the deferred of a clock this prefix, and also the activity that stands for a short sleep. */
 export const clockPrefix = "DurableClock/"
+
+/** Begins the name that a plain sleep gets in the history. */
+export const plainPrefix = `${clockPrefix}#`
 
 /** Effect stores the result of a durable race as a deferred with this prefix. */
 export const racePrefix = "raceAll/"

@@ -30,9 +30,11 @@ export class Signal extends Request("Signal", {
   payload: { name: Text, exit: Text, edition: Schema.optional(Int) },
   success: Schema.NullOr(Text)
 }) {}
-/** These three answer with the status that they have found. */
-export class Interrupt extends Request("Interrupt", { payload: { isUnsafe: Flag }, success: Status }) {}
-export class Terminate extends Request("Terminate", { success: Status }) {}
+/** These three answer with the status that they have found. A `parent` sends the first two for its own end. */
+export class Interrupt
+  extends Request("Interrupt", { payload: { isUnsafe: Flag, parent: Schema.optional(Text) }, success: Status })
+{}
+export class Terminate extends Request("Terminate", { payload: { parent: Schema.optional(Text) }, success: Status }) {}
 export class Resume extends Request("Resume", { payload: { force: Flag }, success: Status }) {}
 export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text }) {}
 

@@ -1,5 +1,6 @@
 /** What the actor of an execution does with each message. No handler runs code of the application. */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { edition } from "../../../../edition/Workflows.js"
 import { hashed } from "../../rows/rowKeys.js"
 import { describeExit, interruptedExit, voidExit } from "../exits.js"
@@ -76,19 +77,33 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
   return null
 })
 
-export const interrupt = (step: Step, { isUnsafe }: messages.Interrupt) => {
+/** Lets a parent that ends go, if other parents still need the execution. Returns false if none does. */
+const hasOtherParents = Effect.fnUntraced(function*({ self }: Step, parent: string | undefined) {
+  if (parent === undefined) return false
+  const { parents } = self.collections
+  const isLinked = Option.isSome(yield* parents.get(hashed(parent)))
+  if ((yield* parents.size) <= Number(isLinked)) return false
+  if (!isLinked) return true
+  parents.remove(hashed(parent))
+  self.send(Execution, parent, new ChildEnded({ child: self.id, exit: interruptedExit }))
+  return true
+})
+
+export const interrupt = Effect.fnUntraced(function*(step: Step, { isUnsafe, parent }: messages.Interrupt) {
   const { isActive, isInterrupted, status } = step.state
-  if (!step.isOpen || (isInterrupted && !(isUnsafe && isActive))) return status
+  if (!step.isOpen || (isInterrupted && !(isUnsafe && isActive)) || (yield* hasOtherParents(step, parent))) {
+    return status
+  }
   step.append(entryOf("interrupt", { number: Number(isActive && !isUnsafe) }))
   step.set({ isInterrupted: true, isActive: isActive && !isUnsafe })
   if (isUnsafe || status === "blocked") step.startJob()
   else step.wake()
   return status
-}
+})
 
-export const terminate = Effect.fnUntraced(function*(step: Step) {
+export const terminate = Effect.fnUntraced(function*(step: Step, { parent }: messages.Terminate) {
   const { length, status } = step.state
-  if (!step.isOpen) return status
+  if (!step.isOpen || (yield* hasOtherParents(step, parent))) return status
   step.self.cancelJob("run")
   yield* step.cascade({ after: "", before: length, terminates: true })
   yield* step.end("terminated", interruptedExit, "")

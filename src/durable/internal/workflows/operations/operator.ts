@@ -52,7 +52,7 @@ export const operatorOf = (node: Node, by: string): WorkflowOperator => {
         `interrupt ${subjectOf(name)}`,
         steer(node, name, new Interrupt({ isUnsafe: false }), ({ isInterrupted }) => !isInterrupted)
       ),
-    terminate: (name) => logged(`terminate ${subjectOf(name)}`, steer(node, name, new Terminate(), () => true)),
+    terminate: (name) => logged(`terminate ${subjectOf(name)}`, steer(node, name, new Terminate({}), () => true)),
     resume: ({ force = false, ...name }) =>
       logged(
         `resume ${subjectOf(name)}${force ? " with force" : ""}`,

@@ -152,14 +152,16 @@ class Timeline {
         break
       case "time":
       case "skip":
+      case "asked":
+      case "forget":
         break
       case "calls": {
         const caller = cached(this.callers, name, () => ({ position, at, types: new Set<string>() }))
         for (const [type] of JSON.parse(value) as ReadonlyArray<readonly [string]>) caller.types.add(type) // a run has written it
       }
     }
-    const isTurn = kind === "activity" || kind === "received" || kind === "timer"
-    if (isTurn && turn !== null && turn.isFinal !== true) this.times.push(at)
+    const isTurn = kind !== "calls" && kind !== "sleep" && kind !== "time" && kind !== "asked"
+    if (isTurn && turn !== null) this.times.push(at)
   }
 
   /** No entry marks the beginning of a wait for a signal. It began when the body got the last result before it asked. */

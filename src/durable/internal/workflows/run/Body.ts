@@ -191,6 +191,7 @@ export class Body {
       const [exit, text] = yield* this.decide(isInterrupted)
       if (run.phase !== "closing") return
       run.phase = "ending"
+      run.turns.beginEnding()
       instance.interrupted = isInterrupted
       instance.suspended = false
       Fibers.interrupt(main)

@@ -7,11 +7,10 @@ import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Durations from "../../../../time/Durations.js"
-import { briefOf } from "../../errors.js"
-import { anyKey, describeKey, divergence, entryOf } from "../execution/data.js"
+import { anyKey, describeKey, entryOf, keys, plainPrefix } from "../execution/data.js"
 import { Block, End, Rest, Resume } from "../execution/declaration.js"
 import type { Body, Outcome } from "./Body.js"
-import type { Trace } from "./History.js"
+import { Lag } from "./Lag.js"
 import type { Run, Stop } from "./Run.js"
 
 /** The body still works where it waits. The next run begins at once, and is not suspended at that place. */
@@ -53,6 +52,7 @@ const fenced: Verdict = { _tag: "Fenced" }
 export class Driver {
   /** The monotonic time since which it has handed out no result, and started nothing. */
   private quietSince: number | undefined = undefined
+  private interruptedSince: number | undefined = undefined
   /** The waits that the actor knows. */
   private restsOn: string | undefined = undefined
   /** The activities of which the actor knows that they may be running, if the quarantine watches the run. */
@@ -60,9 +60,12 @@ export class Driver {
   private isEvicted = false
   private watcher: AnyFiber | undefined = undefined
   private hasWarned = false
-  private hasNewSleeps = false
+  private hasForgotten = false
+  private readonly lag: Lag
 
-  constructor(private readonly run: Run, private readonly body: Body) {}
+  constructor(private readonly run: Run, private readonly body: Body) {
+    this.lag = new Lag(run, body)
+  }
 
   readonly drive: Effect.Effect<Verdict> = Effect.gen(this, function*() {
     const { body, run } = this
@@ -81,7 +84,7 @@ export class Driver {
     run.setup.engine.waiting.remove(this)
     return Effect.map(body.abandon, () => {
       run.isOver = true
-      this.body.time.endUnrecorded()
+      body.time.endDue()
     })
   })))
 
@@ -95,13 +98,12 @@ export class Driver {
     if (link.isFenced) return Effect.succeed(fenced)
     if (outcome !== undefined) return link.hasWrites ? this.write() : this.end(outcome)
     if (phase === "closing") return this.exchange() ?? run.nextChange
+    const cue = turns.missing === undefined ? turns.cue : undefined
+    if (cue !== undefined && this.body.time.follow(cue, false)) return Effect.sync(() => turns.passCue())
     const answer = questions.nextAnswer(run.isAllowed)
     // an activity that has waited works again, and an interruption must learn of that
     if (answer !== undefined) return !run.isActive && run.running.size > 0 ? this.write() : this.progress(answer)
-    if (turns.isReplaying) return this.exchange() ?? this.awaitReplay(turns.missing!) // nothing else holds a turn back
-    if (phase === "ending" && this.body.time.hasDue) return this.progress(() => this.body.time.endUnrecorded())
-    const final = phase === "ending" && questions.held.size > 0 ? turns.missingFinal : undefined
-    if (final !== undefined) return this.exchange() ?? this.awaitReplay(final)
+    if (turns.isReplaying) return this.exchange() ?? this.awaitReplay()
     if (run.setup.isDry) return this.beginWork() ?? this.exchange() ?? this.endDry()
     return this.close() ?? this.beginWork() ?? this.exchange() ?? this.wait()
   }
@@ -132,6 +134,11 @@ export class Driver {
     }
     this.restsOn = undefined
     return Effect.map(link.write(this.attempting), () => void (run.isActive = true))
+  }
+
+  private get interruptedMillis(): number {
+    const now = this.run.setup.now()
+    return now - (this.interruptedSince ??= now)
   }
 
   private get quietMillis(): number {
@@ -170,52 +177,15 @@ export class Driver {
     return Effect.map(Effect.fork(once), (fiber) => void (this.watcher = fiber))
   })
 
-  // ---- A replay
-
-  /**
-   * The body has not asked for recorded work. That proves a change of its code if the body has ended, or if its own fiber has asked
-   * for something else. A concurrent branch may only be slow, so it gets the time that it took in the first run, and more.
-   */
-  private awaitReplay(missing: Trace): Move {
-    const { body, run, run: { questions: { ofMain }, setup: { engine: { settings }, place }, turns } } = this
-    const { time } = body
-    const diverge = (what: string) => this.diverge(missing, what)
+  private awaitReplay(): Move {
+    const { body, run: { phase, setup: { place }, stop } } = this
     if (place.isLeaving) return Effect.succeed({ _tag: "Moved" })
-    if (run.stop !== undefined || body.hasSuspended) return this.halt(run.stop ?? body.stop!)
-    const exit = missing.isFinal === true ? undefined : body.exit
-    if (exit?._tag === "Failure") return diverge(`now fails before it: ${briefOf(exit.cause)}`)
-    if (exit !== undefined) {
-      // a branch that the body does not wait for may not have got that far
-      const bypassed = turns.unasked.find(({ isMain }) => isMain)
-      return bypassed === undefined
-        ? Effect.sync(() => turns.skip(({ isFinal }) => isFinal !== true))
-        : this.diverge(bypassed, "now ends without it")
-    }
-    if (missing.isMain && ofMain !== undefined) return diverge(`now asks for ${describeKey(ofMain.key)} instead`)
-    const { quietMillis } = this
-    // a sleep without an entry had lost its race, or was added by a change of code. Only a replay that is stuck shows the second
-    if (time.hasDue) {
-      const delay = this.hasNewSleeps || run.setup.engine.ground.isCheck ? 0 : settings.replayTimeout / 10 - quietMillis
-      if (delay > 0) return this.pause(delay)
-      this.hasNewSleeps = true
-      return this.progress(() => time.endUnrecorded())
-    }
-    const left = settings.replayTimeout + 2 * missing.age - quietMillis
-    return left > 0 ? this.pause(left) : diverge("has not asked for it in time (replayTimeout)")
-  }
-
-  private diverge({ asked, key }: Trace, what: string): Move {
-    const { history, setup: { link }, turns } = this.run
-    if (history.maySkip) {
-      link.add(entryOf("skip", { number: asked }))
-      return this.progress(() => turns.skip((trace) => trace.asked >= asked))
-    }
-    return this.block(
-      `${divergence}${
-        describeKey(key).replace(/^the /, "")
-      }, but the body ${what}. Deploy the code that it has started with, ` +
-        "and make the change with a version or a patch. A resume with force lets it leave its recorded work aside instead"
-    )
+    if (stop !== undefined || (phase === "body" && body.hasSuspended)) return this.halt(stop ?? body.stop!)
+    const remedy = this.lag.remedyAfter(this.quietMillis)
+    if (remedy._tag === "Wait") return this.pause(remedy.millis)
+    if (remedy._tag === "Block") return this.block(remedy.cause)
+    this.quietSince = undefined
+    return Effect.sync(remedy.act)
   }
 
   // ---- New work
@@ -236,13 +206,19 @@ export class Driver {
   private beginWork(): Move | undefined {
     const { run, run: { history, questions, setup: { link, place } } } = this
     if (run.stop !== undefined || (run.phase === "body" && history.ending !== undefined)) return undefined
+    // a force that this replay has not needed must not excuse a later release
+    if (history.maySkip && !link.hasWrites) {
+      link.add(entryOf("skip", { number: Number.MAX_SAFE_INTEGER }))
+      return this.write()
+    }
     const [{ shortage }, { time }] = [run, this.body]
     const block = (cause: string) => Effect.sync(() => void (run.stop = { _tag: "Block", cause }))
-    const isInterrupted = history.interruption !== undefined
-    const claims = questions.takeUnclaimed(run.isAllowed)
-    const isDue = time.hasDue && !isInterrupted
+    const isInterrupted = run.phase === "body" && history.interruption !== undefined
+    const [claims, isDue] = [questions.takeUnclaimed(run.isAllowed), time.hasDue]
     if (shortage !== undefined && !isInterrupted && (claims.length > 0 || isDue)) return block(shortage)
     for (const { key, turn } of claims) link.add(entryOf("received", { name: key, turn }))
+    // an interruption may be waiting for an activity that only this timeout ends
+    if (isDue && shortage !== undefined) return Effect.sync(() => time.endDue())
     if (isDue) time.recordDue()
     const wanted = [...questions.held].filter((one) =>
       run.isWanted(one) && (one.kind === "write" || !(place.isLeaving || run.isUnderWay(one.key)))
@@ -256,7 +232,8 @@ export class Driver {
       : ""
     // a result that is waiting for its turn may end the race in which such an activity would begin
     const isUnstored = !run.isActive || link.urgent > 0 || attempting !== this.attempting
-    if (claims.length > 0 || isDue || (begun.length > 0 && isUnstored)) {
+    // a timeout around a series of activities must not begin again at each crash
+    if (time.persist("lasting") || claims.length > 0 || isDue || (begun.length > 0 && isUnstored)) {
       if (begun.length > 0) this.attempting = attempting
       return this.write()
     }
@@ -275,8 +252,8 @@ export class Driver {
     const hasHalted = run.stop?._tag === "Suspend" || (run.stop?._tag === "Block" && run.stop.isOfArrival === true)
     if (isInterrupted && hasHalted) run.stop = undefined
     if (run.stop !== undefined) return this.halt(run.stop)
-    if (phase === "body" && !isInterrupted && ending === undefined) {
-      time.persistLong()
+    if (phase === "ending" || (!isInterrupted && ending === undefined)) {
+      time.persist(place.isLeaving ? "all" : "long")
       link.storeDeferred()
       if (link.hasWrites) return this.write()
     }
@@ -289,7 +266,12 @@ export class Driver {
     if (place.isLeaving && (isHeld || (!isInterrupted && (isAsleep || questions.ofMain === undefined)))) {
       return this.moveOn()
     }
-    if (isInterrupted) return body.close(true)
+    const isConcurrent = running.some(({ concurrent }) => concurrent > 0)
+    if (isInterrupted) {
+      // an activity may be working beside its wait, and gets some time to finish
+      const left = isConcurrent && !engine.ground.isCheck ? engine.settings.replayTimeout - this.interruptedMillis : 0
+      return left > 0 && !place.isLeaving ? this.pause(left) : body.close(true)
+    }
     if (phase === "body" && ending !== undefined) {
       const left = engine.settings.replayTimeout - this.quietMillis
       return left > 0 && !engine.ground.isCheck ? this.pause(left) : body.close(false)
@@ -297,8 +279,7 @@ export class Driver {
     place.releaseSlot()
     place.onProgress()
     if (isAsleep) return this.pause()
-    const mayWork = running.some(({ concurrent }) => concurrent > 0) ||
-      (setup.mustStay === true && run.turns.taken <= run.turns.recorded)
+    const mayWork = isConcurrent || (setup.mustStay === true && run.turns.taken <= run.turns.recorded)
     return mayWork && !engine.ground.isCheck ? this.announce() ?? this.pause() : this.idle()
   }
 
@@ -411,9 +392,22 @@ export class Driver {
     )
   }
 
+  /** If its Clock has made the body fail, as a timeout does, the next run would fail in the same way. Returns true if it queues an entry. */
+  private forgetTime(): boolean {
+    const { body, run: { history, phase, setup: { link }, turns: { taken } } } = this
+    if (this.hasForgotten || phase !== "body" || body.exit?._tag !== "Failure" || body.hasSuspended) return false
+    const last = history.turns[taken - 1]?.key ?? ""
+    const name = last.startsWith(keys.deferred(plainPrefix)) ? last.slice(keys.deferred("").length) : ""
+    this.hasForgotten = name !== "" || history.times.has(taken)
+    if (this.hasForgotten) link.add(entryOf("forget", { name, number: taken }))
+    return this.hasForgotten
+  }
+
   private halt(stop: Stop): Move {
     const { firstLength, history: { latest } } = this.run
     if (stop._tag === "Block") return this.block(stop.cause)
+    if (stop._tag === "Again") return Effect.succeed(stop)
+    if (this.forgetTime()) return this.write()
     if (stop._tag === "Crash") return Effect.succeed(stop)
     const { failure } = stop
     // what would wake it has already come

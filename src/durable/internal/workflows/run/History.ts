@@ -15,6 +15,12 @@ export interface Trace extends Turn {
   readonly position: number
 }
 
+/** The body has read its Clock, or one of its plain sleeps has got a name. */
+export interface Cue extends Turn {
+  readonly moment?: number
+  readonly sleep?: { readonly name: string; readonly millis: number }
+}
+
 /** The Schemas with which an activity has first called each type of actors. The keys of its calls depend on them. */
 export interface Pins {
   readonly formats: JobNote["formats"]
@@ -28,6 +34,8 @@ const sleepKey = new RegExp(`^(deferred|activity \\d+) ${clockPrefix}`)
 /** A sleep has no effect, so code may add, remove or shorten one. */
 export const isSleep = (key: string): boolean => sleepKey.test(key)
 
+const isPatch = (key: string): boolean => key.startsWith(keys.patch(""))
+
 export class History {
   length = 0
   bytes = 0
@@ -37,14 +45,17 @@ export class History {
   readonly results = new Map<string, Result>()
   /** The moments at which the body has got a result. A replay repeats them in their order. */
   readonly turns: Array<Trace> = []
-  /** The other work that a replay must ask for: children, activities that have called actors, and those of compensations. */
+  /** The number of them up to the last one that belongs to the body, and not to its compensations. */
+  turnsOfBody = 0
+  private allCues: Array<Cue> = []
+  /** Work that a replay must ask for although it takes no turn, such as an unfinished activity that has called actors. */
   private readonly begun: Array<Trace> = []
   private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
   /** The races within which the body has done recorded work. */
   readonly racesWithWork = new Set<string>()
   /** The races that have ended, and whose branches a replay runs again. */
   readonly racesToReplay = new Set<string>()
-  /** The times of day that the body has read, by the number of turns before them. */
+  /** The times of day that the body has read, by their moments. */
   readonly times = new Map<number, number>()
   readonly keysWithTurns = new Set<string>()
   /** The keys of the clocks and children that have been started. A child that is only detached maps to false. */
@@ -67,7 +78,8 @@ export class History {
   ending: { readonly exit: string; readonly isInterrupted: boolean } | undefined = undefined
 
   add(entry: Entry): void {
-    const { kind, name, number, turn, value } = entry
+    const { kind, millis, name, number, value } = entry
+    const turn = entry.turn !== null && this.ending !== undefined ? { ...entry.turn, isFinal: true } : entry.turn
     const position = this.length++
     this.bytes += sizeOf(entry)
     if (kind === "signal" ? number !== signalSources.outside : kind !== "resume") {
@@ -91,20 +103,27 @@ export class History {
           hasArrived: true
         })
         if (kind === "signal" && number === signalSources.raceToReplay) this.racesToReplay.add(keys.deferred(name))
+        if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
         return this.addTurn(keys.deferred(name), turn, position)
       case "time":
+        if (turn !== null) this.allCues.push({ ...turn, moment: number })
         return void this.times.set(number, this.times.get(number) ?? Number(value))
+      case "forget":
+        this.allCues = this.allCues.filter(({ moment, sleep }) => moment !== number && sleep?.name !== name)
+        return void this.times.delete(number)
       case "received":
         this.maySkip = false
         return this.addTurn(name, turn, position)
       case "sleep":
+        if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
         return void this.started.set(keys.deferred(name), true)
       case "start":
       case "detach":
-        this.addBegun(keys.child(name), turn, position)
+        this.addMark(keys.start(name), turn, position)
         return void this.started.set(keys.child(name), kind === "start" || this.started.get(keys.child(name)) === true)
       case "patch":
-        if (number === 1 && turn !== null && turn.isFinal !== true) {
+        this.addMark(keys.patch(name), turn, position)
+        if (number === 1 && turn !== null) {
           this.freshPatches = [...this.freshPatches, { ...turn, key: keys.patch(name), position }]
         }
         return void this.patches.set(name, this.patches.get(name) ?? number === 1)
@@ -121,22 +140,42 @@ export class History {
         if (number === forces.repeatCalls) this.latest.force = position
         this.maySkip ||= number === forces.skipHistory
         return
+      case "asked":
+        return this.addBegun(name, turn, position)
       case "skip":
         this.maySkip = false
-        return void this.skips.push({ from: number, position })
+        return void (name === "" ? this.skips.push({ from: number, position }) : this.racesToReplay.delete(name))
       case "ending":
         return void (this.ending = { exit: value, isInterrupted: number === 1 })
       case "result":
     }
   }
 
-  /** The work that unchanged code asks for again in a replay. */
-  get expected(): ReadonlyArray<Trace> {
-    const isSkipped = (race: string) => this.results.has(race) && !this.racesToReplay.has(race)
-    return [...this.turns, ...this.begun, ...this.freshPatches].filter(({ asked, key, position, races = [] }) =>
-      !isSleep(key) && !races.some(isSkipped) &&
-      !this.skips.some((skip) => skip.position > position && skip.from <= asked)
+  private isReplayed({ races = [] }: Turn): boolean {
+    return races.every((race) => !this.results.has(race) || this.racesToReplay.has(race))
+  }
+
+  /** The work that unchanged code asks for again in a replay, and the keys of what an operator has let it leave aside. */
+  get work(): { readonly expected: ReadonlyArray<Trace>; readonly aside: Set<string> } {
+    const steps = this.turns.filter(({ key }) => !isSleep(key) && !isPatch(key))
+    const all = [...steps, ...this.begun, ...this.freshPatches].filter((trace) => this.isReplayed(trace))
+    const expected = all.filter((trace) =>
+      !this.skips.some(({ from, position }) => position > trace.position && from <= trace.asked)
     )
+    const aside = new Set(expected.length < all.length ? all.map(({ key }) => key) : [])
+    for (const { key } of expected) aside.delete(key)
+    return { expected, aside }
+  }
+
+  get cues(): ReadonlyArray<Cue> {
+    return this.allCues.filter((cue) => this.isReplayed(cue))
+  }
+
+  /** The body waits for such an entry to be stored. That takes a turn, so that a replay lets it go on at the same point. */
+  private addMark(key: string, turn: Turn | null, position: number): void {
+    if (turn === null || this.results.has(key)) return
+    this.results.set(key, { exit: "", position, hasArrived: false })
+    this.addTurn(key, turn, position)
   }
 
   private addBegun(key: string, turn: Turn | null, position: number): void {
@@ -147,11 +186,11 @@ export class History {
 
   private addTurn(key: string, turn: Turn | null, position: number): void {
     if (turn === null || this.keysWithTurns.has(key)) return
-    if (turn.isFinal === true) return this.addBegun(key, turn, position)
-    if (turn.isMain && !isSleep(key)) this.freshPatches = []
+    if (turn.isMain && !isSleep(key) && !isPatch(key)) this.freshPatches = []
     for (const race of turn.races ?? []) this.racesWithWork.add(race)
     this.keysWithTurns.add(key)
     this.turns.push({ ...turn, key, position })
+    if (turn.isFinal !== true) this.turnsOfBody = this.turns.length
   }
 
   private pin(activity: string, added: Pins): void {

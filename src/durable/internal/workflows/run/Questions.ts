@@ -5,9 +5,12 @@ import type { Turns } from "./Turns.js"
 
 export interface Question {
   readonly key: string
-  /** A `wait` needs a result. An `activity` needs its result or leave to begin. A `write` needs leave to begin a clock or a child. */
-  readonly kind: "wait" | "activity" | "write"
-  /** Null if its result takes no turn: within an activity, whose own result replaces it, and among the compensations. */
+  /**
+   * A `wait` needs a result, and a `mark` the turn of an entry that the run has written. An `activity` needs its result or leave to
+   * begin. A `write` needs leave to begin a clock or a child.
+   */
+  readonly kind: "wait" | "mark" | "activity" | "write"
+  /** Null if its result takes no turn, as within an activity, whose own result replaces it. */
   readonly turn: Turn | null
   /** The number of turns that had been taken when it was asked. */
   readonly asked: number

@@ -17,6 +17,8 @@ export interface Race {
   readonly turn: Turn | null
   /** The number of finalizers that the workflow had when the race began. */
   readonly finalizers: number
+  /** True if a branch has an uninterruptible activity. That acquires something, or registers its compensation after the race. */
+  hasShield: boolean
 }
 
 const mark = Symbol("races")
@@ -35,7 +37,7 @@ export class Races {
   /** Call it on the fiber that begins the race. */
   begin(key: string, instance: Instance, turn: Turn | null): void {
     const { beginning } = this
-    this.open.set(key, { turn, finalizers: countFinalizers(instance) })
+    this.open.set(key, { turn, finalizers: countFinalizers(instance), hasShield: false })
     if (turn === null) return
     const own = this.pathOf(instance)
     this.paths.set(instance, own)
@@ -47,6 +49,10 @@ export class Races {
       return path
     }
     Object.defineProperty(instance, mark, { configurable: true, enumerable: true, get })
+  }
+
+  noteShield(path: Path): void {
+    for (const race of path.flatMap((key) => this.open.get(key) ?? [])) race.hasShield = true
   }
 
   end(key: string): Race | undefined {

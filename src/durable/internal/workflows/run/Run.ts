@@ -13,7 +13,7 @@ import * as Requests from "../../../../edition/Requests.js"
 import type { Instance } from "../../../../edition/Workflows.js"
 import type { Origin } from "../../step/Origin.js"
 import type { Engine } from "../Engine.js"
-import { type Entry, keys, type Turn } from "../execution/data.js"
+import { type Entry, entryOf, keys, type Turn } from "../execution/data.js"
 import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
@@ -54,6 +54,7 @@ export type Stop =
   /** `failure` is an exit, or empty after `Workflow.suspend`. */
   | { readonly _tag: "Suspend"; readonly failure: string }
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
+  | { readonly _tag: "Again" }
 
 export interface Setup {
   readonly engine: Engine
@@ -139,7 +140,9 @@ export class Run {
       this.unrecorded.delete(keys.activity(name, number))
       this.questions.onKey(keys.activity(name, number))
       this.setup.place.onProgress()
-    } else if (kind === "child") this.questions.onKey(keys.child(name))
+    } else if (kind === "start" || kind === "detach") this.questions.onKey(keys.start(name))
+    else if (kind === "patch") this.questions.onKey(keys.patch(name))
+    else if (kind === "child") this.questions.onKey(keys.child(name))
     else if (kind === "signal" || kind === "timer") this.questions.onKey(keys.deferred(name))
   }
 
@@ -160,10 +163,10 @@ export class Run {
 
   /**
    * Runs an activity for a fiber that cannot be interrupted. `intoResult` would open that fiber to interruption again, and so
-   * skip the activity in a finalizer. Only the end of the run cuts it off.
+   * skip the activity in a finalizer. Effect 3 interrupts even the children of such a fiber. Only the end of the run cuts it off.
    */
   shielded<A, R>(work: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
-    return Effect.flatMap(Effect.fork(Effect.interruptible(work)), (fiber) =>
+    return Effect.flatMap(Effect.forkDaemon(Effect.interruptible(work)), (fiber) =>
       Effect.ensuring(
         Effect.flatMap(this.park<Effect.Effect<A>>((answer) => void fiber.addObserver(answer)), (exit) => exit),
         Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
@@ -199,6 +202,17 @@ export class Run {
   /** Writes an entry, and waits until it is stored. */
   record(entry: Entry): Effect.Effect<void> {
     return this.park<void>((answer) => this.setup.link.add(entry, answer))
+  }
+
+  /** Like `record`, for an entry that has a turn under this key. In a replay it only waits for that turn. */
+  mark(key: string, turn: Turn | null, entry: Entry | undefined): Effect.Effect<void> {
+    const { history, questions, setup: { link } } = this
+    if (turn === null) return entry === undefined ? Effect.void : this.record(entry)
+    if (entry === undefined ? !history.results.has(key) : history.results.has(key)) {
+      return entry === undefined ? Effect.void : this.record({ ...entry, turn: null })
+    }
+    if (entry !== undefined && questions.claim(key)) link.add(entry)
+    return Effect.asVoid(this.ask(key, "mark", turn, undefined))
   }
 
   /** Returns the turn for a question that the running fiber asks now, or null within an activity. */
@@ -273,7 +287,8 @@ export class Run {
     }
     const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry &&
       !link.isBehind && link.urgent === 0
-    const isNew = kind !== "wait" && !turns.isReplaying && turns.taken === history.turns.length && !this.isUnderWay(key)
+    const isNew = (kind === "activity" || kind === "write") && !turns.isReplaying &&
+      turns.taken === history.turns.length && !this.isUnderWay(key)
     return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
   }
 
@@ -281,13 +296,14 @@ export class Run {
   ask(
     key: string,
     kind: Question["kind"],
-    given: Turn | null,
+    turn: Turn | null,
     within: Running | undefined
   ): Effect.Effect<Result | undefined> {
-    const turn = given?.isFinal === true ? null : given
     return Effect.suspend(() => {
       const asked = { key, kind, turn, asked: turn?.asked ?? this.turns.taken, isInActivity: within !== undefined }
-      if (kind !== "write") this.turns.onAsked(key)
+      if (kind !== "write" && this.turns.onAsked(key) && turn !== null) {
+        this.setup.link.add(entryOf("asked", { name: key, turn }))
+      }
       const result = this.answerAtOnce(asked)
       if (result !== null) return Effect.succeed(result)
       return this.park<Result | undefined>((answer) => {

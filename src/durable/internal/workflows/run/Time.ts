@@ -2,7 +2,8 @@
  * The Clock of a body. `Effect.timeout`, `Effect.retry` and `Effect.delay` decide by that Clock, so a replay must find it as the
  * first run did. The history therefore records each reading of the time of day, and the end of each plain sleep.
  *
- * A plain sleep has no name. It is known by the number of turns before it, and by its place among the sleeps since then.
+ * A plain sleep gets a name only when it ends or becomes durable. A replay gives that name, at the same turn, to the oldest sleep
+ * of the same length. Sleeps of one length end in the order in which they began, so that is the same one.
  */
 import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -14,29 +15,39 @@ import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { clockOfBody, isBetweenTries, WorkflowInstance } from "../../../../edition/Workflows.js"
 import { isTestClock } from "../../../../time/Durations.js"
-import { clockPrefix, entryOf, keys, type Turn } from "../execution/data.js"
+import { clockPrefix, type Entry, entryOf, keys, plainPrefix, type Turn } from "../execution/data.js"
 import { voidExit } from "../exits.js"
-import { type Run, sceneOf } from "./Run.js"
+import type { Cue } from "./History.js"
+import { type Run, type Scene, sceneOf } from "./Run.js"
 
 /** Like a sleep of `DurableClock`, a shorter one keeps its run in memory, and begins again after a crash. */
 const maxInMemoryMillis = 60_000
 
+/** `Schedule.jittered` gives a sleep between 0.8 and 1.2 times its length, and another one in each run. */
+const maxJitter = 1.5
+
 interface Sleep {
-  readonly name: string
+  /** The key under which it waits until it has a name. */
+  readonly key: string
   readonly turn: Turn
   readonly millis: number
   readonly beganAt: number
+  name: string | undefined
   timer: AnyFiber | undefined
 }
 
+const turnIn = (scene: Scene, fiber: AnyFiber): Turn | null => {
+  const instance = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), WorkflowInstance))
+  return instance === undefined ? null : scene.run.turnOf(scene, instance)
+}
+
 export class Time {
-  /** The sleeps that a timer in memory will end. */
+  /** The sleeps without a name, the oldest first. */
   private readonly pending = new Set<Sleep>()
-  /** Those whose time is over, and whose end is not yet recorded. */
+  /** The part of them whose time is over. */
   private readonly due = new Set<Sleep>()
-  /** The number of sleeps since the last turn, by the race around them. */
-  private counts = { taken: 0, byRace: new Map<string, number>() }
-  private reading = { taken: -1, millis: 0 }
+  private count = 0
+  private reading = { moment: -1, millis: 0 }
 
   constructor(private readonly run: Run) {}
 
@@ -48,6 +59,11 @@ export class Time {
     return this.due.size > 0
   }
 
+  /** The time of day stands still during a moment. Compensations may begin long after the last turn, so they get their own. */
+  get moment(): number {
+    return this.run.turns.taken + (this.run.phase === "ending" ? 0.5 : 0)
+  }
+
   /** Runs a body with this Clock. */
   provide<A, E, R>(body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return Effect.clockWith((real) => {
@@ -57,95 +73,139 @@ export class Time {
     })
   }
 
-  /** `isCertain` is false if the reader may only be a logger. Its reading then causes no write, and is stored with the next one. */
-  private read(real: Clock.Clock, isCertain: boolean): number {
-    const { run, run: { history, setup: { engine, link }, turns: { isReplaying, taken } } } = this
-    const [fiber, millis] = [Fibers.current(), Clocks.timeOfDay(real)]
-    const scene = fiber && sceneOf(fiber)
-    const within = scene?.within
-    // Effect runs an activity again that has interrupted itself, and the calls of that try repeat those of the last
-    if (within !== undefined && within.fiber === fiber && isBetweenTries(Fibers.contextOf(fiber!))) {
-      within.origin.restart()
-    }
-    if (scene?.run !== run || within !== undefined || run.phase !== "body" || engine.ground.isCheck) return millis
-    const known = history.times.get(taken) ?? (this.reading.taken === taken ? this.reading.millis : undefined)
-    if (isReplaying || history.times.has(taken)) return known ?? millis
-    if (known === undefined) {
-      this.reading = { taken, millis }
-      link.defer(entryOf("time", { number: taken, value: String(millis) }))
-    }
-    if (isCertain && link.storeDeferred()) run.wake()
-    return known ?? millis
+  private records(scene: Scene | undefined): scene is Scene {
+    return scene?.run === this.run && scene.within === undefined && this.run.phase !== "abandoned"
   }
 
-  private nameOf({ asked, races = [] }: Turn): string {
-    if (this.counts.taken !== asked) this.counts = { taken: asked, byRace: new Map() }
-    const [{ byRace }, race] = [this.counts, races.at(-1) ?? ""]
-    const count = (byRace.get(race) ?? 0) + 1
-    byRace.set(race, count)
-    return `${clockPrefix}#${asked}.${count}${race && ` in ${race.slice(race.indexOf("/") + 1)}`}`
+  /**
+   * Returns undefined where the real time applies. `isCertain` is false if the reader may only be a logger. Its reading then causes
+   * no write, and is stored with the next one.
+   */
+  private read(real: Clock.Clock, isCertain: boolean): number | undefined {
+    const { moment, run, run: { history, setup: { engine, link }, turns } } = this
+    const fiber = Fibers.current()
+    if (fiber === undefined) return undefined
+    const scene = sceneOf(fiber)
+    // Effect runs an activity again that has interrupted itself, and the calls of that try repeat those of the last
+    if (scene?.within?.fiber === fiber && isBetweenTries(Fibers.contextOf(fiber))) scene.within.origin.restart()
+    if (!this.records(scene) || engine.ground.isCheck) return undefined
+    if (this.reading.moment !== moment) {
+      const [stored, now] = [history.times.get(moment), Clocks.timeOfDay(real)]
+      this.reading = { moment, millis: stored ?? now }
+      if (stored === undefined && !turns.isReplaying) {
+        link.defer(
+          entryOf("time", { number: moment, value: String(now), turn: isCertain ? turnIn(scene, fiber) : null })
+        )
+      }
+    }
+    if (isCertain && link.storeDeferred()) run.wake()
+    return this.reading.millis
   }
 
   private sleep(real: Clock.Clock, duration: Duration.Duration): Effect.Effect<void> {
-    const { run, run: { history } } = this
+    const { run } = this
     const millis = Duration.toMillis(duration)
     return withFiber((fiber) => {
       const scene = sceneOf(fiber)
-      const instance = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), WorkflowInstance))
-      if (scene?.run !== run || scene.within !== undefined || instance === undefined) return real.sleep(duration)
-      if (millis <= 0 || millis === Infinity) return real.sleep(duration)
-      if (run.phase !== "body") return run.busy(real.sleep(duration))
-      // it never counts as the question of the body's own fiber, so code may add or remove a sleep between recorded steps
-      const turn = { ...run.turnOf(scene, instance)!, isMain: false }
-      const sleep: Sleep = { name: this.nameOf(turn), turn, millis, beganAt: run.setup.now(), timer: undefined }
-      const key = keys.deferred(sleep.name)
-      const end = Effect.asVoid(run.ask(key, "wait", turn, undefined))
-      if (history.results.has(key) || history.started.has(key)) return end
+      const asked = this.records(scene) && millis > 0 && millis < Infinity ? turnIn(scene, fiber) : null
+      if (asked === null) return real.sleep(duration)
+      // it never counts as the question of the body's own fiber, so code may add a sleep between recorded steps
+      const [key, turn] = [keys.deferred(`${clockPrefix}of ${millis} ms (${++this.count})`), {
+        ...asked,
+        isMain: false
+      }]
+      const sleep: Sleep = { key, turn, millis, beganAt: run.setup.now(), name: undefined, timer: undefined }
       const begin = Effect.map(
         Effect.fork(Effect.interruptible(Effect.map(real.sleep(duration), () => this.onDue(sleep)))),
         (timer) => void this.pending.add(Object.assign(sleep, { timer }))
+      )
+      const end = Effect.flatMap(
+        run.ask(key, "wait", turn, undefined),
+        () =>
+          sleep.name === undefined
+            ? Effect.void
+            : Effect.asVoid(run.ask(keys.deferred(sleep.name), "wait", turn, undefined))
       )
       return Effect.acquireUseRelease(begin, () => end, () => Effect.sync(() => this.forget(sleep)))
     })
   }
 
   private forget(sleep: Sleep): void {
-    if (this.pending.delete(sleep)) Fibers.interrupt(sleep.timer!)
-    this.due.delete(sleep)
+    const wasDue = this.due.delete(sleep)
+    if (this.pending.delete(sleep) && !wasDue) Fibers.interrupt(sleep.timer!)
   }
 
   private onDue(sleep: Sleep): void {
-    this.pending.delete(sleep)
     this.due.add(sleep)
-    if (this.run.isOver) this.endUnrecorded()
+    if (this.run.isOver) this.endDue()
     this.run.wake()
   }
 
-  /** Ends the sleeps that are due without an entry, because no replay will pass them in this way. */
-  endUnrecorded(): void {
-    const due = [...this.due]
-    this.due.clear()
-    for (const { name } of due) this.run.questions.release(keys.deferred(name))
+  /** With a name, the sleep waits for the turn of that name. Without one it ends at once, and leaves no trace. */
+  private release(sleep: Sleep, name?: string): void {
+    sleep.name = name
+    this.forget(sleep)
+    this.run.questions.release(sleep.key)
+  }
+
+  // ---- A replay
+
+  /** Does what the first run has done at this cue. Returns false if the body has not got there. */
+  follow({ moment, races, sleep }: Cue, mayGuess: boolean): boolean {
+    if (sleep === undefined) return this.reading.moment === moment
+    const ratioOf = ({ millis }: Sleep) => Math.max(millis / sleep.millis, sleep.millis / millis)
+    let best: Sleep | undefined
+    for (const one of this.pending) {
+      if (one.turn.races?.at(-1) !== races?.at(-1) || ratioOf(one) > (mayGuess ? maxJitter : 1)) continue
+      if (best === undefined || ratioOf(one) < ratioOf(best)) best = one
+      if (ratioOf(one) === 1) break
+    }
+    if (best !== undefined) this.release(best, sleep.name)
+    return best !== undefined
+  }
+
+  /** Ends the sleeps that are due, without an entry. */
+  endDue(): void {
+    for (const sleep of this.due) this.release(sleep)
+  }
+
+  /** Ends the sleep that would end next, without an entry. */
+  endNext(): void {
+    const endOf = ({ beganAt, millis }: Sleep) => beganAt + millis
+    this.release([...this.pending].reduce((first, one) => endOf(one) < endOf(first) ? one : first))
+  }
+
+  // ---- New entries
+
+  private record(sleep: Sleep, kind: "sleep" | "timer", fields: Partial<Entry>): void {
+    const { history, phase, questions, setup: { link }, turns } = this.run
+    const name = `${plainPrefix}${history.length + link.queued}`
+    const turn = { ...sleep.turn, asked: turns.taken, ...phase === "ending" && { isFinal: true } }
+    if (kind === "timer") questions.claim(keys.deferred(name))
+    link.add(entryOf(kind, { ...fields, name, turn, millis: sleep.millis }))
+    this.release(sleep, name)
   }
 
   /** Gives each sleep that is due its turn. */
   recordDue(): void {
-    const { due, run: { questions, setup: { link } } } = this
-    for (const { millis, name, turn } of due) {
-      questions.claim(keys.deferred(name))
-      link.add(entryOf("timer", { name, value: voidExit, turn, millis }))
-    }
-    due.clear()
+    for (const sleep of this.due) this.record(sleep, "timer", { value: voidExit })
   }
 
-  /** Replaces the timers of long sleeps by durable ones, so that the run can leave the memory. */
-  persistLong(): void {
-    const { link, now } = this.run.setup
-    for (const sleep of this.pending) {
-      const left = sleep.millis - (now() - sleep.beganAt)
-      if (left <= maxInMemoryMillis) continue
-      this.forget(sleep)
-      link.add(entryOf("sleep", { name: sleep.name, number: Math.ceil(left) }))
+  /**
+   * Replaces timers in memory by durable ones, which outlast the run. It takes all sleeps of one length or none, so that a replay
+   * finds them in their order. Returns false if it has taken none.
+   */
+  persist(which: "all" | "long" | "lasting"): boolean {
+    const { setup: { now }, turns } = this.run
+    const lengths = new Set<number>()
+    for (const { millis, turn } of this.pending) {
+      const isLong = millis > maxInMemoryMillis && (which === "long" || turn.asked < turns.taken)
+      if (which === "all" || isLong) lengths.add(millis)
     }
+    for (const sleep of this.pending) {
+      if (!lengths.has(sleep.millis)) continue
+      this.record(sleep, "sleep", { number: Math.max(0, Math.ceil(sleep.millis - (now() - sleep.beganAt))) })
+    }
+    return lengths.size > 0
   }
 }

@@ -126,5 +126,10 @@ export const activity = (
     )
   })
   warnOfReuse(run, key)
-  return nested(scene, Effect.flatMap(isClock ? resultOf(scene, key, turn) : obtain, complete))
+  const whole = nested(scene, Effect.flatMap(isClock ? resultOf(scene, key, turn) : obtain, complete))
+  const path = turn?.races
+  return path === undefined ? whole : Effect.flatMap(isInterruptible, (mayBeCut) => {
+    if (!mayBeCut) run.races.noteShield(path)
+    return whole
+  })
 }

@@ -19,7 +19,6 @@ import { briefOf } from "../../errors.js"
 import {
   describeKey,
   divergence,
-  type Entry,
   entryOf,
   keys,
   racePrefix,
@@ -112,7 +111,7 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
   const key = keys.deferred(name)
   if (run.phase === "abandoned") return Effect.interrupt
   const race = races.end(key)
-  const turn = race?.turn?.isFinal === true ? null : race?.turn ?? null
+  const turn = race?.turn ?? null
   const stored = history.results.get(key)
   if (stored !== undefined) {
     if (turn === null || !history.racesToReplay.has(key)) return Effect.void
@@ -120,14 +119,15 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
     const cause = `${divergence}result of ${
       describeKey(key)
     }, but its branches now give another. Move what they read into activities`
-    return history.maySkip ? Effect.void : run.halt({ _tag: "Block", cause })
+    if (!history.maySkip) return run.halt({ _tag: "Block", cause })
+    return Effect.zipRight(run.record(entryOf("skip", { name: key })), run.halt({ _tag: "Again" }))
   }
   const shortage = history.interruption === undefined && history.ending === undefined ? run.shortage : undefined
   if (shortage !== undefined) return nested(scene, run.halt({ _tag: "Block", cause: shortage }))
   // a branch may have won before the others have replayed all their work
   turns.skip((trace) => trace.races?.includes(key) === true)
   const hasCompensations = turn !== null && history.racesWithWork.has(key) &&
-    countFinalizers(instance) > race!.finalizers
+    (race!.hasShield || countFinalizers(instance) > race!.finalizers)
   const entry = entryOf("signal", { name, value, number: signalSources[hasCompensations ? "raceToReplay" : "body"] })
   if (turn === null || !questions.claim(key)) return run.record(entry)
   link.add(entry)
@@ -136,29 +136,17 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
   return Effect.asVoid(resultOf(scene, key, turn))
 }
 
-/** Begins a clock or a child, unless an earlier run has. */
-const begin = (
-  scene: Scene,
-  key: string,
-  turn: Turn | null,
-  entry: Entry,
-  isBegun: () => boolean
-): Effect.Effect<void> => {
-  const { run, within } = scene
-  if (isBegun()) return Effect.void
-  return nested(
-    scene,
-    Effect.flatMap(run.ask(key, "write", turn, within), () => isBegun() ? Effect.void : run.record(entry))
-  )
-}
+/** Waits for leave to begin a clock or a child, and then runs `write`. */
+const begin = (scene: Scene, key: string, turn: Turn | null, write: () => Effect.Effect<void>): Effect.Effect<void> =>
+  nested(scene, Effect.flatMap(scene.run.ask(key, "write", turn, scene.within), write))
 
 export const clock = (scene: Scene, instance: Instance, name: string, millis: number): Effect.Effect<void> => {
-  const { run } = scene
+  const { run, run: { history: { started } } } = scene
   const key = keys.deferred(name)
   if (millis === Infinity) return Effect.void
   warnOfReuse(run, key)
-  const entry = entryOf("sleep", { name, number: millis })
-  return begin(scene, key, run.turnOf(scene, instance), entry, () => run.history.started.has(key))
+  const write = () => started.has(key) ? Effect.void : run.record(entryOf("sleep", { name, number: millis }))
+  return started.has(key) ? Effect.void : begin(scene, key, run.turnOf(scene, instance), write)
 }
 
 export interface Child {
@@ -178,19 +166,18 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
     return isAwaited ? Effect.die(new Error(`the execution ${actorId} cannot wait for itself`)) : Effect.void
   }
   const turn = run.turnOf(scene, instance)
-  run.turns.onAsked(key)
-  run.wake()
   const isBegun = () => isDetached ? started.has(key) : started.get(key) === true
-  const start = isBegun() ?
-    Effect.void :
-    Effect.flatMap(payload, (value) =>
-      begin(
-        scene,
-        key,
-        turn,
-        entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value, turn }),
-        isBegun
-      ))
+  const write = (value: string | undefined) =>
+    run.mark(
+      keys.start(actorId),
+      turn,
+      isBegun()
+        ? undefined
+        : entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value: value!, turn })
+    )
+  const start = isBegun()
+    ? write(undefined)
+    : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
   if (!isAwaited) return start
   const result = Effect.flatMap(
     Effect.suspend(() => resultOf(scene, key, run.turnOf(scene, instance))),
@@ -210,12 +197,15 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
 export const patch = (scene: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
   const { run } = scene
   const { history: { ending, patches }, setup: { earlier }, turns } = run
-  turns.onAsked(keys.patch(name))
-  run.wake()
-  const mayHavePassed = turns.isReplaying || (run.phase === "ending" && turns.missingFinal !== undefined) ||
-    (turns.taken === turns.recorded && (earlier.wasLost || earlier.hasWaited || ending !== undefined))
-  const stored = patches.has(name)
-    ? Effect.void
-    : run.record(entryOf("patch", { name, number: Number(!mayHavePassed), turn: run.turnOf(scene, instance) }))
-  return Effect.map(stored, () => patches.get(name)!)
+  const [key, turn] = [keys.patch(name), run.turnOf(scene, instance)]
+  const answer = () => patches.get(name)!
+  if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
+  if (turns.isReplaying) {
+    // no turn can be put between the recorded ones, and a wait without one would change the order of the branches
+    patches.set(name, false)
+    run.setup.link.add(entryOf("patch", { name }))
+    return Effect.succeed(false)
+  }
+  const mayHavePassed = turns.taken === turns.recorded && (earlier.wasLost || earlier.hasWaited || ending !== undefined)
+  return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: Number(!mayHavePassed), turn })), answer)
 }
