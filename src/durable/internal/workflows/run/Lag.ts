@@ -82,8 +82,8 @@ export class Lag {
   }
 
   private get instead(): string {
-    const [other] = this.run.questions.held
-    return other === undefined ? "" : `, and asks for ${describeKey(other.key)}`
+    const { phase, questions: { held: [other] } } = this.run
+    return other === undefined || phase !== "ending" ? "" : `, and a compensation asks for ${describeKey(other.key)}`
   }
 
   private diverge({ asked, key }: Trace, what: string): Remedy {

@@ -42,11 +42,13 @@ const perform = (
   attempt: number,
   turn: Turn | null,
   mayBeCut: boolean
-): Effect.Effect<Stop | undefined> =>
-  Effect.uninterruptible(Effect.suspend(() => {
+): Effect.Effect<Stop | "taken" | undefined> =>
+  Effect.uninterruptible(Effect.suspend((): Effect.Effect<Stop | "taken" | undefined> => {
     const { setup: { instance: { executionId, interrupted, workflow }, link, now } } = run
     const { name } = activity
     const [key, beganAt] = [keys.activity(name, attempt), now()]
+    // another branch may have got leave for the same name
+    if (run.isUnderWay(key) || run.history.results.has(key) || run.phase === "abandoned") return Effect.succeed("taken")
     const instance = Object.assign(instanceOf(workflow, executionId), { interrupted })
     const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = within === undefined && isSleep(key)
@@ -119,10 +121,9 @@ export const activity = (
   }
   const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within), (result) => {
     if (result !== undefined) return Effect.succeed(result)
-    if (run.isUnderWay(key) || run.phase === "abandoned") return obtain
     return Effect.flatMap(
       Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
-      (stop) => stop === undefined ? resultOf(scene, key, turn) : run.halt(stop)
+      (stop) => stop === undefined ? resultOf(scene, key, turn) : stop === "taken" ? obtain : run.halt(stop)
     )
   })
   warnOfReuse(run, key)
