@@ -17,9 +17,12 @@ export const once = /^(PROMISE|Timeout|Immediate|PROCESSWRAP)$|REQ/
 export const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Tag<I, S>): S | undefined =>
   Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), tag))
 
-/** A fiber that outlives its step may run forever. */
-const counts = (fiber: AnyFiber): boolean =>
-  Fibers.poll(fiber) === null && serviceOf(fiber, CurrentOrigin)?.isEnded !== true
+/** A fiber that outlives its step or its job may run forever. The engine of workflows has an ended origin that belongs to neither. */
+const counts = (fiber: AnyFiber): boolean => {
+  const origin = serviceOf(fiber, CurrentOrigin)
+  const isLeftOver = origin?.isEnded === true && (origin.isOfStep || origin.job !== undefined)
+  return Fibers.poll(fiber) === null && !isLeftOver
+}
 
 export class RealWork {
   /** The number of resources so far. */
