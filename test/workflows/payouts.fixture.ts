@@ -119,6 +119,8 @@ const layer = Layer.unwrapScoped(Effect.map(gateway, (app) => listening(server, 
 
 process.on("disconnect", () => process.exit(1))
 const stop = new Promise((resolve) => process.on("SIGTERM", resolve))
+// Effect's server stops answering before it closes, and would then wait for a request that has come in between
+process.on("SIGTERM", () => setTimeout(() => server.closeAllConnections(), 1_000))
 const program = Effect.gen(function*() {
   yield* DurableActors.ready
   process.send!(server.address().port)

@@ -54,6 +54,8 @@ export class Quarantine implements Feature {
   onOffer(actor: Actor, item: MailboxItem): void {
     const { epoch } = actor
     const { call, message, storedAs } = item
+    // the steps of a workflow's execution run no code of the application. A suspect that runs alone may be waiting for one
+    if (epoch.inheritance.isUnclean && epoch.env.types.get(actor.type.name)?.pool !== undefined) return
     if (this.suspects.hasAny(epoch)) this.screen(actor, item)
     if (!epoch.inheritance.isUnclean || message === undefined || (call !== undefined && isNew(call.delivery))) return
     if (this.suspects.isEarly(epoch, storedAs === undefined ? 0 : epoch.env.time.now() - storedAs.dueAt)) {

@@ -82,6 +82,8 @@ const moves = new Set(["crash", "handover", "deploy", "rollback", "restore"])
 
 function* judgeStarts({ cuts, notes, program, run: { design, history } }: Evidence): Iterable<Finding> {
   const starts = notes.filter(({ kind }) => kind === "starts")
+  const results = notes.filter(({ kind }) => kind === "recalls")
+  const firstResults = results.filter((one) => results.find(({ subject }) => subject === one.subject) === one)
   for (const { at, clock, pass, position, subject } of starts) {
     const [recalled] = sure(notes, "recalls", subject)
     const began = notes.find((note) => note.pass === pass)!
@@ -94,7 +96,10 @@ function* judgeStarts({ cuts, notes, program, run: { design, history } }: Eviden
     if (earlier?.pass.process !== pass.process || design.storeFails || design.isReplicated) continue
     const isCut = earlier.pass !== pass &&
       cuts.some((cut) => cut.process === pass.process && earlier.at <= cut.at && cut.at <= at)
-    if (!isCut && !history.between(earlier.clock, clock + 1).some(({ kind }) => moves.has(kind))) {
+    // after a crash the run is a suspect until it records a result, and the quarantine cuts it off for each suspect step
+    const progress = firstResults.findLast((one) => one.position < earlier.position)?.clock ?? notes[0]!.clock
+    const isSuspect = earlier.pass !== pass && history.between(progress, clock + 1).some(({ kind }) => kind === "crash")
+    if (!isCut && !isSuspect && !history.between(earlier.clock, clock + 1).some(({ kind }) => moves.has(kind))) {
       yield ["without a fault an activity starts once", subject]
     }
   }
