@@ -163,7 +163,7 @@ story(
   }
 )
 
-story("an interruption waits for an activity that works beside a wait", function*({ host, log, step, undoable }) {
+story("an interruption waits for an activity that works beside a wait", function*({ host, log, undoable }) {
   const a = yield* host(
     "a",
     body(function*() {

@@ -3,7 +3,7 @@ import { Activity, Workflow } from "@effect/workflow"
 import { Clock, Duration, Effect, Schedule } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import { call, range, together } from "../durable-actors/stage.js"
+import { range, together } from "../durable-actors/stage.js"
 import {
   body,
   declare,
@@ -21,9 +21,7 @@ import {
 } from "./office.js"
 
 const Child = declare("Child")
-const child = body(function*(id) {
-  return id
-}, Child)
+const child = Child.toLayer(({ id }) => Effect.succeed(id))
 
 story("an activity that has timed out does not run again after a suspension", function*({ host, log, step }) {
   const a = yield* host(
@@ -196,7 +194,7 @@ for (const what of ["sleep", "time"]) {
       return expect([yield* statusAfter(a, 66_000), log.slice(3)]).toEqual(["waiting", ["charge x"]])
     }
     yield* Effect.delay(a.run(signal("end")), 5_000)
-    expect([yield* statusAfter(a, 1_000), [...seen].length, [...seen]]).toEqual(["succeeded", 3, expect.anything()])
+    expect([yield* statusAfter(a, 1_000), seen.size]).toEqual(["succeeded", 3])
   })
 }
 

@@ -262,7 +262,7 @@ export class Driver {
     const isAsleep = isNapping || time.isAsleep || run.busyCount > 0
     // the body runs code of its own, after which it may still register a compensation
     if (questions.isEmpty && !isNapping && !hasHalted) return this.pause()
-    // beside a concurrent wait, a branch may be about to ask, so only a later run can tell when the body rests
+    // if a concurrent branch waits, another may be about to ask, so only a later run can tell when the body rests
     if (place.isLeaving && (isHeld || (!isInterrupted && (isAsleep || questions.ofMain === undefined)))) {
       return this.moveOn()
     }

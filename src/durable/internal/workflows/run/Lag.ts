@@ -16,7 +16,7 @@ export type Remedy =
 
 const waitFor = (millis: number): Remedy => ({ _tag: "Wait", millis })
 
-/** How often sleeps end for one piece of missing work. A loop of sleeps would otherwise keep a replay going for ever. */
+/** How often sleeps end for one piece of missing work. A loop of sleeps would otherwise keep a replay going forever. */
 const maxEnds = 8
 
 export class Lag {
