@@ -1,6 +1,6 @@
 /** What runs beside a wait, or in a race, survives a suspension. */
 import { Workflow } from "@effect/workflow"
-import { Deferred, Effect } from "effect"
+import { Cause, Deferred, Effect } from "effect"
 import { expect } from "vitest"
 import { together } from "../durable-actors/stage.js"
 import { body, declare, finish, interrupt, race, resume, signal, start, statusAfter, story, wait } from "./office.js"
@@ -334,3 +334,17 @@ story(
     expect([yield* statusAfter(a, 3_000), log]).toEqual(["succeeded", expect.arrayContaining(["unlocked"])])
   }
 )
+
+story("a handler gets the same defect of a race in a replay", function*({ host }) {
+  const seen = []
+  const a = yield* host(
+    "a",
+    body(function*() {
+      const dying = race("r", [Effect.suspend(() => Effect.die(Object.assign(new Error("bug"), { code: 7 })))])
+      yield* Effect.catchAllCause(dying, (cause) => Effect.sync(() => seen.push(Cause.squash(cause).code)))
+      return yield* wait("go")
+    })
+  )
+  yield* a.run(Effect.all([start(), Effect.delay(signal("go"), 3_000), finish()]))
+  expect(seen).toEqual([7, 7])
+}, { crashes: true })

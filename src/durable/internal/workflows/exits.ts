@@ -77,6 +77,8 @@ export const exitOf = (text: string, defects: "decoded" | "encoded" = "decoded")
 
 export const isSuccess = (text: string): boolean => !text.startsWith("{\"errors\":")
 
+export const hasDefects = (text: string): boolean => !isSuccess(text) && !text.endsWith("\"defects\":[]}")
+
 /** Returns a short text of a failure, for operators. */
 export const describeExit = (text: string): string => {
   const exit = exitOf(text)

@@ -97,7 +97,7 @@ export const Entry = Schema.Struct({
 })
 export type Entry = typeof Entry.Type
 
-/** A replay skips the branches of a race that has ended, unless they have registered compensations. */
+/** A replay skips the branches of a race that has ended, unless they have registered compensations or have died. */
 export const signalSources = { outside: 0, body: 1, raceToReplay: 2 } as const
 
 /** What an operator has allowed with a `resume`. */

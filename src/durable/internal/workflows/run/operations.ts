@@ -26,7 +26,7 @@ import {
   type Turn,
   workflowIn
 } from "../execution/data.js"
-import { type AnyExit, decodeResult, exitOf, interruptedExit } from "../exits.js"
+import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit } from "../exits.js"
 import type { Result } from "./History.js"
 import type { Run, Scene } from "./Run.js"
 
@@ -126,13 +126,15 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
   if (shortage !== undefined) return nested(scene, run.halt({ _tag: "Block", cause: shortage }))
   // a branch may have won before the others have replayed all their work
   turns.skip((trace) => trace.races?.includes(key) === true)
-  const hasCompensations = turn !== null && history.racesWithWork.has(key) &&
-    (race!.hasShield || countFinalizers(instance) > race!.finalizers)
-  const entry = entryOf("signal", { name, value, number: signalSources[hasCompensations ? "raceToReplay" : "body"] })
+  const hasCompensations = race !== undefined && history.racesWithWork.has(key) &&
+    (race.hasShield || countFinalizers(instance) > race.finalizers)
+  // the body gets the defect itself now, and would get only its name and message from the history
+  const isReplayed = turn !== null && (hasCompensations || hasDefects(value))
+  const entry = entryOf("signal", { name, value, number: signalSources[isReplayed ? "raceToReplay" : "body"] })
   if (turn === null || !questions.claim(key)) return run.record(entry)
   link.add(entry)
   // a replay that runs the branches asks for the result only now, and any other asks at the beginning of the race
-  link.add(entryOf("received", { name: key, turn: hasCompensations ? { ...turn, asked: turns.taken } : turn }))
+  link.add(entryOf("received", { name: key, turn: isReplayed ? { ...turn, asked: turns.taken } : turn }))
   return Effect.asVoid(resultOf(scene, key, turn))
 }
 
