@@ -43,11 +43,13 @@ describe("synod simulate durable", () => {
   })
 
   it("runs the chosen scenario, and refuses a feature for one that has no table", { timeout: 120_000 }, async () => {
-    const words = ["simulate", "durable", "--scenario", "load", "--seeds", "1", "--json"]
-    const report = JSON.parse((await synod(words, { timeout: 60_000 })).stdout)
-    expect(report).toMatchObject({ violations: [], features: { bursts: 1 } })
-    expect(report.features).not.toHaveProperty("joints")
-    const refused = await synod([...words, "--feature", "keys"])
+    const wordsOf = (scenario: string) => ["simulate", "durable", "--scenario", scenario, "--seeds", "1", "--json"]
+    for (const scenario of ["load", "joints"]) {
+      const report = JSON.parse((await synod(wordsOf(scenario), { timeout: 60_000 })).stdout)
+      expect(report.violations).toEqual([])
+      expect("joints" in report.features).toBe(scenario === "joints")
+    }
+    const refused = await synod([...wordsOf("load"), "--feature", "keys"])
     expect(refused.stderr).toContain("--feature needs the scenario joints")
     expect(refused.status).toBe(2)
   })

@@ -1,11 +1,11 @@
 /** `ActorCheck` runs unchanged workflows. */
 import { expect, it } from "@effect/vitest"
-import { Activity, DurableDeferred, Workflow } from "@effect/workflow"
-import { Effect, Layer, Schedule, Schema } from "effect"
+import { Activity, Workflow } from "@effect/workflow"
+import { Effect, Layer, Schedule } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
 import { gives } from "../applications/toys.js"
-import { body, declare, interrupt, Job, start, wait } from "./office.js"
+import { body, declare, interrupt, Job, signal, start, wait } from "./office.js"
 import { payoutCheck, refund, Wallet } from "./payouts.js"
 
 const checkOf = (services, rest = {}) => ({
@@ -132,16 +132,29 @@ it("a body that changes a variable is not explored", () => {
   return gives(checkOf(services, { maxFaults: 0 }), "unknown", "changes `runs`")
 })
 
-it("a plain timeout of a wait is not explored", () => {
-  const Late = DurableDeferred.make("late", { success: Schema.String })
+it.each([100, "3 days"])("a plain timeout of %s can come before or after the signal", (duration) => {
   const services = body(function*() {
-    yield* Effect.ignore(Effect.timeout(DurableDeferred.await(Late), 100))
-    yield* activity("refund", refund)
+    yield* Effect.catchAll(Effect.timeout(wait("go"), duration), () => activity("refund", refund))
     return "done"
   })
   return gives(
-    checkOf(services, { maxFaults: 0, always: { never: (view) => refunds(view) === 0 } }),
-    "unknown",
-    "Use DurableClock.sleep"
+    checkOf(services, {
+      clients: { shop: start(), provider: signal("go") },
+      maxFaults: 0,
+      atEnd: { ends: (view) => view.executionsOf(Job)[0].status === "succeeded" },
+      sometimes: {
+        late: (view) => refunds(view) === 1,
+        inTime: (view) => view.executionsOf(Job)[0]?.status === "succeeded" && refunds(view) === 0
+      }
+    }),
+    "holds"
   )
+})
+
+it("a request outside of an activity, beside a wait, is not explored", () => {
+  const services = body(function*() {
+    yield* Effect.all([wait("go"), mail], { concurrency: 2 })
+    return "done"
+  })
+  return gives(checkOf(services, { maxFaults: 0 }), "unknown", "outside of an activity")
 })

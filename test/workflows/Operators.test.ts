@@ -164,9 +164,11 @@ story("interrupt compensates, terminate does not, and both are logged", function
   expect((yield* a.run(ActorWorkflows.list())).items.map(({ status }) => status)).toEqual(
     ["terminated", "terminated", "interrupted", "interrupted"]
   )
-  expect(logged(/the execution "\w+" of "Job", by the application/).map((line) => line.replace(/ the .*:/, "")))
+  expect(
+    logged(/the execution "\w+" of "Job", by the application/).map((line) => line.replace(/ the .*:/, "")).toSorted()
+  )
     .toEqual(
-      ["interrupt done", "terminate done", "interrupt nothing to do", "terminate nothing to do"].map((text) =>
+      ["interrupt done", "interrupt nothing to do", "terminate done", "terminate nothing to do"].map((text) =>
         `durable actors: ${text}`
       )
     )

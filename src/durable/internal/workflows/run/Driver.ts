@@ -44,8 +44,8 @@ const runBytes = 32_768
 
 /** Whether such a branch gets further before its run leaves the memory depends on time, which a model check does not count. */
 const busyBranch =
-  "waits for a signal, a durable sleep or a child, while its body also sleeps or calls outside of an activity. " +
-  "Use DurableClock.sleep, or move that into an Activity"
+  "waits for a signal, a durable sleep or a child, while its body uses a service outside of an activity. " +
+  "Move that into an Activity"
 
 const fenced: Verdict = { _tag: "Fenced" }
 
