@@ -10,11 +10,12 @@ import { haveOneSender, judgeListing, judgePlaces, judgeRefusal, withdrawersOf }
 import { describe, type Plan } from "./Plan.js"
 import { caller } from "./setting.js"
 
-/** Returns no dead letters if the store or the node fails. */
-const list = (run: Run) =>
+/** Returns no dead letters if the node fails, or if the store fails in the first listing and in all `repeats`. */
+const list = (run: Run, repeats = 0) =>
   Effect.gen(function*() {
     const judge = run.history.look()
-    const all = Effect.orElseSucceed(Stream.runCollect(DurableActors.deadLetters), () => [])
+    const listing = Effect.retry(Stream.runCollect(DurableActors.deadLetters), { times: repeats })
+    const all = Effect.orElseSucceed(listing, () => [])
     const letters = [...Option.getOrElse(yield* run.fleet.at(caller, () => all), () => [])]
     judgePlaces(run, letters)
     return { judge, letters }
@@ -23,9 +24,13 @@ const list = (run: Run) =>
 /** Longer than all attempts of a send that keeps crashing. */
 const failureMillis = 1_000
 
-const retryAll = (run: Run, isChosen: (letter: DurableActors.DeadLetter) => boolean): Effect.Effect<unknown> =>
+const retryAll = (
+  run: Run,
+  isChosen: (letter: DurableActors.DeadLetter) => boolean,
+  repeats = 0
+): Effect.Effect<unknown> =>
   Effect.gen(function*() {
-    let { judge, letters } = yield* list(run)
+    let { judge, letters } = yield* list(run, repeats)
     // the first of several letters of a sender fails again while the others stay, so that it could lose its place among them
     const first = letters.find((one, i) => letters.slice(i + 1).some((other) => haveOneSender(one, other)))
     if (first !== undefined && isChosen(first) && run.stage.draws.chance(0.6)) {
@@ -40,11 +45,14 @@ const retryAll = (run: Run, isChosen: (letter: DurableActors.DeadLetter) => bool
 export const retryDeadLetters = (run: Run): Effect.Effect<unknown> =>
   retryAll(run, ({ sender }) => !run.design.isStrict || sender === undefined)
 
+/** A listing in pages of one row has dozens of reads, so it rarely succeeds on a store that fails one read in seven. */
+const strictRepeats = 50
+
 /** With strict order, a dead letter holds back the calls of its sender, and thus a whole round. So it is retried during the round. */
 export const watchStrictLetters = (run: Run): Effect.Effect<never> => {
   const look = Effect.suspend(() =>
     run.history.steps.some(({ plan }) => plan.way === "send" && plan.mayDie)
-      ? retryAll(run, ({ sender }) => sender !== undefined)
+      ? retryAll(run, ({ sender }) => sender !== undefined, strictRepeats)
       : Effect.void
   )
   return Effect.forever(Effect.delay(look, 5 * run.design.tempo))
