@@ -4,7 +4,21 @@ import { Effect, Option } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../durable-actors/stage.js"
-import { body, declare, finish, Job, race, resume, signal, sleep, start, statusAfter, story, wait } from "./office.js"
+import {
+  body,
+  declare,
+  finish,
+  interrupt,
+  Job,
+  race,
+  resume,
+  signal,
+  sleep,
+  start,
+  statusAfter,
+  story,
+  wait
+} from "./office.js"
 
 const Child = declare("Child")
 
@@ -23,6 +37,63 @@ story("a patch in a race is false where the old path has run", function*({ host,
   )
   yield* b.run(finish())
   expect(log).toEqual(["old charge", "old mail"])
+})
+
+for (
+  const [name, added] of Object.entries({
+    "another patch": ActorWorkflows.patched("check"),
+    "a plain sleep": Effect.sleep(1_000),
+    "a short sleep": sleep("nap", 1_000),
+    "a durable sleep": sleep("nap", "2 minutes")
+  })
+) {
+  story(`a patch behind ${name} is false where a lost run may have passed it`, function*({ host, log, step }) {
+    const old = step("old charge", Effect.sleep(60_000))
+    const a = yield* host(
+      "a",
+      body(function*() {
+        return yield* old
+      })
+    )
+    yield* a.run(start())
+    yield* Effect.delay(a.kill, 300)
+    const b = yield* host(
+      "b",
+      body(function*() {
+        yield* added
+        return yield* (yield* ActorWorkflows.patched("card")) ? step("new charge") : old
+      })
+    )
+    yield* b.run(finish())
+    expect(log).toEqual(["old charge", "old charge"])
+  })
+}
+
+story("a patch applies again after the first step that follows a loss", function*({ host, log, step }) {
+  const layer = body(function*() {
+    yield* step("check", Effect.sleep(1_000))
+    yield* sleep("nap", "2 minutes")
+    return yield* step((yield* ActorWorkflows.patched("card")) ? "new charge" : "old charge")
+  })
+  const a = yield* host("a", layer)
+  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 300))
+  yield* (yield* host("b", layer)).run(finish())
+  expect(log).toEqual(["check", "check", "new charge"])
+})
+
+story("an interrupted activity of a lost run finishes behind a new patch", function*({ host, log, step, undoable }) {
+  const layerOf = (first) =>
+    body(function*() {
+      yield* first
+      yield* undoable("charge", Effect.sleep(60_000))
+      return yield* step("mail")
+    })
+  const a = yield* host("a", layerOf(Effect.void))
+  yield* a.run(start())
+  yield* Effect.delay(a.run(interrupt()), 300)
+  yield* a.kill
+  const b = yield* host("b", layerOf(ActorWorkflows.patched("p")))
+  expect([yield* b.run(finish()), log]).toEqual(["interrupted", ["charge", "charge", "undo charge"]])
 })
 
 story("a patch is false where the old path has started a child", function*({ host, log, step }) {

@@ -9,11 +9,10 @@ import { isMigrated } from "../../rows/jobNotes.js"
 import { actorKey } from "../../rows/rowKeys.js"
 import { Origin } from "../../step/Origin.js"
 import type { Engine, Registration } from "../Engine.js"
-import { anyKey, describeKey, type Entry, executionIdIn, type State, typeName } from "../execution/data.js"
+import { anyKey, describeKey, type Entry, executionIdIn, isSleep, type State, typeName } from "../execution/data.js"
 import { Block, Interrupt, Read, Rest, Resume, Signal, Write } from "../execution/declaration.js"
 import { Body } from "../run/Body.js"
 import { Driver } from "../run/Driver.js"
-import { isSleep } from "../run/History.js"
 import { type Line, Link } from "../run/Link.js"
 import { instanceOf } from "../run/operations.js"
 import { nowhere } from "../run/Place.js"
@@ -141,7 +140,11 @@ export class Replay implements Line {
       actorId,
       instance: instanceOf(registration.workflow, executionIdIn(actorId)),
       incarnation: state.incarnation,
-      earlier: { wasLost: state.isActive, hasWaited: state.waits.length > 0 },
+      earlier: {
+        wasLost: state.isActive,
+        isUncertain: state.isUncertain === true || state.isActive,
+        hasWaited: state.waits.length > 0
+      },
       now: env.tasks.now,
       isDry: true
     })

@@ -141,6 +141,11 @@ export const anyKey = "*"
 /** Effect gives the deferred of a clock this prefix, and also the activity that stands for a short sleep. */
 export const clockPrefix = "DurableClock/"
 
+const sleepKey = new RegExp(`^(deferred|activity \\d+) ${clockPrefix}`)
+
+/** A sleep has no effect, so code may add, remove or shorten one. */
+export const isSleep = (key: string): boolean => sleepKey.test(key)
+
 /** Begins the name that a plain sleep gets in the history. */
 export const plainPrefix = `${clockPrefix}#`
 
@@ -170,6 +175,8 @@ export const State = Schema.Struct({
   write: Int,
   /** True if activities may have begun that are not recorded. */
   isActive: Flag,
+  /** True from the loss of a run until the next recorded step. A sleep is none, because later code may have added it. */
+  isUncertain: Schema.optional(Flag),
   /** The activities of a run that is suspected of ending its process. */
   attempting: Text,
   isInterrupted: Flag,

@@ -1,6 +1,6 @@
 /** The history of an execution as a run has it in memory, arranged for the questions of a replay. */
 import type { JobNote } from "../../rows/records.js"
-import { clockPrefix, type Entry, forces, keys, signalSources, sizeOf, type Turn } from "../execution/data.js"
+import { type Entry, forces, isSleep, keys, signalSources, sizeOf, type Turn } from "../execution/data.js"
 
 export interface Result {
   readonly exit: string
@@ -28,11 +28,6 @@ export interface Pins {
   readonly generation: number
   readonly position: number
 }
-
-const sleepKey = new RegExp(`^(deferred|activity \\d+) ${clockPrefix}`)
-
-/** A sleep has no effect, so code may add, remove or shorten one. */
-export const isSleep = (key: string): boolean => sleepKey.test(key)
 
 const isPatch = (key: string): boolean => key.startsWith(keys.patch(""))
 
@@ -165,6 +160,11 @@ export class History {
     const aside = new Set(expected.length < all.length ? all.map(({ key }) => key) : [])
     for (const { key } of expected) aside.delete(key)
     return { expected, aside }
+  }
+
+  /** True if one of the turns in this range is neither a sleep nor a patch. */
+  hasStep(from: number, to: number): boolean {
+    return this.turns.slice(from, to).some(({ key }) => !isSleep(key) && !isPatch(key))
   }
 
   get cues(): ReadonlyArray<Cue> {

@@ -65,8 +65,11 @@ export interface Setup {
   readonly actorId: string
   readonly instance: Instance
   readonly incarnation: string
-  /** What the last run may have done after its last entry: it has begun activities, or has reached a wait. */
-  readonly earlier: { readonly wasLost: boolean; readonly hasWaited: boolean }
+  /**
+   * What the last run may have done after its last entry: it has begun activities, or has reached a wait. `isUncertain` is also
+   * true if an earlier run was lost, and the body has only slept since.
+   */
+  readonly earlier: { readonly wasLost: boolean; readonly isUncertain: boolean; readonly hasWaited: boolean }
   /** Milliseconds on a monotonic clock. */
   readonly now: () => number
   /** True in the check of a deploy. The run then only replays: it begins no work, and runs no compensation. */

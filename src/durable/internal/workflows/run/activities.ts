@@ -17,10 +17,10 @@ import {
 } from "../../../../edition/Workflows.js"
 import { briefOf } from "../../errors.js"
 import { CurrentOrigin } from "../../step/Origin.js"
-import { clockPrefix, entryOf, keys, type Turn } from "../execution/data.js"
+import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, exitOf, failureText, textOfExit } from "../exits.js"
 import { originOfActivity } from "./calls.js"
-import { isSleep, type Result } from "./History.js"
+import type { Result } from "./History.js"
 import { decoded, instanceOf, nested, resultOf, warnOfReuse } from "./operations.js"
 import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
 

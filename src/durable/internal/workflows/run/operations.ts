@@ -198,16 +198,16 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
  */
 export const patch = (scene: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
   const { run } = scene
-  const { history: { ending, patches }, setup: { earlier }, turns } = run
+  const { history, history: { ending, patches }, setup: { earlier }, turns } = run
   const [key, turn] = [keys.patch(name), run.turnOf(scene, instance)]
   const answer = () => patches.get(name)!
   if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
-  if (turns.isReplaying) {
-    // no turn can be put between the recorded ones, and a wait without one would change the order of the branches
-    patches.set(name, false)
-    run.setup.link.add(entryOf("patch", { name }))
-    return Effect.succeed(false)
-  }
-  const mayHavePassed = turns.taken === turns.recorded && (earlier.wasLost || earlier.hasWaited || ending !== undefined)
-  return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: Number(!mayHavePassed), turn })), answer)
+  const mayHavePassed = turns.isReplaying ||
+    (turns.taken === turns.recorded && (earlier.hasWaited || ending !== undefined)) ||
+    (earlier.isUncertain && !history.hasStep(turns.recorded, turns.taken))
+  if (!mayHavePassed) return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: 1, turn })), answer)
+  // The earlier run took no turn here. One that this run took would make all that follows look like new work.
+  patches.set(name, false)
+  run.setup.link.add(entryOf("patch", { name }))
+  return Effect.succeed(false)
 }
