@@ -1,6 +1,6 @@
 /** A prepared step has all that a step can do, and any owner can apply it or drop it. */
 import { Effect, Fiber, Schema, Stream } from "effect"
-import { DurableActor, DurableActors, Supervision } from "synod"
+import { Actor, DurableActor, DurableActors, Supervision } from "synod"
 import { describe, expect } from "vitest"
 import {
   call,
@@ -200,8 +200,8 @@ describe("a prepared step", () => {
 })
 
 describe("a full store", () => {
-  const fill = (node, Shop) =>
-    Effect.forEach([2_000, 200, 20, 1], (size) =>
+  const fill = (node, Shop, sizes = [2_000, 200, 20, 1]) =>
+    Effect.forEach(sizes, (size) =>
       Effect.iterate(0, {
         while: (i) => i >= 0,
         body: (i) =>
@@ -222,6 +222,27 @@ describe("a full store", () => {
       []
     ])
   }, { maxBytes: 40_000 })
+
+  // the node counts only the send of such a part, whereas the store needs room for the whole batch
+  for (const duration of ["2 seconds", "1 minute"]) {
+    story(`holds no lock if it has room for the send of a part of ${duration}, but not for its lock`, function*(stage) {
+      class Paint extends Actor.Message("Paint", { letter: Schema.String }) {}
+      const Zone = DurableActor.make("Zone", {
+        messages: [Paint],
+        state: Schema.String,
+        initial: () => ""
+      }).on({
+        Paint: (_, { letter }) => Effect.delay(Effect.succeed(letter.repeat(8_000)), duration)
+      })
+      const [Shop, { Judge, refusing }] = [makeShop(), makeJudge()]
+      const a = yield* stage.host("a", [Shop, Judge, Wallet, Zone], patient)
+      const paint = (letter) => DurableActor.part(Zone, "z", new Paint({ letter }))
+      yield* a.run(transaction([paint("a")]))
+      const open = yield* Effect.fork(outcomeOf(a.run(transaction([debit("ann", 1), paint("b"), refusing]))))
+      yield* later(fill(a, Shop, [1_500]), 100)
+      expect([yield* Fiber.join(open), yield* leftovers(stage)]).toEqual(["Full", []])
+    }, { maxBytes: 40_000 })
+  }
 
   story("has room for the steps of a transaction that commits, and its key waits for room", function*(stage) {
     const Shop = makeShop()

@@ -37,6 +37,8 @@ export class Capacity {
   /** What the store had left when it was last asked. */
   private free = 0
   private isMeasured = false
+  /** The size of the largest batch that the store has refused, until it has room for twice that. Otherwise 0. */
+  private lacking = 0
   private refusal = { at: -Infinity, bytes: 0 }
   private readonly refusedSends = new Map<string, number>()
   private polled = { at: -Infinity, commits: -1 }
@@ -70,6 +72,14 @@ export class Capacity {
       : !this.isTight && (this.store.usage === undefined || bytes <= assumedRoom)
   }
 
+  /**
+   * True if the store may refuse a batch of this size that makes it grow. Other steps find that out by trying, whenever the node
+   * reopens. A part of a transaction must not, because it would only run again, and keep the other actors locked.
+   */
+  mayRefuse(bytes: number): boolean {
+    return this.lacking > 0 && 2 * bytes > this.free
+  }
+
   /** Takes room for a step, or gives it back if `bytes` is negative. Returns false if there is not enough. */
   take(bytes: number): boolean {
     if (bytes > this.room) return false
@@ -88,10 +98,14 @@ export class Capacity {
     this.refusedSends.clear()
   }
 
-  /** The store has refused a batch of this size. */
+  /**
+   * The store has refused a batch of this size. It needs room for all of a batch, whereas a step takes only what it adds, so a
+   * step may pass here and be refused there again and again. Each such refusal halves the room, until this node refuses the step.
+   */
   onRefusal(bytes: number): void {
+    this.refusal = { at: this.tasks.now(), bytes: this.isTight ? Math.min(bytes, this.refusal.bytes / 2) : bytes }
     this.room = 0
-    this.refusal = { at: this.tasks.now(), bytes }
+    this.lacking = Math.max(this.lacking, bytes)
     this.tasks.warn("full", "the store is full, and refuses steps that make it grow")
     if (this.store.usage !== undefined) this.poll(this.polled.commits)
   }
@@ -109,7 +123,9 @@ export class Capacity {
   poll(commits: number): void {
     const { polled, store, tasks } = this
     const at = tasks.now()
-    if (this.isPolling || !(this.isTight || at - polled.at >= (commits === polled.commits ? 6 : 1) * pollMillis)) return
+    const isDue = this.isTight || this.lacking > 0 ||
+      at - polled.at >= (commits === polled.commits ? 6 : 1) * pollMillis
+    if (this.isPolling || !isDue) return
     if (store.usage === undefined) return this.observe(undefined)
     this.isPolling = true
     this.polled = { at, commits }
@@ -131,6 +147,7 @@ export class Capacity {
       const room = Math.max(0, usage.maxBytes - usage.bytes)
       this.room = age < this.holdMillis || usage.isFull ? Math.min(room, this.refusal.bytes / 2) : room
     }
+    if (2 * this.lacking <= this.free) this.lacking = 0
     const { warned } = this
     if (usage === undefined || fill < warnAbove || (now - warned.at < repeatMillis && fill < warned.fill + 0.05)) return
     this.warned = { at: now, fill }

@@ -37,7 +37,8 @@ export const checkLimits = (
   if (refusal !== undefined) return refusal
   // this check comes last, because it takes the room that it finds
   const growth = growthOf(draft, memory.rowBytes)
-  if (!capacity.take(growth)) return { _tag: "Refused", reason: "Full", detail: fullDetail, bytes: growth }
+  const isInDoubt = draft.input.transactionTimeout !== undefined && growth > 0 && capacity.mayRefuse(bytes)
+  if (isInDoubt || !capacity.take(growth)) return { _tag: "Refused", reason: "Full", detail: fullDetail, bytes: growth }
   return { _tag: "Fit", writes, bytes, growth }
 }
 

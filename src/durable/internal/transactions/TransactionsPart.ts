@@ -106,7 +106,9 @@ export class TransactionsPart implements StepPart {
         ? undefined
         : outbox.shortage(() => [{ accounts: [transactionAccounts.locks], bytes }])
       if (shortage !== undefined) return refusal("OutboxFull", shortage.detail)
-      if (!capacity.take(sizeOf(reserve, [send], nothing))) return refusal("Full", fullDetail)
+      if (capacity.mayRefuse(bytes) || !capacity.take(sizeOf(reserve, [send], nothing))) {
+        return refusal("Full", fullDetail)
+      }
       return { writes, sends: [send], apply: () => ledger.follow(lock) }
     }
   }
