@@ -18,6 +18,9 @@ const ownFiltersIn = (root: Described): ReadonlyArray<string> =>
     )
     .map(({ path }) => path)
 
+/** Whether a record has such a filter on its keys. */
+export const hasOwnKeyFilter = (root: Described): boolean => ownFiltersIn(root).some((path) => path.endsWith("[key]"))
+
 /** Returns the filters that may have changed between two releases, each with the condition for a deploy. */
 export const uncomparedFilters = (
   before: Described,

@@ -130,7 +130,9 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
     : entry._tag === "Skip"
     ? skipped(before, entry)
     : {
-      state: migrated(machine, before, { ...entry, version: known(machine, entry.version) }, index),
+      state: entry._tag === "Outcome"
+        ? before
+        : migrated(machine, before, { ...entry, version: known(machine, entry.version) }, index),
       result: new Results<never>(0, 0, [])
     }
 

@@ -1,5 +1,5 @@
 /**
- * Control entries are entries of the log that a leader writes for the replicas themselves. They are batches without
+ * Control entries are entries of the log that a node writes for the replicas themselves. They are batches without
  * commands, execute nothing and have no revision.
  *
  * A mark identifies a position at which all replicas have the same state. It has no bytes, and old releases read it as
@@ -20,11 +20,16 @@ export type Control =
   | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
   /** If the revision is `from`, it becomes `to` (`revisionSkip.ts`). */
   | { readonly _tag: "Skip"; readonly from: number; readonly to: number }
+  /** `failures` is a hash of the commands that have failed in the batch at `index` (`upgrade/outcomes.ts`). */
+  | { readonly _tag: "Outcome"; readonly index: number; readonly failures: number }
 
 /** Synod 0.1.0 and 0.2.0 refuse all but the first kind. */
 const VERSION = 1
 const MIGRATIONS = 2
 const SKIP = 3
+
+/** An outcome begins like a skip from this revision, which never occurs. So Synod 0.3.0 and 0.4.0 ignore it. */
+const noRevision = Number.MAX_SAFE_INTEGER
 
 /** The batch with a control entry. */
 export const controlBatch = (control: Control): Batch<never> => {
@@ -36,6 +41,9 @@ export const controlBatch = (control: Control): Batch<never> => {
   } else if (control._tag === "Skip") {
     writer.u8(SKIP)
     for (const number of [control.from, control.to]) writer.varint(number)
+  } else if (control._tag === "Outcome") {
+    writer.u8(SKIP)
+    for (const number of [noRevision, 0, control.index, control.failures]) writer.varint(number)
   }
   return new Batch<never>([], writer.finish(), () => [])
 }
@@ -45,7 +53,12 @@ export const controlOf = (bytes: Uint8Array): Control => {
   if (bytes.length === 0) return { _tag: "Mark" }
   const reader = new Reader(bytes)
   const kind = reader.u8()
-  if (kind === SKIP) return { _tag: "Skip", from: reader.varint(), to: reader.varint() }
+  if (kind === SKIP) {
+    const [from, to] = [reader.varint(), reader.varint()]
+    return from === noRevision
+      ? { _tag: "Outcome", index: reader.varint(), failures: reader.varint() }
+      : { _tag: "Skip", from, to }
+  }
   if (kind !== VERSION && kind !== MIGRATIONS) {
     throw new CodecError({ reason: `a control entry of kind ${kind}, which a later release wrote`, offset: -1 })
   }

@@ -23,7 +23,8 @@ import {
 } from "../../../ReplicatedStateMachine.js"
 import { Batch, commandsOf, type Results, Thrown, Unreadable } from "../batch.js"
 import type { Limit } from "../limits.js"
-import { sequenceAfter } from "../values/check.js"
+import { outcomeEntry } from "../upgrade/outcomes.js"
+import { isCheckedAt, sequenceAfter } from "../values/check.js"
 import { type Proposal, proposals } from "../values/copies.js"
 import { earliest, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
@@ -380,12 +381,16 @@ export class Client<S, C, R> {
     else flight.due = this.port.now() // the node restarts, or the session has ended
   }
 
-  private applied(flight: Flight<C, R>, index: number, { results }: Results<R>): void {
+  private applied(flight: Flight<C, R>, index: number, given: Results<R>): void {
     this.end(flight)
     this.appliedAt = this.port.now()
     this.patience.answered(this.appliedAt - flight.begun)
     this.reads.saw(index)
+    if (this.port.recordsOutcomes === true && flight.batch.size > 0 && isCheckedAt(flight.sequence)) {
+      return this.recordOutcome(flight, index, given)
+    }
     const { operations } = flight
+    const { results } = flight.results ?? given
     const { copyOf } = this.port
     for (let i = 0; i < operations.length; i++) {
       const operation = operations[i]
@@ -399,6 +404,17 @@ export class Client<S, C, R> {
       )
     }
     this.flushSoon()
+  }
+
+  /** Passes the operations of an executed batch on to the entry that records its outcome. */
+  private recordOutcome(executed: Flight<C, R>, index: number, results: Results<R>): void {
+    const { operations, session } = executed
+    if (session !== this.session) return this.giveUp(executed, unknown("SessionExpired"))
+    const flight = new Flight<C, R>(session, ++this.sequence, outcomeEntry(index, results), operations, this.port.now())
+    flight.results = results
+    flight.open = 1 // the commands were executed, so no failure may say `Unavailable`, or send them again
+    this.flights = [...this.flights, flight]
+    this.attempt(flight)
   }
 
   /** The session has expired. This attempt was not executed. An earlier attempt may have been. */

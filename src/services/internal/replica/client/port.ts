@@ -34,6 +34,8 @@ export interface Port<S, C, R> {
   readonly reservationOf?: ((command: C, bytes: number) => number) | undefined
   /** Whether the replicas must check the next batch (`../values/check.ts`). */
   readonly isChecked?: () => boolean
+  /** Whether the log must have the outcome of a checked batch before its callers get an answer (`../upgrade/outcomes.ts`). */
+  readonly recordsOutcomes?: boolean
   /** Whether the node is between two lifetimes. It then knows neither its members nor its state, so no batch is formed. */
   readonly isRestarting?: () => boolean
   /** The mark of the next batch, if a member has a narrower Schema of the state. */

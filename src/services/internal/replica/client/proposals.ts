@@ -100,6 +100,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       soon: (turn) => AsyncContext.scheduleOutside(queueMicrotask, turn),
       busy: () => alarm.ring(),
       isRestarting: () => host.state() === undefined,
+      recordsOutcomes: layout.recordsOutcomes,
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
         return members.length > 0 && members.every(({ node }) => checks(node))

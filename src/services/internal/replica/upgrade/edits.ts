@@ -7,6 +7,7 @@ import * as Either from "effect/Either"
 import type { Description } from "../../../../codec/description/description.js"
 import { uncomparedFilters } from "../../../../codec/description/ownFilters.js"
 import { placesIn } from "../../../../codec/description/places.js"
+import type { Described } from "../../../../codec/description/shape.js"
 import { bare } from "../../../../codec/description/typeNames.js"
 import { keyTestOf } from "../../../../codec/schema/recordKeys.js"
 import { declaring, editedSideOf, editsOf, readEdited, undeclaring } from "../../../../codec/translation/declared.js"
@@ -38,6 +39,9 @@ const sideOf = <A>(side: Codec<A> | Stored): EditedSide =>
   typeof side !== "string" && "encode" in side
     ? editedSideOf(side)
     : Either.getOrThrowWith(readEdited(side), (reason) => new InvalidDescription({ reason }))
+
+/** The shape that a description stands for. */
+export const nodeOf = (description: Stored): Described => sideOf(description).node
 
 const relationOf = <A>(before: Stored, after: Codec<A> | Stored) =>
   relateSides(sideOf(before), sideOf(after), { isDry: true })

@@ -46,6 +46,8 @@ export interface Layout extends SchemaHistory {
   /** The states from which this node has dropped values. */
   readonly kept: KeptStates
   readonly cleanStop: CleanStop
+  /** Whether the log must have the outcome of a batch before its callers get an answer (`outcomes.ts`). */
+  readonly recordsOutcomes: boolean
   /** The undeclared fields that the data have and this release lacks, until it has a snapshot without them. */
   dropping: ReadonlyArray<Difference>
   /** Whether the data from which the node has started have no snapshot with the state of this release. */

@@ -45,6 +45,7 @@ import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
+import { RecordedOutcomes, recordsOutcomes } from "./outcomes.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { applyOfStages, versionCodec } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
@@ -59,6 +60,8 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly initial: InitialState<Versioned<S>>
   readonly kept = new KeptStates()
   readonly cleanStop = new CleanStop()
+  readonly recordsOutcomes: boolean
+  readonly outcomes: RecordedOutcomes
   private readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
   private readonly losses = new Map<string, ReadonlyArray<Difference>>()
@@ -80,6 +83,16 @@ export class SchemaReader<S, C, R> implements Layout {
     this.known = new KnownSchemas(machine)
     this.reader = new BatchReader(machine, this.known, () => this.previous)
     this.text = this.known.text
+    // a faulty member of PBFT could record a false outcome, and thereby keep the others from starting
+    this.recordsOutcomes = this.mayDrop && recordsOutcomes(this.text)
+    this.outcomes = new RecordedOutcomes({
+      machine: machine.name,
+      tokenAt: (index) => this.replayToken(index),
+      onAccepted: (index, warning) => {
+        this.kept.warn(warning)
+        this.converted(index) // without a snapshot, the next start would need the token again
+      }
+    })
     const version = this.known.own.minVersion
     const first = { state: machineAt(machine, version).initial, revision: 0, version }
     this.initial = new InitialState({
@@ -245,7 +258,9 @@ export class SchemaReader<S, C, R> implements Layout {
         if (before.version < minVersion) {
           executable(machine.name, "the log", () => this.known.assertMigrations(before.version))
         }
-        return apply(before, batch, index, series, sequence)
+        const applied = apply(before, batch, index, series, sequence)
+        this.outcomes.verify(index ?? 0, applied.result)
+        return applied
       },
       decode: (bytes) => {
         const image = own.decode(bytes)
@@ -347,6 +362,8 @@ export class SchemaReader<S, C, R> implements Layout {
     const foreign = lastForeign(durable)
     const seen = this.cleanStop.recovered(log.last)
     const applied = Math.max(log.floor, snapshot?.index ?? 0)
+    this.outcomes.clear()
+    for (let index = applied + 1; index <= log.last; index++) this.outcomes.note(log.at(index)?.command, applied)
     if (seen > applied && isBehind({ applied, durable })) {
       this.assertReplayable(durable, seen)
       this.kept.warn(this.replayWarning(this.previous))
