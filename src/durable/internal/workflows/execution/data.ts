@@ -175,7 +175,7 @@ export const State = Schema.Struct({
   write: Int,
   /** True if activities may have begun that are not recorded. */
   isActive: Flag,
-  /** True from the loss of a run until the next recorded step. A sleep is none, because later code may have added it. */
+  /** True from the loss of a run until the next recorded step. A sleep does not count, because later code may have added it. */
   isUncertain: Schema.optional(Flag),
   /** The activities of a run that is suspected of ending its process. */
   attempting: Text,
