@@ -76,6 +76,18 @@ export const headline: ReadonlyArray<Row> = [
     others: [erlang]
   },
   {
+    text: "the same with generator methods and a service",
+    brief: "plain actors with generator methods",
+    suite: "actor",
+    cases: [
+      { group: "generator ping-pong", label: "ping-pong" },
+      { group: "generator ring", label: "ring" },
+      { group: "generator big", label: "all to all" }
+    ],
+    ours: "a generator and a service",
+    others: [erlang]
+  },
+  {
     text: "the same with `Effect.gen` and a service",
     brief: "plain actors with `Effect.gen`",
     suite: "actor",

@@ -106,6 +106,9 @@ export const questions: { readonly [name: string]: Question } = {
   "generators": {
     suite: "actor",
     cases: {
+      "generator ping-pong": { operations: 1_000_000, shares: { [erlang]: 0.5 } },
+      "generator ring": { operations: 1_600_000, shares: { [erlang]: 0.5 } },
+      "generator big": { operations: 1_228_800 },
       "Effect.gen ping-pong": generators,
       "Effect.gen ring": generators,
       "Effect.gen big": { ...generators, operations: 204_800 }

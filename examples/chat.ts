@@ -24,11 +24,10 @@ const Room = DurableActor.make("Room", {
     self.remind("silence", { after: "1 second" }, new Close()) // replaces the reminder of the last line
     return lines + 1
   },
-  History: (lines, { before }) =>
-    Effect.gen(function*() {
-      const rows = yield* self.collections.history.range({ before, reverse: true, limit: 2 })
-      return Actor.reply(rows.map(([number, line]) => ({ number, line })), lines)
-    }),
+  *History(lines, { before }) {
+    const rows = yield* self.collections.history.range({ before, reverse: true, limit: 2 })
+    return Actor.reply(rows.map(([number, line]) => ({ number, line })), lines)
+  },
   Close: (lines) => {
     self.publish(`${self.id} closes after ${lines} lines`)
     self.delete()

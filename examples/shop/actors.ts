@@ -49,13 +49,12 @@ export const ShowLive = Show.on((self) => {
         return vacancies.map((free, section) => free + countIn(section, seats))
       }),
     Vacancies: (vacancies) => Actor.reply(vacancies, vacancies),
-    SeatMap: (vacancies, { section }) =>
-      Effect.gen(function*() {
-        const from = section * hall.seatsInSection
-        const rows = new Map(yield* taken.range({ from, before: from + hall.seatsInSection }))
-        const map = Array.from({ length: hall.seatsInSection }, (_, at) => rows.get(from + at)?.status ?? "free")
-        return Actor.reply(map, vacancies)
-      })
+    *SeatMap(vacancies, { section }) {
+      const from = section * hall.seatsInSection
+      const rows = new Map(yield* taken.range({ from, before: from + hall.seatsInSection }))
+      const map = Array.from({ length: hall.seatsInSection }, (_, at) => rows.get(from + at)?.status ?? "free")
+      return Actor.reply(map, vacancies)
+    }
   }
 })
 
@@ -80,21 +79,20 @@ export const orderWith = <R>(refund: RefundJob<R>) =>
     }
 
     return {
-      Place: (order, { tickets }) =>
-        Effect.gen(function*() {
-          if (order.status !== "new") return yield* reject("This order has been placed before.")
-          if (!isCart(tickets)) return yield* reject(`Choose 1 to ${maxTickets} different seats.`)
-          tellShows(tickets, Hold)
-          self.remind("expiry", { after: holdMillis }, new Expired())
-          return accept({
-            status: "holding",
-            customer: self.caller ?? "box office",
-            tickets,
-            cents: priceOf(tickets),
-            expiresAt: (yield* Clock.currentTimeMillis) + holdMillis,
-            awaited: showsOf(tickets).size
-          })
-        }),
+      *Place(order, { tickets }) {
+        if (order.status !== "new") return yield* reject("This order has been placed before.")
+        if (!isCart(tickets)) return yield* reject(`Choose 1 to ${maxTickets} different seats.`)
+        tellShows(tickets, Hold)
+        self.remind("expiry", { after: holdMillis }, new Expired())
+        return accept({
+          status: "holding",
+          customer: self.caller ?? "box office",
+          tickets,
+          cents: priceOf(tickets),
+          expiresAt: (yield* Clock.currentTimeMillis) + holdMillis,
+          awaited: showsOf(tickets).size
+        })
+      },
       Held: (order): Checkout => {
         if (order.status !== "holding") return order
         return { ...order, awaited: order.awaited - 1, status: order.awaited > 1 ? "holding" : "held" }

@@ -9,7 +9,8 @@
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import type { Handlers, MessageClass, Reply } from "../declare/Actor.js"
+import type { MessageClass, Reply } from "../declare/Actor.js"
+import type { AnyHandlers, Needs } from "../declare/internal/generators.js"
 import type { NotAState, StateOf } from "../declare/internal/state.js"
 import type { Reason } from "./DeathWatch.js"
 import { later as makeLater } from "./internal/Envelope.js"
@@ -126,7 +127,6 @@ export const interruptible: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.
 
 type ErrorOf<I> = I extends Effect.Effect<infer _S, infer E, infer _R> ? E : never
 type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never
-type Required<H> = { readonly [K in keyof H]: H[K] extends (...args: never) => infer O ? ContextOf<O> : never }[keyof H]
 
 /** @since 0.1.0 */
 export type { Behavior, Definition } from "./internal/types.js"
@@ -174,12 +174,12 @@ export const make = <
   readonly stopping?: (state: StateOf<I>, reason: Reason) => Effect.Effect<void, never, RS>
   readonly afterBatch?: (state: StateOf<I>) => StateOf<I>
 }): {
-  readonly on: <const H extends Handlers<StateOf<I>, InstanceType<Classes[number] | Private[number]>>>(
+  readonly on: <const H extends AnyHandlers<StateOf<I>, InstanceType<Classes[number] | Private[number]>>>(
     handlers: H | ((self: Self<InstanceType<Classes[number] | Private[number]>>) => H)
   ) => Behavior<
     InstanceType<Classes[number]>,
     ErrorOf<I>,
-    Exclude<ContextOf<I> | Required<H> | RS, Scope.Scope>
+    Exclude<ContextOf<I> | Needs<H> | RS, Scope.Scope>
   >
 } => ({
   on: (handlers) => ({

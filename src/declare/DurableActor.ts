@@ -7,7 +7,6 @@ import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import type { Handlers } from "./Actor.js"
 import type {
   CollectionSchema,
   CollectionSchemas,
@@ -18,6 +17,7 @@ import type {
   RowConversions
 } from "./internal/collections.js"
 import { type Exposed, exposedOf, type Exposure } from "./internal/exposed.js"
+import type { AnyHandlers, Needs, Program } from "./internal/generators.js"
 import type { AnyClass, AnyRequest, Success, Tagged } from "./internal/messages.js"
 import type { NotAState, Returned } from "./internal/state.js"
 import type { Supervision } from "./internal/supervision.js"
@@ -31,8 +31,6 @@ export type { Exposed } from "./internal/exposed.js"
 export type { Behavior, Type } from "./internal/types.js"
 
 type Of<Classes extends ReadonlyArray<AnyClass>> = InstanceType<Classes[number]>
-type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never
-type Needs<H> = { readonly [K in keyof H]: H[K] extends (...args: never) => infer O ? ContextOf<O> : never }[keyof H]
 
 /** The service of the runtime, which each handler has. Effect 3 and 4 name the key of its tag differently. */
 type DurableActors = { readonly Id: "synod/DurableActors" } | { readonly key: "synod/DurableActors" }
@@ -53,7 +51,7 @@ type JobHandlers<Job extends Tagged, M> = {
   readonly [Tag in Job["_tag"]]: (
     job: Extract<Job, { readonly _tag: Tag }>,
     context: JobContext
-  ) => Effect.Effect<M | void, unknown, unknown>
+  ) => Effect.Effect<M | void, unknown, unknown> | Program<M | void, unknown>
 }
 
 /**
@@ -72,7 +70,7 @@ export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tag
    * Adds the handlers of the messages, and those of the jobs. A job may return a message, which its actor then handles
    * exactly once.
    */
-  readonly on: <const H extends Handlers<S, All>, const J extends JobHandlers<Job, All>>(
+  readonly on: <const H extends AnyHandlers<S, All>, const J extends JobHandlers<Job, All>>(
     handlers: H | ((self: SelfWith<All, Event, Job, C>) => H),
     ...jobs: [Job] extends [never] ? [] : [jobs: J]
   ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>, Indexes, C, {

@@ -36,6 +36,7 @@ const toolkit = {
   queueEffectful: () => import("./toolkits/effect.js").then((all) => all.queueEffectful()),
   mailboxEffectful: () => import("./toolkits/effect.js").then((all) => all.mailboxEffectful()),
   synodGenerators: () => import("./toolkits/synod.js").then((all) => all.generators()),
+  synodMethods: () => import("./toolkits/synod.js").then((all) => all.methods()),
   queueGenerators: () => import("./toolkits/effect.js").then((all) => all.queueGenerators())
 }
 
@@ -74,6 +75,11 @@ const effectful = (workload: Workload, erlangName: string): ReadonlyArray<Implem
 const generators = (workload: Workload, erlangName: string): ReadonlyArray<Implementation> => [
   row("Effect.gen and a service", "ours", undefined, effect, started(workload, toolkit.synodGenerators, renewed)),
   row("Effect Queue loop", "peer", "queue", effect, started(workload, toolkit.queueGenerators, renewed), 0.5),
+  erlang(erlangName)
+]
+
+const methods = (workload: Workload, erlangName: string): ReadonlyArray<Implementation> => [
+  row("a generator and a service", "ours", undefined, effect, started(workload, toolkit.synodMethods, renewed)),
   erlang(erlangName)
 ]
 
@@ -176,8 +182,8 @@ const withEffects = (style: string, rows: typeof effectful, divisor: number) =>
 
 const messagingEffectful = [
   ...shapes.filter(({ workload }) => workload !== flood).map(withEffects("effectful", effectful, 2)),
-  ...shapes.filter(({ workload }) => [pingPong, ring, big].includes(workload)).map(
-    withEffects("Effect.gen", generators, 20)
+  ...[withEffects("generator", methods, 4), withEffects("Effect.gen", generators, 20)].flatMap((groupOf) =>
+    shapes.filter(({ workload }) => [pingPong, ring, big].includes(workload)).map(groupOf)
   )
 ]
 

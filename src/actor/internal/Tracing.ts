@@ -12,6 +12,7 @@ import type { Cell } from "./Cell.js"
 import { CellImpl } from "./CellImpl.js"
 import { Answered, type Ask, Delivery } from "./Envelope.js"
 import { spanHere } from "./fiber.js"
+import { lifted } from "./generators.js"
 import { type Handler, Table } from "./Handlers.js"
 import type { Tagged, Verdict } from "./types.js"
 
@@ -72,7 +73,7 @@ const follow = (cell: Cell, handler: Handler, name: string, actor: string): Hand
   arrivals.delete(message as object)
   if (parent === undefined) return handler(state, message)
   const handled = Effect.suspend(() => {
-    const result = handler(state, message)
+    const result = lifted(handler(state, message), state)
     return isEffect(result) ? result : Effect.succeed(result)
   })
   if (!parent.sampled) return Effect.withParentSpan(handled, parent)

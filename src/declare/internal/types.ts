@@ -6,6 +6,7 @@ import type * as Effect from "effect/Effect"
 import type * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
 import type { Collections, CollectionSchemas, Index } from "./collections.js"
+import type { Program } from "./generators.js"
 import type { AnyClass, Tagged } from "./messages.js"
 import type { Supervision } from "./supervision.js"
 import type { FailureOf, Part, TransactionOutcomes } from "./transactions.js"
@@ -179,6 +180,10 @@ export type Handlers = Readonly<Record<string, ((state: unknown, message: Tagged
 export interface Code {
   readonly handlers: Handlers | ((self: Self<Tagged, unknown, Tagged>) => Handlers)
   readonly jobs: Readonly<
-    Record<string, ((job: Tagged, context: JobContext) => Effect.Effect<Tagged | void, unknown>) | undefined>
+    Record<
+      string,
+      | ((job: Tagged, context: JobContext) => Effect.Effect<Tagged | void, unknown> | Program<Tagged | void, unknown>)
+      | undefined
+    >
   >
 }

@@ -10,6 +10,7 @@ import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
+import type { Needs as NeedsOfAll, Program } from "../../declare/internal/generators.js"
 import type {
   Behavior,
   CallOptions,
@@ -40,19 +41,17 @@ type Replacements<T> = {
   readonly [Job in JobOf<T> as Job["_tag"]]?: (
     job: Job,
     context: JobContext
-  ) => Effect.Effect<MessageOf<T> | void, unknown, unknown>
+  ) => Effect.Effect<MessageOf<T> | void, unknown, unknown> | Program<MessageOf<T> | void, unknown>
 }
 
 type Values<A> = A[keyof A]
 type NeedsOf<T> = T extends Behavior<never, unknown, unknown, infer R> ? R : never
-type NeedsOfJob<F> = F extends (...args: never) => infer A ? NeedsOfEffect<A> : never
-type NeedsOfEffect<A> = A extends Effect.Effect<infer _A, infer _E, infer R> ? R : never
 
 /** The services of the handlers, of the jobs that stay, and of those that replace the others. */
 type Needs<T, Jobs> =
   | PartOf<T, "handlerNeeds", NeedsOf<T>>
   | Values<Omit<PartOf<T, "jobNeeds", unknown>, keyof Jobs>>
-  | NeedsOfJob<Values<Jobs>>
+  | NeedsOfAll<Jobs>
 
 /**
  * How the actor begins, and what surrounds it. The options of `DurableActors.layer` apply too.

@@ -19,3 +19,16 @@ const after = <S>(told: Effect.Effect<unknown>, state: S) =>
   }) as S
 
 export const generatorSteps = { after, step: <S>(state: S) => after(Effect.void, state) }
+
+/** The same body in one generator function, as a handler that is a generator method has it. */
+function* run<S>(told: Effect.Effect<unknown>, state: S) {
+  const meter = yield* Meter
+  meter.handled++
+  yield* told
+  return state
+}
+
+export const methodSteps = {
+  after: <S>(told: Effect.Effect<unknown>, state: S) => run(told, state) as S,
+  step: <S>(state: S) => run(Effect.void, state) as S
+}

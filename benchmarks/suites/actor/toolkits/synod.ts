@@ -9,7 +9,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import { type Handlers, loopTellAll, type Message, plainSteps, type Tag, type Toolkit } from "../Toolkit.js"
-import { generatorSteps, type Provide, withMeter } from "./generators.js"
+import { generatorSteps, methodSteps, type Provide, withMeter } from "./generators.js"
 
 const fields = { n: Schema.Int }
 class Ping extends Actor.Message("Ping", fields) {}
@@ -70,4 +70,9 @@ export const effectful = async (provide?: Provide): Promise<Toolkit<Ref, Effect.
 export const generators = async (): Promise<Toolkit<Ref, Effect.Effect<void>>> => ({
   ...await effectful(withMeter),
   ...generatorSteps
+})
+
+export const methods = async (): Promise<Toolkit<Ref, Effect.Effect<void>>> => ({
+  ...await effectful(withMeter),
+  ...methodSteps
 })

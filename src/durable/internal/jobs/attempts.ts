@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import { lifted } from "../../../actor/internal/generators.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import { surrounded } from "../../../edition/Surroundings.js"
@@ -104,7 +105,7 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
     Effect.gen(function*() {
       const { code, job, type } = yield* read(attempted)
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
-      const work = handler(job, { id: row.id, key: row.key })
+      const work = lifted(handler(job, { id: row.id, key: row.key }))
       refusePromise(work, `the job ${job._tag}`)
       const result = yield* Effect.scoped(work)
       // a job whose type is `void` may return anything, but a message of another actor is refused

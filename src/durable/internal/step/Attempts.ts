@@ -5,6 +5,7 @@ import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
+import { lifted } from "../../../actor/internal/generators.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { refusePromise } from "../../../core/internal/promises.js"
 import { type Gate, surrounded } from "../../../edition/Surroundings.js"
@@ -72,6 +73,7 @@ export class Attempts {
       if (trace !== undefined) result = this.traced(draft, trace, message, handler)
       else if (around === undefined) result = handler(state.value, message)
       else result = around(() => handler(state.value, message))
+      result = lifted(result)
     } catch (error) {
       return this.undo(crashed(error))
     }
@@ -87,7 +89,7 @@ export class Attempts {
   private traced(draft: Draft, trace: records.Trace, message: Tagged, handler: NonNullable<Handlers[string]>): unknown {
     return traced(trace, message._tag, this.actor.key, (own) => {
       draft.trace = own
-      const result = handler(draft.state.value, message)
+      const result = lifted(handler(draft.state.value, message))
       return Effect.isEffect(result) && !(result instanceof Answered) ? result : Effect.succeed(result)
     })
   }

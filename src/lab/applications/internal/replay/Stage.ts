@@ -9,6 +9,7 @@ import { constVoid } from "effect/Function"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { Answered } from "../../../../actor/internal/Envelope.js"
+import { lifted } from "../../../../actor/internal/generators.js"
 import type { Code, Handlers } from "../../../../declare/internal/types.js"
 import * as ActorStore from "../../../../durable/ActorStore.js"
 import * as DurableActors from "../../../../durable/DurableActors.js"
@@ -158,7 +159,7 @@ export class Stage {
       new Proxy<typeof all>({}, { get: (_, tag: string) => all[tag] && wrap(all[tag]) })
     const inTask = (all: Handlers): Handlers =>
       wrapped(all, (handler) => (state, message) => {
-        const result = handler(state, message)
+        const result = lifted(handler(state, message))
         return Effect.isEffect(result) && !(result instanceof Answered)
           ? this.task.untilCommit(this.provide(result))
           : result
@@ -168,12 +169,12 @@ export class Stage {
       jobs: wrapped(jobs, (run) => (job, { id }) => {
         const { task } = this
         return this.attemptOf(Effect.suspend(() =>
-          run(job, {
+          lifted(run(job, {
             id,
             get key() {
               return String(task.ask({ _tag: "JobKey" }))
             }
-          })
+          }))
         ))
       })
     }

@@ -7,6 +7,7 @@ import { constVoid } from "effect/Function"
 import * as Logger from "effect/Logger"
 import { Answered } from "../../../../actor/internal/Envelope.js"
 import type { References } from "../../../../actor/internal/fiber.js"
+import { lifted } from "../../../../actor/internal/generators.js"
 import type { Code, Handlers } from "../../../../declare/internal/types.js"
 import { textOf } from "../../../../durable/internal/errors.js"
 import type { JournalRecord, StepRecord } from "../../../../durable/internal/journal/Journal.js"
@@ -95,7 +96,7 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provid
     })
   const inTask = (all: Handlers): Handlers =>
     wrapped(all, (handler) => (state, message) => {
-      const result = handler(state, message)
+      const result = lifted(handler(state, message))
       return Effect.isEffect(result) && !(result instanceof Answered) ? sandbox.untilCommit(provide(result)) : result
     })
   return {
@@ -109,12 +110,12 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provid
     },
     // a job that ignores its key needs no name, so its repetitions have equal states
     jobs: wrapped(jobs, (run) => (job, { id }) =>
-      provide(run(job, {
+      provide(lifted(run(job, {
         id,
         get key() {
           return String(sandbox.ask({ _tag: "JobKey" }))
         }
-      })))
+      }))))
   }
 }
 

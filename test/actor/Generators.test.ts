@@ -1,0 +1,69 @@
+/** A handler that is a generator function does what the same body does in `Effect.gen`. */
+import { expect, it } from "@effect/vitest"
+import { Context, Effect, Schema } from "effect"
+import { Actor, ActorRef, ActorSystem, Supervision } from "synod"
+import * as Isolated from "synod/lab/testing/Isolated"
+
+class Fee extends Context.Tag("test/Fee")<Fee, number>() {}
+class Deposit extends Actor.Message("Deposit", { amount: Schema.Int }) {}
+class Withdraw
+  extends Actor.Request("Withdraw", { payload: { amount: Schema.Int }, success: Schema.Int, failure: Schema.String })
+{}
+
+const handlers = {
+  *Deposit(balance, { amount }) {
+    if (amount < 0) throw new RangeError("a negative deposit")
+    yield* Effect.yieldNow()
+    return balance + amount
+  },
+  *Withdraw(balance, { amount }) {
+    const rest = balance - amount - (yield* Fee)
+    if (rest < 0) return yield* Effect.fail("too much")
+    return Actor.reply(rest, rest)
+  }
+}
+const Account = Actor.make("Account", { messages: [Deposit, Withdraw], initial: () => 0 })
+
+const forms = {
+  "a method": Account.on(handlers),
+  "a method with self": Account.on(() => handlers),
+  "a function that returns a generator": Account.on({ ...handlers, Deposit: (...given) => handlers.Deposit(...given) })
+}
+
+for (const [name, behavior] of Object.entries(forms)) {
+  for (const tracing of [false, true]) {
+    it.live(`${name} changes the state, answers, fails and crashes${tracing ? ", with tracing" : ""}`, () =>
+      Effect.gen(function*() {
+        const ref = yield* ActorSystem.spawn(behavior, { supervision: Supervision.resume })
+        for (const amount of [10, -1, 5]) yield* ActorRef.tell(ref, new Deposit({ amount }))
+        expect(yield* Effect.flip(ActorRef.ask(ref, new Withdraw({ amount: 15 })))).toBe("too much")
+        expect(yield* ActorRef.ask(ref, new Withdraw({ amount: 4 }))).toBe(10)
+      }).pipe(
+        Effect.withSpan("test"),
+        Effect.provideService(Fee, 1),
+        Effect.provide(ActorSystem.layerLocal({ tracing }))
+      ))
+  }
+
+  it.effect(`${name} runs in isolation`, () =>
+    Effect.map(
+      Effect.provideService(Isolated.run(behavior, [new Deposit({ amount: 5 }), new Withdraw({ amount: 1 })]), Fee, 1),
+      ({ state }) => expect(state).toBe(3)
+    ))
+}
+
+it.live("an actor whose state is a generator can replace it", () =>
+  Effect.gen(function*() {
+    class Next extends Actor.Request("Next", { success: Schema.Int }) {}
+    function* numbers(from) {
+      for (let n = from;; n++) yield n
+    }
+    const ref = yield* ActorSystem.spawn(
+      Actor.make("Numbers", { messages: [Deposit, Next], initial: () => numbers(1) }).on({
+        Deposit: (_, { amount }) => numbers(amount),
+        Next: (state) => Actor.reply(state.next().value, state)
+      })
+    )
+    yield* ActorRef.tell(ref, new Deposit({ amount: 7 }))
+    expect([yield* ActorRef.ask(ref, new Next()), yield* ActorRef.ask(ref, new Next())]).toEqual([7, 8])
+  }).pipe(Effect.provide(ActorSystem.layerLocal())))
