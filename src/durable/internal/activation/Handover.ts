@@ -71,9 +71,14 @@ export class Handover {
     this.poll()
   }
 
-  /** Not every end of a handler or of a delay is announced, and the window and the deadline end by time. */
+  /**
+   * Not every end of a handler or of a delay is announced, and the window and the deadline end by time. After the deadline the
+   * partitions only wait for their last commits, which may take as long as an outage of the store, so the polls become rarer.
+   */
   private poll(): void {
-    this.timer = this.mover.env.tasks.run(Durations.sleep(Math.max(1, this.window / 3)), (exit) => {
+    const { tasks } = this.mover.env
+    const millis = Math.max(1, this.window / 3, (tasks.now() - this.deadline) / 4)
+    this.timer = tasks.run(Durations.sleep(millis), (exit) => {
       if (exit._tag === "Failure") return
       this.poll()
       this.guard(() => {
