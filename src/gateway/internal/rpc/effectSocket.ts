@@ -41,7 +41,8 @@ export const serveEffectSocket = (
     const fibers = [yield* start(read), yield* start(Effect.forever(flush))]
     yield* Effect.exit(Effect.interruptible(ended.await))
     stop(connection)
-    // this fiber may be interrupted, so another one writes the reason. A write to a closed Socket never returns
-    if (farewell !== undefined) yield* Fibers.exitOf(yield* start(Effect.timeout(write(farewell), 1_000)))
+    // this fiber may be interrupted, so another one writes the reason. A write to a closed Socket never returns, and
+    // one that the close overtakes dies on Effect 3
+    if (farewell !== undefined) yield* Fibers.exitOf(yield* start(Effect.timeout(Effect.exit(write(farewell)), 1_000)))
     for (const fiber of fibers) Fibers.interrupt(fiber)
   }).pipe(Effect.scoped, Effect.uninterruptible)
