@@ -4,6 +4,7 @@
  */
 import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import type { Socket } from "@effect/platform/Socket"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Stream from "effect/Stream"
@@ -56,6 +57,12 @@ const requestIn = (frame: string): HttpServerRequest => {
   } as unknown as HttpServerRequest // the routes read nothing else
 }
 
+/** A write fails if its socket has closed. On Effect 3 it dies instead, if the close comes just before it sends. */
+const ignoreClose = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
+  const defects = [...Cause.defects(cause)].filter((defect) => !String(defect).endsWith("(reading 'send')"))
+  return defects.length === 0 || [...Cause.failures(cause)].length > 0 ? Effect.void : Effect.die(defects[0])
+}
+
 /** The gateway's side, until the page closes the socket. With `isBuffered` a proxy passes only the whole response on. */
 export const serveHttp = (routes: App, socket: Socket, isBuffered: boolean): Effect.Effect<void> =>
   Effect.scoped(Effect.gen(function*() {
@@ -74,7 +81,7 @@ export const serveHttp = (routes: App, socket: Socket, isBuffered: boolean): Eff
       if (body._tag === "Stream") yield* Stream.runForEach(body.stream, (bytes) => send(piecesOf(bytes)))
       yield* send([end])
     })
-    yield* Effect.forkScoped(Effect.catchAll(Effect.scoped(respond), () => Effect.void))
+    yield* Effect.forkScoped(Effect.catchAllCause(Effect.scoped(respond), ignoreClose))
     yield* Effect.ignore(RpcSockets.read(socket, constVoid, (frame) => {
       request = String(frame)
       arrived.unsafeOpen()
