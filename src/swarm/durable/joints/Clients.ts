@@ -1,5 +1,5 @@
 /**
- * The calls of clients, handlers and jobs. Each is repeated until it succeeds, so each plan must commit exactly once, and
+ * The calls of clients, handlers and jobs. Each is repeated until it succeeds, with one exception, so its plan must commit once, and
  * an attempt that was refused and yet had an effect shows as a second commit.
  */
 import * as Effect from "effect/Effect"
@@ -19,7 +19,12 @@ export type Failure = DurableActor.Refused | DurableActor.StepFailed | DurableAc
 /** `again` means that the call must be repeated. `answer` is the step that has answered an ask. */
 type Result = "again" | "KeyReused" | { readonly answer: Step | undefined }
 
+/** A handler gives up a call after this many refusals by a full outbox, because the sends in that outbox may wait for the handler. */
+const maxOutboxRefusals = 20
+
 export class Clients {
+  private readonly outboxRefusals = new Map<Plan, number>()
+
   constructor(private readonly stage: Stage, private readonly history: History, private readonly fleet: Fleet) {}
 
   /** Makes the call of a plan. One with a key is sometimes made twice at once. */
@@ -47,11 +52,12 @@ export class Clients {
   }
 
   /** Asks from a handler or a job, which gives the call an automatic key. */
-  nested(release: Release, plan: Plan): Effect.Effect<void, never, DurableActors> {
+  nested(release: Release, plan: Plan, isOfHandler = false): Effect.Effect<void, never, DurableActors> {
     const { history, stage: { violation } } = this
+    const isGivenUp = () => isOfHandler && (this.outboxRefusals.get(plan) ?? 0) >= maxOutboxRefusals
     return Effect.suspend(() => {
       const before = history.clock
-      return Effect.map(this.repeat(this.attempt(release, plan, "ask", undefined)), (result) => {
+      return Effect.map(this.repeat(this.attempt(release, plan, "ask", undefined), isGivenUp), (result) => {
         if (result === "KeyReused") violation("an automatic key is accepted", describe(plan))
         else if (plan.repeats && result.answer !== undefined && result.answer.id <= before) {
           violation("a nested call that changed nothing runs again", `step ${result.answer.id} has answered twice`)
@@ -60,12 +66,16 @@ export class Clients {
     })
   }
 
-  repeat<R>(attempt: Effect.Effect<Result, never, R>): Effect.Effect<Exclude<Result, "again">, never, R> {
+  repeat<R>(
+    attempt: Effect.Effect<Result, never, R>,
+    isGivenUp = () => false
+  ): Effect.Effect<Exclude<Result, "again">, never, R> {
     const { tempo } = this.stage.setting
     return Effect.gen(function*() {
       for (let millis = tempo >> 3;; millis = Math.min(2 * millis, 2 * tempo)) {
         const result = yield* attempt
         if (result !== "again") return result
+        if (isGivenUp()) return { answer: undefined }
         yield* Effect.sleep(millis)
       }
     })
@@ -110,6 +120,7 @@ export class Clients {
     if (!this.isExplained(plan, error, since)) {
       violation("a call fails for a reason", `${describe(plan)}: ${error.message}`)
     }
+    if (reason === "OutboxFull") this.outboxRefusals.set(plan, (this.outboxRefusals.get(plan) ?? 0) + 1)
     if (reason === "Full") history.open("full store", { actor: plan.actor })()
     return "again"
   }

@@ -53,7 +53,7 @@ const begin = ({ clients, design: { actors }, fleet, history, script, stage }: R
       const later = actors.slice(actors.indexOf(plan.actor) + 1)
       if (!hasIdentity || later.length === 0) return []
       const next = script.child(plan, script.draws.pick(later), "nested")
-      return [{ text: `ask plan ${next.id}`, perform: ({ release }) => clients.nested(release, next) }]
+      return [{ text: `ask plan ${next.id}`, perform: ({ release }) => clients.nested(release, next, true) }]
     },
     probe: (actor) => {
       const keyed = keyedAt(actor)
