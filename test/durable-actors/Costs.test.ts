@@ -53,3 +53,32 @@ story("a second commit gathers the steps of busy turns, and does not wait for al
   expect(commits[1].length).toBeGreaterThan(3)
   expect(commits[1].length).toBeLessThan(15)
 }, { wrap, partitions: 16 })
+
+/** The calls of the published benchmarks, one at a time. A change of these counts needs a new measurement. */
+for (
+  const [name, call, expected] of [
+    ["a read", () => ask(Account, "ann", new Balance()), { commits: 1 }],
+    ["a deposit", () => tell(Account, "ann", new Deposit({ amount: 1 })), { commits: 1, actors: 1, answers: 2 }],
+    ["a keyed transfer", (i) => ask(Account, "ann", new Transfer({ to: "bob", amount: 1 }), { key: `k${i}` }), {
+      commits: 2,
+      actors: 2,
+      answers: 2,
+      counters: 2,
+      expiry: 1,
+      keys: 1,
+      outbox: 2
+    }]
+  ]
+) {
+  story(`${name} takes a known number of commits, and of rows in each table`, function*({ host }) {
+    const node = yield* host("a", [Account])
+    yield* together(["ann", "bob"], (id) => node.run(tell(Account, id, new Deposit({ amount: 1_000 }))))
+    yield* Effect.zipRight(node.run(call("first")), Effect.sleep(3_000))
+    commits.length = 0
+    for (const i of range(100)) yield* Effect.zipRight(node.run(call(i)), Effect.sleep(100))
+    const counts = { commits: commits.length }
+    for (const { table } of commits.flat().flatMap(({ writes }) => writes)) counts[table] = (counts[table] ?? 0) + 1
+    const perCall = Object.entries(counts).map(([what, count]) => [what, Math.round(count / 100)])
+    expect(Object.fromEntries(perCall.filter(([, count]) => count > 0))).toEqual(expected)
+  }, { wrap })
+}
