@@ -36,15 +36,19 @@ const hasSucceeded = (outcome: string): boolean => outcome !== interrupted && !i
 
 /**
  * A run that lacks a patch is blocked at its first recorded step. Plain sleeps before that step have no effect and leave no entry,
- * so what it gets from them alone is no decision.
+ * so what it gets from them alone is no decision. Neither is a value that has such a sleep of the earlier path as a part. Its
+ * other parts have notes of their own, which are judged.
  */
 const withoutIdleSleeps = (notes: ReadonlyArray<Note>, body: Part): ReadonlyArray<Note> => {
   const patched = notes.find(({ kind }) => kind === "patches")?.position ?? Infinity
-  const sleeps = new Set(
-    partsOf(body).filter((one) => one.kind === "sleep" && one.way === "plain").map(({ name }) => name)
-  )
+  const sleepsIn = (parts: ReadonlyArray<Part>) =>
+    new Set(parts.filter((one) => one.kind === "sleep" && one.way === "plain").map(({ name }) => name))
+  const sleeps = sleepsIn(partsOf(body))
+  const earlier = sleepsIn(partsOf(body).flatMap((one) => one.kind === "patch" ? partsOf(one.first) : []))
+  const isIdle = (names: ReadonlyArray<string>) =>
+    names.every((name) => sleeps.has(name)) || names.some((name) => earlier.has(name))
   return notes.filter(({ kind, pass, position, value }) =>
-    kind !== "gets" || pass.hasPatches || position < patched || !value.match(/\w+/g)!.every((name) => sleeps.has(name))
+    kind !== "gets" || pass.hasPatches || position < patched || !isIdle(value.match(/\w+/g)!)
   )
 }
 
