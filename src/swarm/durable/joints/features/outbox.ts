@@ -19,13 +19,20 @@ export const carry = ({ stage }: Run, { until }: Ballast): Effect.Effect<void> =
 /** The room that the first step leaves for the sends and jobs that its actor already has. */
 const spare = 3
 
-const ballast = ({ stage }: Run, count: number, millis: number): Action => ({
-  text: `fill ${count} places of the outbox for ${millis} ms`,
-  changes: "other",
-  perform: ({ self }) => {
-    for (let i = 0; i < count; i++) self.run(new Ballast({ until: stage.now() + millis }))
+/** Under strict order, sends that keep crashing can hold more than that for a whole round. So after this many tries, each asks for half. */
+const fullTries = 30
+
+const ballast = ({ stage }: Run, count: number, millis: number): Action => {
+  let tries = 0
+  return {
+    text: `fill ${count} places of the outbox for ${millis} ms`,
+    changes: "other",
+    perform: ({ self }) => {
+      const places = Math.ceil(count / 2 ** Math.max(0, ++tries - fullTries))
+      for (let i = 0; i < places; i++) self.run(new Ballast({ until: stage.now() + millis }))
+    }
   }
-})
+}
 
 export const overflow = (run: Run, actor: string): Effect.Effect<unknown> => {
   const { clients, design: { tempo }, script, script: { draws } } = run
