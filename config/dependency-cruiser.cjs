@@ -165,7 +165,8 @@ const shared = {
     "durable/",
     "gateway/",
     "swarm/",
-    "lab/applications/"
+    "lab/applications/",
+    "lab/testing/DurableActorTest"
   ],
   "actor/internal/": [
     "lab/(testing|applications)/",
