@@ -119,6 +119,7 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
     reads: new Reads(store, tasks),
     time: part<Environment["time"]>({ now }),
     capacity: part<Environment["capacity"]>({
+      mayRefuse: constFalse,
       isScarce: false,
       isTight: false,
       take: constTrue,
