@@ -42,12 +42,10 @@ story("a patch in a race is false where the old path has run", function*({ host,
 for (
   const [name, added] of Object.entries({
     "another patch": ActorWorkflows.patched("check"),
-    "a plain sleep": Effect.sleep(1_000),
-    "a short sleep": sleep("nap", 1_000),
-    "a durable sleep": sleep("nap", "2 minutes")
+    "a plain sleep": Effect.sleep(1_000)
   })
 ) {
-  story(`a patch behind ${name} is false where a lost run may have passed it`, function*({ host, log, step }) {
+  story(`a patch behind ${name} is false where a lost run has passed it`, function*({ host, log, step }) {
     const old = step("old charge", Effect.sleep(60_000))
     const a = yield* host(
       "a",
@@ -69,7 +67,7 @@ for (
   })
 }
 
-story("a patch applies again after the first step that follows a loss", function*({ host, log, step }) {
+story("a patch applies behind the activity of a lost run", function*({ host, log, step }) {
   const layer = body(function*() {
     yield* step("check", Effect.sleep(1_000))
     yield* sleep("nap", "2 minutes")
@@ -261,3 +259,52 @@ for (const first of [["fraud", "hold"], ["hold"]]) {
     expect([yield* statusAfter(b, 1), log]).toEqual(["blocked", first])
   })
 }
+
+/** A host is killed during the first activity of the body, and the next host has other code. */
+const afterLoss = function*({ host, undoable }, later) {
+  const charge = undoable("charge", Effect.sleep(60_000))
+  const layerOf = (f) =>
+    body(function*() {
+      yield* f(charge)
+      return yield* wait("go")
+    })
+  const a = yield* host("a", layerOf((same) => same))
+  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 300))
+  return { b: yield* host("b", layerOf(later)), earlier: layerOf((same) => same) }
+}
+
+story("an interruption during a new sleep still compensates the activity of a lost run", function*(office) {
+  const { b } = yield* afterLoss(office, Effect.delay("30 days"))
+  yield* Effect.delay(b.run(interrupt()), 8_000)
+  expect([yield* b.run(finish()), office.log]).toEqual(["interrupted", ["charge", "charge", "undo charge"]])
+})
+
+for (
+  const [change, later] of Object.entries({
+    "renames it": ({ step }) => () => step("charge card"),
+    "removes it": () => () => Effect.void,
+    "moves it behind a short sleep": () => (charge) => Effect.zipRight(sleep("nap", 1_000), charge),
+    "moves it behind a durable sleep": () => (charge) => Effect.zipRight(sleep("trial", "30 days"), charge),
+    "moves it behind a signal": () => (charge) => Effect.zipRight(wait("consent"), charge)
+  })
+) {
+  story(`an activity of a lost run blocks a release that ${change}, and is compensated later`, function*(office) {
+    const { b, earlier } = yield* afterLoss(office, later(office))
+    yield* Effect.delay(b.run(interrupt()), 20_000)
+    expect([yield* statusAfter(b, 1_000), office.log]).toEqual(["blocked", ["charge"]])
+    yield* b.stop
+    const c = yield* office.host("c", earlier)
+    expect([yield* c.run(finish()), office.log]).toEqual(["interrupted", ["charge", "charge", "undo charge"]])
+  })
+}
+
+story("after a loss during a sleep, an interruption begins no activity behind it", function*({ host, log, undoable }) {
+  const layer = body(function*() {
+    return yield* Effect.delay(undoable("charge"), 50_000)
+  })
+  const a = yield* host("a", layer)
+  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 300))
+  const b = yield* host("b", layer)
+  yield* b.run(interrupt())
+  expect([yield* b.run(finish()), log]).toEqual(["interrupted", []])
+})

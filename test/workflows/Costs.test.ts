@@ -61,15 +61,15 @@ const fill = (activity, count) =>
 /** The job ends a moment after the caller has its result. */
 const toItsEnd = (host, id) => Effect.zipRight(host.run(finish(id)), Effect.sleep(100))
 
-story("an execution takes four commits, and each of its activities one more", function*({ host, step }) {
+story("an execution takes four commits, and each of its activities two more", function*({ host, step }) {
   const a = yield* host("a", chain(step))
   yield* toItsEnd(a, "1")
   const costOf = yield* meterOf(a)
   const [empty, ten] = [yield* costOf(toItsEnd(a, "0")), yield* costOf(toItsEnd(a, "10"))]
   // the commits are for the start, the beginning and the end of the run, and the end of its job
   expect(empty).toMatchObject({ steps: 4, commits: 4, rows: 13, deletions: 5, reads: 1 })
-  // an activity writes its entry, the state, and the receipt of its call, which a later commit deletes
-  expect(minus(ten, empty)).toMatchObject({ steps: 10, commits: 10, rows: 30, deletions: 10, reads: 0 })
+  // its start and its result each write an entry, the state, and the receipt of the call, which a later commit deletes
+  expect(minus(ten, empty)).toMatchObject({ steps: 20, commits: 20, rows: 60, deletions: 20, reads: 0 })
 }, options)
 
 story("executions that run together share their commits", function*({ host, step }) {
@@ -80,7 +80,7 @@ story("executions that run together share their commits", function*({ host, step
   expect(commits).toBeLessThan(steps / 4)
 }, options)
 
-story("parallel activities that end together share a step", function*({ host, step }) {
+story("parallel activities that begin and end together share their steps", function*({ host, step }) {
   const a = yield* host(
     "a",
     body(function*(id) {
@@ -90,12 +90,12 @@ story("parallel activities that end together share a step", function*({ host, st
   yield* toItsEnd(a, "1")
   const costOf = yield* meterOf(a)
   const [two, twenty] = [yield* costOf(toItsEnd(a, "2")), yield* costOf(toItsEnd(a, "20"))]
-  expect(minus(twenty, two)).toMatchObject({ steps: 0, commits: 0, rows: 18, reads: 0 })
+  expect(minus(twenty, two)).toMatchObject({ steps: 0, commits: 0, rows: 36, reads: 0 })
 }, options)
 
 const long = sized(200, 2_000)
 
-story(`recording an activity costs the same after 10 entries as after ${long}`, function*({ host, step }) {
+story(`recording an activity costs the same after 10 activities as after ${long}`, function*({ host, step }) {
   const costs = []
   const a = yield* host(
     "a",
@@ -112,11 +112,11 @@ story(`recording an activity costs the same after 10 entries as after ${long}`, 
   expect(yield* a.run(finish())).toBe("done")
   const [early, late] = costs
   // the receipt is deleted at some later time, so only a whole execution shows the deletions
-  for (const cost of costs) expect(cost).toMatchObject({ steps: 1, commits: 1, rows: 3, reads: 0 })
-  expect(late.bytes - early.bytes).toBeLessThan(32) // the counters in the state have more digits
+  for (const cost of costs) expect(cost).toMatchObject({ steps: 2, commits: 2, rows: 6, reads: 0 })
+  expect(late.bytes - early.bytes).toBeLessThan(64) // the counters in the state have more digits
 }, options)
 
-story("a replay writes the same after 100 entries as after 200", function*({ host, step }) {
+story("a replay writes the same after 100 activities as after 200", function*({ host, step }) {
   const a = yield* host(
     "a",
     body(function*(id) {
@@ -126,7 +126,7 @@ story("a replay writes the same after 100 entries as after 200", function*({ hos
   )
   yield* a.run(together(["1", "100", "200"], (id) => start(id)))
   const costOf = yield* meterOf(a)
-  yield* Effect.sleep(20_000)
+  yield* Effect.sleep(40_000)
   const replay = (id) => costOf(Effect.zipRight(a.run(signal("go", "go", id)), toItsEnd(a, id)))
   const [, shorter, longer] = yield* Effect.forEach(["1", "100", "200"], replay)
   expect(longer.rows).toBe(shorter.rows)

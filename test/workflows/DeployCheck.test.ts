@@ -256,7 +256,7 @@ story("a store that is slow, fails or lacks a row gives no verdict of safety", f
   expect(yield* Effect.flip(faulty("%r/", () => Effect.fail(failure)))).toMatchObject({ detail: "down" })
   const damaged = Effect.map((pages) => pages.map((page) => ({ ...page, rows: page.rows.slice(1) })))
   expect((yield* faulty("%r/", damaged)).findings).toMatchObject([{
-    cause: expect.stringMatching(/lacks entry 0 of 2/)
+    cause: expect.stringMatching(/lacks entry 0 of 3/)
   }])
   scan = (ranges, read) => read(ranges)
 }, { wrap: (store) => ({ ...store, scan: (ranges) => scan(ranges, store.scan) }) })

@@ -98,22 +98,35 @@ story("the pages of a timeline lose nothing, and leave out a large value", funct
   yield* a.run(start())
   yield* Effect.delay(a.run(Effect.zipRight(signal("go"), finish())), "10 seconds")
   const pages = []
-  do pages.push(yield* a.run(operate("describe", "a", { limit: 2, cursor: pages.at(-1)?.timeline.cursor })))
+  do pages.push(yield* a.run(operate("describe", "a", { limit: 3, cursor: pages.at(-1)?.timeline.cursor })))
   while (pages.at(-1).timeline.cursor !== null)
   expect(pages.map(linesOf)).toEqual([
     ["start 0..0", "activity s0 succeeded 0..1"],
-    ["activity s1 succeeded 1..2", "activity s2 succeeded 2..3"],
-    ["signal go succeeded 3..10"],
+    ["activity s1 succeeded 1..2", "activity s2 continued 2..?"],
+    ["activity s2 succeeded 2..3", "signal go succeeded 3..10"],
     ["sleep long succeeded 10..71"],
     ["end succeeded 71..71"]
   ])
   expect(pages[4].timeline.items[0]).toMatchObject({ json: null, detail: expect.stringContaining("70002 characters") })
-  const first = yield* a.run(operate("describe", "a", { limit: 7 }))
+  const first = yield* a.run(operate("describe", "a", { limit: 10 }))
   const second = linesOf(yield* a.run(operate("describe", "a", { cursor: first.timeline.cursor })))
   expect([linesOf(first).at(-1), second[0]]).toEqual(["sleep long continued 10..?", "sleep long succeeded ?..71"])
   for (const cursor of ["x", "99_0_0"]) {
     expect(yield* a.run(outcomeOf(operate("describe", "a", { cursor })))).toBe("Invalid")
   }
+})
+
+story("a timeline shows the activity that is running", function*({ host, step }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return yield* Effect.zipRight(step("quick"), step("slow", Effect.never))
+    })
+  )
+  yield* a.run(start())
+  expect(linesOf(yield* Effect.delay(a.run(operate("describe", "a")), "2 seconds")))
+    .toEqual(["start 0..0", "activity quick succeeded 0..0", "activity slow open 0..?"])
+  yield* a.kill
 })
 
 story("a list has each execution once, by status, workflow and version", function*({ caller, host }) {

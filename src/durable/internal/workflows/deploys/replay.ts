@@ -140,11 +140,7 @@ export class Replay implements Line {
       actorId,
       instance: instanceOf(registration.workflow, executionIdIn(actorId)),
       incarnation: state.incarnation,
-      earlier: {
-        wasLost: state.isActive,
-        isUncertain: state.isUncertain === true || state.isActive,
-        hasWaited: state.waits.length > 0
-      },
+      earlier: { wasLost: state.isActive, hasWaited: state.waits.length > 0 },
       now: env.tasks.now,
       isDry: true
     })

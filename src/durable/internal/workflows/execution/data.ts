@@ -47,6 +47,7 @@ export type Turn = typeof Turn.Type
  * | kind | name | number | value |
  * |---|---|---|---|
  * | `payload` | | | the JSON of the payload |
+ * | `begin` | the key of an activity that is about to begin | | |
  * | `activity` | the activity | its attempt | an exit |
  * | `signal` | the deferred | one of `signalSources` | an exit |
  * | `timer` | the deferred of a clock | | an exit |
@@ -85,7 +86,8 @@ export const Entry = Schema.Struct({
     "asked",
     "forget",
     "ending",
-    "result"
+    "result",
+    "begin"
   ),
   name: Text,
   number: Num,
@@ -173,10 +175,8 @@ export const State = Schema.Struct({
   run: Int,
   /** The number of that run's last write, by which a repetition is recognized. */
   write: Int,
-  /** True if activities may have begun that are not recorded. */
+  /** True if activities may be running, or were when their run was lost. An interruption lets those finish. */
   isActive: Flag,
-  /** True from the loss of a run until the next recorded step. A sleep does not count, because later code may have added it. */
-  isUncertain: Schema.optional(Flag),
   /** The activities of a run that is suspected of ending its process. */
   attempting: Text,
   isInterrupted: Flag,

@@ -43,7 +43,7 @@ export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text 
 export class Begin extends Request("Begin", {
   payload: { job: Int, incarnation: Text },
   success: Schema.NullOr(
-    Schema.Struct({ run: Int, wasLost: Flag, isUncertain: Flag, hasWaited: Flag, incarnation: Text, page: Page })
+    Schema.Struct({ run: Int, wasLost: Flag, hasWaited: Flag, incarnation: Text, page: Page })
   )
 }) {}
 /** `isExact` is true if the history now is its first `from` entries, followed by these. */

@@ -4,7 +4,7 @@ import * as Option from "effect/Option"
 import { edition } from "../../../../edition/Workflows.js"
 import { hashed } from "../../rows/rowKeys.js"
 import { describeExit, interruptedExit, voidExit } from "../exits.js"
-import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, isSleep, keys, sizeOf } from "./data.js"
+import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, keys, sizeOf } from "./data.js"
 import * as messages from "./declaration.js"
 import { type Step, timerName } from "./Step.js"
 
@@ -160,8 +160,7 @@ export const quarantined = (step: Step, { cause, job }: messages.Quarantined): v
 export const begin = (step: Step, { incarnation, job }: messages.Begin) => {
   const { state } = step
   if (state.job !== job) return Effect.succeed(null)
-  const isUncertain = state.isUncertain === true || state.isActive
-  const own = { run: state.run + 1, incarnation: state.incarnation || incarnation, isUncertain }
+  const own = { run: state.run + 1, incarnation: state.incarnation || incarnation }
   step.set({ ...own, write: 0, status: "running", detail: "", isActive: true, attempting: "" })
   return Effect.map(
     step.page(state.bytes <= maxBeginBytes ? 0 : state.length),
@@ -200,19 +199,12 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
   }
 }
 
-/** True if the body gets a result that an earlier run would have recorded too. */
-const isStep = ({ kind, name, number, turn }: Entry): boolean =>
-  turn !== null &&
-  (kind === "start" || (kind === "received" && !isSleep(name)) ||
-    (kind === "activity" && !isSleep(keys.activity(name, number))))
-
 export const write = Effect.fnUntraced(function*(step: Step, message: messages.Write) {
   const { attempting, entries, from, number, run } = message
   const { state } = step
   if (state.run !== run) return null
   if (number <= state.write) return { isExact: false, event: state.event }
-  const isUncertain = state.isUncertain === true && !entries.some(isStep)
-  step.set({ write: number, status: "running", waits: [], isActive: true, isUncertain, attempting })
+  step.set({ write: number, status: "running", waits: [], isActive: true, attempting })
   for (const entry of entries) {
     const rest = apply(step, entry)
     if (rest !== undefined) yield* rest

@@ -62,8 +62,8 @@ class Timeline {
   private readonly spans: Array<Span> = []
   /** The indexes of the lines of waits, by their keys. */
   private readonly waits = new Map<string, number>()
-  /** By their names, the activities that have called these types of actors, and have no result on this page. */
-  private readonly callers = new Map<
+  /** By their names, the activities that have no result on this page, with the types of actors that they have called. */
+  private readonly unfinished = new Map<
     string,
     { readonly position: number; readonly at: number; readonly types: Set<string> }
   >()
@@ -81,7 +81,7 @@ class Timeline {
   /** An operator who undoes work by hand must also see the calls of an activity that has not ended. */
   linesAt({ status }: State): ReadonlyArray<Span> {
     const hasCompensated = hasEnded(status) && status !== "terminated"
-    const unfinished = [...this.callers].filter(([name]) => !(hasCompensated && name === compensations))
+    const unfinished = [...this.unfinished].filter(([name]) => !(hasCompensated && name === compensations))
       .map(([name, { at, position, types }]): Span => ({
         ...blank,
         position,
@@ -90,7 +90,7 @@ class Timeline {
         outcome: "open",
         startedAt: at,
         endedAt: null,
-        detail: `its calls of ${[...types].join(", ")} may have taken effect`
+        detail: types.size === 0 ? null : `its calls of ${[...types].join(", ")} may have taken effect`
       }))
     return [...this.spans, ...unfinished].sort((a, b) => a.position! - b.position!) // each comes from an entry
   }
@@ -106,13 +106,15 @@ class Timeline {
       if (index === undefined) this.waits.set(key, line({ ...fields, ...resultOf(value) }))
       else this.spans[index] = { ...this.spans[index]!, ...resultOf(value), endedAt: at }
     }
+    const unfinished = (activity: string) =>
+      cached(this.unfinished, activity, () => ({ position, at, types: new Set<string>() }))
     switch (kind) {
       case "payload":
         this.times[0] = at
         line({ kind: "start", ...shown(value) })
         break
       case "activity":
-        this.callers.delete(name)
+        this.unfinished.delete(name)
         // Effect runs a short sleep as an activity
         line({
           ...name.startsWith(clockPrefix) ? named(name) : { kind: "activity", name, attempt: number },
@@ -155,12 +157,15 @@ class Timeline {
       case "asked":
       case "forget":
         break
+      case "begin":
+        unfinished(waitOf(name).name)
+        break
       case "calls": {
-        const caller = cached(this.callers, name, () => ({ position, at, types: new Set<string>() }))
-        for (const [type] of JSON.parse(value) as ReadonlyArray<readonly [string]>) caller.types.add(type) // a run has written it
+        const { types } = unfinished(name)
+        for (const [type] of JSON.parse(value) as ReadonlyArray<readonly [string]>) types.add(type) // a run has written it
       }
     }
-    const isTurn = kind !== "calls" && kind !== "sleep" && kind !== "time" && kind !== "asked"
+    const isTurn = kind !== "begin" && kind !== "sleep" && kind !== "time" && kind !== "asked"
     if (isTurn && turn !== null) this.times.push(at)
   }
 

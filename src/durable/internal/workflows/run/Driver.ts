@@ -230,6 +230,9 @@ export class Driver {
     const attempting = place.isSuspect && begun.length > 0
       ? [...run.running.keys(), ...begun].slice(0, 8).map(describeKey).join(", ")
       : ""
+    // the starts that are already queued are urgent too, so none is queued twice
+    const unstarted = link.urgent > 0 ? [] : wanted.filter((one) => run.lacksStart(one))
+    for (const { key, turn } of unstarted) link.addUrgent(entryOf("begin", { name: key, turn }))
     // a result that is waiting for its turn may end the race in which such an activity would begin
     const isUnstored = !run.isActive || link.urgent > 0 || attempting !== this.attempting
     // a timeout around a series of activities must not begin again at each crash

@@ -43,8 +43,10 @@ export class History {
   /** The number of them up to the last one that belongs to the body, and not to its compensations. */
   turnsOfBody = 0
   private allCues: Array<Cue> = []
-  /** Work that a replay must ask for although it takes no turn, such as an unfinished activity that has called actors. */
+  /** Work that a replay must ask for although it takes no turn, such as an unfinished activity. */
   private readonly begun: Array<Trace> = []
+  /** The positions at which activities have begun, by their keys. */
+  readonly starts = new Map<string, number>()
   private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
   /** The races within which the body has done recorded work. */
   readonly racesWithWork = new Set<string>()
@@ -67,8 +69,8 @@ export class History {
   readonly latest = { resume: -1, force: -1, arrival: -1 }
   /** True if an operator lets the body leave its recorded work aside. That lasts until it has got further. */
   maySkip = false
-  /** An activity may have begun before the interruption if it was asked for after at most `turns` turns. */
-  interruption: { readonly position: number; readonly turns: number } | undefined = undefined
+  /** `awaitsActivities` is false if all activities were waiting then, or if the interruption is unsafe. */
+  interruption: { readonly position: number; readonly awaitsActivities: boolean } | undefined = undefined
   /** Set when the outcome is fixed, and only compensations remain. */
   ending: { readonly exit: string; readonly isInterrupted: boolean } | undefined = undefined
 
@@ -78,12 +80,16 @@ export class History {
     const position = this.length++
     this.bytes += sizeOf(entry)
     if (kind === "signal" ? number !== signalSources.outside : kind !== "resume") {
-      this.own.entries++
+      // an activity counts once, with its result
+      if (kind !== "begin") this.own.entries++
       this.own.bytes += sizeOf(entry)
     }
     switch (kind) {
       case "payload":
         return void (this.payload = value)
+      case "begin":
+        this.starts.set(name, position)
+        return this.addBegun(name, turn, position)
       case "activity":
         this.results.set(keys.activity(name, number), { exit: value, position, hasArrived: false })
         this.maySkip = false
@@ -123,12 +129,11 @@ export class History {
         }
         return void this.patches.set(name, this.patches.get(name) ?? number === 1)
       case "calls":
-        this.addBegun(keys.activity(name, 1), turn, position)
         return this.pin(name, { formats: JSON.parse(value), generation: number, position })
       case "interrupt":
         return void (this.interruption = {
           position: this.interruption?.position ?? position,
-          turns: number === 1 ? this.turns.length : -1
+          awaitsActivities: number === 1
         })
       case "resume":
         this.latest.resume = this.latest.arrival = position
@@ -162,9 +167,10 @@ export class History {
     return { expected, aside }
   }
 
-  /** True if one of the turns in this range is neither a sleep nor a patch. */
-  hasStep(from: number, to: number): boolean {
-    return this.turns.slice(from, to).some(({ key }) => !isSleep(key) && !isPatch(key))
+  /** True if this activity was running when the execution was interrupted. It must finish, or nobody would compensate it. */
+  mustFinish(key: string): boolean {
+    const { interruption, starts } = this
+    return interruption?.awaitsActivities === true && (starts.get(key) ?? Infinity) < interruption.position
   }
 
   get cues(): ReadonlyArray<Cue> {

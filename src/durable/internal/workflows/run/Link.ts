@@ -51,6 +51,11 @@ export class Link {
     this.queue.push({ entry, onStored })
   }
 
+  addUrgent(entry: Entry): void {
+    this.urgent++
+    this.add(entry, () => this.urgent--)
+  }
+
   /** Stores an entry with the next one that is added. */
   defer(entry: Entry): void {
     this.deferred.push(entry)
@@ -59,10 +64,8 @@ export class Link {
   /** Queues the deferred entries as urgent ones. Returns false if there are none. */
   storeDeferred(): boolean {
     const last = this.deferred.pop()
-    if (last === undefined) return false
-    this.urgent++
-    this.add(last, () => this.urgent--)
-    return true
+    if (last !== undefined) this.addUrgent(last)
+    return last !== undefined
   }
 
   private ingest(entries: ReadonlyArray<Entry>): void {

@@ -12,8 +12,6 @@ export interface Question {
   readonly kind: "wait" | "mark" | "activity" | "write"
   /** Null if its result takes no turn, as within an activity, whose own result replaces it. */
   readonly turn: Turn | null
-  /** The number of turns that had been taken when it was asked. */
-  readonly asked: number
   readonly isInActivity: boolean
   readonly answer: (result: Result | undefined) => void
 }

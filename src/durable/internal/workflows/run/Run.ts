@@ -13,7 +13,7 @@ import * as Requests from "../../../../edition/Requests.js"
 import type { Instance } from "../../../../edition/Workflows.js"
 import type { Origin } from "../../step/Origin.js"
 import type { Engine } from "../Engine.js"
-import { type Entry, entryOf, keys, type Turn } from "../execution/data.js"
+import { type Entry, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
 import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
@@ -65,11 +65,8 @@ export interface Setup {
   readonly actorId: string
   readonly instance: Instance
   readonly incarnation: string
-  /**
-   * What the last run may have done after its last entry: it has begun activities, or has reached a wait. `isUncertain` is also
-   * true if an earlier run was lost, and the body has only slept since.
-   */
-  readonly earlier: { readonly wasLost: boolean; readonly isUncertain: boolean; readonly hasWaited: boolean }
+  /** How the last run has ended: it was lost while it worked, or had reached a wait. */
+  readonly earlier: { readonly wasLost: boolean; readonly hasWaited: boolean }
   /** Milliseconds on a monotonic clock. */
   readonly now: () => number
   /** True in the check of a deploy. The run then only replays: it begins no work, and runs no compensation. */
@@ -239,25 +236,30 @@ export class Run {
   readonly isAllowed = ({ isInActivity }: Question, { hasArrived, position }: Result): boolean => {
     const { interruption } = this.history
     if (!hasArrived || this.phase === "ending" || interruption === undefined) return true
-    return position < interruption.position && !(isInActivity && interruption.turns < 0)
+    return position < interruption.position && (!isInActivity || interruption.awaitsActivities)
+  }
+
+  /** Whether new work is wanted at all. After an interruption that is only so for an activity that had begun. */
+  isWanted({ isInActivity, key }: Omit<Question, "answer">): boolean {
+    const { history } = this
+    if (this.phase !== "body") return this.phase === "ending"
+    if (history.ending !== undefined) return false
+    return history.interruption === undefined || isInActivity || history.mustFinish(key)
   }
 
   /**
-   * Whether new work is wanted at all. After an interruption that is only so for an activity that may have begun in a run that was
-   * lost. It must finish, or nobody would compensate what it has done.
+   * True if the history must record the beginning of this activity first. After a crash, other code could otherwise bypass what
+   * the activity has done. A sleep has no effect, and an activity within another one is a part of that.
    */
-  isWanted({ asked, isInActivity, kind }: Omit<Question, "answer">): boolean {
-    const { history: { ending, interruption }, setup: { earlier }, turns } = this
-    if (this.phase !== "body") return this.phase === "ending"
-    if (ending !== undefined) return false
-    if (interruption === undefined || isInActivity) return true
-    return kind === "activity" && earlier.wasLost && asked <= Math.min(interruption.turns, turns.recorded)
+  lacksStart({ key, kind, turn }: Omit<Question, "answer">): boolean {
+    return kind === "activity" && turn !== null && !isSleep(key) && !this.history.starts.has(key)
   }
 
   /** The number of further entries that the history takes, beside those of the work under way. Compensations get as much again. */
   get room(): number {
     const { history: { own }, phase, running, setup: { engine: { settings }, link } } = this
-    return (phase === "ending" ? 2 : 1) * settings.maxHistoryEntries - own.entries - link.queued - running.size
+    return (phase === "ending" ? 2 : 1) * settings.maxHistoryEntries - own.entries - (link.queued - link.urgent) -
+      running.size
   }
 
   /** Returns why the history has no room for new work. */
@@ -291,7 +293,7 @@ export class Run {
     const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry &&
       !link.isBehind && link.urgent === 0
     const isNew = (kind === "activity" || kind === "write") && !turns.isReplaying &&
-      turns.taken === history.turns.length && !this.isUnderWay(key)
+      turns.taken === history.turns.length && !this.isUnderWay(key) && !this.lacksStart(question)
     return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
   }
 
@@ -303,7 +305,7 @@ export class Run {
     within: Running | undefined
   ): Effect.Effect<Result | undefined> {
     return Effect.suspend(() => {
-      const asked = { key, kind, turn, asked: turn?.asked ?? this.turns.taken, isInActivity: within !== undefined }
+      const asked = { key, kind, turn, isInActivity: within !== undefined }
       if (kind !== "write" && this.turns.onAsked(key) && turn !== null) {
         this.setup.link.add(entryOf("asked", { name: key, turn }))
       }

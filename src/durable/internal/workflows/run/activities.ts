@@ -50,7 +50,7 @@ const perform = (
     // another branch may have got leave for the same name
     if (run.isUnderWay(key) || run.history.results.has(key) || run.phase === "abandoned") return Effect.succeed("taken")
     const instance = Object.assign(instanceOf(workflow, executionId), { interrupted })
-    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
+    const origin = originOfActivity(run, { name, attempt }, (stop) => nested(scene, run.halt(stop)))
     const isNap = within === undefined && isSleep(key)
     const running: Running = { key, instance, origin, isSleep: isNap, fiber: undefined, nested: 0, concurrent: 0 }
     const scene: Scene = { run, within: running }

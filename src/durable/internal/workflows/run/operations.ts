@@ -193,18 +193,17 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
 }
 
 /**
- * A patch applies unless an earlier run may have passed this place without it. That run has then left turns behind, or has waited
- * here, or was lost and may have begun an activity of the old path.
+ * A patch applies unless an earlier run may have passed this place without it. That run has then recorded work that the body has
+ * not asked for yet, or has waited here.
  */
 export const patch = (scene: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
   const { run } = scene
-  const { history, history: { ending, patches }, setup: { earlier }, turns } = run
+  const { history: { ending, patches }, setup: { earlier }, turns } = run
   const [key, turn] = [keys.patch(name), run.turnOf(scene, instance)]
   const answer = () => patches.get(name)!
   if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
   const mayHavePassed = turns.isReplaying ||
-    (turns.taken === turns.recorded && (earlier.hasWaited || ending !== undefined)) ||
-    (earlier.isUncertain && !history.hasStep(turns.recorded, turns.taken))
+    (turns.taken === turns.recorded && (earlier.hasWaited || ending !== undefined))
   if (!mayHavePassed) return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: 1, turn })), answer)
   // The earlier run took no turn here. One that this run took would make all that follows look like new work.
   patches.set(name, false)
