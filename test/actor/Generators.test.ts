@@ -1,6 +1,6 @@
 /** A handler that is a generator function does what the same body does in `Effect.gen`. */
 import { expect, it } from "@effect/vitest"
-import { Context, Effect, Schema } from "effect"
+import { Context, Effect, Logger, Schema } from "effect"
 import { Actor, ActorRef, ActorSystem, Supervision } from "synod"
 import * as Isolated from "synod/lab/testing/Isolated"
 
@@ -27,7 +27,12 @@ const Account = Actor.make("Account", { messages: [Deposit, Withdraw], initial: 
 const forms = {
   "a method": Account.on(handlers),
   "a method with self": Account.on(() => handlers),
-  "a function that returns a generator": Account.on({ ...handlers, Deposit: (...given) => handlers.Deposit(...given) })
+  "a generator function around one": Account.on({
+    ...handlers,
+    *Deposit(...given) {
+      return yield* handlers.Deposit(...given)
+    }
+  })
 }
 
 for (const [name, behavior] of Object.entries(forms)) {
@@ -67,3 +72,26 @@ it.live("an actor whose state is a generator can replace it", () =>
     yield* ActorRef.tell(ref, new Deposit({ amount: 7 }))
     expect([yield* ActorRef.ask(ref, new Next()), yield* ActorRef.ask(ref, new Next())]).toEqual([7, 8])
   }).pipe(Effect.provide(ActorSystem.layerLocal())))
+
+it.live("a generator that an ordinary function returns is the next state, with one warning", () => {
+  const lines = []
+  return Effect.gen(function*() {
+    class Next extends Actor.Request("Next", { success: Schema.Int }) {}
+    function* numbers(from) {
+      for (let n = from;; n++) yield n
+    }
+    const Numbers = Actor.make("Numbers", { messages: [Deposit, Next], initial: () => [0].values() }).on({
+      Deposit: (_, { amount }) => numbers(amount),
+      Next: (state) => Actor.reply(state.next().value, state)
+    })
+    for (const amount of [7, 3]) {
+      const ref = yield* ActorSystem.spawn(Numbers)
+      yield* ActorRef.tell(ref, new Deposit({ amount }))
+      expect(yield* ActorRef.ask(ref, new Next())).toBe(amount)
+    }
+    expect(lines).toEqual([expect.stringContaining("the handler of Deposit has returned a generator")])
+  }).pipe(
+    Effect.provide(ActorSystem.layerLocal()),
+    Effect.provide(Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message)))))
+  )
+})

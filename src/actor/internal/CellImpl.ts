@@ -19,7 +19,7 @@ import { Declared, declared, isRequest } from "./DeclaredFailures.js"
 import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
 import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
 import { type AnyExit, type AnyFiber, interruptBy, makeScope, park, type References, type Resume } from "./fiber.js"
-import { isProgram, lifted } from "./generators.js"
+import { asState, isGenerator } from "./generators.js"
 import type { Table } from "./Handlers.js"
 import * as Lifecycle from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
@@ -229,9 +229,9 @@ export class CellImpl implements Cell, Runnable {
       const handler = this.table.find(entry._tag)
       const result = handler === undefined ? this.special(entry) : handler(this.state, entry)
       if (result !== this.state) {
-        if (typeof result === "object" && result !== null && (isSpecial(result) || isProgram(result, this.state))) {
+        if (typeof result === "object" && result !== null && (isSpecial(result) || isGenerator(result))) {
           this.current = entry
-          return this.resolve(entry, lifted(result))
+          return this.resolve(entry, isGenerator(result) ? asState(result, this.state, entry._tag) : result)
         }
         this.state = this.checked(result)
       }
@@ -287,7 +287,7 @@ export class CellImpl implements Cell, Runnable {
 
   private deliver(message: Tagged): unknown {
     const handler = this.table.find(message._tag)
-    if (handler !== undefined) return lifted(handler(this.state, message), this.state)
+    if (handler !== undefined) return handler(this.state, message)
     SlowPath.deadLetter(this, message, "undecodable")
     return this.state
   }

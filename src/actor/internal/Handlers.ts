@@ -2,6 +2,8 @@
  * Maps the tag of a message to its handler. The first two handlers have their own fields. With a map for all handlers,
  * an actor that receives two tags in turn reached 0.75 of its speed (`synod bench actor --case big`).
  */
+import { runnable } from "./generators.js"
+
 export type Handler = (state: unknown, message: unknown) => unknown
 
 export class Table {
@@ -14,7 +16,7 @@ export class Table {
 
   constructor(handlers: object) {
     for (const tag of Object.keys(handlers)) {
-      const handler = handlers[tag as keyof object] as Handler
+      const handler = runnable(handlers[tag as keyof object] as Handler)
       if (this.firstTag === undefined) {
         this.firstTag = tag
         this.first = handler

@@ -12,7 +12,7 @@ import type { Cell } from "./Cell.js"
 import { CellImpl } from "./CellImpl.js"
 import { Answered, type Ask, Delivery } from "./Envelope.js"
 import { spanHere } from "./fiber.js"
-import { lifted } from "./generators.js"
+import { runnable } from "./generators.js"
 import { type Handler, Table } from "./Handlers.js"
 import type { Tagged, Verdict } from "./types.js"
 
@@ -63,7 +63,7 @@ export class TracedCell extends CellImpl {
 export const tracedTable = (cell: Cell, handlers: object): Table => {
   const { path } = cell
   return new Table(Object.fromEntries(
-    Object.entries(handlers).map(([tag, handler]) => [tag, follow(cell, handler, `synod.actor.${tag}`, path)])
+    Object.entries(handlers).map(([tag, handler]) => [tag, follow(cell, runnable(handler), `synod.actor.${tag}`, path)])
   ))
 }
 
@@ -73,7 +73,7 @@ const follow = (cell: Cell, handler: Handler, name: string, actor: string): Hand
   arrivals.delete(message as object)
   if (parent === undefined) return handler(state, message)
   const handled = Effect.suspend(() => {
-    const result = lifted(handler(state, message), state)
+    const result = handler(state, message)
     return isEffect(result) ? result : Effect.succeed(result)
   })
   if (!parent.sampled) return Effect.withParentSpan(handled, parent)

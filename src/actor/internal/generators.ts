@@ -7,15 +7,35 @@ import type { Program } from "../../declare/internal/generators.js"
 
 /** `instanceof` only follows prototypes, whereas a lookup of `Symbol.toStringTag` is slow among states of many shapes. */
 function GeneratorObject(): void {}
-GeneratorObject.prototype = Object.getPrototypeOf(function*() {}).prototype
+const ofGeneratorFunctions = Object.getPrototypeOf(function*() {})
+GeneratorObject.prototype = ofGeneratorFunctions.prototype
 
-const isGenerator = (value: unknown): value is Program<unknown, unknown> => value instanceof GeneratorObject
+export const isGenerator = (value: unknown): value is Program<unknown, unknown> => value instanceof GeneratorObject
 
-/** True if a handler has returned a generator to run. An actor that has one as its state only replaces that. */
-export const isProgram = (result: unknown, state?: unknown): result is Program<unknown, unknown> =>
-  isGenerator(result) && !isGenerator(state)
-
-/** Returns the Effect that runs such a generator, once. Any other result is returned itself. */
-export const lifted = <A>(result: A, state?: unknown): Exclude<A, Program<unknown, unknown>> =>
+/** Returns the Effect that runs a generator, once. Any other result is returned itself. */
+export const lifted = <A>(result: A): Exclude<A, Program<unknown, unknown>> =>
   // each caller accepts an Effect in the place of its generator
-  (isProgram(result, state) ? Effect.gen(() => result) : result) as Exclude<A, Program<unknown, unknown>>
+  (isGenerator(result) ? Effect.gen(() => result) : result) as Exclude<A, Program<unknown, unknown>>
+
+type Handler = (state: unknown, message: unknown) => unknown
+
+/**
+ * Lets a generator function return an Effect. The state of a plain actor can be any value, so a generator from another kind of
+ * function is the next state. So is one that replaces a generator.
+ */
+export const runnable = (handler: Handler): Handler =>
+  typeof handler === "function" && Object.getPrototypeOf(handler) === ofGeneratorFunctions
+    ? (state, message) => isGenerator(state) ? handler(state, message) : lifted(handler(state, message))
+    : handler
+
+let hasWarned = false
+
+/** The types cannot tell a generator method from a function that wraps one, so the first such state gets a warning. */
+export const asState = (generator: unknown, before: unknown, tag: string): Effect.Effect<unknown> => {
+  if (hasWarned || isGenerator(before)) return Effect.succeed(generator)
+  hasWarned = true
+  const text =
+    `the handler of ${tag} has returned a generator, which is now the state of its actor. If it should run ` +
+    "instead, make the handler a generator function that ends with `return yield* ...`"
+  return Effect.as(Effect.logWarning(text), generator)
+}

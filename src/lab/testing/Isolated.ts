@@ -17,7 +17,6 @@ import type { Behavior, Tagged } from "../../actor/Actor.js"
 import { type ActorRef, TypeId, unsafeTell } from "../../actor/ActorRef.js"
 import { Declared, declared, isRequest } from "../../actor/internal/DeclaredFailures.js"
 import { Answered, isLater } from "../../actor/internal/Envelope.js"
-import { lifted } from "../../actor/internal/generators.js"
 import { Table } from "../../actor/internal/Handlers.js"
 import type { Self } from "../../actor/Self.js"
 import * as NodeId from "../../core/NodeId.js"
@@ -113,7 +112,7 @@ export const run = <M extends Tagged, E, R>(
     for (const message of messages) {
       const handler = table.find(message._tag)
       if (handler === undefined) continue // the types exclude this
-      const step = settled(() => lifted(handler(state, message), state))
+      const step = settled(() => handler(state, message))
       const exit = yield* Effect.exit(isRequest(message) ? Effect.catchAllCause(step, declared) : step)
       if (Exit.isFailure(exit)) return { state, deeds, crash: exit.cause }
       const { value } = exit

@@ -9,7 +9,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import { type Handlers, loopTellAll, type Message, plainSteps, type Tag, type Toolkit } from "../Toolkit.js"
-import { generatorSteps, methodSteps, type Provide, withMeter } from "./generators.js"
+import { asMethods, generatorSteps, methodSteps, type Provide, withMeter } from "./generators.js"
 
 const fields = { n: Schema.Int }
 class Ping extends Actor.Message("Ping", fields) {}
@@ -72,7 +72,7 @@ export const generators = async (): Promise<Toolkit<Ref, Effect.Effect<void>>> =
   ...generatorSteps
 })
 
-export const methods = async (): Promise<Toolkit<Ref, Effect.Effect<void>>> => ({
-  ...await effectful(withMeter),
-  ...methodSteps
-})
+export const methods = async (): Promise<Toolkit<Ref, Effect.Effect<void>>> => {
+  const toolkit = await effectful(withMeter)
+  return { ...toolkit, ...methodSteps, spawn: (initial, handlers) => toolkit.spawn(initial, asMethods(handlers)) }
+}
