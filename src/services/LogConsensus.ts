@@ -42,7 +42,7 @@ import { schemasIn } from "./internal/replica/divergence/messages.js"
 import { withUniqueNames } from "./internal/replica/names.js"
 import { replicate } from "./internal/replica/replica.js"
 import { stillInUse } from "./internal/replica/upgrade/edits.js"
-import { recordsOutcomes } from "./internal/replica/upgrade/outcomes.js"
+import { mayRecordOutcomes } from "./internal/replica/upgrade/outcomes.js"
 import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
 import { Announcements } from "./internal/shared-log/Announcements.js"
 import { Entries } from "./internal/shared-log/entries.js"
@@ -280,7 +280,7 @@ const readOutcomes = <S, C, R>(
   { node, timeout }: Settings,
   written: SchemaReader<S, C, R>
 ) => {
-  if (!written.mayDrop || !written.texts.some(recordsOutcomes)) return Effect.void
+  if (!written.mayDrop || !written.texts.some(mayRecordOutcomes)) return Effect.void
   const read = Effect.gen(function*() {
     const covered = Option.getOrUndefined(yield* commands.snapshot.load)?.position ?? 0
     yield* forEachPage(

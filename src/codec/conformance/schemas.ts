@@ -22,6 +22,7 @@ import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import * as Collections from "./collections.js"
+import { reportingLosses } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
@@ -105,7 +106,7 @@ const lazily = (make: () => Conform): Conform => {
 const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
   const [keeping, dropping] = [by(true), by(false)]
-  return (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk)
+  return reportingLosses(ast, (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk))
 }
 
 const oneOf = (ast: AST.AST, values: ReadonlyArray<unknown>): Conform => (value, _, walk) => {
@@ -230,7 +231,7 @@ const union = (ast: AST.Union, { go }: Context): Conform => {
       ? conformed
       : conform(conformed, before, walk)
   }
-  return conform
+  return objects.length > 1 ? reportingLosses(ast, conform) : conform
 }
 
 const isPrimitive = (ast: AST.AST): boolean => {

@@ -1,6 +1,6 @@
 /** Finds the filters of an application. A description has only their names, so an edit of their code goes unnoticed. */
 import { placesIn } from "./places.js"
-import type { Described } from "./shape.js"
+import type { Described, Rule } from "./shape.js"
 import { bare } from "./typeNames.js"
 
 /** The names that say all about a filter: patterns, templates, limits, and the other filters of Effect. */
@@ -10,16 +10,16 @@ const comparable = [
   /(^| & )((less|greater)Than|between|(non)?(positive|negative))\w*(BigInt|BigDecimal|Date|Duration)[^&|]*$/i
 ]
 
+export const isOwnFilter = (rule: Rule): boolean => "name" in rule && !comparable.some((one) => one.test(rule.name))
+
 /** Returns the paths of the parts that have such a filter. */
 const ownFiltersIn = (root: Described): ReadonlyArray<string> =>
-  placesIn(root)
-    .filter(({ node }) =>
-      bare(node).rules.some((rule) => "name" in rule && !comparable.some((one) => one.test(rule.name)))
-    )
-    .map(({ path }) => path)
+  placesIn(root).filter(({ node }) => bare(node).rules.some(isOwnFilter)).map(({ path }) => path)
 
-/** Whether a record has such a filter on its keys. */
-export const hasOwnKeyFilter = (root: Described): boolean => ownFiltersIn(root).some((path) => path.endsWith("[key]"))
+/** True if a record has such a filter on its keys, or may have one in a part whose encoded side alone is described. */
+export const mayHaveKeyFilter = (root: Described): boolean =>
+  ownFiltersIn(root).some((path) => path.endsWith("[key]")) ||
+  placesIn(root).some(({ node }) => bare(node).base.shape.kind === "encoded")
 
 /** Returns the filters that may have changed between two releases, each with the condition for a deploy. */
 export const uncomparedFilters = (

@@ -4,8 +4,11 @@
  *
  * @internal
  */
+import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
+import { isOwnFilter } from "../description/ownFilters.js"
 import { type Rule, ruleOf } from "../description/shape.js"
 import { rewriting } from "./variants.js"
 
@@ -52,4 +55,31 @@ export const keepingKeys = rewriting((ast) => {
   const { isReadonly, type } = ast.indexSignatures[0]!
   const signature = new AST.IndexSignature(storedKeysOf(ast), type, isReadonly)
   return new AST.TypeLiteral(ast.propertySignatures, [signature], ast.annotations)
+})
+
+const isFiltered = (key: AST.AST): boolean =>
+  key._tag === "Refinement" && (isOwnFilter(ruleOf(key)) || isFiltered(key.from))
+
+/** True for a struct or a record that has a filter of the application on its keys. */
+export const filtersKeys = (ast: AST.AST): boolean =>
+  ast._tag === "TypeLiteral" && ast.indexSignatures.some(({ parameter }) => isFiltered(parameter))
+
+/**
+ * The Schema that refuses to decode a key which none of several index signatures accepts. A filter has accepted that key when it
+ * was stored, and the parser would skip it. It cannot be kept, because its value has no type.
+ */
+export const refusingLostKeys = rewriting((ast) => {
+  if (ast._tag !== "TypeLiteral" || ast.indexSignatures.length < 2 || !filtersKeys(ast)) return ast
+  const decoder = (struct: AST.AST): Schemas.Parse => {
+    const [decode, refuse] = [Schemas.decoderOf(struct), Schemas.decoderOf(AST.neverKeyword)]
+    // a struct has accepted both as objects
+    const hasAll = (decoded: unknown, stored: unknown) =>
+      Object.keys(stored as object).every((key) => Object.hasOwn(decoded as object, key))
+    return (stored, options) =>
+      Either.flatMap(
+        decode(stored, options),
+        (decoded) => hasAll(decoded, stored) ? Either.right(decoded) : refuse(stored)
+      )
+  }
+  return new AST.Declaration([ast], decoder, Schemas.encoderOf)
 })

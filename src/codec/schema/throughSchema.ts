@@ -10,7 +10,7 @@ import { foreignClassOf, schemaOf } from "./effectTypes.js"
 import { notA, withoutHint } from "./hints.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./node.js"
-import { keepingKeys } from "./recordKeys.js"
+import { keepingKeys, refusingLostKeys } from "./recordKeys.js"
 import { encodedSide, encodingOf } from "./sides.js"
 import { lossless, preserving, unfiltered } from "./variants.js"
 
@@ -26,9 +26,9 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   if (foreign !== undefined) {
     return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
   }
-  const exact = parsersOf(ast, go, (of) => of)
+  const exact = parsersOf(ast, go, false)
   let keeping: typeof exact | undefined
-  const parsers = (isStored: boolean) => isStored && go.keepsKeys ? keeping ??= parsersOf(ast, go, keepingKeys) : exact
+  const parsers = (isStored: boolean) => isStored && go.keepsKeys ? keeping ??= parsersOf(ast, go, true) : exact
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
   const inner = isStructural ? go(side) : anything
@@ -73,9 +73,10 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
 /** An issue that is a text says why a value has no encoding, or cannot be read. */
 type Parse = (value: unknown) => Either.Either<unknown, unknown>
 
-const parsersOf = (ast: AST.AST, go: Compile, variantOf: (ast: AST.AST) => AST.AST) => {
-  const encoder = (of: AST.AST): Parse => Schemas.encoderOf(variantOf(of))
-  const decoder = (of: AST.AST): Parse => Schemas.decoderOf(variantOf(ordered(of)))
+const parsersOf = (ast: AST.AST, go: Compile, keepsKeys: boolean) => {
+  const encoder = (of: AST.AST): Parse => Schemas.encoderOf(keepsKeys ? keepingKeys(of) : of)
+  const decoder = (of: AST.AST): Parse =>
+    Schemas.decoderOf(keepsKeys ? refusingLostKeys(keepingKeys(ordered(of))) : ordered(of))
   return {
     encode: withFilters(ast, encoder, go),
     decode: withFilters(ast, decoder, go),

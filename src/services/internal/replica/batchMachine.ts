@@ -130,7 +130,7 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
     : entry._tag === "Skip"
     ? skipped(before, entry)
     : {
-      state: entry._tag === "Outcome"
+      state: entry._tag === "Outcomes"
         ? before
         : migrated(machine, before, { ...entry, version: known(machine, entry.version) }, index),
       result: new Results<never>(0, 0, [])

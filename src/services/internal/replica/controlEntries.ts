@@ -20,15 +20,20 @@ export type Control =
   | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
   /** If the revision is `from`, it becomes `to` (`revisionSkip.ts`). */
   | { readonly _tag: "Skip"; readonly from: number; readonly to: number }
-  /** `failures` is a hash of the commands that have failed in the batch at `index` (`upgrade/outcomes.ts`). */
-  | { readonly _tag: "Outcome"; readonly index: number; readonly failures: number }
+  | { readonly _tag: "Outcomes"; readonly outcomes: ReadonlyArray<BatchOutcome> }
+
+/** `digest` is a hash of what the filters on keys have decided in the batch at `index` (`upgrade/outcomes.ts`). */
+export interface BatchOutcome {
+  readonly index: number
+  readonly digest: number
+}
 
 /** Synod 0.1.0 and 0.2.0 refuse all but the first kind. */
 const VERSION = 1
 const MIGRATIONS = 2
 const SKIP = 3
 
-/** An outcome begins like a skip from this revision, which never occurs. So Synod 0.3.0 and 0.4.0 ignore it. */
+/** An entry of outcomes begins like a skip from this revision, which never occurs. So Synod 0.3.0 and 0.4.0 ignore it. */
 const noRevision = Number.MAX_SAFE_INTEGER
 
 /** The batch with a control entry. */
@@ -41,9 +46,11 @@ export const controlBatch = (control: Control): Batch<never> => {
   } else if (control._tag === "Skip") {
     writer.u8(SKIP)
     for (const number of [control.from, control.to]) writer.varint(number)
-  } else if (control._tag === "Outcome") {
+  } else if (control._tag === "Outcomes") {
     writer.u8(SKIP)
-    for (const number of [noRevision, 0, control.index, control.failures]) writer.varint(number)
+    for (const number of [noRevision, 0, ...control.outcomes.flatMap(({ digest, index }) => [index, digest])]) {
+      writer.varint(number)
+    }
   }
   return new Batch<never>([], writer.finish(), () => [])
 }
@@ -55,9 +62,10 @@ export const controlOf = (bytes: Uint8Array): Control => {
   const kind = reader.u8()
   if (kind === SKIP) {
     const [from, to] = [reader.varint(), reader.varint()]
-    return from === noRevision
-      ? { _tag: "Outcome", index: reader.varint(), failures: reader.varint() }
-      : { _tag: "Skip", from, to }
+    if (from !== noRevision) return { _tag: "Skip", from, to }
+    const outcomes: Array<BatchOutcome> = []
+    while (reader.remaining > 0) outcomes.push({ index: reader.varint(), digest: reader.varint() })
+    return { _tag: "Outcomes", outcomes }
   }
   if (kind !== VERSION && kind !== MIGRATIONS) {
     throw new CodecError({ reason: `a control entry of kind ${kind}, which a later release wrote`, offset: -1 })

@@ -14,6 +14,7 @@ import type { Machine } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Batch, Results } from "./batch.js"
 import type { Feed } from "./client/Feed.js"
+import type { Recorder } from "./client/Recorder.js"
 import { withPieces } from "./disk/messages.js"
 import type { DivergenceCheck } from "./divergence/divergenceCheck.js"
 import { Report, withReports } from "./divergence/messages.js"
@@ -42,6 +43,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly liveMajority: LiveMajority
   readonly pacing: PacingPort
   readonly readiness: Pick<Readiness, "heard">
+  readonly recorder: Recorder<S> | undefined
   readonly repair: Repair<S, C, R, P> | undefined
   readonly separation: Separation<P> | undefined
   readonly skip: RevisionSkip | undefined
@@ -55,7 +57,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   algorithm: Algorithm<P>,
   parts: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
-  const { divergence, feed, founding, gate, keeper, liveMajority, readiness, repair, separation, skip } = parts
+  const { divergence, feed, founding, gate, keeper, liveMajority, readiness, recorder, repair, separation, skip } =
+    parts
   const { images, onEvent } = algorithm
   const protocol = separation?.protocol(algorithm) ?? algorithm.protocol
   const hosted = withOrigin({ ...algorithm, protocol: algorithm.paced?.(protocol, parts.pacing) ?? protocol }, settings)
@@ -111,7 +114,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         onEvent?.(event)
       } else if (event.command.size > 0) {
         keeper.applied(event.index, event.command)
-        feed.push(event)
+        if (recorder === undefined) feed.push(event)
+        else recorder.hold(event.index, () => feed.push(event))
       } else if (event.result.revision > 0) {
         feed.skip(event.result.revision - 1)
         skip?.onSkip(event.result.revision - 1)

@@ -129,10 +129,11 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
       founding,
+      recorder: client.recorder,
       pacing: { now, isReachable: (id) => host.links()?.reachable(id) === true, warn: (text) => statusLog.warn(text) },
       onBatch: (state) => {
         repair?.see()
-        if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
+        if (repair?.isDamaged() !== true) client.advanced(state.applied)
         keeper.see(state)
         readiness.see(state.applied, state.arrived?.snapshot.index, algorithm.waiting?.(state))
         machine.disk?.see(state.machine.state)
@@ -154,7 +155,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     )
     host.runs(node, now())
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
-    feed.begin(node.unsafeState()?.machine.revision ?? 0)
+    if (client.recorder !== undefined) client.tick()
+    feed.begin((client.recorder?.shown ?? node.unsafeState())?.machine.revision ?? 0)
     yield* warnOfStart(settings, machine, algorithm, status(), statusLog)
     const stop = Effect.sync(() => stopServing({ changes, client, feed, statusSource }))
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, gate, client), stop))

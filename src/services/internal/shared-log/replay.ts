@@ -36,7 +36,7 @@ export const imageAt = <S, C, R>(log: Log, entries: Entries<S, C, R>, written: S
   Effect.gen(function*() {
     const found = Option.getOrUndefined(yield* log.snapshot.load)
     if (found !== undefined && found.position >= last) return undefined
-    const machine = written.executor()
+    const machine = written.executor(undefined, undefined, false)
     const base = found && (yield* entries.load(found))
     const { sessions, state } = base === undefined
       ? { state: machine.initial, sessions: [] }

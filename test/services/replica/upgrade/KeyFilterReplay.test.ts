@@ -1,5 +1,5 @@
 /** A filter on the keys of a record decides whether a command fails. The replay after a kill must not decide it in another way. */
-import { Cause, Context, Effect, Exit, Fiber, Layer, Random, Schema } from "effect"
+import { Cause, Context, Effect, Exit, Fiber, HashMap, Layer, Random, Schema, Stream } from "effect"
 import {
   FaultInjection,
   LogConsensus,
@@ -7,6 +7,7 @@ import {
   MultiPaxos,
   Network,
   NodeId,
+  Pbft,
   Raft,
   ReplicatedStateMachine,
   SharedLog,
@@ -18,21 +19,57 @@ import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
 import { algorithms, cluster, names } from "./upgrades.js"
 
-const release = (limit: number | undefined, identifier = "Key") => {
+class Box {
+  readonly #record
+  constructor(record) {
+    this.#record = record
+  }
+  open() {
+    return this.#record
+  }
+}
+
+const recordOf = (key) => Schema.Record({ key, value: Schema.Int })
+const plain = { schemaOf: recordOf, wrap: (record) => record, unwrap: (state) => state }
+
+/** In these places the filter fails no command. It removes the key instead. */
+const hidden = {
+  "in a transformation": {
+    schemaOf: (key) =>
+      Schema.transform(recordOf(key), Schema.instanceOf(Box), {
+        decode: (record) => new Box(record),
+        encode: (box) => box.open()
+      }),
+    wrap: (record) => new Box(record),
+    unwrap: (box) => box.open()
+  },
+  "in JSON within a HashMap": {
+    schemaOf: (key) => Schema.HashMap({ key: Schema.String, value: Schema.parseJson(recordOf(key)) }),
+    wrap: (record) => HashMap.make(["only", record]),
+    unwrap: (map) => HashMap.unsafeGet(map, "only")
+  },
+  "beside another index signature": {
+    ...plain,
+    schemaOf: (key) => Schema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral("x", Schema.String)))
+  },
+  "in a union": { ...plain, schemaOf: (key) => Schema.Union(Schema.Struct({ a: Schema.Int }), recordOf(key)) }
+}
+
+const release = (limit: number | undefined, identifier = "Key", { schemaOf, unwrap, wrap } = plain) => {
   const key = limit === undefined
     ? Schema.String
     : Schema.String.pipe(Schema.filter((key) => key.length < limit, { identifier }))
   return ReplicatedStateMachine.machine("keys", {
     command: Schema.String,
     result: Schema.Int,
-    state: Schema.Record({ key, value: Schema.Int }),
-    initial: {},
-    apply: (before, key) => [{ ...before, [key]: (before[key] ?? 0) + 1 }, 1]
+    state: schemaOf(key),
+    initial: wrap({}),
+    apply: (before, key) => [wrap({ ...unwrap(before), [key]: (unwrap(before)[key] ?? 0) + 1 }), 1]
   })
 }
 const [wide, narrow, unfiltered] = [release(9), release(3), release(undefined)]
 
-const journaled = (algorithm) =>
+const journaled = (algorithm, options = {}) =>
   Effect.map(Layer.build(Storage.layerMemory), (context) => () => {
     const storage = Context.get(context, Storage.Storage)
     let isKilled = false
@@ -47,7 +84,7 @@ const journaled = (algorithm) =>
       }))
     return {
       kill: Effect.sync(() => void (isKilled = true)),
-      layer: algorithm.layer({ node: "a", nodes: ["a"] }).pipe(
+      layer: algorithm.layer({ node: "a", nodes: ["a"], ...options }).pipe(
         Layer.provide(Network.layerMemory()),
         Layer.provide(Layer.succeed(Storage.Storage, { ...storage, open }))
       )
@@ -88,7 +125,10 @@ const addAndDie = (life, machine) =>
       return Exit.isSuccess(exit)
     }))
 
-const keysUnder = (life, machine) => during(life, machine, (replica) => replica.read((state) => Object.keys(state)))
+const keysUnder = (life, machine, { unwrap } = plain) =>
+  during(life, machine, (replica) => replica.read((state) => Object.keys(unwrap(state))))
+
+const otherOutcome = "in another way than the release that has answered them"
 
 /** Returns why a node has not started, or has stopped. */
 const refusalUnder = (life, machine) =>
@@ -116,9 +156,18 @@ for (const [name, ground] of Object.entries(grounds)) {
     test(`${change} is refused after a kill, and starts after a clean stop of the earlier release`, (next) =>
       Effect.gen(function*() {
         yield* addAndDie(next(), before)
-        expect(yield* refusalUnder(next(), after)).toContain("this release fails other commands at log index")
+        expect(yield* refusalUnder(next(), after)).toContain(otherOutcome)
         expect(yield* keysUnder(next(), before)).toEqual(keys)
         expect(yield* keysUnder(next(), after)).toEqual(keys)
+      }))
+  }
+
+  for (const [place, shape] of Object.entries(hidden)) {
+    test(`a narrower filter ${place} is refused after a kill`, (next) =>
+      Effect.gen(function*() {
+        expect(yield* addAndDie(next(), release(9, "Key", shape))).toBe(true)
+        expect(yield* refusalUnder(next(), release(3, "Key", shape))).toContain(otherOutcome)
+        expect(yield* keysUnder(next(), release(9, "Key", shape), shape)).toEqual(["a", "long"])
       }))
   }
 
@@ -136,21 +185,30 @@ for (const [name, ground] of Object.entries(grounds)) {
       expect(yield* keysUnder(next(), narrow)).toEqual(["a"])
     }))
 
-  test("whenever the kill comes, a caller that has an answer keeps it", (next) =>
-    Effect.gen(function*() {
-      const [life, answered] = [next(), []]
-      yield* during(life, wide, (replica) =>
-        Effect.gen(function*() {
-          yield* Effect.zipRight(replica.propose("a"), Effect.sleep(100))
-          const add = (key) => Effect.map(replica.propose(key), () => answered.push(key))
-          const calls = yield* Effect.fork(Effect.forEach(["b", "long"], add))
-          for (let turns = yield* Random.nextIntBetween(0, 12); turns > 0; turns--) yield* Effect.yieldNow()
-          yield* Effect.zipRight(life.kill, Fiber.await(calls))
-        }))
-      const isRefused = (yield* refusalUnder(next(), narrow)) !== undefined
-      expect(yield* keysUnder(next(), wide)).toEqual(expect.arrayContaining(answered))
-      if (answered.includes("long")) expect(isRefused).toBe(true)
-    }), 40)
+  test(
+    "whenever the kill comes, a key that a caller, a reader or a watcher has seen stays",
+    (next) =>
+      Effect.gen(function*() {
+        const [life, seen] = [next(), new Set()]
+        yield* during(life, wide, (replica) =>
+          Effect.gen(function*() {
+            yield* Effect.zipRight(replica.propose("a"), Effect.sleep(100))
+            yield* Effect.fork(Stream.runForEach(replica.watch(), ({ command }) => Effect.succeed(seen.add(command))))
+            const add = (key) => Effect.map(replica.propose(key), () => seen.add(key))
+            const look = (level) =>
+              replica.read((state) => Object.keys(state).forEach((key) => seen.add(key)), { level })
+            const calls = yield* Effect.fork(Effect.forEach(["b", "long"], add))
+            for (let turns = yield* Random.nextIntBetween(0, 12); turns > 0; turns--) {
+              yield* Effect.all([Effect.yieldNow(), look("stale"), Effect.fork(look("linearizable"))])
+            }
+            yield* Effect.zipRight(life.kill, Fiber.await(calls))
+          }))
+        const isRefused = (yield* refusalUnder(next(), narrow)) !== undefined
+        expect(yield* keysUnder(next(), wide)).toEqual(expect.arrayContaining([...seen]))
+        if (seen.has("long")) expect(isRefused).toBe(true)
+      }),
+    40
+  )
 
   test("a filter with a new identifier is refused after a kill, and the earlier release still has the key", (next) =>
     Effect.gen(function*() {
@@ -161,7 +219,68 @@ for (const [name, ground] of Object.entries(grounds)) {
     }))
 }
 
+it.sim(
+  "on PBFT, a narrower filter is refused after a kill, and the earlier release still has the key",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const { privateKey, publicKey } = Pbft.generateKeys()
+    const next = yield* journaled(Pbft, {
+      authentication: { _tag: "Ed25519", privateKey, publicKeys: { a: publicKey } }
+    })
+    expect(yield* addAndDie(next(), wide)).toBe(true)
+    expect(yield* refusalUnder(next(), narrow)).toContain(otherOutcome)
+    expect(yield* keysUnder(next(), wide)).toEqual(["a", "long"])
+  })))
+)
+
+it.sim(
+  "a stored key that none of several index signatures accepts any more is refused, and not dropped",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const [next, shape] = [yield* grounds.Raft, hidden["beside another index signature"]]
+    yield* during(next(), release(9, "Key", shape), (replica) => replica.propose("long"))
+    expect((yield* Effect.flip(keysUnder(next(), release(3, "Key", shape))))._tag).toBe("RecoveryFailed")
+    expect(yield* keysUnder(next(), release(9, "Key", shape))).toEqual(["long"])
+  })))
+)
+
 for (const algorithm of Object.keys(algorithms)) {
+  const trio = Effect.gen(function*() {
+    const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, Network.layerMemory({ serialise: true })))
+    return yield* cluster(algorithm, () => Layer.succeedContext(ground))
+  })
+
+  it.sim(
+    `on ${algorithm}, replicas with another filter stop, although they are the majority`,
+    { seeds: 2 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const { at, restart, start } = yield* trio
+      yield* Effect.forEach(names, (node) => start(node, node === "a" ? wide : narrow))
+      yield* at("a").propose("a")
+      yield* Effect.ignore(at("a").propose("long"))
+      expect((yield* Effect.delay(at("b").status, 2_000)).problem ?? (yield* at("c").status).problem)
+        .toContain(otherOutcome)
+      yield* Effect.forEach(["b", "c"], (node) => restart(node, wide))
+      expect(yield* at("b").read((state) => Object.keys(state))).toEqual(["a", "long"])
+    })))
+  )
+
+  it.sim(
+    `on ${algorithm}, the other nodes record a batch whose proposer has stopped, and go on`,
+    { seeds: 10 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const { at, start, stop } = yield* trio
+      yield* Effect.forEach(names, (node) => start(node, wide))
+      yield* Effect.forEach(names, (node) => at(node).propose(node))
+      yield* Effect.fork(at("c").propose("long"))
+      for (let turns = yield* Random.nextIntBetween(0, 20); turns > 0; turns--) yield* Effect.yieldNow()
+      yield* stop("c")
+      const keysAt = (node) => Effect.delay(at(node).read((state) => Object.keys(state)), 2_000)
+      expect(yield* keysAt("a")).toEqual(yield* keysAt("b"))
+      expect(yield* at("a").propose("last")).toBe(1)
+    })))
+  )
+
   it.sim(
     `on ${algorithm}, recording outcomes through losses and restarts keeps each answer true, and all calls end`,
     { seeds: 5 },

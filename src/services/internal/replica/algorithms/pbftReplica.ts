@@ -121,6 +121,10 @@ export const pbft = <S, C, R>(
     layout: written,
     recovered: (durable) => {
       if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
+      written.outcomes.clear()
+      for (const { batch } of durable.slots.flatMap(({ batches }) => batches)) {
+        for (const { operation } of batch) if (operation._tag === "Command") written.outcomes.note(operation.command, 0)
+      }
       return durable
     },
     hasExecutedAll: ({ durable: { checkpoint, slots }, executed }) =>

@@ -23,12 +23,12 @@ import {
 } from "../../../ReplicatedStateMachine.js"
 import { Batch, commandsOf, type Results, Thrown, Unreadable } from "../batch.js"
 import type { Limit } from "../limits.js"
-import { outcomeEntry } from "../upgrade/outcomes.js"
-import { isCheckedAt, sequenceAfter } from "../values/check.js"
+import { sequenceAfter } from "../values/check.js"
 import { type Proposal, proposals } from "../values/copies.js"
 import { earliest, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
 import { Reads } from "./Reads.js"
+import { Recorder } from "./Recorder.js"
 import { backoff, oncePerTurn, Patience } from "./timing.js"
 
 /** Maximum number of commands in a batch above `maxBatchBytes`. Other work waits while a replica applies a batch. */
@@ -119,6 +119,7 @@ const tooLarge = (bytes: number, { bytes: limit, option }: Limit): Unavailable =
 export class Client<S, C, R> {
   readonly counters = { proposals: 0, entries: 0, retries: 0, largestCommandBytes: 0 }
   readonly reads: Reads<S, C, R>
+  readonly recorder: Recorder<S> | undefined
   private isStopped = false
   private session: number | undefined
   private openAttempts = 0
@@ -127,6 +128,9 @@ export class Client<S, C, R> {
   private sequence = 0
   /** In the order of sequences. Batches of an expired session remain until they end. */
   private flights: ReadonlyArray<Flight<C, R>> = []
+  /** The executed batches whose callers wait until the log has their outcomes. */
+  private held: ReadonlyArray<{ readonly flight: Flight<C, R>; readonly index: number; readonly results: Results<R> }> =
+    []
   private ordered: Flight<C, R> | undefined
   /** The commands of the next batches. Short ones overtake long ones, which have batches of their own. */
   private readonly short = new Waiting<Proposal<C>, R>()
@@ -151,7 +155,10 @@ export class Client<S, C, R> {
     command: Codec<C>,
     private readonly options: ClientOptions
   ) {
-    this.reads = new Reads(port, options)
+    const { now, outcomes, state } = port
+    const recorder = this.recorder = outcomes &&
+      new Recorder(outcomes, { now, state, send: (entry) => this.send(entry) })
+    this.reads = new Reads(port, options, recorder === undefined ? state : () => recorder.shown)
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
     this.proposalOf = proposals(command)
@@ -160,6 +167,27 @@ export class Client<S, C, R> {
   /** The number of commands and reads that wait for their end. */
   get size(): number {
     return this.pending + this.reads.size
+  }
+
+  /** True while it needs calls of `tick`. */
+  get isBusy(): boolean {
+    return this.size > 0 || (!this.isStopped && this.recorder?.hasWork === true)
+  }
+
+  /** The node has executed the entries up to this index. */
+  advanced(applied: number): void {
+    if (this.recorder === undefined) this.reads.advanced(applied)
+    else this.showRecorded(this.recorder)
+  }
+
+  private showRecorded(recorder: Recorder<S>): void {
+    const applied = recorder.shown?.applied ?? -1
+    const ready = this.held.filter(({ index }) => index <= applied)
+    this.held = this.held.filter(({ flight, index }) => index > applied && flight.operations.some(Boolean))
+    recorder.advance(this.held.length > 0)
+    for (const { flight, index, results } of ready) this.answer(flight, index, results)
+    this.reads.advanced(applied)
+    if (recorder.hasWork) this.port.busy()
   }
 
   propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
@@ -180,15 +208,18 @@ export class Client<S, C, R> {
 
   /** Sends a batch without commands. Returns false if the last one is unanswered, or without a session. */
   order(batch: Batch<never>): boolean {
-    if (this.isStopped || this.ordered?.isDone === false) return false
-    if (this.session === undefined) {
-      this.openSession()
-      return false
-    }
-    const flight = this.ordered = new Flight<C, R>(this.session, ++this.sequence, batch, [], this.port.now())
+    if (this.ordered?.isDone === false) return false
+    this.ordered = this.send(batch)
+    return this.ordered !== undefined
+  }
+
+  private send(batch: Batch<never>): Flight<C, R> | undefined {
+    if (this.isStopped) return undefined
+    if (this.session === undefined) return void this.openSession()
+    const flight = new Flight<C, R>(this.session, ++this.sequence, batch, [], this.port.now())
     this.flights = [...this.flights, flight]
     this.attempt(flight)
-    return true
+    return flight
   }
 
   /** Sends as many batches as may be unanswered. */
@@ -381,16 +412,19 @@ export class Client<S, C, R> {
     else flight.due = this.port.now() // the node restarts, or the session has ended
   }
 
-  private applied(flight: Flight<C, R>, index: number, given: Results<R>): void {
+  private applied(flight: Flight<C, R>, index: number, results: Results<R>): void {
     this.end(flight)
     this.appliedAt = this.port.now()
     this.patience.answered(this.appliedAt - flight.begun)
+    if (this.recorder === undefined) return this.answer(flight, index, results)
+    flight.open = 1 // the commands were executed, so no deadline may say `Unavailable`
+    if (flight.batch.size > 0) this.held = [...this.held, { flight, index, results }]
+    this.showRecorded(this.recorder)
+    this.flushSoon()
+  }
+
+  private answer({ operations }: Flight<C, R>, index: number, { results }: Results<R>): void {
     this.reads.saw(index)
-    if (this.port.recordsOutcomes === true && flight.batch.size > 0 && isCheckedAt(flight.sequence)) {
-      return this.recordOutcome(flight, index, given)
-    }
-    const { operations } = flight
-    const { results } = flight.results ?? given
     const { copyOf } = this.port
     for (let i = 0; i < operations.length; i++) {
       const operation = operations[i]
@@ -404,17 +438,6 @@ export class Client<S, C, R> {
       )
     }
     this.flushSoon()
-  }
-
-  /** Passes the operations of an executed batch on to the entry that records its outcome. */
-  private recordOutcome(executed: Flight<C, R>, index: number, results: Results<R>): void {
-    const { operations, session } = executed
-    if (session !== this.session) return this.giveUp(executed, unknown("SessionExpired"))
-    const flight = new Flight<C, R>(session, ++this.sequence, outcomeEntry(index, results), operations, this.port.now())
-    flight.results = results
-    flight.open = 1 // the commands were executed, so no failure may say `Unavailable`, or send them again
-    this.flights = [...this.flights, flight]
-    this.attempt(flight)
   }
 
   /** The session has expired. This attempt was not executed. An earlier attempt may have been. */
@@ -481,6 +504,8 @@ export class Client<S, C, R> {
       if (!flight.isDone && flight.deadline <= now) this.expire(flight, now)
       if (!flight.isDone && flight.due <= now) this.attempt(flight)
     }
+    for (const { flight } of this.held) if (flight.deadline <= now) this.expire(flight, now)
+    if (this.recorder !== undefined) this.showRecorded(this.recorder)
     for (const operation of [...this.short.expire(now), ...this.long.expire(now)]) {
       // a leader that answers earlier commands is only too slow
       this.settle(
@@ -526,6 +551,9 @@ export class Client<S, C, R> {
       if (flight.isDone) continue
       this.giveUp(flight, flight.open > 0 ? unknown("Stopped") : unavailable("Stopped"))
     }
+    const { held } = this
+    this.held = []
+    for (const { flight } of held) this.giveUp(flight, unknown("Stopped"))
     for (const operation of [this.small, this.short, this.long].flatMap((waiting) => waiting.expire(Infinity))) {
       this.settle(operation, unavailable("Stopped"))
     }

@@ -4,7 +4,7 @@
  * @internal
  */
 import type { Outcome } from "../../../ReplicatedStateMachine.js"
-import type { Batch, Results } from "../batch.js"
+import type { Batch } from "../batch.js"
 import type { Proposal } from "../values/copies.js"
 
 export interface Operation<R> {
@@ -26,8 +26,6 @@ export class Flight<C, R> {
   isDone = false
   /** The bytes that its commands may add to the state. */
   reserved = 0
-  /** Set if this batch only records the outcome of an earlier one, whose operations then get these results. */
-  results: Results<R> | undefined
   /** No operation ends before this time. */
   deadline: number
   constructor(

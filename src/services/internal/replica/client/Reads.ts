@@ -7,6 +7,7 @@
 import * as Exit from "effect/Exit"
 import type { ReadLevel, ReadOptions } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
+import type { Versioned } from "../batch.js"
 import type { ClientOptions, Port } from "./port.js"
 import { backoff, oncePerTurn, Patience } from "./timing.js"
 
@@ -67,7 +68,12 @@ export class Reads<S, C, R> {
 
   private readonly patience: Patience
 
-  constructor(private readonly port: Port<S, C, R>, private readonly options: ClientOptions) {
+  /** `shown` is the state that readers get. It may be older than that of the node (`Recorder.ts`). */
+  constructor(
+    private readonly port: Port<S, C, R>,
+    private readonly options: ClientOptions,
+    private readonly shown: () => { readonly applied: number; readonly machine: Versioned<S> } | undefined
+  ) {
     this.patience = new Patience(options.attemptMillis)
   }
 
@@ -98,7 +104,7 @@ export class Reads<S, C, R> {
       this.port.busy()
       return this.flushSoon()
     }
-    const state = this.port.state()
+    const state = this.shown()
     if (state !== undefined && (level === "stale" || state.applied >= this.seen)) return this.serve([reader])
     this.behind.push({ reader, index: level === "stale" ? 0 : this.seen })
     this.port.busy()
@@ -120,10 +126,12 @@ export class Reads<S, C, R> {
     const verdict = this.port.request(request, (reply) => {
       if (!this.groups.includes(group)) return
       group.unanswered = 0
-      if (reply?._tag === "Readable" && this.port.state() !== undefined) {
+      const applied = this.port.state()?.applied
+      if (reply?._tag === "Readable" && applied !== undefined) {
         this.drop(group)
         this.patience.answered(this.port.now() - group.begun)
-        this.serve(group.readers)
+        if (this.shown()?.applied === applied) this.serve(group.readers)
+        else this.postpone(group.readers, applied)
         return this.flushSoon()
       }
       if (reply?._tag === "Overloaded" || reply?._tag === "NotLeader") {
@@ -139,7 +147,7 @@ export class Reads<S, C, R> {
 
   /** Gives the current local state to the readers. */
   private serve(readers: ReadonlyArray<Reader<S>>): void {
-    const state = this.port.state()
+    const state = this.shown()
     if (state === undefined) return this.postpone(readers, this.seen)
     const { applied, machine } = state
     this.saw(applied)
@@ -156,7 +164,7 @@ export class Reads<S, C, R> {
     }
   }
 
-  /** The state is damaged. The readers wait for a repaired one that is as recent. */
+  /** The readers wait for a state that is as recent as this index, because the present one is damaged or not recorded. */
   private postpone(readers: ReadonlyArray<Reader<S>>, index: number): void {
     for (const reader of readers) this.behind.push({ reader, index })
     this.port.busy()

@@ -9,6 +9,7 @@ import type { Reply, Request } from "../../../../protocols/replication/Types.js"
 import type { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Foreign, Results, Versioned } from "../batch.js"
 import type { Limit } from "../limits.js"
+import type { Outcomes } from "../upgrade/outcomes.js"
 
 /** The functions of its node that the client uses. */
 export interface Port<S, C, R> {
@@ -34,8 +35,8 @@ export interface Port<S, C, R> {
   readonly reservationOf?: ((command: C, bytes: number) => number) | undefined
   /** Whether the replicas must check the next batch (`../values/check.ts`). */
   readonly isChecked?: () => boolean
-  /** Whether the log must have the outcome of a checked batch before its callers get an answer (`../upgrade/outcomes.ts`). */
-  readonly recordsOutcomes?: boolean
+  /** Set if the log must have the outcome of a checked batch before a caller sees its effects. */
+  readonly outcomes?: Outcomes | undefined
   /** Whether the node is between two lifetimes. It then knows neither its members nor its state, so no batch is formed. */
   readonly isRestarting?: () => boolean
   /** The mark of the next batch, if a member has a narrower Schema of the state. */

@@ -48,10 +48,10 @@ export class Alarm {
   }
 }
 
-export const ticking = (alarm: Alarm, client: { readonly size: number; tick(): void }): Effect.Effect<never> => {
+export const ticking = (alarm: Alarm, client: { readonly isBusy: boolean; tick(): void }): Effect.Effect<never> => {
   const round: Effect.Effect<void> = Effect.suspend(() => {
     client.tick()
-    if (client.size > 0) return Effect.zipRight(Effect.sleep(tickMillis), round)
+    if (client.isBusy) return Effect.zipRight(Effect.sleep(tickMillis), round)
     alarm.clear()
     return Effect.void
   })
@@ -100,7 +100,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       soon: (turn) => AsyncContext.scheduleOutside(queueMicrotask, turn),
       busy: () => alarm.ring(),
       isRestarting: () => host.state() === undefined,
-      recordsOutcomes: layout.recordsOutcomes,
+      outcomes: layout.outcomes.isRecording ? layout.outcomes : undefined,
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
         return members.length > 0 && members.every(({ node }) => checks(node))

@@ -6,6 +6,7 @@ import type { PagedImages, Reference } from "../snapshot/pagedImages.js"
 import type { CleanStop } from "./CleanStop.js"
 import { InitialState } from "./InitialState.js"
 import type { KeptStates } from "./KeptStates.js"
+import type { Outcomes } from "./outcomes.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import type { SchemaHistory } from "./schemaHistory.js"
 
@@ -46,8 +47,7 @@ export interface Layout extends SchemaHistory {
   /** The states from which this node has dropped values. */
   readonly kept: KeptStates
   readonly cleanStop: CleanStop
-  /** Whether the log must have the outcome of a batch before its callers get an answer (`outcomes.ts`). */
-  readonly recordsOutcomes: boolean
+  readonly outcomes: Outcomes
   /** The undeclared fields that the data have and this release lacks, until it has a snapshot without them. */
   dropping: ReadonlyArray<Difference>
   /** Whether the data from which the node has started have no snapshot with the state of this release. */

@@ -1,83 +1,150 @@
 /**
- * Keeps a replay from deciding an acknowledged command in another way.
+ * Keeps two releases from deciding one command in different ways.
  *
  * An application's own filter on the keys of a record decides whether a command fails, and a description has only the name of
- * that filter. After a kill, a release with other code under that name would drop or execute commands unnoticed. So in a
- * machine with such a filter, the log records which commands of a batch have failed, before their callers get an answer:
+ * that filter. A release with other code under that name would drop or execute commands unnoticed, in a replay after a kill or
+ * beside replicas of the earlier release. So in a machine with such a filter, the log records the outcome of each batch:
  *
  * ```
- * client:   propose the batch -> get its results -> propose its outcome -> answer the callers
- * a start:  read the outcomes after the snapshot -> apply each batch again -> halt before the first one that differs
+ * a replica:  execute the batch -> wait until the log has its outcome -> show it to callers, readers and watchers
+ * a start:    read the outcomes after the snapshot -> apply each batch again -> halt before the first one that differs
  * ```
  * The outcomes are read first, because a snapshot between a batch and its outcome would otherwise make the loss permanent.
  *
+ * The first recorded outcome of a batch is the true one. Only in PBFT it may come from a faulty member. There a replica ignores
+ * an outcome that differs from its own, and at a start it needs only one that agrees.
+ *
  * @internal
  */
-import { hasOwnKeyFilter } from "../../../../codec/description/ownFilters.js"
+import { mayHaveKeyFilter } from "../../../../codec/description/ownFilters.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import { type Batch, type Results, Thrown, Unreadable } from "../batch.js"
-import { controlBatch, controlOf } from "../controlEntries.js"
+import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
+import { type BatchOutcome, controlOf } from "../controlEntries.js"
+import { collectingLosses } from "../values/check.js"
 import { parse } from "./descriptions.js"
 import { nodeOf } from "./edits.js"
 
-/** Whether the release of this text records outcomes. */
-export const recordsOutcomes = (text: string): boolean => {
+/** False if the release of this text has certainly recorded no outcomes. */
+export const mayRecordOutcomes = (text: string): boolean => {
   const { migrations, state } = parse(text)
-  return [state, ...migrations.map(([, later]) => later)].some((one) => one !== null && hasOwnKeyFilter(nodeOf(one)))
+  return [state, ...migrations.map(([, later]) => later)].some((one) => one !== null && mayHaveKeyFilter(nodeOf(one)))
 }
 
-/** A hash of the positions of the failed commands. A command whose result has no encoding was executed. */
-const failuresOf = ({ results }: Results<unknown>): number =>
-  results.reduce<number>(
-    (hash, one, i) =>
-      one instanceof Thrown && !(one instanceof Unreadable) ? Math.imul(hash ^ (i + 1), 16_777_619) >>> 0 : hash,
-    0
-  )
+const mixed = (hash: number, number: number): number => Math.imul(hash ^ number, 16_777_619) >>> 0
 
-/** The entry that records the results of the batch at a log index. */
-export const outcomeEntry = (index: number, results: Results<unknown>): Batch<never> =>
-  controlBatch({ _tag: "Outcome", index, failures: failuresOf(results) })
+/** A hash of the positions of the failed commands, and of the lost keys. A command whose result has no encoding was executed. */
+const digestOf = ({ results }: Results<unknown>, losses: ReadonlySet<string>): number => {
+  let hash = 0
+  for (const [i, one] of results.entries()) {
+    if (one instanceof Thrown && !(one instanceof Unreadable)) hash = mixed(hash, i + 1)
+  }
+  for (const text of [...losses].sort()) {
+    hash = mixed(hash, 0x10000)
+    for (let i = 0; i < text.length; i++) hash = mixed(hash, text.charCodeAt(i))
+  }
+  return hash
+}
+
+const outcomesIn = (batch: Batch<unknown> | undefined): ReadonlyArray<BatchOutcome> => {
+  const entry = batch?.size === 0 ? controlOf(batch.bytes) : undefined
+  return entry?._tag === "Outcomes" ? entry.outcomes : []
+}
 
 interface Port {
   readonly machine: string
+  /** True if the machine of this release has such a filter. */
+  readonly isRecording: boolean
+  /** True if a member may lie. */
+  readonly isByzantine: boolean
   readonly tokenAt: (index: number) => string
   /** Called when an operator has accepted another outcome of the batch at this index. */
   readonly onAccepted: (index: number, warning: string) => void
 }
 
-/** The outcomes in the part of the log that a node applies again at its start. */
-export class RecordedOutcomes {
-  private readonly failures = new Map<number, number>()
+/** A batch that this node has executed, and whose outcome it has not found in the log. */
+export interface Unrecorded extends BatchOutcome {
+  readonly before: Versioned<unknown>
+}
+
+export class Outcomes {
+  /** In the order of the log. */
+  unrecorded: ReadonlyArray<Unrecorded> = []
+  /** The digests in the part of the log that a node applies again at its start, by the indexes of their batches. */
+  private readonly recorded = new Map<number, Array<number>>()
   private first = Infinity
 
   constructor(private readonly port: Port) {}
 
-  /** Takes a batch of the log. An outcome is true even if its own entry is not committed, because its batch is. */
+  get isRecording(): boolean {
+    return this.port.isRecording
+  }
+
+  /** Takes a batch of the log at a start. An outcome is true even if its own entry is not committed, because its batch is. */
   note(batch: Batch<unknown> | undefined, snapshotIndex: number): void {
-    const entry = batch?.size === 0 ? controlOf(batch.bytes) : undefined
-    if (entry?._tag !== "Outcome" || entry.index <= snapshotIndex) return
-    this.failures.set(entry.index, entry.failures)
-    this.first = Math.min(this.first, entry.index)
+    // a false outcome would stand alone if no honest member records any
+    if (this.port.isByzantine && !this.port.isRecording) return
+    for (const { digest, index } of outcomesIn(batch)) {
+      if (index <= snapshotIndex) continue
+      const digests = this.recorded.get(index)
+      if (digests === undefined) this.recorded.set(index, [digest])
+      else if (this.port.isByzantine && !digests.includes(digest)) digests.push(digest)
+      this.first = Math.min(this.first, index)
+    }
   }
 
   clear(): void {
-    this.failures.clear()
+    this.recorded.clear()
+    this.unrecorded = []
     this.first = Infinity
   }
 
-  /** Throws `NodeHalted` if the batch at this index has had other results. */
-  verify(index: number, results: Results<unknown>): void {
-    const recorded = this.failures.get(index)
-    if (recorded === undefined || recorded === failuresOf(results)) return
+  /**
+   * Executes a checked batch. Throws `NodeHalted` if it has had another outcome. `before` is undefined if no caller sees this
+   * execution.
+   */
+  execute<A extends { readonly result: Results<unknown> }>(
+    index: number,
+    before: Versioned<unknown> | undefined,
+    apply: () => A
+  ): A {
+    const digests = this.recorded.get(index)
+    if (digests === undefined && !this.port.isRecording) return apply()
+    const [applied, losses] = collectingLosses(apply)
+    const digest = digestOf(applied.result, losses)
+    if (digests?.includes(digest) === false) this.refuse(index)
+    if (this.port.isRecording && before !== undefined) {
+      // a node that has restarted executes its batches again
+      this.unrecorded = [...this.unrecorded.filter((one) => one.index < index), { index, digest, before }]
+    }
+    return applied
+  }
+
+  /** Takes a control entry that the node applies. Throws `NodeHalted` if it has another outcome than this node. */
+  confirm(entry: Batch<unknown>): void {
+    if (this.unrecorded.length === 0) return
+    const digests = new Map(outcomesIn(entry).map(({ digest, index }) => [index, digest]))
+    this.unrecorded = this.unrecorded.filter(({ digest, index }) => {
+      if (!digests.has(index)) return true
+      if (digests.get(index) === digest) return false
+      if (!this.port.isByzantine) this.refuse(index)
+      return this.port.isByzantine
+    })
+  }
+
+  private refuse(index: number): void {
     const { machine, onAccepted, tokenAt } = this.port
-    const difference = `this release fails other commands at log index ${index} than the release that has answered them`
-    const token = tokenAt(this.first)
+    const difference =
+      `this release decides the commands at log index ${index} in another way than the release that has answered them`
+    const token = tokenAt(Math.min(this.first, index))
     if (acceptedTokens().includes(token)) return onAccepted(index, `${difference}, and an operator has accepted that`)
+    // the next start has other outcomes in its log, and so may need another token
+    const accepting = this.recorded.has(index)
+      ? ` If that release cannot start, copy the data, and accept the other results by starting this node once with ${acceptance}=${token}`
+      : ""
     throw new NodeHalted({
       detail: `machine ${machine}: ${difference}, so a filter on the keys of a record or \`apply\` has changed. ` +
-        "Nothing was lost: start this node with the earlier release, and stop it cleanly. If that release cannot start, " +
-        `copy the data, and accept the other results by starting this node once with ${acceptance}=${token}`
+        `Nothing was lost: start this node with the earlier release, and stop it cleanly.${accepting}`
     })
   }
 }

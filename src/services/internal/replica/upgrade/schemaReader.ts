@@ -9,6 +9,7 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import { hasKeyFilter } from "../../../../codec/conformance/keyLosses.js"
 import { type Difference, isUnsafe } from "../../../../codec/translation/differences.js"
 import { isUndeclared } from "../../../../codec/translation/edits.js"
 import * as Sides from "../../../../edition/Sides.js"
@@ -24,6 +25,7 @@ import { schemasIn } from "../divergence/messages.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
 import { type Decode, isReference, type PagedImages, type ReadUnder, type Reference } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
+import { isCheckedAt } from "../values/check.js"
 import { BatchReader, cached } from "./BatchReader.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
@@ -45,10 +47,10 @@ import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
-import { RecordedOutcomes, recordsOutcomes } from "./outcomes.js"
+import { Outcomes } from "./outcomes.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { applyOfStages, versionCodec } from "./stagedCodecs.js"
-import { machineAt } from "./stages.js"
+import { machineAt, stagesOf } from "./stages.js"
 
 type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
 
@@ -60,8 +62,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly initial: InitialState<Versioned<S>>
   readonly kept = new KeptStates()
   readonly cleanStop = new CleanStop()
-  readonly recordsOutcomes: boolean
-  readonly outcomes: RecordedOutcomes
+  readonly outcomes: Outcomes
   private readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
   private readonly losses = new Map<string, ReadonlyArray<Difference>>()
@@ -83,10 +84,11 @@ export class SchemaReader<S, C, R> implements Layout {
     this.known = new KnownSchemas(machine)
     this.reader = new BatchReader(machine, this.known, () => this.previous)
     this.text = this.known.text
-    // a faulty member of PBFT could record a false outcome, and thereby keep the others from starting
-    this.recordsOutcomes = this.mayDrop && recordsOutcomes(this.text)
-    this.outcomes = new RecordedOutcomes({
+    const machines = [machine, ...stagesOf(machine).map((stage) => stage.machine)]
+    this.outcomes = new Outcomes({
       machine: machine.name,
+      isRecording: machine.isInitialFixed !== true && machines.some(({ state }) => hasKeyFilter(state)),
+      isByzantine: isSigned,
       tokenAt: (index) => this.replayToken(index),
       onAccepted: (index, warning) => {
         this.kept.warn(warning)
@@ -239,9 +241,9 @@ export class SchemaReader<S, C, R> implements Layout {
 
   /**
    * The machine that the protocol runs. It begins with the initial state that the data have recorded. `images` is set
-   * if snapshots may be in pages.
+   * if snapshots may be in pages. No caller sees the states of an executor that is not `isShown`.
    */
-  executor(size?: StateSize, images?: PagedImages): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
+  executor(size?: StateSize, images?: PagedImages, isShown = true): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
     const { initial, isSigned, machine } = this
     // signed images are equal at all replicas: they have one layout, and no history
     const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
@@ -258,9 +260,11 @@ export class SchemaReader<S, C, R> implements Layout {
         if (before.version < minVersion) {
           executable(machine.name, "the log", () => this.known.assertMigrations(before.version))
         }
-        const applied = apply(before, batch, index, series, sequence)
-        this.outcomes.verify(index ?? 0, applied.result)
-        return applied
+        const execute = () => apply(before, batch, index, series, sequence)
+        if (batch.size === 0 && isShown) this.outcomes.confirm(batch)
+        if (batch.size === 0 || !isCheckedAt(sequence ?? 0)) return execute()
+        if (this.outcomes.isRecording) own.keep?.() // readers get `before` until this batch is recorded
+        return this.outcomes.execute(index ?? 0, isShown ? before : undefined, execute)
       },
       decode: (bytes) => {
         const image = own.decode(bytes)

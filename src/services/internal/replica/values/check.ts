@@ -35,6 +35,18 @@ export const sequenceAfter = (last: number, isChecked: boolean): number => {
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
   disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
 
+let losses: Set<string> | undefined
+
+/** Also returns what filters on keys have removed from the states that `apply` has checked. */
+export const collectingLosses = <A>(apply: () => A): readonly [A, ReadonlySet<string>] => {
+  const own = losses = new Set<string>()
+  try {
+    return [apply(), own]
+  } finally {
+    losses = undefined
+  }
+}
+
 const guardsOf = new WeakMap<object, Guards>()
 
 type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
@@ -62,10 +74,14 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   const ownStateOf = (after: S, before: S, revision: number | undefined): S => {
     const walk = new Walk("state", warn)
     walk.onPart = guards.next()
+    const lost: Array<string> | undefined = losses && []
+    walk.onLoss = lost && ((text) => lost.push(text))
     try {
       // `initial` has not been checked
       const conformed = conform(state, after, revision === 1 ? nothing : before, walk)
       if (isData) walk.onPart?.(conformed)
+      // how far a walk gets before it fails may differ between replicas
+      if (lost !== undefined) { for (const text of lost) losses!.add(text) }
       return conformed
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
