@@ -64,6 +64,10 @@ const programOf = (page) => {
   return blocks[0]
 }
 
+/** On a busy machine, a node may log a warning after its program has printed the result. */
+const lastPrinted = (output) =>
+  output.trim().split("\n").findLast((line) => !/^(timestamp=|\[[\d:.]+\] |\s)/.test(line))
+
 export const firstPages = async (applications) => {
   const ports = await freePorts(3)
   // each block of the README begins with the name of its file
@@ -93,8 +97,7 @@ export const firstPages = async (applications) => {
   let [wallet, bank] = [0, 0]
   for (const application of [applications[4], applications[3]]) {
     const lastLine = async (name) =>
-      (await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` })).trim().split("\n")
-        .at(-1)
+      lastPrinted(await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` }))
     assert.equal(await lastLine("actor.ts"), "2")
     assert.equal(await lastLine("readme.ts"), String(wallet += 5))
     assert.equal(await lastLine("account.ts"), String(wallet))

@@ -59,10 +59,18 @@ export const until = async (what, processes, find) => {
   }
 }
 
+/** The system gives none of these ports to another process, and the tests take theirs from 10,000 on. */
+const [lowestPort, portCount] = [7_000, 3_000]
+
+let nextPort = process.pid * 101
+
 export const freePorts = async (count) => {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"))
-  await Promise.all(servers.map((server) => once(server, "listening")))
-  const ports = servers.map((server) => server.address().port)
-  await Promise.all(servers.map((server) => once(server.close(), "close")))
+  const ports = []
+  for (let tried = 0; ports.length < count; tried++) {
+    if (tried === portCount) throw new Error(`no free port from ${lowestPort} on`)
+    const port = lowestPort + nextPort++ % portCount
+    const server = createServer().listen(port, "127.0.0.1")
+    if (await once(server, "listening").then(() => once(server.close(), "close"), () => false)) ports.push(port)
+  }
   return ports
 }
