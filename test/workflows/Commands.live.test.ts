@@ -20,7 +20,7 @@ describe("synod actors workflows", () => {
     const { stdout } = await actors(`workflows show Payout ${waiting}`)
     expect(stdout).toMatch(/#+ +activity charge +succeeded\n.*\n.*-+ +sleep patience +open +until 2/)
     expect(stdout).not.toContain("\u001b")
-    const first = await actors(`workflows show Payout ${waiting} --limit 2`)
+    const first = await actors(`workflows show Payout ${waiting} --limit 3`)
     const rest = await actors(`workflows show Payout ${waiting} --json ${/--cursor \S+/.exec(first.stderr)}`)
     expect(JSON.parse(rest.stdout).timeline.items[0].name).toBe(oddName)
     expect(await actors("status")).toMatchObject({

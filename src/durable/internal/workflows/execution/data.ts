@@ -48,6 +48,7 @@ export type Turn = typeof Turn.Type
  * |---|---|---|---|
  * | `payload` | | | the JSON of the payload |
  * | `begin` | the key of an activity that is about to begin | | |
+ * | `cut` | the key of an activity that has begun, and will have no result | | |
  * | `activity` | the activity | its attempt | an exit |
  * | `signal` | the deferred | one of `signalSources` | an exit |
  * | `timer` | the deferred of a clock | | an exit |
@@ -87,7 +88,8 @@ export const Entry = Schema.Struct({
     "forget",
     "ending",
     "result",
-    "begin"
+    "begin",
+    "cut"
   ),
   name: Text,
   number: Num,

@@ -62,7 +62,9 @@ export class Rest extends Request("Rest", {
     status: Schema.Literal("running", "waiting", "suspended"),
     waits: Schema.Array(Text),
     failure: Text,
-    leaves: Flag
+    leaves: Flag,
+    /** True if activities of a lost run have still to finish. */
+    isActive: Flag
   },
   success: Schema.NullOr(Flag)
 }) {}

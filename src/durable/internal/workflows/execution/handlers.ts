@@ -212,12 +212,12 @@ export const write = Effect.fnUntraced(function*(step: Step, message: messages.W
   return { isExact: state.length === from && step.state.length === from + entries.length, event: state.event }
 })
 
-export const rest = (step: Step, { failure, leaves, run, seen, status, waits }: messages.Rest) => {
+export const rest = (step: Step, { failure, isActive, leaves, run, seen, status, waits }: messages.Rest) => {
   const { state } = step
   if (state.run !== run) return null
   if (state.length !== seen) return false
   const detail = failure === "" ? "" : describeExit(failure)
-  step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive: false })
+  step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive })
   if (leaves) step.set({ job: 0, run: run + 1 })
   if (status !== state.status) step.publish("rest")
   return true

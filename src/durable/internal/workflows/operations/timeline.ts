@@ -160,12 +160,15 @@ class Timeline {
       case "begin":
         unfinished(waitOf(name).name)
         break
+      case "cut":
+        if (this.unfinished.get(waitOf(name).name)?.types.size === 0) this.unfinished.delete(waitOf(name).name)
+        break
       case "calls": {
         const { types } = unfinished(name)
         for (const [type] of JSON.parse(value) as ReadonlyArray<readonly [string]>) types.add(type) // a run has written it
       }
     }
-    const isTurn = kind !== "begin" && kind !== "sleep" && kind !== "time" && kind !== "asked"
+    const isTurn = kind !== "begin" && kind !== "calls" && kind !== "sleep" && kind !== "time" && kind !== "asked"
     if (isTurn && turn !== null) this.times.push(at)
   }
 

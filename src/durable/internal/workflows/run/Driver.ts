@@ -47,6 +47,9 @@ const busyBranch =
   "waits for a signal, a durable sleep or a child, while its body uses a service outside of an activity. " +
   "Move that into an Activity"
 
+const yieldsToInterruption = (stop: Stop | undefined): boolean =>
+  stop?._tag === "Suspend" || (stop?._tag === "Block" && stop.isInterruptible === true)
+
 const fenced: Verdict = { _tag: "Fenced" }
 
 export class Driver {
@@ -60,6 +63,8 @@ export class Driver {
   private isEvicted = false
   private watcher: AnyFiber | undefined = undefined
   private hasWarned = false
+  /** True if an interruption has overruled a stop. A fiber of the body may still wait for that. */
+  private hasHalted = false
   private hasForgotten = false
   private readonly lag: Lag
 
@@ -197,14 +202,14 @@ export class Driver {
     // an interruption does not undo a success, and it goes before a failure that follows it
     const isInterrupted = ending?.isInterrupted ?? (interruption !== undefined && exit._tag === "Failure")
     const stop = ending === undefined && !isInterrupted ? body.stop : undefined
-    if (run.stop?._tag === "Suspend" && isInterrupted) run.stop = undefined
+    if (isInterrupted && yieldsToInterruption(run.stop)) run.stop = undefined
     run.stop ??= stop
     return run.stop === undefined ? body.close(isInterrupted) : undefined
   }
 
   /** Writes the turns for the results that have arrived, and lets activities, clocks and children begin. */
   private beginWork(): Move | undefined {
-    const { run, run: { history, questions, setup: { link, place } } } = this
+    const { run, run: { history, questions, setup: { link, place }, starts } } = this
     if (run.stop !== undefined || (run.phase === "body" && history.ending !== undefined)) return undefined
     // a force that this replay has not needed must not excuse a later release
     if (history.maySkip && !link.hasWrites) {
@@ -212,28 +217,30 @@ export class Driver {
       return this.write()
     }
     const [{ shortage }, { time }] = [run, this.body]
-    const block = (cause: string) => Effect.sync(() => void (run.stop = { _tag: "Block", cause }))
     const isInterrupted = run.phase === "body" && history.interruption !== undefined
+    const block = (cause: string) =>
+      Effect.sync(() => void (run.stop = { _tag: "Block", cause, isInterruptible: !isInterrupted }))
     const [claims, isDue] = [questions.takeUnclaimed(run.isAllowed), time.hasDue]
     if (shortage !== undefined && !isInterrupted && (claims.length > 0 || isDue)) return block(shortage)
     for (const { key, turn } of claims) link.add(entryOf("received", { name: key, turn }))
     // an interruption may be waiting for an activity that only this timeout ends
     if (isDue && shortage !== undefined) return Effect.sync(() => time.endDue())
     if (isDue) time.recordDue()
-    const wanted = [...questions.held].filter((one) =>
+    const held = [...questions.held].filter((one) =>
       run.isWanted(one) && (one.kind === "write" || !(place.isLeaving || run.isUnderWay(one.key)))
-    ).slice(0, Math.max(1, run.room))
-    if (wanted.length === 0) return undefined
-    if (shortage !== undefined) return block(shortage)
+    )
+    if (held.length === 0) return undefined
+    // an activity whose start is recorded has got its room then. The check of a deploy cannot see the work behind it
+    const admitted = held.filter((one) => starts.has(one))
+    if ((admitted.length === 0 || run.setup.isDry) && shortage !== undefined) return block(shortage)
     if (run.setup.isDry) return undefined
+    const wanted = admitted.length > 0 ? admitted : starts.fitting(held.slice(0, run.room), run.roomInBytes)
     const begun = wanted.filter(({ kind }) => kind === "activity").map(({ key }) => key)
     const attempting = place.isSuspect && begun.length > 0
       ? [...run.running.keys(), ...begun].slice(0, 8).map(describeKey).join(", ")
       : ""
-    // the starts that are already queued are urgent too, so none is queued twice
-    const unstarted = link.urgent > 0 ? [] : wanted.filter((one) => run.lacksStart(one))
-    for (const { key, turn } of unstarted) link.addUrgent(entryOf("begin", { name: key, turn }))
     // a result that is waiting for its turn may end the race in which such an activity would begin
+    if (claims.length === 0 && !isDue) { for (const one of wanted) starts.record(one) }
     const isUnstored = !run.isActive || link.urgent > 0 || attempting !== this.attempting
     // a timeout around a series of activities must not begin again at each crash
     if (time.persist("lasting") || claims.length > 0 || isDue || (begun.length > 0 && isUnstored)) {
@@ -252,8 +259,10 @@ export class Driver {
     if (this.isWorking) return this.pause()
     const running = [...run.running.values()]
     const isInterrupted = phase === "body" && (ending?.isInterrupted ?? interruption !== undefined)
-    const hasHalted = run.stop?._tag === "Suspend" || (run.stop?._tag === "Block" && run.stop.isOfArrival === true)
-    if (isInterrupted && hasHalted) run.stop = undefined
+    if (isInterrupted && yieldsToInterruption(run.stop)) {
+      // the activities that must finish can begin now
+      return Effect.sync(() => void ([run.stop, this.hasHalted] = [undefined, true]))
+    }
     if (run.stop !== undefined) return this.halt(run.stop)
     if (phase === "ending" || (!isInterrupted && ending === undefined)) {
       time.persist(place.isLeaving ? "all" : "long")
@@ -264,7 +273,7 @@ export class Driver {
     const isNapping = running.some(({ nested }) => nested === 0)
     const isAsleep = isNapping || time.isAsleep || run.busyCount > 0
     // the body runs code of its own, after which it may still register a compensation
-    if (questions.isEmpty && !isNapping && !hasHalted) return this.pause()
+    if (questions.isEmpty && !isNapping && !this.hasHalted) return this.pause()
     // if a concurrent branch waits, another may be about to ask, so only a later run can tell when the body rests
     if (place.isLeaving && (isHeld || (!isInterrupted && (isAsleep || questions.ofMain === undefined)))) {
       return this.moveOn()
@@ -358,25 +367,23 @@ export class Driver {
     const { run, run: { history, setup: { link } } } = this
     run.isActive = false
     return Effect.flatMap(
-      link.line.ask(new Rest({ ...fields, run: link.run, seen: history.length })),
+      link.line.ask(new Rest({ ...fields, run: link.run, seen: history.length, isActive: this.hasLostWork })),
       (isAccepted) => isAccepted === null ? Effect.succeed(fenced) : isAccepted ? onRest() : link.catchUp
     )
   }
 
   // ---- The end of a run
 
-  /** True if an earlier run may have begun activities, and this one has not got past them. */
+  /** True if a lost run has begun activities that this one has not taken up. */
   private get hasLostWork(): boolean {
-    const { setup: { earlier }, turns } = this.run
-    return earlier.wasLost && turns.taken <= turns.recorded
+    const { setup: { earlier }, starts } = this.run
+    return earlier.wasLost && starts.hasUntouched
   }
 
   /** Leaves the next activity to the next host. */
   private moveOn(): Move {
     const moved = Effect.succeed<Verdict>({ _tag: "Moved" })
-    return this.hasLostWork
-      ? moved
-      : this.rest({ status: "running", waits: this.waits, failure: "", leaves: false }, () => moved)
+    return this.rest({ status: "running", waits: this.waits, failure: "", leaves: false }, () => moved)
   }
 
   /** The line of a dry run refuses the rest until it has seen enough of the body. */

@@ -31,6 +31,9 @@ export interface Pins {
 
 const isPatch = (key: string): boolean => key.startsWith(keys.patch(""))
 
+/** An activity counts once, with its result. The other two must not take the room of compensations. */
+const uncounted = new Set<Entry["kind"]>(["begin", "cut", "interrupt", "ending"])
+
 export class History {
   length = 0
   bytes = 0
@@ -43,10 +46,12 @@ export class History {
   /** The number of them up to the last one that belongs to the body, and not to its compensations. */
   turnsOfBody = 0
   private allCues: Array<Cue> = []
-  /** Work that a replay must ask for although it takes no turn, such as an unfinished activity. */
+  /** Work that a replay must ask for although it takes no turn, such as an unfinished activity that has called actors. */
   private readonly begun: Array<Trace> = []
-  /** The positions at which activities have begun, by their keys. */
-  readonly starts = new Map<string, number>()
+  /** The activities that have begun, and have neither a result nor been cut off. */
+  readonly starts = new Map<string, Trace & { readonly bytes: number }>()
+  /** What their results will take at least. */
+  reservedBytes = 0
   private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
   /** The races within which the body has done recorded work. */
   readonly racesWithWork = new Set<string>()
@@ -80,17 +85,20 @@ export class History {
     const position = this.length++
     this.bytes += sizeOf(entry)
     if (kind === "signal" ? number !== signalSources.outside : kind !== "resume") {
-      // an activity counts once, with its result
-      if (kind !== "begin") this.own.entries++
+      if (!uncounted.has(kind)) this.own.entries++
       this.own.bytes += sizeOf(entry)
     }
     switch (kind) {
       case "payload":
         return void (this.payload = value)
       case "begin":
-        this.starts.set(name, position)
-        return this.addBegun(name, turn, position)
+        this.closeStart(name)
+        this.reservedBytes += sizeOf(entry)
+        return void this.starts.set(name, { ...turn!, key: name, position, bytes: sizeOf(entry) }) // a start has a turn
+      case "cut":
+        return this.closeStart(name)
       case "activity":
+        this.closeStart(keys.activity(name, number))
         this.results.set(keys.activity(name, number), { exit: value, position, hasArrived: false })
         this.maySkip = false
         return this.addTurn(keys.activity(name, number), turn, position)
@@ -129,6 +137,7 @@ export class History {
         }
         return void this.patches.set(name, this.patches.get(name) ?? number === 1)
       case "calls":
+        this.addBegun(keys.activity(name, 1), turn, position)
         return this.pin(name, { formats: JSON.parse(value), generation: number, position })
       case "interrupt":
         return void (this.interruption = {
@@ -158,7 +167,9 @@ export class History {
   /** The work that unchanged code asks for again in a replay, and the keys of what an operator has let it leave aside. */
   get work(): { readonly expected: ReadonlyArray<Trace>; readonly aside: Set<string> } {
     const steps = this.turns.filter(({ key }) => !isSleep(key) && !isPatch(key))
-    const all = [...steps, ...this.begun, ...this.freshPatches].filter((trace) => this.isReplayed(trace))
+    const all = [...steps, ...this.begun, ...this.starts.values(), ...this.freshPatches].filter((trace) =>
+      this.isReplayed(trace)
+    )
     const expected = all.filter((trace) =>
       !this.skips.some(({ from, position }) => position > trace.position && from <= trace.asked)
     )
@@ -167,10 +178,14 @@ export class History {
     return { expected, aside }
   }
 
-  /** True if this activity was running when the execution was interrupted. It must finish, or nobody would compensate it. */
-  mustFinish(key: string): boolean {
-    const { interruption, starts } = this
-    return interruption?.awaitsActivities === true && (starts.get(key) ?? Infinity) < interruption.position
+  /** The starts without a result that a replay reaches. */
+  get unfinished(): ReadonlyArray<Trace> {
+    return [...this.starts.values()].filter((trace) => this.isReplayed(trace))
+  }
+
+  private closeStart(key: string): void {
+    this.reservedBytes -= this.starts.get(key)?.bytes ?? 0
+    this.starts.delete(key)
   }
 
   get cues(): ReadonlyArray<Cue> {

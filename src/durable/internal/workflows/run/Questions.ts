@@ -49,6 +49,10 @@ export class Questions {
     return found
   }
 
+  has(key: string): boolean {
+    return this.byKey.has(key)
+  }
+
   add(question: Question): void {
     const { key, kind, turn } = question
     if (turn?.isMain === true) this.ofMain = question

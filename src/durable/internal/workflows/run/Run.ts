@@ -13,12 +13,13 @@ import * as Requests from "../../../../edition/Requests.js"
 import type { Instance } from "../../../../edition/Workflows.js"
 import type { Origin } from "../../step/Origin.js"
 import type { Engine } from "../Engine.js"
-import { type Entry, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
+import { type Entry, entryOf, keys, type Turn } from "../execution/data.js"
 import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
+import { Starts } from "./Starts.js"
 import { Turns } from "./Turns.js"
 
 /** An activity that has begun and not ended. */
@@ -28,6 +29,8 @@ export interface Running {
   readonly origin: Origin
   /** True for a short sleep of the body. It takes no concurrency slot, and nothing waits for its end. */
   readonly isSleep: boolean
+  /** True if an earlier run has begun it, or the activity around it. */
+  readonly isRepeated: boolean
   fiber: AnyFiber | undefined
   /** The number of its own activities and waits that are under way. While it has any, it counts as waiting. */
   nested: number
@@ -49,8 +52,8 @@ export const sceneOf = (fiber: AnyFiber): Scene | undefined =>
 
 /** A reason to end the run without a result. Running activities finish first, so that they need not run again. */
 export type Stop =
-  /** With `isOfArrival` it hides no step that needs a compensation, so an interruption goes before it. */
-  | { readonly _tag: "Block"; readonly cause: string; readonly isOfArrival?: boolean }
+  /** With `isInterruptible` it hides no step that needs a compensation, so an interruption goes before it. */
+  | { readonly _tag: "Block"; readonly cause: string; readonly isInterruptible?: boolean }
   /** `failure` is an exit, or empty after `Workflow.suspend`. */
   | { readonly _tag: "Suspend"; readonly failure: string }
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
@@ -103,6 +106,7 @@ export class Run {
   readonly history: History
   readonly turns: Turns
   readonly questions: Questions
+  readonly starts: Starts
   /** The length of the history when the run began. */
   readonly firstLength: number
   /** True if something has happened since the driver has last looked. */
@@ -116,6 +120,7 @@ export class Run {
     this.history = link.history
     this.turns = new Turns(link.history)
     this.questions = new Questions(link.history, this.turns)
+    this.starts = new Starts(link)
     this.firstLength = link.history.length
     this.beganAt = now()
     link.onEntry = (entry) => this.onEntry(entry)
@@ -240,38 +245,44 @@ export class Run {
   }
 
   /** Whether new work is wanted at all. After an interruption that is only so for an activity that had begun. */
-  isWanted({ isInActivity, key }: Omit<Question, "answer">): boolean {
+  isWanted(question: Omit<Question, "answer">): boolean {
     const { history } = this
     if (this.phase !== "body") return this.phase === "ending"
     if (history.ending !== undefined) return false
-    return history.interruption === undefined || isInActivity || history.mustFinish(key)
-  }
-
-  /**
-   * True if the history must record the beginning of this activity first. After a crash, other code could otherwise bypass what
-   * the activity has done. A sleep has no effect, and an activity within another one is a part of that.
-   */
-  lacksStart({ key, kind, turn }: Omit<Question, "answer">): boolean {
-    return kind === "activity" && turn !== null && !isSleep(key) && !this.history.starts.has(key)
+    return history.interruption === undefined || question.isInActivity || this.starts.mustFinish(question)
   }
 
   /** The number of further entries that the history takes, beside those of the work under way. Compensations get as much again. */
   get room(): number {
     const { history: { own }, phase, running, setup: { engine: { settings }, link } } = this
-    return (phase === "ending" ? 2 : 1) * settings.maxHistoryEntries - own.entries - (link.queued - link.urgent) -
+    return (phase === "ending" ? 2 : 1) * settings.maxHistoryEntries - own.entries -
+      Math.max(0, link.queued - link.urgent) -
       running.size
+  }
+
+  /** The same for its bytes. */
+  get roomInBytes(): number {
+    const { history: { own, reservedBytes }, phase, setup: { engine: { settings } } } = this
+    return (phase === "ending" ? 2 : 1) * settings.maxHistoryBytes - own.bytes - reservedBytes
   }
 
   /** Returns why the history has no room for new work. */
   get shortage(): string | undefined {
-    const { history: { own }, phase, setup: { engine: { settings } } } = this
+    const { history: { own, reservedBytes }, phase, setup: { engine: { settings } } } = this
     const factor = phase === "ending" ? 2 : 1
     const limit = this.room <= 0
       ? `${factor * settings.maxHistoryEntries} entries (maxHistoryEntries)`
-      : own.bytes >= factor * settings.maxHistoryBytes
-      ? `${own.bytes} bytes (maxHistoryBytes)`
+      : this.roomInBytes <= 0
+      ? `${own.bytes + reservedBytes} bytes (maxHistoryBytes)`
       : undefined
     return limit && `its history has ${limit}. Raise that option, or interrupt it. An endless loop belongs in an actor`
+  }
+
+  /** Closes the start of an activity that this run will not finish. The end of the run does not count, because the next one does. */
+  cut(key: string): void {
+    if (this.phase === "abandoned" || this.isUnderWay(key) || this.questions.has(key)) return
+    this.starts.cut(key)
+    this.wake()
   }
 
   isUnderWay(key: string): boolean {
@@ -293,7 +304,7 @@ export class Run {
     const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry &&
       !link.isBehind && link.urgent === 0
     const isNew = (kind === "activity" || kind === "write") && !turns.isReplaying &&
-      turns.taken === history.turns.length && !this.isUnderWay(key) && !this.lacksStart(question)
+      turns.taken === history.turns.length && !this.isUnderWay(key) && !this.starts.lacks(question)
     return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
   }
 

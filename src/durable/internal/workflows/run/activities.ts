@@ -50,9 +50,19 @@ const perform = (
     // another branch may have got leave for the same name
     if (run.isUnderWay(key) || run.history.results.has(key) || run.phase === "abandoned") return Effect.succeed("taken")
     const instance = Object.assign(instanceOf(workflow, executionId), { interrupted })
-    const origin = originOfActivity(run, { name, attempt }, (stop) => nested(scene, run.halt(stop)))
+    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = within === undefined && isSleep(key)
-    const running: Running = { key, instance, origin, isSleep: isNap, fiber: undefined, nested: 0, concurrent: 0 }
+    const isRepeated = within?.isRepeated ?? run.starts.onBegin(key)
+    const running: Running = {
+      key,
+      instance,
+      origin,
+      isSleep: isNap,
+      isRepeated,
+      fiber: undefined,
+      nested: 0,
+      concurrent: 0
+    }
     const scene: Scene = { run, within: running }
     const own = betweenTries.pipe(
       Context.add(WorkflowInstance, instance),
@@ -123,11 +133,20 @@ export const activity = (
     if (result !== undefined) return Effect.succeed(result)
     return Effect.flatMap(
       Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
-      (stop) => stop === undefined ? resultOf(scene, key, turn) : stop === "taken" ? obtain : run.halt(stop)
+      (stop) => {
+        if (stop === undefined) return resultOf(scene, key, turn)
+        if (stop === "taken") return obtain
+        // a release may correct a failure by other steps
+        if (stop._tag !== "Suspend" || stop.failure !== "") run.cut(key)
+        return run.halt(stop)
+      }
     )
   })
   warnOfReuse(run, key)
-  const whole = nested(scene, Effect.flatMap(isClock ? resultOf(scene, key, turn) : obtain, complete))
+  const result = isClock
+    ? resultOf(scene, key, turn)
+    : Effect.onInterrupt(obtain, () => Effect.sync(() => run.cut(key)))
+  const whole = nested(scene, Effect.flatMap(result, complete))
   const path = turn?.races
   return path === undefined ? whole : Effect.flatMap(isInterruptible, (mayBeCut) => {
     if (!mayBeCut) run.races.noteShield(path)

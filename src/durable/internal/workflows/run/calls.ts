@@ -8,7 +8,7 @@ import { isMigrated } from "../../rows/jobNotes.js"
 import type { ActorType } from "../../schemas/ActorType.js"
 import { ageOf } from "../../schemas/manifests.js"
 import { Origin, type RunningJob } from "../../step/Origin.js"
-import { compensations, entryOf, keys, workflowIn } from "../execution/data.js"
+import { compensations, entryOf, keys, type Turn, workflowIn } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { persistently } from "../retries.js"
 import type { Run, Stop } from "./Run.js"
@@ -19,12 +19,13 @@ const maxOrigins = 1_000
 interface Caller {
   readonly name: string
   readonly attempt: number
+  readonly turn: Turn | null
 }
 
 /** Stores the Schemas on which the keys of an activity's calls depend, before the first such call leaves. */
 const pin = (
   run: Run,
-  { name }: Caller,
+  { attempt, name, turn }: Caller,
   types: ReadonlyArray<ActorType>,
   halt: (stop: Stop) => Effect.Effect<never>
 ) =>
@@ -55,7 +56,8 @@ const pin = (
     if (added.length === 0) return
     const value = JSON.stringify(added.map(({ format, manifest, name }) => [name, format, manifest.version]))
     const number = (pins?.generation ?? 0) + Number(migrated !== undefined)
-    yield* run.record(entryOf("calls", { name, number, value }))
+    // the turn shows a replay that the activity has begun. A later attempt follows a result, which shows that too
+    yield* run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
   }).pipe(Effect.orDie)
 
 /** A retry around several activities runs a successful one again. Its author may expect its calls to take effect again. */
@@ -107,7 +109,7 @@ export const originOfActivity = (run: Run, caller: Caller, halt: (stop: Stop) =>
 
 /** All compensations run again after a crash, so their calls can be counted together. */
 export const originOfBody = (run: Run): Origin =>
-  originOf(run, { name: compensations, attempt: 1 }, (stop) => run.halt(stop), () => {
+  originOf(run, { name: compensations, attempt: 1, turn: null }, (stop) => run.halt(stop), () => {
     if (run.phase === "ending") return
     throw new Error(
       "the body of a workflow cannot call an actor, because each replay would call again and might get another answer. " +

@@ -17,6 +17,7 @@ import {
 } from "../../../../edition/Workflows.js"
 import { briefOf } from "../../errors.js"
 import {
+  compensations,
   describeKey,
   divergence,
   entryOf,
@@ -71,7 +72,7 @@ export const decoded = <A>(run: Run, key: string, decode: () => Effect.Effect<A,
       run.halt({
         _tag: "Block",
         cause: `the result of ${describeKey(key)} does not fit the Schema of this release: ${briefOf(cause)}`,
-        isOfArrival: key.startsWith(keys.deferred(""))
+        isInterruptible: key.startsWith(keys.deferred(""))
       })
   )
 
@@ -123,7 +124,7 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
     return Effect.zipRight(run.record(entryOf("skip", { name: key })), run.halt({ _tag: "Again" }))
   }
   const shortage = history.interruption === undefined && history.ending === undefined ? run.shortage : undefined
-  if (shortage !== undefined) return nested(scene, run.halt({ _tag: "Block", cause: shortage }))
+  if (shortage !== undefined) return nested(scene, run.halt({ _tag: "Block", cause: shortage, isInterruptible: true }))
   // a branch may have won before the others have replayed all their work
   turns.skip((trace) => trace.races?.includes(key) === true)
   const hasCompensations = race !== undefined && history.racesWithWork.has(key) &&
@@ -194,15 +195,17 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
 
 /**
  * A patch applies unless an earlier run may have passed this place without it. That run has then recorded work that the body has
- * not asked for yet, or has waited here.
+ * not asked for yet, or has waited here. Within an activity and among the calls of compensations, the history does not show how far
+ * it has got.
  */
 export const patch = (scene: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
   const { run } = scene
-  const { history: { ending, patches }, setup: { earlier }, turns } = run
+  const { history: { ending, patches, pins }, setup: { earlier }, turns } = run
   const [key, turn] = [keys.patch(name), run.turnOf(scene, instance)]
   const answer = () => patches.get(name)!
   if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
-  const mayHavePassed = turns.isReplaying ||
+  const hasCompensated = run.phase === "ending" && (pins.get(compensations)?.position ?? Infinity) < run.firstLength
+  const mayHavePassed = turns.isReplaying || (scene.within?.isRepeated ?? hasCompensated) ||
     (turns.taken === turns.recorded && (earlier.hasWaited || ending !== undefined))
   if (!mayHavePassed) return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: 1, turn })), answer)
   // The earlier run took no turn here. One that this run took would make all that follows look like new work.
