@@ -38,8 +38,8 @@ export class Walk {
   onExcess: Warn | undefined = undefined
   /** Receives each changed part, in the form that is kept. */
   onPart: ((part: unknown) => void) | undefined = undefined
-  /** Receives the keys and strings that a filter on keys has removed (`keyLosses.ts`). */
-  onLoss: ((text: string) => void) | undefined = undefined
+  /** A measure of what filters on keys have removed without a failure (`keyLosses.ts`). */
+  lost = 0
   /** Whether a key of a record that an opaque filter refuses only gets a warning (`../schema/recordKeys.ts`). */
   keepsKeys = false
   private readonly keys: Array<unknown> = []

@@ -5,16 +5,15 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../edition/Schemas.js"
+import type * as AST from "effect/SchemaAST"
+import { Writer } from "../bytes.js"
 import { combinations, derivations, originalOf } from "../derivations.js"
 import type { Values } from "../pages/mapEntries.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { partsOf } from "../schema/defaults.js"
-import { filtersKeys, keepingKeys } from "../schema/recordKeys.js"
-import { rewriting } from "../schema/variants.js"
+import { filtersKeys } from "../schema/recordKeys.js"
 import type { Codec } from "../types.js"
-import type { Conform } from "./Walk.js"
+import type { Conform, Walk } from "./Walk.js"
 
 /** A recursive Schema may make new parts without end. */
 const maxParts = 10_000
@@ -38,40 +37,35 @@ export const hasKeyFilter = <A>(codec: Codec<A> & { readonly values?: Values<unk
   return parts?.some(hasKeyFilter) === true
 }
 
-const passingStructs = rewriting((ast) =>
-  ast._tag === "TypeLiteral" && ast.indexSignatures.length > 1 ? AST.unknownKeyword : ast
-)
-
-/** Adds `by` to the count of each key and each string in a value. A string may be JSON, and have keys itself. */
-const count = (value: unknown, by: number, counts: Map<string, number>, within = new Set<unknown>()): void => {
-  if (typeof value === "string") return void counts.set(value, (counts.get(value) ?? 0) + by)
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || within.has(value)) return
-  const parts = Symbol.iterator in value ? value as Iterable<unknown> : Object.entries(value).flat() // it has an iterator
-  within.add(value)
-  for (const part of parts) count(part, by, counts, within)
-  within.delete(value)
-}
-
-/** Tells `Walk.onLoss` what a conformer of this Schema removes from a value, if a filter on keys may be the cause. */
-export const reportingLosses = (ast: AST.AST, conform: Conform): Conform => {
+/**
+ * Adds to `Walk.lost` how much a filter on keys removes from a value. `lossOf` must give 0 for what is dropped for another
+ * reason, such as an excess field, because replicas may differ in that.
+ */
+export const countingLosses = (
+  ast: AST.AST,
+  conform: Conform,
+  lossOf: (value: unknown, conformed: unknown, walk: Walk) => number
+): Conform => {
   let isFiltered: boolean | undefined
-  let encode: Schemas.Parse | undefined
-  const encodedOf = (value: unknown): unknown => {
-    const encoded = Either.try(() => (encode ??= Schemas.encoderOf(passingStructs(keepingKeys(ast))))(value))
-    return Either.getOrElse(Either.flatMap(encoded, (parsed) => parsed), () => value)
-  }
   return (value, before, walk) => {
     const conformed = conform(value, before, walk)
-    if (walk.onLoss === undefined || Object.is(conformed, value) || !(isFiltered ??= hasKeyFilterIn(ast))) {
-      return conformed
-    }
-    // the type side may hide its record in a private field, and the encoded side lacks what a union drops
-    for (const [given, kept] of [[value, conformed], [encodedOf(value), encodedOf(conformed)]]) {
-      const counts = new Map<string, number>()
-      count(given, 1, counts)
-      count(kept, -1, counts)
-      for (const [text, surplus] of counts) if (surplus > 0) walk.onLoss(text)
-    }
+    const isChanged = !walk.keepsKeys && !Object.is(conformed, value)
+    if (isChanged && (isFiltered ??= hasKeyFilterIn(ast))) walk.lost += lossOf(value, conformed, walk)
     return conformed
   }
 }
+
+/** The bytes that a codec which keeps all keys writes for the value, and not for what is left of it. */
+export const lostBytes = (keeping: Pick<Codec<unknown>, "encode">, value: unknown, left: unknown): number => {
+  const lengthOf = (one: unknown): number => {
+    const writer = new Writer()
+    keeping.encode(one, writer)
+    return writer.length
+  }
+  // a key that was skipped may have a value without an encoding
+  return Either.getOrElse(Either.try(() => Math.abs(lengthOf(value) - lengthOf(left))), () => 1)
+}
+
+/** The keys of a struct that none of its index signatures accepts. */
+export const lostKeys = (value: unknown, left: unknown): number =>
+  Object.keys(value as object).filter((key) => !Object.hasOwn(left as object, key)).length // a struct has accepted both

@@ -14,7 +14,8 @@ import { AnnotationId, isKnown } from "../schema/declaredCodec.js"
 import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { notA } from "../schema/hints.js"
 import { anything } from "../schema/leafCodec.js"
-import type { Compile } from "../schema/node.js"
+import type { Compile, Node } from "../schema/node.js"
+import { lossesOf } from "../schema/overlaps.js"
 import { storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
@@ -22,7 +23,7 @@ import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import * as Collections from "./collections.js"
-import { reportingLosses } from "./keyLosses.js"
+import { countingLosses, lostBytes, lostKeys } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
@@ -106,7 +107,13 @@ const lazily = (make: () => Conform): Conform => {
 const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
   const [keeping, dropping] = [by(true), by(false)]
-  return reportingLosses(ast, (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk))
+  let keeper: Node | undefined
+  const isStruct = ast._tag === "TypeLiteral" && ast.indexSignatures.length > 1
+  return countingLosses(
+    ast,
+    (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk),
+    (value, left) => lostBytes(keeper ??= nodeOf(compiler(true)), value, left) + (isStruct ? lostKeys(value, left) : 0)
+  )
 }
 
 const oneOf = (ast: AST.AST, values: ReadonlyArray<unknown>): Conform => (value, _, walk) => {
@@ -207,11 +214,12 @@ const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined =
 
 const union = (ast: AST.Union, { go }: Context): Conform => {
   const members = ast.types.map(go)
-  const [stored, valid] = [memberOf(ast, { isStored: true }), memberOf(ast, { isStored: false })]
+  const [keeping, dropping] = [true, false].map((keepsKeys) => memberOf(ast, { isStored: true, keepsKeys }))
+  const valid = memberOf(ast, { isStored: false, keepsKeys: false })
   // only a state may break a filter in order to keep a field
   const guarded = (value: unknown, walk: Walk): number => {
     const index = walk.isInState ? -1 : valid(value)
-    return index < 0 ? stored(value) : index
+    return index < 0 ? (walk.keepsKeys ? keeping! : dropping!)(value) : index
   }
   // the guard of a member would visit the whole value, also for `optional` and `NullOr`
   const objects = ast.types.flatMap((member, i) => isPrimitive(member) ? [] : [i])
@@ -231,7 +239,11 @@ const union = (ast: AST.Union, { go }: Context): Conform => {
       ? conformed
       : conform(conformed, before, walk)
   }
-  return objects.length > 1 ? reportingLosses(ast, conform) : conform
+  if (objects.length < 2) return conform
+  return countingLosses(ast, conform, (value) => {
+    const [kept, left] = [keeping!(value), dropping!(value)]
+    return kept === left ? 0 : Math.ceil(lossesOf([ast.types[left]!], value)[0]!)
+  })
 }
 
 const isPrimitive = (ast: AST.AST): boolean => {

@@ -12,6 +12,7 @@ import { partsOf } from "./defaults.js"
 import { mismatchOf } from "./hints.js"
 import type { Compile, Node } from "./node.js"
 import { lossesOf, mayDrop } from "./overlaps.js"
+import { keepingKeys } from "./recordKeys.js"
 import { rewriting, unfiltered } from "./variants.js"
 
 export const compileUnion = (ast: AST.Union, go: Compile): Node => {
@@ -36,7 +37,7 @@ type IndexOf = (value: unknown) => number
  * Returns the position of a value's member, or -1. A stored value may break a filter of its member, if no other member
  * accepts it or keeps as much of it.
  */
-export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): IndexOf => {
+export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored" | "keepsKeys">): IndexOf => {
   const tagged = byTag(ast)
   if (tagged !== undefined) return tagged
   const { types } = ast
@@ -49,7 +50,11 @@ export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): Index
   const rivalsOf = (index: number) =>
     rivals[index] ??= types.flatMap((other, i) => i !== index && mayDrop(types[index]!, other) ? [i] : [])
   const bestOf = (all: ReadonlyArray<number>, value: unknown): number => {
-    const losses = lossesOf(all.map((i) => types[i]!), value)
+    let losses = lossesOf(all.map((i) => types[i]!), value)
+    // a stored record keeps the keys that a changed filter refuses, so it must not lose against a member that drops them
+    if (mode.isStored && mode.keepsKeys && Math.min(...losses) >= 1) {
+      losses = lossesOf(all.map((i) => keepingKeys(types[i]!)), value)
+    }
     let best = 0
     for (const guards of losses[0] === 0 ? [] : mode.isStored ? [exact, typedGuards()] : [exact]) {
       for (let at = 1; at < all.length; at++) if (losses[at]! < losses[best]! && guards[all[at]!]!(value)) best = at

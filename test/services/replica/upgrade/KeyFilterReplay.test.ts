@@ -1,5 +1,5 @@
 /** A filter on the keys of a record decides whether a command fails. The replay after a kill must not decide it in another way. */
-import { Cause, Context, Effect, Exit, Fiber, HashMap, Layer, Random, Schema, Stream } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Fiber, HashMap, Layer, Option, Random, Schema, Stream } from "effect"
 import {
   FaultInjection,
   LogConsensus,
@@ -52,7 +52,15 @@ const hidden = {
     ...plain,
     schemaOf: (key) => Schema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral("x", Schema.String)))
   },
-  "in a union": { ...plain, schemaOf: (key) => Schema.Union(Schema.Struct({ a: Schema.Int }), recordOf(key)) }
+  "in a union": { ...plain, schemaOf: (key) => Schema.Union(Schema.Struct({ a: Schema.Int }), recordOf(key)) },
+  "in a union of Options": {
+    schemaOf: (key) =>
+      Schema.Union(
+        ...[Schema.Struct({ a: Schema.Int }), recordOf(key)].map((of) => Schema.Struct({ o: Schema.Option(of) }))
+      ),
+    wrap: (record) => ({ o: Option.some(record) }),
+    unwrap: ({ o }) => o.value
+  }
 }
 
 const release = (limit: number | undefined, identifier = "Key", { schemaOf, unwrap, wrap } = plain) => {
@@ -128,7 +136,7 @@ const addAndDie = (life, machine) =>
 const keysUnder = (life, machine, { unwrap } = plain) =>
   during(life, machine, (replica) => replica.read((state) => Object.keys(unwrap(state))))
 
-const otherOutcome = "in another way than the release that has answered them"
+const otherOutcome = "in another way than the node that has recorded them"
 
 /** Returns why a node has not started, or has stopped. */
 const refusalUnder = (life, machine) =>
@@ -244,25 +252,105 @@ it.sim(
   })))
 )
 
+for (const [place, shape] of Object.entries(hidden).filter(([place]) => !place.includes("signature"))) {
+  it.sim(
+    `a narrower filter ${place} keeps a stored key through later commands and snapshots`,
+    { seeds: 1 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const next = yield* grounds.Raft
+      yield* during(
+        next(),
+        release(9, "Key", shape),
+        (replica) => Effect.forEach(["a", "long"], (key) => replica.propose(key))
+      )
+      yield* during(next(), release(3, "Key", shape), (replica) => replica.propose("a"))
+      expect(yield* keysUnder(next(), release(9, "Key", shape), shape)).toEqual(["a", "long"])
+    })))
+  )
+}
+
+it.sim(
+  "a field that the state lacks is no part of an outcome, so a command can get one",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const { Int, String: Text, Struct, TaggedStruct } = Schema
+    const key = Text.pipe(Schema.filter((key) => key.length < 3, { identifier: "Key" }))
+    const items = Schema.Record({ key, value: Struct({ name: Text }) })
+    const storing = (fields) =>
+      ReplicatedStateMachine.machine("keys", {
+        command: Struct({ name: Text, ...fields }),
+        result: Int,
+        state: Schema.Union(TaggedStruct("Closed", {}), TaggedStruct("Open", { items })),
+        initial: { _tag: "Open", items: {}, extra: 1 },
+        apply: (before, command) => [{ ...before, items: { ...before.items, [command.name]: command } }, 1]
+      })
+    const next = yield* grounds.Raft
+    const life = next()
+    yield* during(
+      life,
+      storing({}),
+      (replica) =>
+        Effect.all([Effect.delay(replica.propose({ name: "x" }), 1_000), replica.propose({ name: "y" }), life.kill])
+    )
+    const later = storing({ note: Schema.optionalWith(Text, { default: () => "" }) })
+    expect(yield* keysUnder(next(), later, { unwrap: ({ items }) => items })).toEqual(["x", "y"])
+  })))
+)
+
 for (const algorithm of Object.keys(algorithms)) {
   const trio = Effect.gen(function*() {
     const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, Network.layerMemory({ serialise: true })))
-    return yield* cluster(algorithm, () => Layer.succeedContext(ground))
+    return yield* cluster(algorithm, () => Layer.succeedContext(ground), { snapshotEvery: 4 })
   })
 
+  /** The leader `a` has the wide filter, and the others have `theirs`. */
+  const mixed = (theirs, commands) =>
+    Effect.tap(trio, ({ at, start }) =>
+      Effect.gen(function*() {
+        yield* Effect.forEach(names, (node) => start(node, node === "a" ? wide : theirs))
+        for (let i = 0; i < commands; i++) yield* at("b").propose("a")
+        yield* Effect.ignore(at("a").transferLeadership({ to: NodeId.make("a") }))
+        yield* Effect.sleep(500)
+      }))
+
   it.sim(
-    `on ${algorithm}, replicas with another filter stop, although they are the majority`,
-    { seeds: 2 },
+    `on ${algorithm}, a follower with another filter answers as it has recorded`,
+    { seeds: 1 },
     quiet(Effect.scoped(Effect.gen(function*() {
-      const { at, restart, start } = yield* trio
-      yield* Effect.forEach(names, (node) => start(node, node === "a" ? wide : narrow))
-      yield* at("a").propose("a")
-      yield* Effect.ignore(at("a").propose("long"))
-      expect((yield* Effect.delay(at("b").status, 2_000)).problem ?? (yield* at("c").status).problem)
-        .toContain(otherOutcome)
-      yield* Effect.forEach(["b", "c"], (node) => restart(node, wide))
-      expect(yield* at("b").read((state) => Object.keys(state))).toEqual(["a", "long"])
+      const { at } = yield* mixed(narrow, 1)
+      const answer = yield* Effect.exit(at("b").propose("long"))
+      const look = (node) => Effect.option(at(node).read((state) => "long" in state, { level: "stale" }))
+      // if the leader has recorded the batch first, the follower has stopped, and its caller knows nothing
+      const isUnknown = Exit.isFailure(answer) && Cause.squash(answer.cause)._tag === "OutcomeUnknown"
+      const seen = (yield* Effect.delay(Effect.forEach(names, look), 3_000)).flatMap(Option.toArray)
+      expect(new Set(seen)).toEqual(new Set([isUnknown || Exit.isSuccess(answer)]))
     })))
+  )
+
+  it.sim(
+    `on ${algorithm}, a call at a follower waits for no heartbeat`,
+    { seeds: 1 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const { at } = yield* mixed(wide, 1)
+      const began = yield* Clock.currentTimeMillis
+      yield* Effect.repeatN(at("b").propose("a"), 9)
+      expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(200)
+    })))
+  )
+
+  it.sim(
+    `on ${algorithm}, a majority with another filter stops, and takes no snapshot of what it has decided`,
+    { seeds: 1 },
+    quiet(Effect.forEach([1, 2, 3, 4], (commands) =>
+      Effect.scoped(Effect.gen(function*() {
+        const { at, restart } = yield* mixed(narrow, commands)
+        const isAnswered = Exit.isSuccess(yield* Effect.exit(at("a").propose("long")))
+        const problems = yield* Effect.delay(Effect.forEach(names, (node) => at(node).status), 2_000)
+        expect(problems.map(({ problem }) => problem).join()).toContain(otherOutcome)
+        if (!isAnswered) return
+        yield* Effect.forEach(["b", "c"], (node) => restart(node, wide))
+        expect(yield* at("b").read((state) => Object.keys(state))).toEqual(["a", "long"])
+      }))))
   )
 
   it.sim(

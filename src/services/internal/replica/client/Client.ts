@@ -171,7 +171,8 @@ export class Client<S, C, R> {
 
   /** True while it needs calls of `tick`. */
   get isBusy(): boolean {
-    return this.size > 0 || (!this.isStopped && this.recorder?.hasWork === true)
+    return this.size > 0 || (!this.isStopped && this.recorder?.hasWork === true) ||
+      this.port.outcomes?.isAwaited === true
   }
 
   /** The node has executed the entries up to this index. */
@@ -185,7 +186,8 @@ export class Client<S, C, R> {
     const ready = this.held.filter(({ index }) => index <= applied)
     this.held = this.held.filter(({ flight, index }) => index > applied && flight.operations.some(Boolean))
     recorder.advance(this.held.length > 0)
-    for (const { flight, index, results } of ready) this.answer(flight, index, results)
+    // the reply has the results of the leader, and only those of this node were compared with the record
+    for (const { flight, index, results } of ready) this.answer(flight, index, this.keptFor(flight)?.result ?? results)
     this.reads.advanced(applied)
     if (recorder.hasWork) this.port.busy()
   }
@@ -208,13 +210,13 @@ export class Client<S, C, R> {
 
   /** Sends a batch without commands. Returns false if the last one is unanswered, or without a session. */
   order(batch: Batch<never>): boolean {
-    if (this.ordered?.isDone === false) return false
+    if (this.isStopped || this.ordered?.isDone === false) return false
     this.ordered = this.send(batch)
     return this.ordered !== undefined
   }
 
   private send(batch: Batch<never>): Flight<C, R> | undefined {
-    if (this.isStopped) return undefined
+    if (this.isStopped && this.port.outcomes?.isAwaited !== true) return undefined // the last snapshot waits for a record
     if (this.session === undefined) return void this.openSession()
     const flight = new Flight<C, R>(this.session, ++this.sequence, batch, [], this.port.now())
     this.flights = [...this.flights, flight]
@@ -376,8 +378,11 @@ export class Client<S, C, R> {
 
   /** The lowest sequence of its session that still waits. All lower ones were answered or given up. */
   private lowest(flight: Flight<C, R>): number {
-    for (const other of this.flights) if (other.session === flight.session) return other.sequence
-    return flight.sequence
+    let lowest = this.flights.find(({ session }) => session === flight.session)?.sequence ?? flight.sequence
+    for (const { flight: { sequence, session } } of this.held) {
+      if (session === flight.session) lowest = Math.min(lowest, sequence)
+    }
+    return lowest
   }
 
   private onReply(flight: Flight<C, R>, attempt: number, reply: Reply<Results<R>> | undefined): void {
@@ -405,9 +410,13 @@ export class Client<S, C, R> {
     }
   }
 
-  private appliedHere(flight: Flight<C, R>): void {
+  private keptFor({ sequence, session }: Flight<C, R>) {
     const sessions = this.port.state()?.sessions
-    const kept = sessions && keptOf(sessions, flight.session, flight.sequence)
+    return sessions && keptOf(sessions, session, sequence)
+  }
+
+  private appliedHere(flight: Flight<C, R>): void {
+    const kept = this.keptFor(flight)
     if (kept !== undefined) this.applied(flight, kept.index, kept.result)
     else flight.due = this.port.now() // the node restarts, or the session has ended
   }
@@ -419,6 +428,8 @@ export class Client<S, C, R> {
     if (this.recorder === undefined) return this.answer(flight, index, results)
     flight.open = 1 // the commands were executed, so no deadline may say `Unavailable`
     if (flight.batch.size > 0) this.held = [...this.held, { flight, index, results }]
+    // a follower would otherwise learn of the commit only with the next heartbeat
+    if ((this.port.state()?.applied ?? index) < index) this.port.request({ _tag: "Read" }, () => {})
     this.showRecorded(this.recorder)
     this.flushSoon()
   }

@@ -67,7 +67,9 @@ export class Recorder<S> {
     if (this.oldest.index !== first || this.flight?.isDone === false) this.oldest = { index: first, since: now }
     if (this.flight?.isDone === false) return
     const isOverdue = now - this.oldest.since >= patienceMillis
-    const due = unrecorded.filter(({ index }) => isOverdue || (isAwaited && index > this.proposed))
+    const due = unrecorded.filter(({ index }) =>
+      isOverdue || ((isAwaited || this.outcomes.isAwaited) && index > this.proposed)
+    )
       .slice(0, maxOutcomesInEntry)
     if (due.length === 0) return
     this.flight = this.port.send(controlBatch({ _tag: "Outcomes", outcomes: due }))

@@ -123,6 +123,8 @@ export const make = <S, C, R>(
       measured = size.due("Snapshot")
       dueAt = now()
       bytesAtDue = size.appliedBytes
+      // a quorum signs a checkpoint, so that needs no record
+      if (layout.outcomes.unrecorded.length > 0 && digests === undefined) yield layout.outcomes.allRecorded
       if (!layout.kept.isSaved) yield save // the image replaces what they came from
       if (disk !== undefined) yield disk.flush // the image refers to the state
       const made = yield* encoded(image)

@@ -9,19 +9,20 @@
  * a replica:  execute the batch -> wait until the log has its outcome -> show it to callers, readers and watchers
  * a start:    read the outcomes after the snapshot -> apply each batch again -> halt before the first one that differs
  * ```
- * The outcomes are read first, because a snapshot between a batch and its outcome would otherwise make the loss permanent.
+ * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
  *
  * The first recorded outcome of a batch is the true one. Only in PBFT it may come from a faulty member. There a replica ignores
  * an outcome that differs from its own, and at a start it needs only one that agrees.
  *
  * @internal
  */
+import * as Effect from "effect/Effect"
 import { mayHaveKeyFilter } from "../../../../codec/description/ownFilters.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
 import { type BatchOutcome, controlOf } from "../controlEntries.js"
-import { collectingLosses } from "../values/check.js"
+import { losses } from "../values/check.js"
 import { parse } from "./descriptions.js"
 import { nodeOf } from "./edits.js"
 
@@ -33,15 +34,11 @@ export const mayRecordOutcomes = (text: string): boolean => {
 
 const mixed = (hash: number, number: number): number => Math.imul(hash ^ number, 16_777_619) >>> 0
 
-/** A hash of the positions of the failed commands, and of the lost keys. A command whose result has no encoding was executed. */
-const digestOf = ({ results }: Results<unknown>, losses: ReadonlySet<string>): number => {
-  let hash = 0
+/** A hash of the positions of the failed commands, and of the amount of lost keys. A command whose result has no encoding was executed. */
+const digestOf = ({ results }: Results<unknown>, lost: number): number => {
+  let hash = lost === 0 ? 0 : mixed(1 << 30, lost)
   for (const [i, one] of results.entries()) {
     if (one instanceof Thrown && !(one instanceof Unreadable)) hash = mixed(hash, i + 1)
-  }
-  for (const text of [...losses].sort()) {
-    hash = mixed(hash, 0x10000)
-    for (let i = 0; i < text.length; i++) hash = mixed(hash, text.charCodeAt(i))
   }
   return hash
 }
@@ -73,12 +70,26 @@ export class Outcomes {
   /** The digests in the part of the log that a node applies again at its start, by the indexes of their batches. */
   private readonly recorded = new Map<number, Array<number>>()
   private first = Infinity
+  /** By the last index that each waits for. */
+  private readonly waiters = new Map<() => void, number>()
 
   constructor(private readonly port: Port) {}
 
   get isRecording(): boolean {
     return this.port.isRecording
   }
+
+  get isAwaited(): boolean {
+    return this.waiters.size > 0
+  }
+
+  /** Waits until the log has the outcomes of all batches that the node has executed so far. */
+  readonly allRecorded: Effect.Effect<void> = Effect.async((resume) => {
+    const [last, done] = [this.unrecorded.at(-1), () => resume(Effect.void)]
+    if (last === undefined) return done()
+    this.waiters.set(done, last.index)
+    return Effect.sync(() => this.waiters.delete(done))
+  })
 
   /** Takes a batch of the log at a start. An outcome is true even if its own entry is not committed, because its batch is. */
   note(batch: Batch<unknown> | undefined, snapshotIndex: number): void {
@@ -110,8 +121,9 @@ export class Outcomes {
   ): A {
     const digests = this.recorded.get(index)
     if (digests === undefined && !this.port.isRecording) return apply()
-    const [applied, losses] = collectingLosses(apply)
-    const digest = digestOf(applied.result, losses)
+    const { count } = losses
+    const applied = apply()
+    const digest = digestOf(applied.result, losses.count - count)
     if (digests?.includes(digest) === false) this.refuse(index)
     if (this.port.isRecording && before !== undefined) {
       // a node that has restarted executes its batches again
@@ -130,12 +142,15 @@ export class Outcomes {
       if (!this.port.isByzantine) this.refuse(index)
       return this.port.isByzantine
     })
+    for (const [done, index] of this.waiters) {
+      if (index < (this.unrecorded[0]?.index ?? Infinity) && this.waiters.delete(done)) done()
+    }
   }
 
   private refuse(index: number): void {
     const { machine, onAccepted, tokenAt } = this.port
     const difference =
-      `this release decides the commands at log index ${index} in another way than the release that has answered them`
+      `this release decides the commands at log index ${index} in another way than the node that has recorded them`
     const token = tokenAt(Math.min(this.first, index))
     if (acceptedTokens().includes(token)) return onAccepted(index, `${difference}, and an operator has accepted that`)
     // the next start has other outcomes in its log, and so may need another token
@@ -144,7 +159,8 @@ export class Outcomes {
       : ""
     throw new NodeHalted({
       detail: `machine ${machine}: ${difference}, so a filter on the keys of a record or \`apply\` has changed. ` +
-        `Nothing was lost: start this node with the earlier release, and stop it cleanly.${accepting}`
+        "Nothing was lost. Start this node with the release of that node, and stop it cleanly. That is the earlier release, " +
+        `unless a node with the later one has taken these commands.${accepting}`
     })
   }
 }

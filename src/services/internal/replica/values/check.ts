@@ -35,17 +35,8 @@ export const sequenceAfter = (last: number, isChecked: boolean): number => {
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
   disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
 
-let losses: Set<string> | undefined
-
-/** Also returns what filters on keys have removed from the states that `apply` has checked. */
-export const collectingLosses = <A>(apply: () => A): readonly [A, ReadonlySet<string>] => {
-  const own = losses = new Set<string>()
-  try {
-    return [apply(), own]
-  } finally {
-    losses = undefined
-  }
-}
+/** A measure of all that filters on keys have removed from the states of commands. Only its differences have a meaning. */
+export const losses = { count: 0 }
 
 const guardsOf = new WeakMap<object, Guards>()
 
@@ -74,20 +65,31 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   const ownStateOf = (after: S, before: S, revision: number | undefined): S => {
     const walk = new Walk("state", warn)
     walk.onPart = guards.next()
-    const lost: Array<string> | undefined = losses && []
-    walk.onLoss = lost && ((text) => lost.push(text))
     try {
       // `initial` has not been checked
-      const conformed = conform(state, after, revision === 1 ? nothing : before, walk)
+      let conformed = conform(state, after, revision === 1 ? nothing : before, walk)
+      if (walk.lost > 0) {
+        const earlier = lostIn(before, after)
+        losses.count += Math.max(0, walk.lost - earlier)
+        // the filter has become narrower, and must not delete the keys that were stored before
+        if (earlier > 0 && revision !== 1) conformed = conform(state, after, before, walk.keepingKeys())
+      }
       if (isData) walk.onPart?.(conformed)
-      // how far a walk gets before it fails may differ between replicas
-      if (lost !== undefined) { for (const text of lost) losses!.add(text) }
       return conformed
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
       if (error instanceof Misfit && isRepair(after, before, revision)) return after
       throw error instanceof Misfit && other?._tag === "Wider" ? undecided(name, error) : explained(error)
     }
+  }
+  const lostIn = (value: S, other: S): number => {
+    const walk = new Walk("state")
+    try {
+      conform(state, value, other, walk)
+    } catch (error) {
+      if (!(error instanceof Misfit)) throw error
+    }
+    return walk.lost
   }
   const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
     misfitIn(state, before, revision === 1 ? nothing : after, false) !== undefined
