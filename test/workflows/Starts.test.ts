@@ -242,7 +242,6 @@ for (const how of ["stop", "kill"]) {
       yield* Effect.sleep(ms - 1)
       yield* a.run(Effect.forkDaemon(interrupt(id)))
       yield* a[how]
-      const before = log.filter((x) => x.endsWith(` ${id}`)).length
       a = yield* host(`h${ms}`, layer)
       yield* a.run(interrupt(id))
       yield* Effect.sleep(15_000)
@@ -267,4 +266,90 @@ story("a patch in a finalizer of a success is false after a loss", function*({ h
   yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
   const b = yield* host("b", layerOf(ActorWorkflows.patched("p")), { actors: [Notes] })
   expect([yield* look(b, 60_000), log]).toEqual(["succeeded", ["old"]])
+})
+
+for (const how of ["kill", "stop"]) {
+  story(`the second try of an activity is compensated after a ${how}`, function*({ host, log, undoable }) {
+    const layer = body(function*() {
+      const work = Effect.suspend(() => Effect.sleep(log.length === 1 ? 600_000 : 50_000))
+      yield* undoable("charge", work).pipe(Effect.timeout(55_000), Effect.retry({ times: 3 }), Effect.orDie)
+      return yield* wait("go")
+    })
+    const a = yield* host("a", layer)
+    yield* Effect.all([a.run(start()), Effect.delay(a.run(interrupt()), 56_000), a[how]])
+    expect([yield* look(yield* host("b", layer), 120_000), log.at(-1)]).toEqual(["interrupted", "undo charge"])
+  })
+
+  story(`a branch that takes over the name of a loser is compensated after a ${how}`, function*(office) {
+    const { host, log, step, undoable } = office
+    const layer = body(function*() {
+      const loser = race("r", [step("charge", Effect.sleep(50_000)), wait("skip")])
+      yield* together([loser, Effect.delay(undoable("charge", Effect.sleep(50_000)), 100)], (one) => one)
+      return yield* wait("go")
+    })
+    const a = yield* host("a", layer)
+    yield* a.run(Effect.all([start(), Effect.delay(signal("skip"), 500), Effect.delay(interrupt(), 500)]))
+    yield* a[how]
+    expect([yield* look(yield* host("b", layer), 120_000), log.at(-1)]).toEqual(["interrupted", "undo charge"])
+  })
+}
+
+story("a release that renames a running second try is blocked", function*({ host, log, step }) {
+  const layerOf = (name) =>
+    body(function*() {
+      return yield* timed(step("charge", Effect.sleep(50_000)), 1_000, step(name, Effect.sleep(50_000)))
+    })
+  const a = yield* host("a", layerOf("charge"))
+  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 3_000))
+  const b = yield* host("b", layerOf("charge card"))
+  expect([yield* look(b, 120_000), log]).toEqual([expect.stringMatching(/^blocked/), ["charge", "charge"]])
+})
+
+const Raw = declare("Raw").annotate(Workflow.CaptureDefects, false)
+
+story("an activity that dies again and again does not fill the history", function*({ host, step }) {
+  const layer = body(function*() {
+    return yield* step("charge", Effect.die("down"))
+  }, Raw)
+  const a = yield* host("a", layer)
+  yield* a.run(start("a", Raw))
+  expect(yield* Effect.delay(a.run(stateOf("a", Raw)), 60_000)).toMatchObject({ status: "running", length: 2 })
+  yield* a.kill
+}, { crashes: true })
+
+for (const workflow of [Raw, Careful]) {
+  story(
+    `a patch is false in an activity that has died before, in ${workflow === Raw ? "a crash" : "a suspension"}`,
+    function*(office) {
+      const { host, log, step } = office
+      const layerOf = (pay, end) =>
+        body(function*() {
+          return yield* step("pay", Effect.zipRight(pay, end))
+        }, workflow)
+      const a = yield* host("a", layerOf(step("old charge"), Effect.die("bug")))
+      yield* Effect.zipRight(a.run(start("a", workflow)), Effect.delay(a.stop, 3_000))
+      const charge = Effect.flatMap(ActorWorkflows.patched("p"), (yes) => step(yes ? "new charge" : "old charge"))
+      const b = yield* host("b", layerOf(charge, Effect.void))
+      yield* b.run(resume("a", workflow))
+      expect([yield* look(b, 120_000, workflow), log.filter((one) => one !== "pay")]).toEqual(["succeeded", [
+        "old charge"
+      ]])
+    },
+    { crashes: true }
+  )
+}
+
+story("a force closes the starts that it leaves aside", function*({ host, log, step, undoable }) {
+  const layerOf = (name) =>
+    body(function*() {
+      yield* undoable(name, Effect.sleep(5_000))
+      return yield* step("ask", wait("go"))
+    })
+  const a = yield* host("a", layerOf("charge"))
+  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
+  const b = yield* host("b", layerOf("card"))
+  expect(yield* look(b, 60_000)).toMatch(/^blocked/)
+  yield* b.run(Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true })))
+  yield* Effect.delay(b.run(interrupt()), 60_000)
+  expect([yield* look(b, 60_000), log]).toEqual(["interrupted", ["charge", "card", "ask", "undo card"]])
 })

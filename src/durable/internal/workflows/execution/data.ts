@@ -47,7 +47,7 @@ export type Turn = typeof Turn.Type
  * | kind | name | number | value |
  * |---|---|---|---|
  * | `payload` | | | the JSON of the payload |
- * | `begin` | the key of an activity that is about to begin | | |
+ * | `begin` | the key of an activity that is about to begin | | which of the body's questions for that key it is |
  * | `cut` | the key of an activity that has begun, and will have no result | | |
  * | `activity` | the activity | its attempt | an exit |
  * | `signal` | the deferred | one of `signalSources` | an exit |

@@ -216,6 +216,7 @@ export class Driver {
       link.add(entryOf("skip", { number: Number.MAX_SAFE_INTEGER }))
       return this.write()
     }
+    starts.cutUnreached(run.phase === "ending")
     const [{ shortage }, { time }] = [run, this.body]
     const isInterrupted = run.phase === "body" && history.interruption !== undefined
     const block = (cause: string) =>

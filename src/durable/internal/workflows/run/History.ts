@@ -13,6 +13,8 @@ export interface Result {
 export interface Trace extends Turn {
   readonly key: string
   readonly position: number
+  /** Set for the start of an activity. Only this one of the questions for its key reaches it. */
+  readonly occurrence?: string
 }
 
 /** The body has read its Clock, or one of its plain sleeps has got a name. */
@@ -49,7 +51,9 @@ export class History {
   /** Work that a replay must ask for although it takes no turn, such as an unfinished activity that has called actors. */
   private readonly begun: Array<Trace> = []
   /** The activities that have begun, and have neither a result nor been cut off. */
-  readonly starts = new Map<string, Trace & { readonly bytes: number }>()
+  readonly starts = new Map<string, Trace & { readonly occurrence: string; readonly bytes: number }>()
+  /** The positions at which activities have first begun. */
+  readonly firstStarts = new Map<string, number>()
   /** What their results will take at least. */
   reservedBytes = 0
   private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
@@ -94,7 +98,8 @@ export class History {
       case "begin":
         this.closeStart(name)
         this.reservedBytes += sizeOf(entry)
-        return void this.starts.set(name, { ...turn!, key: name, position, bytes: sizeOf(entry) }) // a start has a turn
+        if (!this.firstStarts.has(name)) this.firstStarts.set(name, position)
+        return void this.starts.set(name, { ...turn!, key: name, position, occurrence: value, bytes: sizeOf(entry) }) // a start has a turn
       case "cut":
         return this.closeStart(name)
       case "activity":
@@ -176,11 +181,6 @@ export class History {
     const aside = new Set(expected.length < all.length ? all.map(({ key }) => key) : [])
     for (const { key } of expected) aside.delete(key)
     return { expected, aside }
-  }
-
-  /** The starts without a result that a replay reaches. */
-  get unfinished(): ReadonlyArray<Trace> {
-    return [...this.starts.values()].filter((trace) => this.isReplayed(trace))
   }
 
   private closeStart(key: string): void {

@@ -13,6 +13,8 @@ export interface Question {
   /** Null if its result takes no turn, as within an activity, whose own result replaces it. */
   readonly turn: Turn | null
   readonly isInActivity: boolean
+  /** Set for an activity that needs a record of its start (`Starts.ts`). */
+  readonly occurrence: string | undefined
   readonly answer: (result: Result | undefined) => void
 }
 
@@ -47,10 +49,6 @@ export class Questions {
       if (questions.some(({ kind }) => kind === "wait") && found.push(key) >= limit) break
     }
     return found
-  }
-
-  has(key: string): boolean {
-    return this.byKey.has(key)
   }
 
   add(question: Question): void {

@@ -118,9 +118,9 @@ export class Run {
   constructor(readonly setup: Setup) {
     const { link, now, place } = setup
     this.history = link.history
-    this.turns = new Turns(link.history)
-    this.questions = new Questions(link.history, this.turns)
     this.starts = new Starts(link)
+    this.turns = new Turns(link.history, this.starts.isReached)
+    this.questions = new Questions(link.history, this.turns)
     this.firstLength = link.history.length
     this.beganAt = now()
     link.onEntry = (entry) => this.onEntry(entry)
@@ -268,20 +268,21 @@ export class Run {
 
   /** Returns why the history has no room for new work. */
   get shortage(): string | undefined {
-    const { history: { own, reservedBytes }, phase, setup: { engine: { settings } } } = this
+    const { history: { ending, interruption, own, reservedBytes }, phase, setup: { engine: { settings } } } = this
+    const command = (interruption ?? ending) === undefined ? "interrupt" : "terminate"
     const factor = phase === "ending" ? 2 : 1
     const limit = this.room <= 0
       ? `${factor * settings.maxHistoryEntries} entries (maxHistoryEntries)`
       : this.roomInBytes <= 0
       ? `${own.bytes + reservedBytes} bytes (maxHistoryBytes)`
       : undefined
-    return limit && `its history has ${limit}. Raise that option, or interrupt it. An endless loop belongs in an actor`
+    return limit && `its history has ${limit}. Raise that option, or ${command} it. An endless loop belongs in an actor`
   }
 
   /** Closes the start of an activity that this run will not finish. The end of the run does not count, because the next one does. */
-  cut(key: string): void {
-    if (this.phase === "abandoned" || this.isUnderWay(key) || this.questions.has(key)) return
-    this.starts.cut(key)
+  cut(key: string, occurrence: string | undefined): void {
+    if (this.phase === "abandoned" || this.unrecorded.has(key)) return
+    this.starts.cut({ key, occurrence })
     this.wake()
   }
 
@@ -313,10 +314,11 @@ export class Run {
     key: string,
     kind: Question["kind"],
     turn: Turn | null,
-    within: Running | undefined
+    within: Running | undefined,
+    occurrence?: string
   ): Effect.Effect<Result | undefined> {
     return Effect.suspend(() => {
-      const asked = { key, kind, turn, isInActivity: within !== undefined }
+      const asked = { key, kind, turn, occurrence, isInActivity: within !== undefined }
       if (kind !== "write" && this.turns.onAsked(key) && turn !== null) {
         this.setup.link.add(entryOf("asked", { name: key, turn }))
       }

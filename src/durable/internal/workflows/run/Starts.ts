@@ -1,74 +1,110 @@
 /**
  * The records of the activities that are under way. An activity begins only when its start is stored, so after a crash the next run
  * knows what it must finish, and other code cannot bypass that. A start stays open until the activity has a result or is cut off.
+ *
+ * A body may ask for one name several times, as a retry around a timeout does. A start belongs to one of those occurrences, so a
+ * replay of the first timeout does not close the start of the second try.
  */
-import { entryOf, isSleep, sizeOf } from "../execution/data.js"
+import { entryOf, isSleep, sizeOf, type Turn } from "../execution/data.js"
 import type { Link } from "./Link.js"
 import type { Question } from "./Questions.js"
 
-type Asked = Omit<Question, "answer">
+type Asked = Pick<Question, "key" | "occurrence" | "turn">
 
-/** A sleep has no effect, and an activity within another one is a part of that. */
-const needsStart = ({ key, kind, turn }: Asked): boolean => kind === "activity" && turn !== null && !isSleep(key)
-
-const startOf = ({ key, turn }: Asked) => entryOf("begin", { name: key, turn })
+const startOf = ({ key, occurrence = "", turn }: Asked) => entryOf("begin", { name: key, value: occurrence, turn })
 
 export class Starts {
-  /** The keys whose starts are stored or queued, and that have not been cut off. */
-  private readonly keys: Set<string>
-  /** The part of them that an earlier run has begun. */
-  private readonly inherited: Set<string>
-  /** The part of those that this run has not begun again. */
+  /** The occurrences whose starts are stored or queued, and that have not been cut off, by their keys. */
+  private readonly open: Map<string, string>
+  /** The keys of those that an earlier run has begun, and this one has not. */
   private readonly untouched: Set<string>
+  /** How often the body has asked for each key. A replay may skip a race, so each race counts by itself. */
+  private readonly counts = new Map<string, number>()
+  private readonly asked = new Set<string>()
 
   constructor(private readonly link: Link) {
-    this.keys = new Set(link.history.unfinished.map(({ key }) => key))
-    this.inherited = new Set(this.keys)
-    this.untouched = new Set(this.keys)
+    this.open = new Map([...link.history.starts].map(([key, { occurrence }]) => [key, occurrence]))
+    this.untouched = new Set(this.open.keys())
   }
 
   get hasUntouched(): boolean {
     return this.untouched.size > 0
   }
 
-  has({ key, kind }: Asked): boolean {
-    return kind === "activity" && this.keys.has(key)
+  /** Call it once when the body asks for an activity. A sleep has no effect, and an activity within another one is a part of that. */
+  nextOccurrence(key: string, turn: Turn | null): string | undefined {
+    if (turn === null || isSleep(key) || this.link.history.results.has(key)) return undefined
+    const race = turn.races?.at(-1) ?? ""
+    const count = (this.counts.get(`${race} ${key}`) ?? 0) + 1
+    this.counts.set(`${race} ${key}`, count)
+    const occurrence = race === "" ? String(count) : `${count} ${race}`
+    if (this.open.get(key) === occurrence) this.asked.add(key)
+    return occurrence
+  }
+
+  /** True if the body has asked for the occurrence that an earlier run has begun. */
+  readonly isReached = (key: string): boolean => this.asked.has(key)
+
+  has({ key, occurrence }: Asked): boolean {
+    return occurrence !== undefined && this.open.get(key) === occurrence
   }
 
   /** True if the question must be recorded before its work begins. */
   lacks(question: Asked): boolean {
-    return needsStart(question) && !this.keys.has(question.key)
+    return question.occurrence !== undefined && !this.has(question)
   }
 
   /** True if this activity was running when the execution was interrupted. It must finish, or nobody would compensate it. */
   mustFinish(question: Asked): boolean {
     const { interruption, starts } = this.link.history
-    return interruption?.awaitsActivities === true && this.has(question) &&
-      (starts.get(question.key)?.position ?? Infinity) < interruption.position
+    const start = starts.get(question.key)
+    return interruption?.awaitsActivities === true && this.has(question) && start?.occurrence === question.occurrence &&
+      start!.position < interruption.position
   }
 
-  /** Returns the first questions whose starts and results fit into these bytes, and at least one. A result is as large as a start. */
+  /**
+   * Returns the first questions whose starts and results fit into these bytes, and at least one. A result is as large as a start.
+   * Of two branches that ask for one name, the second only waits for the result.
+   */
   fitting(questions: ReadonlyArray<Question>, bytes: number): ReadonlyArray<Question> {
-    const end = questions.findIndex((one, i) => (bytes -= needsStart(one) ? 2 * sizeOf(startOf(one)) : 0) < 0 && i > 0)
-    return end < 0 ? questions : questions.slice(0, end)
+    const chosen: Array<Question> = []
+    const keys = new Set<string>()
+    for (const question of questions) {
+      if (question.occurrence !== undefined) {
+        if (keys.has(question.key)) continue
+        keys.add(question.key)
+        bytes -= 2 * sizeOf(startOf(question))
+      }
+      if (bytes < 0 && chosen.length > 0) break
+      chosen.push(question)
+    }
+    return chosen
   }
 
   record(question: Asked): void {
     if (!this.lacks(question)) return
-    this.keys.add(question.key)
+    this.open.set(question.key, question.occurrence!) // it lacks a start
     this.link.addUrgent(startOf(question))
   }
 
-  /** Notes that an activity begins. Returns true if an earlier run has begun it too. */
-  onBegin(key: string): boolean {
+  onBegin(key: string): void {
     this.untouched.delete(key)
-    return this.inherited.has(key)
   }
 
-  /** The body no longer waits for this activity, or it has ended without a result. If it begins again, it gets another start. */
-  cut(key: string): void {
-    this.inherited.delete(key)
+  /** The body no longer waits for this occurrence, or it has failed without a result. */
+  cut(question: Pick<Asked, "key" | "occurrence">): void {
+    const { key, occurrence } = question
+    if (occurrence === undefined || this.open.get(key) !== occurrence) return
+    this.open.delete(key)
     this.untouched.delete(key)
-    if (this.keys.delete(key) && !this.link.history.results.has(key)) this.link.add(entryOf("cut", { name: key }))
+    if (!this.link.history.results.has(key)) this.link.add(entryOf("cut", { name: key }))
+  }
+
+  /** Call it after a replay. It has left these starts aside, because their race has ended or an operator has forced it. */
+  cutUnreached(isEnding: boolean): void {
+    for (const key of this.untouched) {
+      const isDue = isEnding || this.link.history.starts.get(key)?.isFinal !== true
+      if (isDue && !this.asked.has(key)) this.cut({ key, occurrence: this.open.get(key) })
+    }
   }
 }

@@ -26,7 +26,7 @@ export class Turns {
   /** The keys of the recorded work that an operator has let the body leave aside. */
   private readonly aside: Set<string>
 
-  constructor(private readonly history: History) {
+  constructor(private readonly history: History, private readonly isStartReached: (key: string) => boolean) {
     const { aside, expected } = history.work
     const all = expected.toSorted((a, b) => b.asked - a.asked || b.position - a.position)
     this.aside = aside
@@ -59,10 +59,14 @@ export class Turns {
     return this.passed.has(key)
   }
 
+  private isReached({ key, occurrence }: Trace): boolean {
+    return occurrence === undefined ? this.asked.has(key) : this.isStartReached(key)
+  }
+
   /** Recorded work that the body should have asked for by now. */
   get missing(): Trace | undefined {
-    const { asked, expected } = this
-    while (expected.length > 0 && asked.has(expected.at(-1)!.key)) expected.pop()
+    const { expected } = this
+    while (expected.length > 0 && this.isReached(expected.at(-1)!)) expected.pop()
     const first = expected.at(-1)
     return first !== undefined && first.asked <= this.taken ? first : undefined
   }
@@ -80,7 +84,7 @@ export class Turns {
 
   /** All recorded work that the body has not asked for. */
   get unasked(): ReadonlyArray<Trace> {
-    return this.expected.filter(({ key }) => !this.asked.has(key)).toReversed()
+    return this.expected.filter((trace) => !this.isReached(trace)).toReversed()
   }
 
   /** The key of the turn that can be taken now. */

@@ -52,7 +52,8 @@ const perform = (
     const instance = Object.assign(instanceOf(workflow, executionId), { interrupted })
     const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = within === undefined && isSleep(key)
-    const isRepeated = within?.isRepeated ?? run.starts.onBegin(key)
+    const isRepeated = within?.isRepeated ?? (run.history.firstStarts.get(key) ?? Infinity) < run.firstLength
+    run.starts.onBegin(key)
     const running: Running = {
       key,
       instance,
@@ -129,15 +130,16 @@ export const activity = (
     const check = position < run.firstLength ? decoded(run, key, () => checkExit(given, exit)) : Effect.void
     return Effect.as(check, new Complete({ exit }))
   }
-  const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within), (result) => {
+  const occurrence = run.starts.nextOccurrence(key, turn)
+  const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within, occurrence), (result) => {
     if (result !== undefined) return Effect.succeed(result)
     return Effect.flatMap(
       Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
       (stop) => {
         if (stop === undefined) return resultOf(scene, key, turn)
         if (stop === "taken") return obtain
-        // a release may correct a failure by other steps
-        if (stop._tag !== "Suspend" || stop.failure !== "") run.cut(key)
+        // a release may correct a failure by other steps. A crash repeats without limit, and would fill the history
+        if (stop._tag === "Suspend" && stop.failure !== "") run.cut(key, occurrence)
         return run.halt(stop)
       }
     )
@@ -145,7 +147,7 @@ export const activity = (
   warnOfReuse(run, key)
   const result = isClock
     ? resultOf(scene, key, turn)
-    : Effect.onInterrupt(obtain, () => Effect.sync(() => run.cut(key)))
+    : Effect.onInterrupt(obtain, () => Effect.sync(() => run.cut(key, occurrence)))
   const whole = nested(scene, Effect.flatMap(result, complete))
   const path = turn?.races
   return path === undefined ? whole : Effect.flatMap(isInterruptible, (mayBeCut) => {
