@@ -5,15 +5,18 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import type * as AST from "effect/SchemaAST"
+import * as Option from "effect/Option"
+import * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
 import { Writer } from "../bytes.js"
 import { combinations, derivations, originalOf } from "../derivations.js"
 import type { Values } from "../pages/mapEntries.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { partsOf } from "../schema/defaults.js"
 import { filtersKeys } from "../schema/recordKeys.js"
+import { rewriting } from "../schema/variants.js"
 import type { Codec } from "../types.js"
-import type { Conform, Walk } from "./Walk.js"
+import type { Conform } from "./Walk.js"
 
 /** A recursive Schema may make new parts without end. */
 const maxParts = 10_000
@@ -37,35 +40,64 @@ export const hasKeyFilter = <A>(codec: Codec<A> & { readonly values?: Values<unk
   return parts?.some(hasKeyFilter) === true
 }
 
+/** Returns a function that counts the different keys of a value which the filters of this Schema refuse. */
+const refusalCounter = (root: AST.AST): (value: unknown) => number => {
+  const refused = new Set<unknown>()
+  const watched = (key: AST.AST): AST.AST =>
+    key._tag !== "Refinement" ? key : new AST.Refinement(watched(key.from), (one, options, self) => {
+      const issue = key.filter(one, options, self)
+      if (Option.isSome(issue)) refused.add(one)
+      return issue
+    }, key.annotations)
+  const encode = Schemas.encoderOf(
+    rewriting((ast) => {
+      if (ast._tag !== "TypeLiteral" || !filtersKeys(ast)) return ast
+      const signatures = ast.indexSignatures.map(({ isReadonly, parameter, type }) =>
+        new AST.IndexSignature(watched(parameter), type, isReadonly)
+      )
+      return new AST.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
+    })(root)
+  )
+  return (value) => {
+    refused.clear()
+    Either.try(() => encode(value))
+    return refused.size
+  }
+}
+
 /**
- * Adds to `Walk.lost` how much a filter on keys removes from a value. `lossOf` must give 0 for what is dropped for another
- * reason, such as an excess field, because replicas may differ in that.
+ * Adds to `Walk.lost` how many keys a filter removes from a value. Replicas with compatible Schemas must agree on that number, so
+ * neither excess fields nor bytes count. `filteredBy` returns the Schema whose filters have removed something, if any has.
  */
 export const countingLosses = (
   ast: AST.AST,
   conform: Conform,
-  lossOf: (value: unknown, conformed: unknown, walk: Walk) => number
+  filteredBy: (value: unknown, conformed: unknown) => AST.AST | undefined
 ): Conform => {
   let isFiltered: boolean | undefined
+  const counters = new Map<AST.AST, (value: unknown) => number>()
   return (value, before, walk) => {
     const conformed = conform(value, before, walk)
-    const isChanged = !walk.keepsKeys && !Object.is(conformed, value)
-    if (isChanged && (isFiltered ??= hasKeyFilterIn(ast))) walk.lost += lossOf(value, conformed, walk)
+    const mayLose = !walk.keepsKeys && !Object.is(conformed, value) && (isFiltered ??= hasKeyFilterIn(ast))
+    const culprit = mayLose ? filteredBy(value, conformed) : undefined
+    if (culprit === undefined) return conformed
+    if (!counters.has(culprit)) counters.set(culprit, refusalCounter(culprit))
+    walk.lost += Math.max(1, counters.get(culprit)!(value))
     return conformed
   }
 }
 
-/** The bytes that a codec which keeps all keys writes for the value, and not for what is left of it. */
-export const lostBytes = (keeping: Pick<Codec<unknown>, "encode">, value: unknown, left: unknown): number => {
+/** True if a codec that keeps all keys writes more for a value than for what is left of it. */
+export const hasLostBytes = (keeping: Pick<Codec<unknown>, "encode">, value: unknown, left: unknown): boolean => {
   const lengthOf = (one: unknown): number => {
     const writer = new Writer()
     keeping.encode(one, writer)
     return writer.length
   }
   // a key that was skipped may have a value without an encoding
-  return Either.getOrElse(Either.try(() => Math.abs(lengthOf(value) - lengthOf(left))), () => 1)
+  return Either.getOrElse(Either.try(() => lengthOf(value) > lengthOf(left)), () => true)
 }
 
-/** The keys of a struct that none of its index signatures accepts. */
-export const lostKeys = (value: unknown, left: unknown): number =>
-  Object.keys(value as object).filter((key) => !Object.hasOwn(left as object, key)).length // a struct has accepted both
+/** True if a struct has a key that none of its index signatures accepts. */
+export const hasLostKeys = (value: unknown, left: unknown): boolean =>
+  Object.keys(value as object).some((key) => !Object.hasOwn(left as object, key)) // a struct has accepted both

@@ -15,7 +15,6 @@ import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { notA } from "../schema/hints.js"
 import { anything } from "../schema/leafCodec.js"
 import type { Compile, Node } from "../schema/node.js"
-import { lossesOf } from "../schema/overlaps.js"
 import { storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
@@ -23,7 +22,7 @@ import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import * as Collections from "./collections.js"
-import { countingLosses, lostBytes, lostKeys } from "./keyLosses.js"
+import { countingLosses, hasLostBytes, hasLostKeys } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
@@ -112,7 +111,10 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   return countingLosses(
     ast,
     (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk),
-    (value, left) => lostBytes(keeper ??= nodeOf(compiler(true)), value, left) + (isStruct ? lostKeys(value, left) : 0)
+    (value, left) =>
+      hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left) || (isStruct && hasLostKeys(value, left))
+        ? ast
+        : undefined
   )
 }
 
@@ -241,8 +243,8 @@ const union = (ast: AST.Union, { go }: Context): Conform => {
   }
   if (objects.length < 2) return conform
   return countingLosses(ast, conform, (value) => {
-    const [kept, left] = [keeping!(value), dropping!(value)]
-    return kept === left ? 0 : Math.ceil(lossesOf([ast.types[left]!], value)[0]!)
+    const kept = keeping!(value)
+    return kept === dropping!(value) ? undefined : ast.types[kept]
   })
 }
 

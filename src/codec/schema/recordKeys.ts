@@ -71,7 +71,7 @@ export const filtersKeys = (ast: AST.AST): boolean =>
 export const refusingLostKeys = rewriting((ast) => {
   if (ast._tag !== "TypeLiteral" || ast.indexSignatures.length < 2 || !filtersKeys(ast)) return ast
   const decoder = (struct: AST.AST): Schemas.Parse => {
-    const [decode, refuse] = [Schemas.decoderOf(struct), Schemas.decoderOf(AST.neverKeyword)]
+    const [decode, refuse] = [Schemas.decoderOf(struct), Schemas.decoderOf(new AST.Literal(null))]
     // a struct has accepted both as objects
     const hasAll = (decoded: unknown, stored: unknown) =>
       Object.keys(stored as object).every((key) => Object.hasOwn(decoded as object, key))

@@ -34,6 +34,7 @@ import type { Readiness } from "./status/Readiness.js"
 import type { DropGate } from "./upgrade/DropGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
+  readonly client: { readonly recorder: Recorder<S> | undefined }
   readonly feed: Feed<C, R>
   readonly founding: Founding<S, C, R, P> | undefined
   readonly gate: DropGate<P>
@@ -43,7 +44,6 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly liveMajority: LiveMajority
   readonly pacing: PacingPort
   readonly readiness: Pick<Readiness, "heard">
-  readonly recorder: Recorder<S> | undefined
   readonly repair: Repair<S, C, R, P> | undefined
   readonly separation: Separation<P> | undefined
   readonly skip: RevisionSkip | undefined
@@ -57,8 +57,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   algorithm: Algorithm<P>,
   parts: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
-  const { divergence, feed, founding, gate, keeper, liveMajority, readiness, recorder, repair, separation, skip } =
-    parts
+  const { divergence, feed, founding, gate, keeper, liveMajority, readiness, repair, separation, skip } = parts
+  const { recorder } = parts.client
   const { images, onEvent } = algorithm
   const protocol = separation?.protocol(algorithm) ?? algorithm.protocol
   const hosted = withOrigin({ ...algorithm, protocol: algorithm.paced?.(protocol, parts.pacing) ?? protocol }, settings)
@@ -109,6 +109,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     measuresSilence: algorithm.measuresSilence,
     onEvent: (event) => {
       if (!isApplied(event)) {
+        if (isInstalled(event)) recorder?.skipTo(event.index)
         keeper.heard(event)
         repair?.heard(event)
         onEvent?.(event)
@@ -142,3 +143,6 @@ export const clusterOf = ({ cluster }: Pick<Settings, "cluster">, { name }: { re
 const isApplied = <C, R>(
   event: Applied<Batch<C>, Results<R>> | { readonly _tag: string }
 ): event is Applied<Batch<C>, Results<R>> => event._tag === "Applied"
+
+const isInstalled = (event: { readonly _tag: string }): event is { readonly _tag: string; readonly index: number } =>
+  event._tag === "SnapshotInstalled"

@@ -125,11 +125,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const keeping = yield* keepingOf(algorithm, journalOf(settings, machine))
     const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client, keeping })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
-    const listeners = { divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
+    const listeners = { client, divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
       founding,
-      recorder: client.recorder,
       pacing: { now, isReachable: (id) => host.links()?.reachable(id) === true, warn: (text) => statusLog.warn(text) },
       onBatch: (state) => {
         repair?.see()
@@ -155,8 +154,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     )
     host.runs(node, now())
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
-    if (client.recorder !== undefined) client.tick()
-    feed.begin((client.recorder?.shown ?? node.unsafeState())?.machine.revision ?? 0)
+    feed.begin((client.started() ?? node.unsafeState())?.machine.revision ?? 0)
     yield* warnOfStart(settings, machine, algorithm, status(), statusLog)
     const stop = Effect.sync(() => stopServing({ changes, client, feed, statusSource }))
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, gate, client), stop))
@@ -167,7 +165,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const stored = yield* storedReader(settings, machine, algorithmOf)
     const rest = () =>
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
-    const replica = replicaOf(settings, algorithm, { ...listeners, changes, client, node, rest, status, stored, tail })
+    const replica = replicaOf(settings, algorithm, { ...listeners, changes, node, rest, status, stored, tail })
     keptByReplica.set(replica.status, keeping.all)
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, rivalry, skip, status, now })
   })
@@ -270,6 +268,7 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
     },
     applied: () => host.state()?.applied ?? 0,
     imageWriter: last,
+    outcomes: layout.outcomes,
     isRemote: shelf !== undefined,
     // data that have met no other Schemas have no release to go back to
     endCalls: shelf !== undefined || !layout.isMixed ? undefined : () => {

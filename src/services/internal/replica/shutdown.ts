@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import type { Administration, Answered, Request, TakeSnapshot } from "../../../protocols/replication/Types.js"
 import * as Standstill from "../../../time/Standstill.js"
 import type { ImageWriter } from "./snapshot/writer.js"
+import type { Outcomes } from "./upgrade/outcomes.js"
 
 /** Sends a request to the local protocol. If the protocol refuses it, `onReply` is never called. */
 type Ask = (
@@ -102,6 +103,15 @@ const catchUpFully = (ask: Ask, applied: () => number): Effect.Effect<boolean> =
     return false
   })
 
+/** A snapshot waits for the outcomes of its batches. Returns false if no quorum records them, so that the stop needs to take none. */
+const awaitRecords = (outcomes: Shutdown["outcomes"]): Effect.Effect<boolean> =>
+  Effect.suspend(() => {
+    let isRecorded = false
+    let cancel = (): void => {}
+    const waiting = within(catchUpMillis, (end) => cancel = outcomes.onceRecorded(() => (isRecorded = true, end())))
+    return Effect.map(waiting, () => (cancel(), isRecorded))
+  })
+
 /** Takes a snapshot of everything that was applied, unless the latest one contains all commands. */
 const takeSnapshot = (
   ask: Ask,
@@ -130,18 +140,21 @@ interface Shutdown {
   readonly isRemote: boolean
   /** Set if the last snapshot must contain all that callers have seen. It ends their calls, and returns that index. */
   readonly endCalls: (() => number) | undefined
+  readonly outcomes: Pick<Outcomes, "onceRecorded" | "unrecorded">
 }
 
 /** All steps of a replica before its node stops, in this order. */
 export const leave = (
-  { applied, ask, endCalls, imageWriter, isBehind, isRemote, leads }: Shutdown
+  { applied, ask, endCalls, imageWriter, isBehind, isRemote, leads, outcomes }: Shutdown
 ): Effect.Effect<void> =>
   Effect.gen(function*() {
     const hasLed = leads()
     if (hasLed) yield* handOver(ask)
     const isInTouch = isBehind() || (hasLed && !leads()) ? yield* catchUpFully(ask, applied) : true
+    const maySnapshot = outcomes.unrecorded.length === 0 || (yield* awaitRecords(outcomes))
     const seen = endCalls?.() ?? 0
     if (isInTouch && applied() < seen) yield* catchUpFully(ask, applied)
+    if (!maySnapshot) return
     const snapshot = takeSnapshot(ask, imageWriter)
     yield* isRemote ? Standstill.finalizer(snapshot) : snapshot
   })

@@ -29,7 +29,9 @@ class Box {
   }
 }
 
-const recordOf = (key) => Schema.Record({ key, value: Schema.Int })
+const keyOf = (limit, identifier = "Key") =>
+  Schema.String.pipe(Schema.filter((key) => key.length < limit, { identifier }))
+const recordOf = (key, value = Schema.Int) => Schema.Record({ key, value })
 const plain = { schemaOf: recordOf, wrap: (record) => record, unwrap: (state) => state }
 
 /** In these places the filter fails no command. It removes the key instead. */
@@ -64,9 +66,7 @@ const hidden = {
 }
 
 const release = (limit: number | undefined, identifier = "Key", { schemaOf, unwrap, wrap } = plain) => {
-  const key = limit === undefined
-    ? Schema.String
-    : Schema.String.pipe(Schema.filter((key) => key.length < limit, { identifier }))
+  const key = limit === undefined ? Schema.String : keyOf(limit, identifier)
   return ReplicatedStateMachine.machine("keys", {
     command: Schema.String,
     result: Schema.Int,
@@ -415,3 +415,97 @@ for (const algorithm of Object.keys(algorithms)) {
     })))
   )
 }
+
+const raftTrio = Effect.gen(function*() {
+  const network = Layer.provideMerge(FaultInjection.layer({ seed: 1 }), Network.layerMemory({ serialise: true }))
+  const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, network))
+  const nodes = yield* cluster("Raft", () => Layer.succeedContext(ground), { snapshotEvery: 4 })
+  const problems = Effect.forEach(names, (node) => Effect.map(nodes.at(node).status, ({ problem }) => problem))
+  return { ...nodes, faults: Context.get(ground, FaultInjection.FaultInjection), problems }
+})
+
+const onRaft = (name, body) =>
+  it.sim(name, { seeds: 1 }, quiet(Effect.scoped(Effect.flatMap(raftTrio, (nodes) => Effect.gen(() => body(nodes))))))
+
+onRaft(
+  "replicas with compatible Schemas agree on what a filter has removed",
+  function*({ at, problems, restart, start }) {
+    const { unwrap, wrap } = hidden["in a transformation"]
+    const withFields = (fields) =>
+      ReplicatedStateMachine.machine("keys", {
+        command: Schema.String,
+        result: Schema.Int,
+        state: Schema.transform(
+          recordOf(keyOf(3), Schema.Struct({ n: Schema.Int, ...fields })),
+          Schema.instanceOf(Box),
+          {
+            decode: wrap,
+            encode: unwrap
+          }
+        ),
+        initial: wrap({}),
+        apply: (before, key) => [wrap({ ...unwrap(before), [key]: { n: 1 } }), 1]
+      })
+    yield* Effect.forEach(names, (node) => start(node, withFields({})))
+    yield* Effect.zipRight(at("a").propose("a"), restart("c", withFields({ note: Schema.optional(Schema.String) })))
+    yield* Effect.delay(at("c").propose("long"), 1_000)
+    expect(yield* Effect.delay(problems, 1_000)).toEqual([undefined, undefined, undefined])
+  }
+)
+
+onRaft("a migration has an outcome too", function*({ at, problems, restart, start }) {
+  const { schemaOf, wrap } = hidden["in a transformation"]
+  const migrating = (limit) =>
+    ReplicatedStateMachine.machine("keys", {
+      command: Schema.String,
+      result: Schema.Int,
+      version: 2,
+      state: schemaOf(keyOf(limit)),
+      initial: wrap({}),
+      migration: { from: unfiltered, state: (record) => wrap({ ...record }) },
+      apply: (before) => [before, 1]
+    })
+  yield* Effect.forEach(names, (node) => start(node, unfiltered))
+  yield* at("a").propose("long")
+  yield* Effect.forEach(names, (node) => restart(node, migrating(node === "c" ? 3 : 9)))
+  expect((yield* Effect.delay(problems, 5_000)).join()).toContain(otherOutcome)
+})
+
+/** The leader `c` executes the key "long", and is cut off before it can record that. The others have the narrow filter. */
+function* cutOff({ at, faults, start }) {
+  const isolating = ReplicatedStateMachine.machine("keys", {
+    command: Schema.String,
+    result: Schema.Int,
+    state: recordOf(keyOf(9)),
+    initial: {},
+    apply: (before, key) => {
+      if (key === "long") Effect.runSync(faults.isolate(NodeId.make("c")))
+      return [{ ...before, [key]: (before[key] ?? 0) + 1 }, 1]
+    }
+  })
+  yield* Effect.forEach(names, (node) => start(node, node === "c" ? isolating : narrow))
+  yield* at("a").propose("a")
+  yield* Effect.zipRight(Effect.ignore(at("c").transferLeadership({ to: NodeId.make("c") })), Effect.sleep(500))
+  const watched = []
+  yield* Effect.fork(Stream.runForEach(at("c").watch(), ({ command }) => Effect.succeed(watched.push(command))))
+  expect((yield* Effect.flip(Effect.delay(at("c").propose("long"), 10)))._tag).toBe("OutcomeUnknown")
+  return watched
+}
+
+onRaft("a watcher gets no unrecorded command that a snapshot has replaced", function*(nodes) {
+  const watched = yield* cutOff(nodes)
+  for (let i = 0; i < 12; i++) yield* Effect.delay(nodes.at("a").propose("b"), 20)
+  yield* Effect.zipRight(nodes.faults.heal, Effect.sleep(3_000))
+  expect([watched, yield* nodes.at("c").read(Object.keys)]).toEqual([[], ["a", "b"]])
+})
+
+onRaft(
+  "without a quorum, a stale read gets the recorded state, and a stop does not wait for a record",
+  function*(nodes) {
+    yield* cutOff(nodes)
+    expect(yield* nodes.at("c").read(Object.keys, { level: "stale" })).toEqual(["a"])
+    const began = yield* Clock.currentTimeMillis
+    yield* nodes.stop("c")
+    expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_000) // of virtual time
+  }
+)

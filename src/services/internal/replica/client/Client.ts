@@ -175,6 +175,12 @@ export class Client<S, C, R> {
       this.port.outcomes?.isAwaited === true
   }
 
+  /** The node has started. If it records outcomes, this shows the recorded part of its replay, and returns that state. */
+  started(): Recorder<S>["shown"] {
+    if (this.recorder !== undefined) this.showRecorded(this.recorder)
+    return this.recorder?.shown
+  }
+
   /** The node has executed the entries up to this index. */
   advanced(applied: number): void {
     if (this.recorder === undefined) this.reads.advanced(applied)

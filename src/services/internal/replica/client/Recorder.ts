@@ -55,6 +55,13 @@ export class Recorder<S> {
     this.events.push({ index, show })
   }
 
+  /** A snapshot has replaced the log up to this index, so the node cannot learn whether its own outcomes there were the true ones. */
+  skipTo(index: number): void {
+    const first = this.outcomes.unrecorded[0]?.index ?? Infinity
+    this.events = this.events.filter((event) => event.index < first || event.index > index)
+    this.outcomes.keepUnrecorded((one) => one.index > index)
+  }
+
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
   advance(isAwaited: boolean): void {
     const { unrecorded } = this.outcomes

@@ -80,6 +80,19 @@ interface Digested extends Made {
   readonly digest?: string
 }
 
+/** Waits for what an image relies on. */
+function* preparing<S, C, R>(
+  { disk }: Machine<S, C, R>,
+  { kept, outcomes }: Layout,
+  save: Host["save"],
+  isSigned: boolean
+): ImageWriter.Making<void> {
+  // a quorum signs a checkpoint, so that needs no record
+  if (outcomes.unrecorded.length > 0 && !isSigned) yield outcomes.allRecorded
+  if (!kept.isSaved) yield save // the image replaces what they came from
+  if (disk !== undefined) yield disk.flush // the image refers to the state
+}
+
 /** `digests` is set if the members prove their states to each other. */
 export const make = <S, C, R>(
   machine: Machine<S, C, R>,
@@ -123,10 +136,7 @@ export const make = <S, C, R>(
       measured = size.due("Snapshot")
       dueAt = now()
       bytesAtDue = size.appliedBytes
-      // a quorum signs a checkpoint, so that needs no record
-      if (layout.outcomes.unrecorded.length > 0 && digests === undefined) yield layout.outcomes.allRecorded
-      if (!layout.kept.isSaved) yield save // the image replaces what they came from
-      if (disk !== undefined) yield disk.flush // the image refers to the state
+      yield* preparing(machine, layout, save, digests !== undefined)
       const made = yield* encoded(image)
       if (digests === undefined) return made
       let digest: string | undefined

@@ -3,7 +3,7 @@
  *
  * An application's own filter on the keys of a record decides whether a command fails, and a description has only the name of
  * that filter. A release with other code under that name would drop or execute commands unnoticed, in a replay after a kill or
- * beside replicas of the earlier release. So in a machine with such a filter, the log records the outcome of each batch:
+ * in a rolling deploy. So in a machine with such a filter, the log records the outcome of each batch:
  *
  * ```
  * a replica:  execute the batch -> wait until the log has its outcome -> show it to callers, readers and watchers
@@ -22,7 +22,7 @@ import { acceptance, acceptedTokens } from "../../../../node/internal/identity/p
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
 import { type BatchOutcome, controlOf } from "../controlEntries.js"
-import { losses } from "../values/check.js"
+import { isCheckedAt, losses } from "../values/check.js"
 import { parse } from "./descriptions.js"
 import { nodeOf } from "./edits.js"
 
@@ -46,6 +46,13 @@ const digestOf = ({ results }: Results<unknown>, lost: number): number => {
 const outcomesIn = (batch: Batch<unknown> | undefined): ReadonlyArray<BatchOutcome> => {
   const entry = batch?.size === 0 ? controlOf(batch.bytes) : undefined
   return entry?._tag === "Outcomes" ? entry.outcomes : []
+}
+
+/** True if a filter can take part in this batch: its commands are checked, or it runs a migration. */
+export const hasOutcome = (batch: Batch<unknown>, sequence: number): boolean => {
+  if (batch.size > 0) return isCheckedAt(sequence)
+  const entry = controlOf(batch.bytes)
+  return entry._tag === "Version" && (entry.migrations?.length ?? 0) > 0
 }
 
 interface Port {
@@ -83,13 +90,17 @@ export class Outcomes {
     return this.waiters.size > 0
   }
 
-  /** Waits until the log has the outcomes of all batches that the node has executed so far. */
-  readonly allRecorded: Effect.Effect<void> = Effect.async((resume) => {
-    const [last, done] = [this.unrecorded.at(-1), () => resume(Effect.void)]
-    if (last === undefined) return done()
-    this.waiters.set(done, last.index)
-    return Effect.sync(() => this.waiters.delete(done))
-  })
+  /** Calls `done` when the log has the outcomes of all batches that the node has executed so far. Returns a cancellation. */
+  onceRecorded(done: () => void): () => void {
+    const last = this.unrecorded.at(-1)
+    if (last === undefined) done()
+    else this.waiters.set(done, last.index)
+    return () => void this.waiters.delete(done)
+  }
+
+  readonly allRecorded: Effect.Effect<void> = Effect.async((resume) =>
+    Effect.sync(this.onceRecorded(() => resume(Effect.void)))
+  )
 
   /** Takes a batch of the log at a start. An outcome is true even if its own entry is not committed, because its batch is. */
   note(batch: Batch<unknown> | undefined, snapshotIndex: number): void {
@@ -111,7 +122,7 @@ export class Outcomes {
   }
 
   /**
-   * Executes a checked batch. Throws `NodeHalted` if it has had another outcome. `before` is undefined if no caller sees this
+   * Executes a batch that has an outcome. Throws `NodeHalted` if it has had another outcome. `before` is undefined if no caller sees this
    * execution.
    */
   execute<A extends { readonly result: Results<unknown> }>(
@@ -136,12 +147,16 @@ export class Outcomes {
   confirm(entry: Batch<unknown>): void {
     if (this.unrecorded.length === 0) return
     const digests = new Map(outcomesIn(entry).map(({ digest, index }) => [index, digest]))
-    this.unrecorded = this.unrecorded.filter(({ digest, index }) => {
+    this.keepUnrecorded(({ digest, index }) => {
       if (!digests.has(index)) return true
       if (digests.get(index) === digest) return false
       if (!this.port.isByzantine) this.refuse(index)
       return this.port.isByzantine
     })
+  }
+
+  keepUnrecorded(isKept: (batch: Unrecorded) => boolean): void {
+    this.unrecorded = this.unrecorded.filter(isKept)
     for (const [done, index] of this.waiters) {
       if (index < (this.unrecorded[0]?.index ?? Infinity) && this.waiters.delete(done)) done()
     }

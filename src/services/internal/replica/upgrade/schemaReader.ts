@@ -25,7 +25,6 @@ import { schemasIn } from "../divergence/messages.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
 import { type Decode, isReference, type PagedImages, type ReadUnder, type Reference } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
-import { isCheckedAt } from "../values/check.js"
 import { BatchReader, cached } from "./BatchReader.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
@@ -47,7 +46,7 @@ import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
-import { Outcomes } from "./outcomes.js"
+import { hasOutcome, Outcomes } from "./outcomes.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { applyOfStages, versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
@@ -262,7 +261,7 @@ export class SchemaReader<S, C, R> implements Layout {
         }
         const execute = () => apply(before, batch, index, series, sequence)
         if (batch.size === 0 && isShown) this.outcomes.confirm(batch)
-        if (batch.size === 0 || !isCheckedAt(sequence ?? 0)) return execute()
+        if (!hasOutcome(batch, sequence ?? 0)) return execute()
         if (this.outcomes.isRecording) own.keep?.() // readers get `before` until this batch is recorded
         return this.outcomes.execute(index ?? 0, isShown ? before : undefined, execute)
       },
