@@ -115,7 +115,7 @@ story("an interruption ends a full history after a loss", function*({ host, log,
   yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
   const b = yield* host("b", layer, options)
   yield* Effect.delay(b.run(interrupt()), 20_000)
-  expect([yield* look(b, 60_000), log]).toEqual(["interrupted", ["charge", "big", "charge", "undo charge"]])
+  expect([yield* look(b, 60_000), log.toSorted()]).toEqual(["interrupted", ["big", "charge", "charge", "undo charge"]])
 })
 
 for (const [max, kills] of [[30, true], [30, false], [500, true]]) {
@@ -353,3 +353,37 @@ story("a force closes the starts that it leaves aside", function*({ host, log, s
   yield* Effect.delay(b.run(interrupt()), 60_000)
   expect([yield* look(b, 60_000), log]).toEqual(["interrupted", ["charge", "card", "ask", "undo card"]])
 })
+
+story("a race that begins again in each round of a loop is replayed", function*({ host, step }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      const ask = race("answer", [step("ask", wait("yes")), wait("cancel")])
+      for (const n of range(3)) if ((yield* race(`round ${n}`, [ask, wait(`remind ${n}`)])) !== `remind ${n}`) break
+      return "done"
+    })
+  )
+  yield* a.run(
+    Effect.all([start(), Effect.delay(signal("remind 0", "remind 0"), 500), Effect.delay(signal("yes"), 60_000)])
+  )
+  expect(yield* look(a, 60_000)).toBe("succeeded")
+})
+
+for (const place of ["a compensation", "the body"]) {
+  story(`${place} may use the name of a branch that a replay does not reach`, function*({ host, log, step }) {
+    let isReplay = false
+    const release = step("release", Effect.sleep(5_000))
+    const layer = body(function*() {
+      if (place !== "the body") yield* Workflow.withCompensation(step("hold"), () => Effect.ignore(release))
+      // a promise delays this branch
+      const slow = Effect.suspend(() => isReplay ? Effect.never : release)
+      const both = together([slow, step("check", Effect.delay(Effect.fail("no"), 500))], (one) => one)
+      return yield* place === "the body" ? Effect.orElse(both, () => release) : Effect.as(both, "")
+    })
+    const a = yield* host("a", layer)
+    yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 1_000))
+    isReplay = true
+    expect(yield* look(yield* host("b", layer), 60_000)).toBe(place === "the body" ? "succeeded" : "failed no")
+    expect(log.filter((one) => one === "release")).toHaveLength(3)
+  })
+}

@@ -48,7 +48,7 @@ const hidden = {
   "in JSON within a HashMap": {
     schemaOf: (key) => Schema.HashMap({ key: Schema.String, value: Schema.parseJson(recordOf(key)) }),
     wrap: (record) => HashMap.make(["only", record]),
-    unwrap: (map) => HashMap.unsafeGet(map, "only")
+    unwrap: (map) => Option.getOrThrow(HashMap.get(map, "only"))
   },
   "beside another index signature": {
     ...plain,

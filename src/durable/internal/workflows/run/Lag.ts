@@ -86,8 +86,10 @@ export class Lag {
     return other === undefined || phase !== "ending" ? "" : `, and a compensation asks for ${describeKey(other.key)}`
   }
 
-  private diverge({ asked, key }: Trace, what: string): Remedy {
-    const { history, questions, setup: { link }, turns } = this.run
+  private diverge({ asked, key, occurrence }: Trace, what: string): Remedy {
+    const { history, questions, setup: { link }, starts, turns } = this.run
+    const later = [...questions.held].filter(({ turn }) => turn !== null && turn.asked >= asked)
+    if (occurrence !== undefined && starts.adopt(key, later)) return { _tag: "Act", act: () => {} }
     if (history.maySkip) {
       const act = () => {
         link.add(entryOf("skip", { number: asked }))

@@ -18,9 +18,10 @@ export class Starts {
   private readonly open: Map<string, string>
   /** The keys of those that an earlier run has begun, and this one has not. */
   private readonly untouched: Set<string>
-  /** How often the body has asked for each key. A replay may skip a race, so each race counts by itself. */
+  /** How often the body has asked for each key. A replay may skip a race, so races and compensations count by themselves. */
   private readonly counts = new Map<string, number>()
   private readonly asked = new Set<string>()
+  private readonly adopted = new Set<string>()
 
   constructor(private readonly link: Link) {
     this.open = new Map([...link.history.starts].map(([key, { occurrence }]) => [key, occurrence]))
@@ -34,16 +35,29 @@ export class Starts {
   /** Call it once when the body asks for an activity. A sleep has no effect, and an activity within another one is a part of that. */
   nextOccurrence(key: string, turn: Turn | null): string | undefined {
     if (turn === null || isSleep(key) || this.link.history.results.has(key)) return undefined
-    const race = turn.races?.at(-1) ?? ""
-    const count = (this.counts.get(`${race} ${key}`) ?? 0) + 1
-    this.counts.set(`${race} ${key}`, count)
-    const occurrence = race === "" ? String(count) : `${count} ${race}`
+    const place = `${turn.isFinal === true ? "!" : ""}${turn.races === undefined ? "" : JSON.stringify(turn.races)}`
+    const count = (this.counts.get(place + key) ?? 0) + 1
+    this.counts.set(place + key, count)
+    const occurrence = count + place
     if (this.open.get(key) === occurrence) this.asked.add(key)
     return occurrence
   }
 
   /** True if the body has asked for the occurrence that an earlier run has begun. */
   readonly isReached = (key: string): boolean => this.asked.has(key)
+
+  /**
+   * Gives a start that the replay cannot reach to another question for its key. A branch that was cut off may not get as far in a
+   * replay, which shifts the later occurrences. Returns false if there is no such question.
+   */
+  adopt(key: string, held: Iterable<Question>): boolean {
+    const occurrence = [...held].findLast((one) => one.key === key)?.occurrence
+    if (occurrence === undefined || this.asked.has(key) || !this.open.has(key)) return false
+    this.open.set(key, occurrence)
+    this.asked.add(key)
+    this.adopted.add(key)
+    return true
+  }
 
   has({ key, occurrence }: Asked): boolean {
     return occurrence !== undefined && this.open.get(key) === occurrence
@@ -58,8 +72,10 @@ export class Starts {
   mustFinish(question: Asked): boolean {
     const { interruption, starts } = this.link.history
     const start = starts.get(question.key)
-    return interruption?.awaitsActivities === true && this.has(question) && start?.occurrence === question.occurrence &&
-      start!.position < interruption.position
+    if (start === undefined || interruption?.awaitsActivities !== true || !this.has(question)) return false
+    // otherwise the stored start is that of an earlier occurrence, and its own is still queued
+    const isOwn = start.occurrence === question.occurrence || this.adopted.has(question.key)
+    return isOwn && start.position < interruption.position
   }
 
   /**
@@ -96,6 +112,7 @@ export class Starts {
     const { key, occurrence } = question
     if (occurrence === undefined || this.open.get(key) !== occurrence) return
     this.open.delete(key)
+    this.adopted.delete(key)
     this.untouched.delete(key)
     if (!this.link.history.results.has(key)) this.link.add(entryOf("cut", { name: key }))
   }
