@@ -21,24 +21,28 @@ import type { Conform } from "./Walk.js"
 /** A recursive Schema may make new parts without end. */
 const maxParts = 10_000
 
-const hasKeyFilterIn = (root: AST.AST): boolean => {
-  const parts = new Set([root])
+/** The Schemas of which a codec is made. */
+const schemasOf = <A>(codec: Codec<A> & { readonly values?: Values<unknown> }): ReadonlyArray<AST.AST> => {
+  const ast = derivations.get(originalOf(codec))?.ast
+  if (ast !== undefined) return [ast]
+  const parts = codec.values?.codec === undefined ? combinations.get(codec.encode)?.codecs : [codec.values.codec]
+  return parts?.flatMap(schemasOf) ?? []
+}
+
+const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => {
+  const parts = new Set(roots)
   for (const ast of parts) {
-    const codec = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
-    if (filtersKeys(ast) || (codec !== undefined && hasKeyFilter(codec))) return true
+    if (filtersKeys(ast)) return true
     if (parts.size > maxParts) return false
+    const codec = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
+    for (const part of codec === undefined ? [] : schemasOf(codec)) parts.add(part)
     for (const part of ast._tag === "Transformation" ? [ast.from, ast.to] : partsOf(ast)) parts.add(part)
   }
   return false
 }
 
 /** True if a record in the values of a codec has a filter on its keys whose code cannot be compared. */
-export const hasKeyFilter = <A>(codec: Codec<A> & { readonly values?: Values<unknown> }): boolean => {
-  const ast = derivations.get(originalOf(codec))?.ast
-  if (ast !== undefined) return hasKeyFilterIn(ast)
-  const parts = codec.values?.codec === undefined ? combinations.get(codec.encode)?.codecs : [codec.values.codec]
-  return parts?.some(hasKeyFilter) === true
-}
+export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...schemasOf(codec))
 
 /** Returns a function that counts the different keys of a value which the filters of this Schema refuse. */
 const refusalCounter = (root: AST.AST): (value: unknown) => number => {

@@ -122,8 +122,8 @@ export class Outcomes {
   }
 
   /**
-   * Executes a batch that has an outcome. Throws `NodeHalted` if it has had another outcome. `before` is undefined if no caller sees this
-   * execution.
+   * Executes a batch that has an outcome. Throws `NodeHalted` if the log has another one. `before` is undefined if no caller
+   * sees this execution.
    */
   execute<A extends { readonly result: Results<unknown> }>(
     index: number,
