@@ -609,7 +609,7 @@ export const bugs = [
   {
     name: "interruption-forgets-begun-activities",
     file: "src/durable/internal/workflows/run/History.ts",
-    at: "turns: «number === 1» ?",
+    at: "awaitsActivities: «number === 1»",
     bug: "false",
     feature: "workflows"
   },

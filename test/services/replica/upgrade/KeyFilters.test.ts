@@ -74,7 +74,7 @@ for (const [name, ground] of Object.entries(grounds)) {
       const [a, b, c] = yield* Effect.forEach(names, (node) => start(node, node === "c" ? narrow : wide))
       yield* a.propose("long")
       yield* Effect.sleep(15_000)
-      expect(yield* c.status).toMatchObject({ role: "stopped", problem: expect.stringMatching(/^its state differs/) })
+      expect(yield* c.status).toMatchObject({ role: "stopped", problem: expect.stringContaining("in another way") })
       expect(yield* keysAt(b)).toEqual(["long"])
     })))
   )
