@@ -42,7 +42,7 @@ describe.sequential("a data folder", () => {
         const told = await (await fetch(statusOf)).json()
         assert.deepInclude(told, {
           rollbackObstacles: [],
-          members: [{ node: "a", role: "voter", protocol: 6, hasSameSchemas: true }]
+          members: [{ node: "a", role: "voter", protocol: 7, hasSameSchemas: true }]
         })
       } finally {
         member.kill("SIGTERM")

@@ -13,10 +13,10 @@ import { combinations, derivations, originalOf } from "../derivations.js"
 import type { Values } from "../pages/mapEntries.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { partsOf } from "../schema/defaults.js"
-import { filtersKeys } from "../schema/recordKeys.js"
+import { filtersKeys, RefusalCount } from "../schema/recordKeys.js"
 import { rewriting } from "../schema/variants.js"
 import type { Codec } from "../types.js"
-import type { Conform } from "./Walk.js"
+import type { Conform, Walk } from "./Walk.js"
 
 /** A recursive Schema may make new parts without end. */
 const maxParts = 10_000
@@ -76,14 +76,14 @@ const refusalCounter = (root: AST.AST): (value: unknown) => number => {
 export const countingLosses = (
   ast: AST.AST,
   conform: Conform,
-  filteredBy: (value: unknown, conformed: unknown) => AST.AST | undefined
+  filteredBy: (value: unknown, conformed: unknown, walk: Walk) => AST.AST | undefined
 ): Conform => {
   let isFiltered: boolean | undefined
   const counters = new Map<AST.AST, (value: unknown) => number>()
   return (value, before, walk) => {
     const conformed = conform(value, before, walk)
     const mayLose = !walk.keepsKeys && !Object.is(conformed, value) && (isFiltered ??= hasKeyFilterIn(ast))
-    const culprit = mayLose ? filteredBy(value, conformed) : undefined
+    const culprit = mayLose ? filteredBy(value, conformed, walk) : undefined
     if (culprit === undefined) return conformed
     if (!counters.has(culprit)) counters.set(culprit, refusalCounter(culprit))
     walk.lost += Math.max(1, counters.get(culprit)!(value))
@@ -91,17 +91,19 @@ export const countingLosses = (
   }
 }
 
-/** True if a codec that keeps all keys writes more for a value than for what is left of it. */
-export const hasLostBytes = (keeping: Pick<Codec<unknown>, "encode">, value: unknown, left: unknown): boolean => {
-  const lengthOf = (one: unknown): number => {
-    const writer = new Writer()
-    keeping.encode(one, writer)
-    return writer.length
-  }
+/**
+ * True if a codec that keeps all keys writes more for a value than for what is left of it. No codec can keep the keys that are
+ * refused among several index signatures, so those are added to `Walk.refused`.
+ */
+export const hasLostBytes = (
+  keeping: Pick<Codec<unknown>, "encode">,
+  value: unknown,
+  left: unknown,
+  walk: Walk
+): boolean => {
+  const [whole, rest] = [new RefusalCount(), new Writer()]
+  const encoded = Either.try(() => [keeping.encode(value, whole), keeping.encode(left, rest)])
+  walk.refused += whole.refusals
   // a key that was skipped may have a value without an encoding
-  return Either.getOrElse(Either.try(() => lengthOf(value) > lengthOf(left)), () => true)
+  return Either.isLeft(encoded) || whole.length > rest.length
 }
-
-/** True if a struct has a key that none of its index signatures accepts. */
-export const hasLostKeys = (value: unknown, left: unknown): boolean =>
-  Object.keys(value as object).some((key) => !Object.hasOwn(left as object, key)) // a struct has accepted both

@@ -22,7 +22,7 @@ import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import * as Collections from "./collections.js"
-import { countingLosses, hasLostBytes, hasLostKeys } from "./keyLosses.js"
+import { countingLosses, hasLostBytes } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
@@ -107,14 +107,10 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
   const [keeping, dropping] = [by(true), by(false)]
   let keeper: Node | undefined
-  const isStruct = ast._tag === "TypeLiteral" && ast.indexSignatures.length > 1
   return countingLosses(
     ast,
     (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk),
-    (value, left) =>
-      hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left) || (isStruct && hasLostKeys(value, left))
-        ? ast
-        : undefined
+    (value, left, walk) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left, walk) ? ast : undefined
   )
 }
 

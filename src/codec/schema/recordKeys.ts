@@ -6,8 +6,10 @@
  */
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
 import * as Schemas from "../../edition/Schemas.js"
+import { Writer } from "../bytes.js"
 import { isOwnFilter } from "../description/ownFilters.js"
 import { type Rule, ruleOf } from "../description/shape.js"
 import { rewriting } from "./variants.js"
@@ -64,22 +66,68 @@ const isFiltered = (key: AST.AST): boolean =>
 export const filtersKeys = (ast: AST.AST): boolean =>
   ast._tag === "TypeLiteral" && ast.indexSignatures.some(({ parameter }) => isFiltered(parameter))
 
+/** True for a struct with several index signatures, among which a filter of the application chooses. */
+const choosesByFilter = (ast: AST.AST): ast is AST.TypeLiteral =>
+  ast._tag === "TypeLiteral" && ast.indexSignatures.length > 1 && filtersKeys(ast)
+
+const isPlain = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  Array.isArray(value) || (Predicate.isRecord(value) && Object.getPrototypeOf(value) === Object.prototype)
+
+/** True if `whole` has all keys of `part`, at any depth. */
+const hasKeysOf = (whole: unknown, part: unknown): boolean =>
+  !isPlain(part) || !isPlain(whole) ||
+  Object.keys(part).every((key) => Object.hasOwn(whole, key) && hasKeysOf(whole[key], part[key]))
+
 /**
- * The Schema that refuses to decode a key which none of several index signatures accepts. A filter has accepted that key when it
- * was stored, and the parser would skip it. It cannot be kept, because its value has no type.
+ * The Schema that refuses to decode a key which none of several index signatures accepts, or only one that drops a part of its
+ * value. A filter has accepted that key when it was stored, and the parser would skip it. It cannot be kept, because its value
+ * has no type.
  */
 export const refusingLostKeys = rewriting((ast) => {
-  if (ast._tag !== "TypeLiteral" || ast.indexSignatures.length < 2 || !filtersKeys(ast)) return ast
+  if (!choosesByFilter(ast)) return ast
   const decoder = (struct: AST.AST): Schemas.Parse => {
-    const [decode, refuse] = [Schemas.decoderOf(struct), Schemas.decoderOf(new AST.Literal(null))]
-    // a struct has accepted both as objects
-    const hasAll = (decoded: unknown, stored: unknown) =>
-      Object.keys(stored as object).every((key) => Object.hasOwn(decoded as object, key))
+    const [decode, encode] = [Schemas.decoderOf(struct), Schemas.encoderOf(struct)]
+    const refuse = Schemas.decoderOf(new AST.Literal(null))
+    const isWhole = (decoded: unknown, stored: unknown) =>
+      hasKeysOf(Either.getOrElse(encode(decoded), () => decoded), stored)
     return (stored, options) =>
       Either.flatMap(
         decode(stored, options),
-        (decoded) => hasAll(decoded, stored) ? Either.right(decoded) : refuse(stored)
+        (decoded) => isWhole(decoded, stored) ? Either.right(decoded) : refuse(stored)
       )
   }
   return new AST.Declaration([ast], decoder, Schemas.encoderOf)
 })
+
+/** A codec adds to `refusals` how often a filter has refused a key among several index signatures. */
+export class RefusalCount extends Writer {
+  refusals = 0
+}
+
+/** Returns a function that counts those refusals in a value. */
+export const refusalsIn = (root: AST.AST): (value: unknown) => number => {
+  let [count, hasChoice] = [0, false]
+  const counting = rewriting((ast) => {
+    hasChoice ||= ast._tag === "Suspend" // its parts are not known yet
+    if (!choosesByFilter(ast)) return ast
+    hasChoice = true
+    const guards = ast.indexSignatures.map(({ parameter }) => parameter).filter(isFiltered).map(Schemas.guardOf)
+    const isField = (key: string) => ast.propertySignatures.some(({ name }) => name === key)
+    return new AST.Declaration([ast], Schemas.decoderOf, (struct) => {
+      const encode = Schemas.encoderOf(struct)
+      return (value, options) => {
+        const encoded = encode(value, options)
+        const keys = Either.isRight(encoded) ? Object.keys(value as object).filter((key) => !isField(key)) : [] // a struct has accepted it
+        for (const isKey of guards) count += keys.filter((key) => !isKey(key)).length
+        return encoded
+      }
+    })
+  })(keepingKeys(root))
+  if (!hasChoice) return () => 0
+  const encode = Schemas.encoderOf(counting)
+  return (value) => {
+    count = 0
+    Either.try(() => encode(value))
+    return count
+  }
+}

@@ -10,9 +10,14 @@ import { foreignClassOf, schemaOf } from "./effectTypes.js"
 import { notA, withoutHint } from "./hints.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./node.js"
-import { keepingKeys, refusingLostKeys } from "./recordKeys.js"
+import { keepingKeys, RefusalCount, refusalsIn, refusingLostKeys } from "./recordKeys.js"
 import { encodedSide, encodingOf } from "./sides.js"
-import { lossless, preserving, unfiltered } from "./variants.js"
+import { byLoss, unfiltered } from "./variants.js"
+
+const [preserving, lossless] = [byLoss(true), byLoss(false)]
+
+/** A stored record keeps the keys that a changed filter refuses, so it must not lose against a member that drops them. */
+const losslessWithKeys = byLoss(false, keepingKeys)
 
 /** A data type of Effect has no transformation around it if it is in a class or a container. */
 export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
@@ -32,8 +37,10 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
   const inner = isStructural ? go(side) : anything
+  let refusals: ((value: unknown) => number) | undefined
   return {
     encode: (value, writer) => {
+      if (writer instanceof RefusalCount) writer.refusals += (refusals ??= refusalsIn(losslessWithKeys(ast)))(value)
       const { encode, encodeAny } = parsers(go.isStored)
       const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
       if (Either.isLeft(encoded)) {
@@ -78,18 +85,19 @@ const parsersOf = (ast: AST.AST, go: Compile, keepsKeys: boolean) => {
   const decoder = (of: AST.AST): Parse =>
     Schemas.decoderOf(keepsKeys ? refusingLostKeys(keepingKeys(ordered(of))) : ordered(of))
   return {
-    encode: withFilters(ast, encoder, go),
-    decode: withFilters(ast, decoder, go),
+    encode: withFilters(ast, encoder, go, keepsKeys),
+    decode: withFilters(ast, decoder, go, keepsKeys),
     encodeAny: withoutFilters(ast, encoder),
     decodeAny: withoutFilters(ast, decoder)
   }
 }
 
 /** A stored value does not lose a field in order to satisfy a filter. */
-const withFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse, go: Compile): Parse => {
+const withFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse, go: Compile, keepsKeys: boolean): Parse => {
+  const stored = keepsKeys ? losslessWithKeys : lossless
   const parse = parserOf(preserving(ast))
   let parseStored: Parse | undefined
-  return (value) => go.isStored ? (parseStored ??= parserOf(lossless(ast)))(value) : parse(value)
+  return (value) => go.isStored ? (parseStored ??= parserOf(stored(ast)))(value) : parse(value)
 }
 
 /** The parser for a value that breaks a filter. A transformation may throw for such a value. */

@@ -57,7 +57,11 @@ const withParts = (ast: AST.AST, go: Rewrite): AST.AST => {
 /** The Schema without its filters. */
 export const unfiltered: Rewrite = rewriting((ast) => ast._tag === "Refinement" ? ast.from : ast)
 
-const byLoss = (mayLose: boolean): Rewrite =>
+/**
+ * The Schema whose unions first try the members that keep the most of a value. Without `mayLose` they try only those. If each
+ * member loses something, the members are compared as `relaxed` makes them.
+ */
+export const byLoss = (mayLose: boolean, relaxed?: Rewrite): Rewrite =>
   rewriting((ast, original) => {
     if (ast._tag !== "Union" || original._tag !== "Union" || !isOverlapping(original)) return ast
     const parser = (parserOf: (ast: AST.AST) => Schemas.Parse, isEncoded: boolean) => (...members: Array<AST.AST>) => {
@@ -69,7 +73,9 @@ const byLoss = (mayLose: boolean): Rewrite =>
         return parse
       }
       return (value: unknown, options?: AST.ParseOptions) => {
-        const losses = lossesOf(original.types, value, isEncoded)
+        const exact = lossesOf(original.types, value, isEncoded)
+        const isExact = relaxed === undefined || Math.min(...exact) < 1
+        const losses = isExact ? exact : lossesOf(original.types.map(relaxed), value, isEncoded)
         const from = (least: number): ReturnType<Schemas.Parse> => {
           const parsed = among(losses.flatMap((loss, i) => loss === least ? [i] : []))(value, options)
           const rest = losses.filter((loss) => loss > least)
@@ -84,9 +90,3 @@ const byLoss = (mayLose: boolean): Rewrite =>
       parser(Schemas.encoderOf, false)
     )
   })
-
-/** The Schema whose unions first try the members that keep the most of a value. */
-export const preserving: Rewrite = byLoss(true)
-
-/** The Schema whose unions try only those members. */
-export const lossless: Rewrite = byLoss(false)

@@ -20,7 +20,13 @@ export type Control =
   | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
   /** If the revision is `from`, it becomes `to` (`revisionSkip.ts`). */
   | { readonly _tag: "Skip"; readonly from: number; readonly to: number }
-  | { readonly _tag: "Outcomes"; readonly outcomes: ReadonlyArray<BatchOutcome> }
+  /** The votes of a member. An outcome is decided if `quorum` members have now voted for it. */
+  | {
+    readonly _tag: "Outcomes"
+    readonly voter: string
+    readonly quorum: number
+    readonly outcomes: ReadonlyArray<BatchOutcome>
+  }
 
 /** `digest` is a hash of what the filters on keys have decided in the batch at `index` (`upgrade/outcomes.ts`). */
 export interface BatchOutcome {
@@ -48,9 +54,9 @@ export const controlBatch = (control: Control): Batch<never> => {
     for (const number of [control.from, control.to]) writer.varint(number)
   } else if (control._tag === "Outcomes") {
     writer.u8(SKIP)
-    for (const number of [noRevision, 0, ...control.outcomes.flatMap(({ digest, index }) => [index, digest])]) {
-      writer.varint(number)
-    }
+    for (const number of [noRevision, control.quorum]) writer.varint(number)
+    writer.string(control.voter)
+    for (const number of control.outcomes.flatMap(({ digest, index }) => [index, digest])) writer.varint(number)
   }
   return new Batch<never>([], writer.finish(), () => [])
 }
@@ -63,9 +69,10 @@ export const controlOf = (bytes: Uint8Array): Control => {
   if (kind === SKIP) {
     const [from, to] = [reader.varint(), reader.varint()]
     if (from !== noRevision) return { _tag: "Skip", from, to }
+    const voter = reader.string()
     const outcomes: Array<BatchOutcome> = []
     while (reader.remaining > 0) outcomes.push({ index: reader.varint(), digest: reader.varint() })
-    return { _tag: "Outcomes", outcomes }
+    return { _tag: "Outcomes", voter, quorum: to, outcomes }
   }
   if (kind !== VERSION && kind !== MIGRATIONS) {
     throw new CodecError({ reason: `a control entry of kind ${kind}, which a later release wrote`, offset: -1 })

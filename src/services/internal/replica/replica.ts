@@ -99,7 +99,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         divergence: divergence?.divergence,
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
-      () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) ?? gate.problem }),
+      () => ({
+        repair: repair?.status,
+        problem: repair?.problem(keeper.progress()?.problem) ?? gate.problem ?? client.recorder?.problem
+      }),
       readiness,
       yield* RemovalNotice,
       (waiting) => founding?.waiting(waiting) ?? waiting

@@ -1,7 +1,6 @@
 /** A filter on the keys of a record decides whether a command fails. The replay after a kill must not decide it in another way. */
-import { Cause, Clock, Context, Effect, Exit, Fiber, HashMap, Layer, Option, Random, Schema, Stream } from "effect"
+import { Context, Effect, Exit, Fiber, Layer, Random, Schema, Stream } from "effect"
 import {
-  FaultInjection,
   LogConsensus,
   MemoryLog,
   MultiPaxos,
@@ -17,65 +16,7 @@ import { StorageClosed } from "synod/storage/StorageError"
 import { expect, vi } from "vitest"
 import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
-import { algorithms, cluster, names } from "./upgrades.js"
-
-class Box {
-  readonly #record
-  constructor(record) {
-    this.#record = record
-  }
-  open() {
-    return this.#record
-  }
-}
-
-const keyOf = (limit, identifier = "Key") =>
-  Schema.String.pipe(Schema.filter((key) => key.length < limit, { identifier }))
-const recordOf = (key, value = Schema.Int) => Schema.Record({ key, value })
-const plain = { schemaOf: recordOf, wrap: (record) => record, unwrap: (state) => state }
-
-/** In these places the filter fails no command. It removes the key instead. */
-const hidden = {
-  "in a transformation": {
-    schemaOf: (key) =>
-      Schema.transform(recordOf(key), Schema.instanceOf(Box), {
-        decode: (record) => new Box(record),
-        encode: (box) => box.open()
-      }),
-    wrap: (record) => new Box(record),
-    unwrap: (box) => box.open()
-  },
-  "in JSON within a HashMap": {
-    schemaOf: (key) => Schema.HashMap({ key: Schema.String, value: Schema.parseJson(recordOf(key)) }),
-    wrap: (record) => HashMap.make(["only", record]),
-    unwrap: (map) => Option.getOrThrow(HashMap.get(map, "only"))
-  },
-  "beside another index signature": {
-    ...plain,
-    schemaOf: (key) => Schema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral("x", Schema.String)))
-  },
-  "in a union": { ...plain, schemaOf: (key) => Schema.Union(Schema.Struct({ a: Schema.Int }), recordOf(key)) },
-  "in a union of Options": {
-    schemaOf: (key) =>
-      Schema.Union(
-        ...[Schema.Struct({ a: Schema.Int }), recordOf(key)].map((of) => Schema.Struct({ o: Schema.Option(of) }))
-      ),
-    wrap: (record) => ({ o: Option.some(record) }),
-    unwrap: ({ o }) => o.value
-  }
-}
-
-const release = (limit: number | undefined, identifier = "Key", { schemaOf, unwrap, wrap } = plain) => {
-  const key = limit === undefined ? Schema.String : keyOf(limit, identifier)
-  return ReplicatedStateMachine.machine("keys", {
-    command: Schema.String,
-    result: Schema.Int,
-    state: schemaOf(key),
-    initial: wrap({}),
-    apply: (before, key) => [wrap({ ...unwrap(before), [key]: (unwrap(before)[key] ?? 0) + 1 }), 1]
-  })
-}
-const [wide, narrow, unfiltered] = [release(9), release(3), release(undefined)]
+import { hidden, narrow, otherOutcome, plain, recordOf, release, unfiltered, wide } from "./keyFilters.js"
 
 const journaled = (algorithm, options = {}) =>
   Effect.map(Layer.build(Storage.layerMemory), (context) => () => {
@@ -135,8 +76,6 @@ const addAndDie = (life, machine) =>
 
 const keysUnder = (life, machine, { unwrap } = plain) =>
   during(life, machine, (replica) => replica.read((state) => Object.keys(unwrap(state))))
-
-const otherOutcome = "in another way than the node that has recorded them"
 
 /** Returns why a node has not started, or has stopped. */
 const refusalUnder = (life, machine) =>
@@ -241,16 +180,37 @@ it.sim(
   })))
 )
 
-it.sim(
-  "a stored key that none of several index signatures accepts any more is refused, and not dropped",
-  { seeds: 1 },
-  quiet(Effect.scoped(Effect.gen(function*() {
-    const [next, shape] = [yield* grounds.Raft, hidden["beside another index signature"]]
-    yield* during(next(), release(9, "Key", shape), (replica) => replica.propose("long"))
-    expect((yield* Effect.flip(keysUnder(next(), release(3, "Key", shape))))._tag).toBe("RecoveryFailed")
-    expect(yield* keysUnder(next(), release(9, "Key", shape))).toEqual(["long"])
-  })))
-)
+const item = Schema.Struct({ n: Schema.Int })
+const withTwoTypes = {
+  schemaOf: (key) =>
+    Schema.Struct(
+      {},
+      recordOf(Schema.TemplateLiteral("l", Schema.String), Schema.Struct({ m: Schema.Int })),
+      recordOf(key, Schema.Struct({ m: Schema.Int, ...item.fields }))
+    ),
+  wrap: (record) => Object.fromEntries(Object.entries(record).map(([key, n]) => [key, { m: 0, n }])),
+  unwrap: (state) => Object.fromEntries(Object.entries(state).map(([key, { n }]) => [key, n]))
+}
+
+for (
+  const [place, shape] of [
+    ...Object.entries(hidden).filter(([place]) => place.includes("signature")),
+    ["beside an index signature with fewer fields", withTwoTypes]
+  ]
+) {
+  it.sim(
+    `a stored key that a narrower filter ${place} would lose is refused at the start`,
+    { seeds: 1 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const next = yield* grounds.Raft
+      yield* during(next(), release(9, "Key", shape), (replica) => replica.propose("long"))
+      expect((yield* Effect.flip(keysUnder(next(), release(3, "Key", shape))))._tag).toBe("RecoveryFailed")
+      expect(yield* during(next(), release(9, "Key", shape), (replica) => replica.read(shape.unwrap))).toEqual({
+        long: 1
+      })
+    })))
+  )
+}
 
 for (const [place, shape] of Object.entries(hidden).filter(([place]) => !place.includes("signature"))) {
   it.sim(
@@ -295,217 +255,4 @@ it.sim(
     const later = storing({ note: Schema.optionalWith(Text, { default: () => "" }) })
     expect(yield* keysUnder(next(), later, { unwrap: ({ items }) => items })).toEqual(["x", "y"])
   })))
-)
-
-for (const algorithm of Object.keys(algorithms)) {
-  const trio = Effect.gen(function*() {
-    const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, Network.layerMemory({ serialise: true })))
-    return yield* cluster(algorithm, () => Layer.succeedContext(ground), { snapshotEvery: 4 })
-  })
-
-  /** The leader `a` has the wide filter, and the others have `theirs`. */
-  const mixed = (theirs, commands) =>
-    Effect.tap(trio, ({ at, start }) =>
-      Effect.gen(function*() {
-        yield* Effect.forEach(names, (node) => start(node, node === "a" ? wide : theirs))
-        for (let i = 0; i < commands; i++) yield* at("b").propose("a")
-        yield* Effect.ignore(at("a").transferLeadership({ to: NodeId.make("a") }))
-        yield* Effect.sleep(500)
-      }))
-
-  it.sim(
-    `on ${algorithm}, a follower with another filter answers as it has recorded`,
-    { seeds: 1 },
-    quiet(Effect.scoped(Effect.gen(function*() {
-      const { at } = yield* mixed(narrow, 1)
-      const answer = yield* Effect.exit(at("b").propose("long"))
-      const look = (node) => Effect.option(at(node).read((state) => "long" in state, { level: "stale" }))
-      // if the leader has recorded the batch first, the follower has stopped, and its caller knows nothing
-      const isUnknown = Exit.isFailure(answer) && Cause.squash(answer.cause)._tag === "OutcomeUnknown"
-      const seen = (yield* Effect.delay(Effect.forEach(names, look), 3_000)).flatMap(Option.toArray)
-      expect(new Set(seen)).toEqual(new Set([isUnknown || Exit.isSuccess(answer)]))
-    })))
-  )
-
-  it.sim(
-    `on ${algorithm}, a call at a follower waits for no heartbeat`,
-    { seeds: 1 },
-    quiet(Effect.scoped(Effect.gen(function*() {
-      const { at } = yield* mixed(wide, 1)
-      const began = yield* Clock.currentTimeMillis
-      yield* Effect.repeatN(at("b").propose("a"), 9)
-      expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(200)
-    })))
-  )
-
-  it.sim(
-    `on ${algorithm}, a majority with another filter stops, and takes no snapshot of what it has decided`,
-    { seeds: 1 },
-    quiet(Effect.forEach([1, 2, 3, 4], (commands) =>
-      Effect.scoped(Effect.gen(function*() {
-        const { at, restart } = yield* mixed(narrow, commands)
-        const isAnswered = Exit.isSuccess(yield* Effect.exit(at("a").propose("long")))
-        const problems = yield* Effect.delay(Effect.forEach(names, (node) => at(node).status), 2_000)
-        expect(problems.map(({ problem }) => problem).join()).toContain(otherOutcome)
-        if (!isAnswered) return
-        yield* Effect.forEach(["b", "c"], (node) => restart(node, wide))
-        expect(yield* at("b").read((state) => Object.keys(state))).toEqual(["a", "long"])
-      }))))
-  )
-
-  it.sim(
-    `on ${algorithm}, the other nodes record a batch whose proposer has stopped, and go on`,
-    { seeds: 10 },
-    quiet(Effect.scoped(Effect.gen(function*() {
-      const { at, start, stop } = yield* trio
-      yield* Effect.forEach(names, (node) => start(node, wide))
-      yield* Effect.forEach(names, (node) => at(node).propose(node))
-      yield* Effect.fork(at("c").propose("long"))
-      for (let turns = yield* Random.nextIntBetween(0, 20); turns > 0; turns--) yield* Effect.yieldNow()
-      yield* stop("c")
-      const keysAt = (node) => Effect.delay(at(node).read((state) => Object.keys(state)), 2_000)
-      expect(yield* keysAt("a")).toEqual(yield* keysAt("b"))
-      expect(yield* at("a").propose("last")).toBe(1)
-    })))
-  )
-
-  it.sim(
-    `on ${algorithm}, recording outcomes through losses and restarts keeps each answer true, and all calls end`,
-    { seeds: 5 },
-    quiet(Effect.scoped(Effect.gen(function*() {
-      const faults = FaultInjection.layer({ seed: yield* Random.nextIntBetween(1, 1e6), faults: { loss: 0.15 } })
-      const ground = yield* Layer.build(
-        Layer.merge(Storage.layerMemory, Layer.provide(faults, Network.layerMemory({ serialise: true })))
-      )
-      const { at, restart, start, stop } = yield* cluster(algorithm, () => Layer.succeedContext(ground), {
-        snapshotEvery: 8
-      })
-      yield* Effect.forEach(names, (node) => start(node, wide))
-      const answers = new Map()
-      const propose = (node, key, options?) =>
-        Effect.map(
-          Effect.exit(Effect.suspend(() => at(node).propose(key, options))),
-          (exit) => answers.set(key, Exit.isSuccess(exit) ? "executed" : Cause.squash(exit.cause)._tag)
-        )
-      const keysOf = (node) =>
-        Array.from({ length: 20 }, (_, i) => i % 4 === 0 ? `too long ${node}${i}` : `${node}${i}`)
-      // some deadlines fall between a batch and its outcome
-      const calls = (node) =>
-        Effect.forEach(
-          keysOf(node),
-          (key) =>
-            Effect.flatMap(Random.choice([20, 100, 2_000]), (timeout) =>
-              Effect.delay(propose(node, key, { timeout }), 100))
-        )
-      yield* Effect.all(
-        [...names.map(calls), Effect.forEach(names, (node) => Effect.delay(restart(node, wide), 700))],
-        { concurrency: "unbounded" }
-      )
-      yield* propose("a", "last", { timeout: 60_000 })
-      const state = yield* at("a").read((state) => state, { timeout: 60_000 })
-      const allowed = {
-        executed: [1],
-        OutcomeUnknown: [undefined, 1],
-        Unavailable: [undefined],
-        ApplyFailed: [undefined]
-      }
-      for (const [key, answer] of answers) expect(allowed[answer], `${key}: ${answer}`).toContain(state[key])
-      expect(answers.get("last")).toBe("executed")
-      yield* Effect.forEach(names, stop)
-    })))
-  )
-}
-
-const raftTrio = Effect.gen(function*() {
-  const network = Layer.provideMerge(FaultInjection.layer({ seed: 1 }), Network.layerMemory({ serialise: true }))
-  const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, network))
-  const nodes = yield* cluster("Raft", () => Layer.succeedContext(ground), { snapshotEvery: 4 })
-  const problems = Effect.forEach(names, (node) => Effect.map(nodes.at(node).status, ({ problem }) => problem))
-  return { ...nodes, faults: Context.get(ground, FaultInjection.FaultInjection), problems }
-})
-
-const onRaft = (name, body) =>
-  it.sim(name, { seeds: 1 }, quiet(Effect.scoped(Effect.flatMap(raftTrio, (nodes) => Effect.gen(() => body(nodes))))))
-
-onRaft(
-  "replicas with compatible Schemas agree on what a filter has removed",
-  function*({ at, problems, restart, start }) {
-    const { unwrap, wrap } = hidden["in a transformation"]
-    const withFields = (fields) =>
-      ReplicatedStateMachine.machine("keys", {
-        command: Schema.String,
-        result: Schema.Int,
-        state: Schema.transform(
-          recordOf(keyOf(3), Schema.Struct({ n: Schema.Int, ...fields })),
-          Schema.instanceOf(Box),
-          {
-            decode: wrap,
-            encode: unwrap
-          }
-        ),
-        initial: wrap({}),
-        apply: (before, key) => [wrap({ ...unwrap(before), [key]: { n: 1 } }), 1]
-      })
-    yield* Effect.forEach(names, (node) => start(node, withFields({})))
-    yield* Effect.zipRight(at("a").propose("a"), restart("c", withFields({ note: Schema.optional(Schema.String) })))
-    yield* Effect.delay(at("c").propose("long"), 1_000)
-    expect(yield* Effect.delay(problems, 1_000)).toEqual([undefined, undefined, undefined])
-  }
-)
-
-onRaft("a migration has an outcome too", function*({ at, problems, restart, start }) {
-  const { schemaOf, wrap } = hidden["in a transformation"]
-  const migrating = (limit) =>
-    ReplicatedStateMachine.machine("keys", {
-      command: Schema.String,
-      result: Schema.Int,
-      version: 2,
-      state: schemaOf(keyOf(limit)),
-      initial: wrap({}),
-      migration: { from: unfiltered, state: (record) => wrap({ ...record }) },
-      apply: (before) => [before, 1]
-    })
-  yield* Effect.forEach(names, (node) => start(node, unfiltered))
-  yield* at("a").propose("long")
-  yield* Effect.forEach(names, (node) => restart(node, migrating(node === "c" ? 3 : 9)))
-  expect((yield* Effect.delay(problems, 5_000)).join()).toContain(otherOutcome)
-})
-
-/** The leader `c` executes the key "long", and is cut off before it can record that. The others have the narrow filter. */
-function* cutOff({ at, faults, start }) {
-  const isolating = ReplicatedStateMachine.machine("keys", {
-    command: Schema.String,
-    result: Schema.Int,
-    state: recordOf(keyOf(9)),
-    initial: {},
-    apply: (before, key) => {
-      if (key === "long") Effect.runSync(faults.isolate(NodeId.make("c")))
-      return [{ ...before, [key]: (before[key] ?? 0) + 1 }, 1]
-    }
-  })
-  yield* Effect.forEach(names, (node) => start(node, node === "c" ? isolating : narrow))
-  yield* at("a").propose("a")
-  yield* Effect.zipRight(Effect.ignore(at("c").transferLeadership({ to: NodeId.make("c") })), Effect.sleep(500))
-  const watched = []
-  yield* Effect.fork(Stream.runForEach(at("c").watch(), ({ command }) => Effect.succeed(watched.push(command))))
-  expect((yield* Effect.flip(Effect.delay(at("c").propose("long"), 10)))._tag).toBe("OutcomeUnknown")
-  return watched
-}
-
-onRaft("a watcher gets no unrecorded command that a snapshot has replaced", function*(nodes) {
-  const watched = yield* cutOff(nodes)
-  for (let i = 0; i < 12; i++) yield* Effect.delay(nodes.at("a").propose("b"), 20)
-  yield* Effect.zipRight(nodes.faults.heal, Effect.sleep(3_000))
-  expect([watched, yield* nodes.at("c").read(Object.keys)]).toEqual([[], ["a", "b"]])
-})
-
-onRaft(
-  "without a quorum, a stale read gets the recorded state, and a stop does not wait for a record",
-  function*(nodes) {
-    yield* cutOff(nodes)
-    expect(yield* nodes.at("c").read(Object.keys, { level: "stale" })).toEqual(["a"])
-    const began = yield* Clock.currentTimeMillis
-    yield* nodes.stop("c")
-    expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_000) // of virtual time
-  }
 )

@@ -67,9 +67,9 @@ describe("the status of a replica", () => {
       yield* start("c", abc, after)
       yield* a.propose({ add: 1 })
       expect((yield* a.status).members).toEqual([
-        { node: "a", role: "voter", protocol: 6, hasSameSchemas: true },
-        { node: "b", role: "voter", protocol: 6, hasSameSchemas: true },
-        { node: "c", role: "voter", protocol: 6, hasSameSchemas: false }
+        { node: "a", role: "voter", protocol: 7, hasSameSchemas: true },
+        { node: "b", role: "voter", protocol: 7, hasSameSchemas: true },
+        { node: "c", role: "voter", protocol: 7, hasSameSchemas: false }
       ])
     })))
 

@@ -72,7 +72,7 @@ type Ground = Layer.Layer<Network.Network | Storage.Storage, Network.NetworkList
 
 /** `groundOf` is built at each start of a node. */
 export const cluster = <S = Account, C = Command, R = Account>(
-  algorithm: keyof typeof algorithms,
+  algorithm: keyof typeof algorithms | typeof Raft.layer,
   groundOf: (node: string) => Ground,
   options: Partial<ReplicaOptions> = {}
 ) =>
@@ -85,7 +85,12 @@ export const cluster = <S = Account, C = Command, R = Account>(
         const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
         scopes.set(node, own)
         const built = yield* Layer.buildWithScope(
-          algorithms[algorithm]({ node, nodes: names, seed: node.charCodeAt(0), ...options }).pipe(
+          (typeof algorithm === "string" ? algorithms[algorithm] : algorithm)({
+            node,
+            nodes: names,
+            seed: node.charCodeAt(0),
+            ...options
+          }).pipe(
             Layer.provide(groundOf(node))
           ),
           own

@@ -74,7 +74,7 @@ export const pbft = <S, C, R>(
   const command = batchCodec(machine.command)
   const results = resultsCodec(machine.result)
   const message = messageCodec(command)
-  const written = new SchemaReader(machine, true)
+  const written = new SchemaReader(machine, { node, nodes, faults })
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
   // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know
@@ -123,7 +123,9 @@ export const pbft = <S, C, R>(
       if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
       written.outcomes.clear()
       for (const { batch } of durable.slots.flatMap(({ batches }) => batches)) {
-        for (const { operation } of batch) if (operation._tag === "Command") written.outcomes.note(operation.command, 0)
+        for (const { operation, origin } of batch) {
+          if (operation._tag === "Command") written.outcomes.note(operation.command, 0, origin)
+        }
       }
       return durable
     },

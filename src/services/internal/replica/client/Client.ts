@@ -155,9 +155,9 @@ export class Client<S, C, R> {
     command: Codec<C>,
     private readonly options: ClientOptions
   ) {
-    const { now, outcomes, state } = port
-    const recorder = this.recorder = outcomes &&
-      new Recorder(outcomes, { now, state, send: (entry) => this.send(entry) })
+    const { now, recording, state } = port
+    const recorder = this.recorder = recording &&
+      new Recorder(recording.outcomes, { now, state, voting: recording.voting, send: (entry) => this.send(entry) })
     this.reads = new Reads(port, options, recorder === undefined ? state : () => recorder.shown)
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
@@ -172,7 +172,7 @@ export class Client<S, C, R> {
   /** True while it needs calls of `tick`. */
   get isBusy(): boolean {
     return this.size > 0 || (!this.isStopped && this.recorder?.hasWork === true) ||
-      this.port.outcomes?.isAwaited === true
+      this.port.recording?.outcomes.isAwaited === true
   }
 
   /** The node has started. If it records outcomes, this shows the recorded part of its replay, and returns that state. */
@@ -201,6 +201,8 @@ export class Client<S, C, R> {
   propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
     if (this.isStopped) return onDone(unavailable("Stopped"))
     if (this.pending >= this.options.maxPending) return onDone(unavailable("Overloaded"))
+    const detail = this.recorder?.problem
+    if (detail !== undefined) return onDone(Exit.fail(new Unavailable({ reason: "Overloaded", detail })))
     this.counters.proposals++
     let proposal: Proposal<C>
     try {
@@ -222,7 +224,7 @@ export class Client<S, C, R> {
   }
 
   private send(batch: Batch<never>): Flight<C, R> | undefined {
-    if (this.isStopped && this.port.outcomes?.isAwaited !== true) return undefined // the last snapshot waits for a record
+    if (this.isStopped && this.port.recording?.outcomes.isAwaited !== true) return undefined // the last snapshot waits for a record
     if (this.session === undefined) return void this.openSession()
     const flight = new Flight<C, R>(this.session, ++this.sequence, batch, [], this.port.now())
     this.flights = [...this.flights, flight]

@@ -1,19 +1,32 @@
 /**
- * Holds back what a node has executed until the log has its outcome (`../upgrade/outcomes.ts`), and proposes those outcomes.
+ * Holds back what a node has executed until the log has its outcome (`../upgrade/outcomes.ts`), and proposes the node's votes.
  *
- * The node that has proposed a batch records it at once. It may have failed, or run a release that records nothing. So every other
- * node records the batch too, if it has waited in vain.
+ * Each voting member votes at once. If one vote decides, only the node that waits for a batch does so. That node may have failed,
+ * or run a release that records nothing. So every other node votes too, if it has waited in vain.
  *
  * @internal
  */
 import type { Batch, Versioned } from "../batch.js"
 import { controlBatch } from "../controlEntries.js"
-import type { Outcomes } from "../upgrade/outcomes.js"
+import type { Outcomes, Unrecorded } from "../upgrade/outcomes.js"
+import type { Voting } from "./voting.js"
 
 /** The time for which a node leaves the recording to others. */
 const patienceMillis = 100
 
 const maxOutcomesInEntry = 256
+
+/** With this many undecided batches, a node refuses further commands. */
+const maxUnrecorded = 1_024
+
+/**
+ * A member may never vote: a shared log lists a killed node for a while, and a description may hide that a release has no filter.
+ * So a node decides alone once the log has taken this many of its votes on one batch, and none against it.
+ */
+const maxLonelyVotes = 15
+
+/** After this time, members that disagree are no longer expected to be outvoted soon. */
+const disputeMillis = 1_000
 
 interface Executed<S> {
   readonly applied: number
@@ -23,6 +36,7 @@ interface Executed<S> {
 interface Port<S> {
   readonly state: () => Executed<S> | undefined
   readonly now: () => number
+  readonly voting: () => Voting
   /** Proposes a control entry. Returns undefined if that is not possible now. */
   readonly send: (entry: Batch<never>) => { readonly isDone: boolean } | undefined
 }
@@ -33,10 +47,15 @@ export class Recorder<S> {
   private flight: { readonly isDone: boolean } | undefined
   /** The last index whose outcome this node has proposed. */
   private proposed = 0
-  /** The oldest unrecorded batch, and since when this node has left it to others. */
-  private oldest = { index: 0, since: 0 }
+  /** The oldest undecided batch: since when it is that, when this node last had a vote under way, and its votes since. */
+  private oldest = { index: 0, since: 0, votedAt: 0, votes: 0 }
 
-  constructor(private readonly outcomes: Outcomes, private readonly port: Port<S>) {}
+  /** True from `maxLonelyVotes` on, until another node votes. */
+  private isAlone = false
+
+  constructor(private readonly outcomes: Outcomes, private readonly port: Port<S>) {
+    outcomes.onVote = (voter) => this.isAlone &&= voter === port.voting().voter
+  }
 
   get hasWork(): boolean {
     return this.outcomes.unrecorded.length > 0
@@ -48,6 +67,24 @@ export class Recorder<S> {
     return state === undefined || first === undefined || first.index > state.applied
       ? state
       : { applied: first.index - 1, machine: first.before as Versioned<S> } // a state of this machine
+  }
+
+  /** Why the node takes no commands, if outcomes stay undecided. */
+  get problem(): string | undefined {
+    const { unrecorded } = this.outcomes
+    const first = unrecorded[0]
+    if (first?.index !== this.oldest.index) return undefined
+    const opponents = this.port.now() - this.oldest.since < disputeMillis ? [] : first.tally.opponentsOf(first.digest)
+    if (opponents.length > 0) {
+      return `this node decides the commands at log index ${first.index} in another way than ${
+        opponents.join(", ")
+      }, so a ` +
+        "filter on the keys of a record or `apply` has changed. Neither side has a majority. Start the members that are " +
+        "down, or give all members one release"
+    }
+    return unrecorded.length < maxUnrecorded
+      ? undefined
+      : `${unrecorded.length} batches wait for the votes of other members`
   }
 
   /** Calls `show` as soon as the batches up to this index are recorded. */
@@ -64,22 +101,33 @@ export class Recorder<S> {
 
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
   advance(isAwaited: boolean): void {
-    const { unrecorded } = this.outcomes
-    const [applied, first] = [this.shown?.applied ?? 0, unrecorded[0]?.index]
-    const ready = this.events.filter(({ index }) => index <= applied)
-    this.events = this.events.filter(({ index }) => index > applied)
-    for (const { show } of ready) show()
+    const applied = this.shown?.applied ?? 0
+    const held = this.events.findIndex(({ index }) => index > applied)
+    for (const { show } of this.events.splice(0, held < 0 ? this.events.length : held)) show()
+    const first = this.outcomes.unrecorded[0]
     if (first === undefined) return
     const now = this.port.now()
-    if (this.oldest.index !== first || this.flight?.isDone === false) this.oldest = { index: first, since: now }
-    if (this.flight?.isDone === false) return
-    const isOverdue = now - this.oldest.since >= patienceMillis
-    const due = unrecorded.filter(({ index }) =>
-      isOverdue || ((isAwaited || this.outcomes.isAwaited) && index > this.proposed)
-    )
-      .slice(0, maxOutcomesInEntry)
+    if (this.oldest.index !== first.index) this.oldest = { index: first.index, since: now, votedAt: now, votes: 0 }
+    if (this.flight?.isDone === false) this.oldest.votedAt = now
+    else this.vote(first, isAwaited || this.outcomes.isAwaited, now - this.oldest.votedAt >= patienceMillis)
+  }
+
+  private vote(first: Unrecorded, isAwaited: boolean, isOverdue: boolean): void {
+    const { isVoter, quorum: usual, voter } = this.port.voting()
+    if (!isVoter && usual > 1) return
+    const isDisputed = ({ digest, tally }: Unrecorded) => tally.opponentsOf(digest).length > 0
+    this.isAlone = !isDisputed(first) && (this.isAlone || this.oldest.votes >= maxLonelyVotes)
+    const quorum = this.isAlone ? 1 : usual
+    const isDue = (one: Unrecorded): boolean => {
+      if (!isOverdue) return (isAwaited || usual > 1) && one.index > this.proposed
+      return !isDisputed(one) || (quorum === usual && !one.tally.has({ voter, digest: one.digest, quorum }))
+    }
+    const due = this.outcomes.unrecorded.slice(0, maxOutcomesInEntry).filter(isDue)
     if (due.length === 0) return
-    this.flight = this.port.send(controlBatch({ _tag: "Outcomes", outcomes: due }))
-    if (this.flight !== undefined) this.proposed = due.at(-1)!.index
+    if (isOverdue && first.tally.has({ voter, digest: first.digest, quorum: usual })) this.oldest.votes++
+    this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter, quorum, outcomes: due }))
+    if (this.flight === undefined) return
+    this.proposed = Math.max(this.proposed, due.at(-1)!.index)
+    this.oldest.votedAt = this.port.now()
   }
 }

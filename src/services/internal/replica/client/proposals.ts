@@ -18,6 +18,7 @@ import { firstChecking, needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
 import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
+import { votingOf } from "./voting.js"
 
 // Handles the deadlines and retries of a client while a request waits.
 
@@ -100,7 +101,12 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       soon: (turn) => AsyncContext.scheduleOutside(queueMicrotask, turn),
       busy: () => alarm.ring(),
       isRestarting: () => host.state() === undefined,
-      outcomes: layout.outcomes.isRecording ? layout.outcomes : undefined,
+      recording: layout.outcomes.isRecording
+        ? {
+          outcomes: layout.outcomes,
+          voting: votingOf(settings.node, recentMembers, host.links, layout.outcomes.faults)
+        }
+        : undefined,
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
         return members.length > 0 && members.every(({ node }) => checks(node))

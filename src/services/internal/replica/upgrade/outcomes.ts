@@ -6,13 +6,13 @@
  * in a rolling deploy. So in a machine with such a filter, the log records the outcome of each batch:
  *
  * ```
- * a replica:  execute the batch -> wait until the log has its outcome -> show it to callers, readers and watchers
+ * a replica:  execute the batch -> vote for its outcome -> wait for a quorum of votes -> show it to callers, readers and watchers
  * a start:    read the outcomes after the snapshot -> apply each batch again -> halt before the first one that differs
  * ```
  * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
  *
- * The first recorded outcome of a batch is the true one. Only in PBFT it may come from a faulty member. There a replica ignores
- * an outcome that differs from its own, and at a start it needs only one that agrees.
+ * The first outcome that gets a quorum of votes is the true one, and a replica with another one halts. The quorum is a majority,
+ * so the nodes that halt are too few to stop the cluster. In PBFT it is f + 1, so that one of the votes is honest.
  *
  * @internal
  */
@@ -25,6 +25,7 @@ import { type BatchOutcome, controlOf } from "../controlEntries.js"
 import { isCheckedAt, losses } from "../values/check.js"
 import { parse } from "./descriptions.js"
 import { nodeOf } from "./edits.js"
+import { Tally, type Vote } from "./Tally.js"
 
 /** False if the release of this text has certainly recorded no outcomes. */
 export const mayRecordOutcomes = (text: string): boolean => {
@@ -43,11 +44,6 @@ const digestOf = ({ results }: Results<unknown>, lost: number): number => {
   return hash
 }
 
-const outcomesIn = (batch: Batch<unknown> | undefined): ReadonlyArray<BatchOutcome> => {
-  const entry = batch?.size === 0 ? controlOf(batch.bytes) : undefined
-  return entry?._tag === "Outcomes" ? entry.outcomes : []
-}
-
 /** True if a filter can take part in this batch: its commands are checked, or it runs a migration. */
 export const hasOutcome = (batch: Batch<unknown>, sequence: number): boolean => {
   if (batch.size > 0) return isCheckedAt(sequence)
@@ -55,28 +51,37 @@ export const hasOutcome = (batch: Batch<unknown>, sequence: number): boolean => 
   return entry._tag === "Version" && (entry.migrations?.length ?? 0) > 0
 }
 
+/** The members of a cluster in which up to `faults` of them may lie. */
+export interface Signers {
+  readonly node: string
+  readonly nodes: ReadonlyArray<string>
+  readonly faults: number
+}
+
 interface Port {
   readonly machine: string
   /** True if the machine of this release has such a filter. */
   readonly isRecording: boolean
-  /** True if a member may lie. */
-  readonly isByzantine: boolean
+  readonly signers: Signers | undefined
   readonly tokenAt: (index: number) => string
   /** Called when an operator has accepted another outcome of the batch at this index. */
   readonly onAccepted: (index: number, warning: string) => void
 }
 
-/** A batch that this node has executed, and whose outcome it has not found in the log. */
+/** A batch that this node has executed, and whose outcome the log has not decided. */
 export interface Unrecorded extends BatchOutcome {
   readonly before: Versioned<unknown>
+  readonly tally: Tally
 }
 
 export class Outcomes {
   /** In the order of the log. */
-  unrecorded: ReadonlyArray<Unrecorded> = []
-  /** The digests in the part of the log that a node applies again at its start, by the indexes of their batches. */
-  private readonly recorded = new Map<number, Array<number>>()
+  unrecorded: Array<Unrecorded> = []
+  /** The votes in the part of the log that a node applies again at its start, by the indexes of their batches. */
+  private readonly recorded = new Map<number, Tally>()
   private first = Infinity
+  /** Called for each entry of votes that the node applies. */
+  onVote: (voter: string) => void = () => {}
   /** By the last index that each waits for. */
   private readonly waiters = new Map<() => void, number>()
 
@@ -84,6 +89,11 @@ export class Outcomes {
 
   get isRecording(): boolean {
     return this.port.isRecording
+  }
+
+  /** The number of members that may lie, if the algorithm allows for any. */
+  get faults(): number | undefined {
+    return this.port.signers?.faults
   }
 
   get isAwaited(): boolean {
@@ -102,17 +112,34 @@ export class Outcomes {
     Effect.sync(this.onceRecorded(() => resume(Effect.void)))
   )
 
-  /** Takes a batch of the log at a start. An outcome is true even if its own entry is not committed, because its batch is. */
-  note(batch: Batch<unknown> | undefined, snapshotIndex: number): void {
-    // a false outcome would stand alone if no honest member records any
-    if (this.port.isByzantine && !this.port.isRecording) return
-    for (const { digest, index } of outcomesIn(batch)) {
+  /**
+   * The votes in an entry, by the indexes of their batches. In PBFT the voter is the member that has signed the entry, whatever
+   * the entry says, and a replica accepts a smaller quorum only from itself.
+   */
+  private votesIn(batch: Batch<unknown> | undefined, signer: string | undefined): ReadonlyMap<number, Vote> {
+    const entry = batch?.size === 0 ? controlOf(batch.bytes) : undefined
+    if (entry?._tag !== "Outcomes") return new Map()
+    const { signers } = this.port
+    const voter = signer ?? entry.voter
+    const quorum = signers === undefined || voter === signers.node ? entry.quorum : signers.faults + 1
+    return new Map(entry.outcomes.map(({ digest, index }) => [index, { voter, digest, quorum }]))
+  }
+
+  /** Takes a batch of the log at a start. A vote counts even if its own entry is not committed, because its batch is. */
+  note(batch: Batch<unknown> | undefined, snapshotIndex: number, signer?: string): void {
+    for (const [index, vote] of this.votesIn(batch, signer)) {
       if (index <= snapshotIndex) continue
-      const digests = this.recorded.get(index)
-      if (digests === undefined) this.recorded.set(index, [digest])
-      else if (this.port.isByzantine && !digests.includes(digest)) digests.push(digest)
-      this.first = Math.min(this.first, index)
+      const tally = this.recorded.get(index) ?? new Tally()
+      this.recorded.set(index, tally)
+      tally.add(vote)
+      if (tally.decided.length > 0) this.first = Math.min(this.first, index)
     }
+  }
+
+  /** The digests with which a node may start. The journal of PBFT does not say which of its entries came first. */
+  private recordedAt(index: number): ReadonlyArray<number> {
+    const decided = this.recorded.get(index)?.decided ?? []
+    return this.port.signers === undefined ? decided.slice(0, 1) : decided
   }
 
   clear(): void {
@@ -130,28 +157,34 @@ export class Outcomes {
     before: Versioned<unknown> | undefined,
     apply: () => A
   ): A {
-    const digests = this.recorded.get(index)
-    if (digests === undefined && !this.port.isRecording) return apply()
+    const digests = this.recordedAt(index)
+    if (digests.length === 0 && !this.port.isRecording) return apply()
     const { count } = losses
     const applied = apply()
     const digest = digestOf(applied.result, losses.count - count)
-    if (digests?.includes(digest) === false) this.refuse(index)
+    if (digests.length > 0 && !digests.includes(digest)) this.refuse(index)
     if (this.port.isRecording && before !== undefined) {
       // a node that has restarted executes its batches again
-      this.unrecorded = [...this.unrecorded.filter((one) => one.index < index), { index, digest, before }]
+      while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
+      this.unrecorded.push({ index, digest, before, tally: new Tally() })
     }
     return applied
   }
 
-  /** Takes a control entry that the node applies. Throws `NodeHalted` if it has another outcome than this node. */
-  confirm(entry: Batch<unknown>): void {
-    if (this.unrecorded.length === 0) return
-    const digests = new Map(outcomesIn(entry).map(({ digest, index }) => [index, digest]))
-    this.keepUnrecorded(({ digest, index }) => {
-      if (!digests.has(index)) return true
-      if (digests.get(index) === digest) return false
-      if (!this.port.isByzantine) this.refuse(index)
-      return this.port.isByzantine
+  /** Takes the control entry at `position`. Throws `NodeHalted` if it decides another outcome than this node has. */
+  confirm(entry: Batch<unknown>, position: number): void {
+    if (!this.port.isRecording) return
+    const nodes = this.port.signers?.nodes
+    const votes = this.votesIn(entry, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
+    const [some] = votes.values()
+    if (some === undefined) return
+    this.onVote(some.voter)
+    this.keepUnrecorded(({ digest, index, tally }) => {
+      const vote = votes.get(index)
+      if (vote !== undefined) tally.add(vote)
+      if (tally.decided.length === 0) return true
+      if (tally.decided[0] !== digest) this.refuse(index)
+      return false
     })
   }
 
@@ -165,17 +198,17 @@ export class Outcomes {
   private refuse(index: number): void {
     const { machine, onAccepted, tokenAt } = this.port
     const difference =
-      `this release decides the commands at log index ${index} in another way than the node that has recorded them`
+      `this release decides the commands at log index ${index} in another way than the nodes that have recorded them`
     const token = tokenAt(Math.min(this.first, index))
     if (acceptedTokens().includes(token)) return onAccepted(index, `${difference}, and an operator has accepted that`)
     // the next start has other outcomes in its log, and so may need another token
-    const accepting = this.recorded.has(index)
+    const accepting = this.recordedAt(index).length > 0
       ? ` If that release cannot start, copy the data, and accept the other results by starting this node once with ${acceptance}=${token}`
       : ""
     throw new NodeHalted({
       detail: `machine ${machine}: ${difference}, so a filter on the keys of a record or \`apply\` has changed. ` +
-        "Nothing was lost. Start this node with the release of that node, and stop it cleanly. That is the earlier release, " +
-        `unless a node with the later one has taken these commands.${accepting}`
+        "Nothing was lost. Start this node with the release of those nodes, and stop it cleanly. That is the earlier " +
+        `release, unless most nodes already had the later one.${accepting}`
     })
   }
 }

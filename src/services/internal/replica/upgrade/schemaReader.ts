@@ -46,7 +46,7 @@ import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
-import { hasOutcome, Outcomes } from "./outcomes.js"
+import { hasOutcome, Outcomes, type Signers } from "./outcomes.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { applyOfStages, versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
@@ -78,8 +78,11 @@ export class SchemaReader<S, C, R> implements Layout {
    */
   private readonly images = new WeakMap<Uint8Array, string>()
 
-  /** `isSigned` means that signatures and digests cover the bytes, so they must not change. */
-  constructor(private readonly machine: Machine<S, C, R>, private readonly isSigned = false) {
+  /** True if signatures and digests cover the bytes, so that they must not change. */
+  private readonly isSigned: boolean
+
+  constructor(private readonly machine: Machine<S, C, R>, signers?: Signers) {
+    this.isSigned = signers !== undefined
     this.known = new KnownSchemas(machine)
     this.reader = new BatchReader(machine, this.known, () => this.previous)
     this.text = this.known.text
@@ -87,7 +90,7 @@ export class SchemaReader<S, C, R> implements Layout {
     this.outcomes = new Outcomes({
       machine: machine.name,
       isRecording: machine.isInitialFixed !== true && machines.some(({ state }) => hasKeyFilter(state)),
-      isByzantine: isSigned,
+      signers,
       tokenAt: (index) => this.replayToken(index),
       onAccepted: (index, warning) => {
         this.kept.warn(warning)
@@ -260,7 +263,7 @@ export class SchemaReader<S, C, R> implements Layout {
           executable(machine.name, "the log", () => this.known.assertMigrations(before.version))
         }
         const execute = () => apply(before, batch, index, series, sequence)
-        if (batch.size === 0 && isShown) this.outcomes.confirm(batch)
+        if (batch.size === 0 && isShown) this.outcomes.confirm(batch, index ?? 0)
         if (!hasOutcome(batch, sequence ?? 0)) return execute()
         if (this.outcomes.isRecording) own.keep?.() // readers get `before` until this batch is recorded
         return this.outcomes.execute(index ?? 0, isShown ? before : undefined, execute)
