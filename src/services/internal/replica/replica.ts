@@ -86,6 +86,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const skip = yield* makeSkip(host, (entry) => client.order(entry))
     const readiness = new Readiness(algorithm.isAdministrable === true, skip)
     const gate = new DropGate(settings.node, algorithm.layout, host)
+    const obstacle = () => gate.problem ?? client.recorder?.problem
     const founding = yield* makeFounding<S, C, R, P>(settings.node, machine.name, algorithm, host)
     const statusSource = new StatusSource(
       settings,
@@ -99,10 +100,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         divergence: divergence?.divergence,
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
-      () => ({
-        repair: repair?.status,
-        problem: repair?.problem(keeper.progress()?.problem) ?? gate.problem ?? client.recorder?.problem
-      }),
+      () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) ?? obstacle() }),
       readiness,
       yield* RemovalNotice,
       (waiting) => founding?.waiting(waiting) ?? waiting
