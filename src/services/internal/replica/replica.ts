@@ -86,7 +86,6 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const skip = yield* makeSkip(host, (entry) => client.order(entry))
     const readiness = new Readiness(algorithm.isAdministrable === true, skip)
     const gate = new DropGate(settings.node, algorithm.layout, host)
-    const obstacle = () => gate.problem ?? client.recorder?.problem
     const founding = yield* makeFounding<S, C, R, P>(settings.node, machine.name, algorithm, host)
     const statusSource = new StatusSource(
       settings,
@@ -100,7 +99,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         divergence: divergence?.divergence,
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
-      () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) ?? obstacle() }),
+      () => troublesOf(repair, keeper, gate.problem ?? client.recorder?.problem),
       readiness,
       yield* RemovalNotice,
       (waiting) => founding?.waiting(waiting) ?? waiting
@@ -170,6 +169,12 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     keptByReplica.set(replica.status, keeping.all)
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, rivalry, skip, status, now })
   })
+
+const troublesOf = <S, C, R, P extends Replicating<S, C, R>>(
+  repair: Repair<S, C, R, P> | undefined,
+  keeper: SnapshotKeeper,
+  otherProblem: string | undefined
+) => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) ?? otherProblem })
 
 const stopServing = (parts: {
   readonly statusSource: { isStopped: boolean }
