@@ -40,8 +40,6 @@ export class Walk {
   onPart: ((part: unknown) => void) | undefined = undefined
   /** A measure of what filters on keys have removed without a failure (`keyLosses.ts`). */
   lost = 0
-  /** How often such a filter has refused a key among several index signatures. Another signature may have taken the key. */
-  refused = 0
   /** Whether a key of a record that an opaque filter refuses only gets a warning (`../schema/recordKeys.ts`). */
   keepsKeys = false
   private readonly keys: Array<unknown> = []

@@ -13,10 +13,10 @@ import { combinations, derivations, originalOf } from "../derivations.js"
 import type { Values } from "../pages/mapEntries.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { partsOf } from "../schema/defaults.js"
-import { filtersKeys, RefusalCount } from "../schema/recordKeys.js"
-import { rewriting } from "../schema/variants.js"
+import { filtersKeys, SkipWatcher } from "../schema/recordKeys.js"
+import { byLoss, rewriting } from "../schema/variants.js"
 import type { Codec } from "../types.js"
-import type { Conform, Walk } from "./Walk.js"
+import type { Conform } from "./Walk.js"
 
 /** A recursive Schema may make new parts without end. */
 const maxParts = 10_000
@@ -44,7 +44,11 @@ const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => {
 /** True if a record in the values of a codec has a filter on its keys whose code cannot be compared. */
 export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...schemasOf(codec))
 
-/** Returns a function that counts the different keys of a value which the filters of this Schema refuse. */
+/** A positive hash, so that the sums of different keys differ. */
+const weightOf = (key: unknown): number =>
+  Array.from(String(key)).reduce((hash, letter) => (31 * hash + letter.codePointAt(0)!) % 16_777_213, 0) + 1
+
+/** Returns a function that adds up the weights of the different keys of a value which the filters of this Schema refuse. */
 const refusalCounter = (root: AST.AST): (value: unknown) => number => {
   const refused = new Set<unknown>()
   const watched = (key: AST.AST): AST.AST =>
@@ -54,36 +58,38 @@ const refusalCounter = (root: AST.AST): (value: unknown) => number => {
       return issue
     }, key.annotations)
   const encode = Schemas.encoderOf(
-    rewriting((ast) => {
-      if (ast._tag !== "TypeLiteral" || !filtersKeys(ast)) return ast
-      const signatures = ast.indexSignatures.map(({ isReadonly, parameter, type }) =>
-        new AST.IndexSignature(watched(parameter), type, isReadonly)
-      )
-      return new AST.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
-    })(root)
+    byLoss(true)(
+      rewriting((ast) => {
+        if (ast._tag !== "TypeLiteral" || !filtersKeys(ast)) return ast
+        const signatures = ast.indexSignatures.map(({ isReadonly, parameter, type }) =>
+          new AST.IndexSignature(watched(parameter), type, isReadonly)
+        )
+        return new AST.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
+      })(root)
+    )
   )
   return (value) => {
     refused.clear()
     Either.try(() => encode(value))
-    return refused.size
+    return [...refused].reduce<number>((sum, key) => sum + weightOf(key), 0)
   }
 }
 
 /**
- * Adds to `Walk.lost` how many keys a filter removes from a value. Replicas with compatible Schemas must agree on that number, so
+ * Adds to `Walk.lost` the weights of the keys that a filter removes from a value. Replicas with compatible Schemas must agree, so
  * neither excess fields nor bytes count. `filteredBy` returns the Schema whose filters have removed something, if any has.
  */
 export const countingLosses = (
   ast: AST.AST,
   conform: Conform,
-  filteredBy: (value: unknown, conformed: unknown, walk: Walk) => AST.AST | undefined
+  filteredBy: (value: unknown, conformed: unknown) => AST.AST | undefined
 ): Conform => {
   let isFiltered: boolean | undefined
   const counters = new Map<AST.AST, (value: unknown) => number>()
   return (value, before, walk) => {
     const conformed = conform(value, before, walk)
     const mayLose = !walk.keepsKeys && !Object.is(conformed, value) && (isFiltered ??= hasKeyFilterIn(ast))
-    const culprit = mayLose ? filteredBy(value, conformed, walk) : undefined
+    const culprit = mayLose ? filteredBy(value, conformed) : undefined
     if (culprit === undefined) return conformed
     if (!counters.has(culprit)) counters.set(culprit, refusalCounter(culprit))
     walk.lost += Math.max(1, counters.get(culprit)!(value))
@@ -91,19 +97,10 @@ export const countingLosses = (
   }
 }
 
-/**
- * True if a codec that keeps all keys writes more for a value than for what is left of it. No codec can keep the keys that are
- * refused among several index signatures, so those are added to `Walk.refused`.
- */
-export const hasLostBytes = (
-  keeping: Pick<Codec<unknown>, "encode">,
-  value: unknown,
-  left: unknown,
-  walk: Walk
-): boolean => {
-  const [whole, rest] = [new RefusalCount(), new Writer()]
+/** True if a codec that keeps all keys writes more for a value than for what is left of it, or must skip a key too. */
+export const hasLostBytes = (keeping: Pick<Codec<unknown>, "encode">, value: unknown, left: unknown): boolean => {
+  const [whole, rest] = [new SkipWatcher(), new Writer()]
   const encoded = Either.try(() => [keeping.encode(value, whole), keeping.encode(left, rest)])
-  walk.refused += whole.refusals
   // a key that was skipped may have a value without an encoding
-  return Either.isLeft(encoded) || whole.length > rest.length
+  return Either.isLeft(encoded) || whole.hasSkipped || whole.length > rest.length
 }

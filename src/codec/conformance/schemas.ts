@@ -110,7 +110,7 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   return countingLosses(
     ast,
     (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk),
-    (value, left, walk) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left, walk) ? ast : undefined
+    (value, left) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left) ? ast : undefined
   )
 }
 

@@ -99,35 +99,51 @@ export const refusingLostKeys = rewriting((ast) => {
   return new AST.Declaration([ast], decoder, Schemas.encoderOf)
 })
 
-/** A codec adds to `refusals` how often a filter has refused a key among several index signatures. */
-export class RefusalCount extends Writer {
-  refusals = 0
+/** No codec can keep a key that a filter refuses among several index signatures. It notes in this writer that it skips one. */
+export class SkipWatcher extends Writer {
+  hasSkipped = false
 }
 
-/** Returns a function that counts those refusals in a value. */
-export const refusalsIn = (root: AST.AST): (value: unknown) => number => {
-  let [count, hasChoice] = [0, false]
-  const counting = rewriting((ast) => {
-    hasChoice ||= ast._tag === "Suspend" // its parts are not known yet
+const roundTripOf = (ast: AST.AST): (value: unknown) => unknown => {
+  const [encode, decode] = [Schemas.encoderOf(ast), Schemas.decoderOf(ast)]
+  return (value) => Either.getOrUndefined(Either.flatMap(encode(value), (encoded) => decode(encoded)))
+}
+
+/** Returns a function that tells whether such a refusal costs a struct a key, or a field that the refusing signature would keep. */
+const skipsOf = (struct: AST.TypeLiteral): (value: Readonly<Record<string, unknown>>) => boolean => {
+  const leftOf = roundTripOf(struct)
+  const signatures = struct.indexSignatures.filter(({ parameter }) => isFiltered(parameter))
+    .map(({ parameter, type }) => ({ isKey: Schemas.guardOf(parameter), keptOf: roundTripOf(type) }))
+  return (value) => {
+    const left = leftOf(value)
+    return isPlain(left) &&
+      Object.keys(value).some((key) =>
+        !Object.hasOwn(left, key) || (!hasKeysOf(left[key], value[key]) &&
+          signatures.some(({ isKey, keptOf }) => !isKey(key) && !hasKeysOf(left[key], keptOf(value[key]))))
+      )
+  }
+}
+
+/** Returns a function that tells whether that happens anywhere in a value. */
+export const skipsIn = (root: AST.AST): (value: unknown) => boolean => {
+  let [hasSkipped, maySkip] = [false, false]
+  const watching = rewriting((ast) => {
+    maySkip ||= ast._tag === "Suspend" || choosesByFilter(ast) // the parts of a suspended Schema are not known yet
     if (!choosesByFilter(ast)) return ast
-    hasChoice = true
-    const guards = ast.indexSignatures.map(({ parameter }) => parameter).filter(isFiltered).map(Schemas.guardOf)
-    const isField = (key: string) => ast.propertySignatures.some(({ name }) => name === key)
+    const skips = skipsOf(ast)
     return new AST.Declaration([ast], Schemas.decoderOf, (struct) => {
       const encode = Schemas.encoderOf(struct)
       return (value, options) => {
-        const encoded = encode(value, options)
-        const keys = Either.isRight(encoded) ? Object.keys(value as object).filter((key) => !isField(key)) : [] // a struct has accepted it
-        for (const isKey of guards) count += keys.filter((key) => !isKey(key)).length
-        return encoded
+        hasSkipped ||= Predicate.isRecord(value) && skips(value)
+        return encode(value, options)
       }
     })
   })(keepingKeys(root))
-  if (!hasChoice) return () => 0
-  const encode = Schemas.encoderOf(counting)
+  if (!maySkip) return () => false
+  const encode = Schemas.encoderOf(watching)
   return (value) => {
-    count = 0
+    hasSkipped = false
     Either.try(() => encode(value))
-    return count
+    return hasSkipped
   }
 }

@@ -10,7 +10,7 @@ import { foreignClassOf, schemaOf } from "./effectTypes.js"
 import { notA, withoutHint } from "./hints.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./node.js"
-import { keepingKeys, RefusalCount, refusalsIn, refusingLostKeys } from "./recordKeys.js"
+import { keepingKeys, refusingLostKeys, skipsIn, SkipWatcher } from "./recordKeys.js"
 import { encodedSide, encodingOf } from "./sides.js"
 import { byLoss, unfiltered } from "./variants.js"
 
@@ -37,10 +37,10 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
   const inner = isStructural ? go(side) : anything
-  let refusals: ((value: unknown) => number) | undefined
+  let skips: ((value: unknown) => boolean) | undefined
   return {
     encode: (value, writer) => {
-      if (writer instanceof RefusalCount) writer.refusals += (refusals ??= refusalsIn(losslessWithKeys(ast)))(value)
+      if (writer instanceof SkipWatcher) writer.hasSkipped ||= (skips ??= skipsIn(losslessWithKeys(ast)))(value)
       const { encode, encodeAny } = parsers(go.isStored)
       const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
       if (Either.isLeft(encoded)) {

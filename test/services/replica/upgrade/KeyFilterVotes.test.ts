@@ -337,3 +337,67 @@ it.sim(
     expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_000) // of virtual time
   })))
 )
+
+it.sim(
+  "on a shared log, the nodes that join after a kill are not outvoted by the survivor",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const { at, log, start } = yield* onSharedLog
+    yield* Effect.forEach(["a", "z"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
+    yield* Effect.zipRight(log.cut("z"), at("a").propose("a"))
+    yield* Effect.forEach(["b", "c"], (node) => start(node, narrow))
+    yield* Effect.exit(Effect.delay(at("a").propose("long"), 15_000))
+    expect(yield* at("b").propose("b")).toBe(1)
+    expect((yield* at("a").status).problem).toContain(otherOutcome)
+  })))
+)
+
+it.sim(
+  "a learner with another filter does not outvote the only voter",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, Network.layerMemory({ serialise: true })))
+    const layer = (options) => algorithms.Raft({ ...options, nodes: ["a"], joins: options.node !== "a" })
+    const { at, start } = yield* cluster(layer, () => Layer.succeedContext(ground))
+    yield* Effect.flatMap(start("a", wide), () => at("a").propose("a"))
+    yield* start("d", narrow)
+    yield* at("a").changeMembership([{ _tag: "AddLearner", id: NodeId.make("d"), promote: false }])
+    yield* Effect.delay(at("d").propose("b"), 2_000)
+    yield* Effect.exit(at("d").propose("long"))
+    expect(yield* Effect.delay(at("a").read(Object.keys), 2_000)).toEqual(["a", "b", "long"])
+  })))
+)
+
+onRaft("a replica that has loaded a snapshot agrees with those that share parts of the state", function*(nodes) {
+  const copying = ReplicatedStateMachine.machine("keys", {
+    command: Schema.String,
+    result: Schema.Int,
+    state: Schema.Array(hidden["beside another index signature"].schemaOf(keyOf(3))),
+    initial: [],
+    apply: (all, command) => [[...all, command === "add" ? { xlong: 1 } : all[0]], 1]
+  })
+  yield* Effect.forEach(names, (node) => nodes.start(node, copying))
+  yield* Effect.forEach(["add", "copy"], (command) => nodes.at("a").propose(command))
+  yield* Effect.delay(nodes.restart("c", copying), 500)
+  yield* Effect.delay(nodes.at("a").propose("copy"), 1_500)
+  expect(yield* Effect.delay(nodes.problems, 2_000)).toEqual([undefined, undefined, undefined])
+})
+
+onRaft("filters that remove equally many keys, but other ones, have different outcomes", function*(nodes) {
+  const { schemaOf, wrap } = hidden["in a transformation"]
+  const refusing = (refused) =>
+    ReplicatedStateMachine.machine("keys", {
+      command: Schema.String,
+      result: Schema.Int,
+      state: schemaOf(Schema.String.pipe(Schema.filter((key) => key !== refused, { identifier: "Key" }))),
+      initial: wrap({}),
+      apply: (_, keys) => [wrap(Object.fromEntries(Array.from(keys, (key) => [key, 1]))), 1]
+    })
+  yield* Effect.forEach(names, (node) => nodes.start(node, refusing(node === "c" ? "p" : "q")))
+  yield* Effect.forEach(["a", "pq"], (keys) => nodes.at("a").propose(keys))
+  expect(yield* Effect.delay(nodes.problems, 2_000)).toEqual([
+    undefined,
+    undefined,
+    expect.stringContaining(otherOutcome)
+  ])
+})

@@ -157,7 +157,7 @@ export class Client<S, C, R> {
   ) {
     const { now, recording, state } = port
     const recorder = this.recorder = recording &&
-      new Recorder(recording.outcomes, { now, state, voting: recording.voting, send: (entry) => this.send(entry) })
+      new Recorder(recording.outcomes, recording.electorate, { now, state, send: (entry) => this.send(entry) })
     this.reads = new Reads(port, options, recorder === undefined ? state : () => recorder.shown)
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
@@ -191,7 +191,7 @@ export class Client<S, C, R> {
     const applied = recorder.shown?.applied ?? -1
     const ready = this.held.filter(({ index }) => index <= applied)
     this.held = this.held.filter(({ flight, index }) => index > applied && flight.operations.some(Boolean))
-    recorder.advance(this.held.length > 0)
+    recorder.advance()
     // the reply has the results of the leader, and only those of this node were compared with the record
     for (const { flight, index, results } of ready) this.answer(flight, index, this.keptFor(flight)?.result ?? results)
     this.reads.advanced(applied)
@@ -243,7 +243,8 @@ export class Client<S, C, R> {
   }
 
   private get hasRoom(): boolean {
-    return this.flights.length < this.options.maxInflight + (this.smallFlight?.isDone === false ? 1 : 0)
+    const uncounted = Number(this.smallFlight?.isDone === false) + Number(this.recorder?.isVoting === true)
+    return this.flights.length < this.options.maxInflight + uncounted
   }
 
   private fill(session: number): void {

@@ -1,17 +1,14 @@
 /**
  * Holds back what a node has executed until the log has its outcome (`../upgrade/outcomes.ts`), and proposes the node's votes.
  *
- * Each voting member votes at once. If one vote decides, only the node that waits for a batch does so. That node may have failed,
- * or run a release that records nothing. So every other node votes too, if it has waited in vain.
- *
  * @internal
  */
 import type { Batch, Versioned } from "../batch.js"
 import { controlBatch } from "../controlEntries.js"
 import type { Outcomes, Unrecorded } from "../upgrade/outcomes.js"
-import type { Voting } from "./voting.js"
+import type { Electorate } from "./Electorate.js"
 
-/** The time for which a node leaves the recording to others. */
+/** The time between two votes on a batch that stays undecided. */
 const patienceMillis = 100
 
 const maxOutcomesInEntry = 256
@@ -21,9 +18,9 @@ const maxUnrecorded = 1_024
 
 /**
  * A member may never vote: a shared log lists a killed node for a while, and a description may hide that a release has no filter.
- * So a node decides alone once the log has taken this many of its votes on one batch, and none against it.
+ * So a node stops waiting for it once the log has taken this many of its own entries, while no vote is against the batch.
  */
-const maxLonelyVotes = 15
+const maxRounds = 15
 
 /** After this time, members that disagree are no longer expected to be outvoted soon. */
 const disputeMillis = 1_000
@@ -36,7 +33,6 @@ interface Executed<S> {
 interface Port<S> {
   readonly state: () => Executed<S> | undefined
   readonly now: () => number
-  readonly voting: () => Voting
   /** Proposes a control entry. Returns undefined if that is not possible now. */
   readonly send: (entry: Batch<never>) => { readonly isDone: boolean } | undefined
 }
@@ -47,14 +43,19 @@ export class Recorder<S> {
   private flight: { readonly isDone: boolean } | undefined
   /** The last index whose outcome this node has proposed. */
   private proposed = 0
-  /** The oldest undecided batch: since when it is that, when this node last had a vote under way, and its votes since. */
-  private oldest = { index: 0, since: 0, votedAt: 0, votes: 0 }
+  /** The oldest undecided batch: since when it is that, when this node last had a vote under way, and its entries since. */
+  private oldest = { index: 0, since: 0, votedAt: 0, rounds: 0 }
 
-  /** True from `maxLonelyVotes` on, until another node votes. */
-  private isAlone = false
+  constructor(
+    private readonly outcomes: Outcomes,
+    private readonly electorate: Electorate,
+    private readonly port: Port<S>
+  ) {
+    outcomes.onVote = (voter) => voter === electorate.self ? this.oldest.rounds++ : electorate.noteVote(voter)
+  }
 
-  constructor(private readonly outcomes: Outcomes, private readonly port: Port<S>) {
-    outcomes.onVote = (voter) => this.isAlone &&= voter === port.voting().voter
+  get isVoting(): boolean {
+    return this.flight?.isDone === false
   }
 
   get hasWork(): boolean {
@@ -100,34 +101,33 @@ export class Recorder<S> {
   }
 
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
-  advance(isAwaited: boolean): void {
+  advance(): void {
     const applied = this.shown?.applied ?? 0
     const held = this.events.findIndex(({ index }) => index > applied)
     for (const { show } of this.events.splice(0, held < 0 ? this.events.length : held)) show()
     const first = this.outcomes.unrecorded[0]
     if (first === undefined) return
     const now = this.port.now()
-    if (this.oldest.index !== first.index) this.oldest = { index: first.index, since: now, votedAt: now, votes: 0 }
-    if (this.flight?.isDone === false) this.oldest.votedAt = now
-    else this.vote(first, isAwaited || this.outcomes.isAwaited, now - this.oldest.votedAt >= patienceMillis)
+    if (this.oldest.index !== first.index) this.oldest = { index: first.index, since: now, votedAt: now, rounds: 0 }
+    if (this.isVoting) this.oldest.votedAt = now
+    else this.vote(first, now - this.oldest.votedAt >= patienceMillis)
   }
 
-  private vote(first: Unrecorded, isAwaited: boolean, isOverdue: boolean): void {
-    const { isVoter, quorum: usual, voter } = this.port.voting()
-    if (!isVoter && usual > 1) return
-    const isDisputed = ({ digest, tally }: Unrecorded) => tally.opponentsOf(digest).length > 0
-    this.isAlone = !isDisputed(first) && (this.isAlone || this.oldest.votes >= maxLonelyVotes)
-    const quorum = this.isAlone ? 1 : usual
-    const isDue = (one: Unrecorded): boolean => {
-      if (!isOverdue) return (isAwaited || usual > 1) && one.index > this.proposed
-      return !isDisputed(one) || (quorum === usual && !one.tally.has({ voter, digest: one.digest, quorum }))
+  private vote(first: Unrecorded, isOverdue: boolean): void {
+    const { electorate, electorate: { self: voter }, oldest } = this
+    const isDisputed = first.tally.opponentsOf(first.digest).length > 0
+    if (oldest.rounds >= maxRounds && !isDisputed) {
+      electorate.noteSilence((node) => first.tally.hasVoter(node))
+      oldest.rounds = 0
     }
-    const due = this.outcomes.unrecorded.slice(0, maxOutcomesInEntry).filter(isDue)
-    if (due.length === 0) return
-    if (isOverdue && first.tally.has({ voter, digest: first.digest, quorum: usual })) this.oldest.votes++
-    this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter, quorum, outcomes: due }))
+    const { quorum } = electorate
+    const due = quorum === undefined ? [] : this.outcomes.unrecorded.slice(0, maxOutcomesInEntry)
+      .filter(({ digest, index, tally }) => isOverdue ? !tally.has({ voter, digest, quorum }) : index > this.proposed)
+    // an entry without votes shows that the log works, and that the others could have voted
+    if (due.length === 0 && (!isOverdue || isDisputed)) return
+    this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter, quorum: quorum ?? 1, outcomes: due }))
     if (this.flight === undefined) return
-    this.proposed = Math.max(this.proposed, due.at(-1)!.index)
-    this.oldest.votedAt = this.port.now()
+    this.proposed = Math.max(this.proposed, due.at(-1)?.index ?? 0)
+    oldest.votedAt = this.port.now()
   }
 }

@@ -10,7 +10,7 @@ import type { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Foreign, Results, Versioned } from "../batch.js"
 import type { Limit } from "../limits.js"
 import type { Outcomes } from "../upgrade/outcomes.js"
-import type { Voting } from "./voting.js"
+import type { Electorate } from "./Electorate.js"
 
 /** The functions of its node that the client uses. */
 export interface Port<S, C, R> {
@@ -37,7 +37,7 @@ export interface Port<S, C, R> {
   /** Whether the replicas must check the next batch (`../values/check.ts`). */
   readonly isChecked?: () => boolean
   /** Set if the log must have the outcome of a checked batch before a caller sees its effects. */
-  readonly recording?: { readonly outcomes: Outcomes; readonly voting: () => Voting } | undefined
+  readonly recording?: { readonly outcomes: Outcomes; readonly electorate: Electorate } | undefined
   /** Whether the node is between two lifetimes. It then knows neither its members nor its state, so no batch is formed. */
   readonly isRestarting?: () => boolean
   /** The mark of the next batch, if a member has a narrower Schema of the state. */

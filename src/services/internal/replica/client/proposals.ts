@@ -18,7 +18,7 @@ import { firstChecking, needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
 import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
-import { votingOf } from "./voting.js"
+import { Electorate } from "./Electorate.js"
 
 // Handles the deadlines and retries of a client while a request waits.
 
@@ -104,7 +104,12 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       recording: layout.outcomes.isRecording
         ? {
           outcomes: layout.outcomes,
-          voting: votingOf(settings.node, recentMembers, host.links, layout.outcomes.faults)
+          electorate: new Electorate(settings.node, {
+            members: recentMembers,
+            links: host.links,
+            now,
+            faults: layout.outcomes.faults
+          })
         }
         : undefined,
       isChecked: () => {

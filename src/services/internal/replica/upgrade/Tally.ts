@@ -30,6 +30,10 @@ export class Tally {
     return vote?.digest === digest && vote.quorum <= quorum
   }
 
+  hasVoter(voter: string): boolean {
+    return this.votes.has(voter)
+  }
+
   /** The members that have voted for another digest. */
   opponentsOf(digest: number): ReadonlyArray<string> {
     return [...this.votes.values()].filter((one) => one.digest !== digest).map(({ voter }) => voter)

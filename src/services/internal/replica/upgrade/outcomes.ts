@@ -35,7 +35,7 @@ export const mayRecordOutcomes = (text: string): boolean => {
 
 const mixed = (hash: number, number: number): number => Math.imul(hash ^ number, 16_777_619) >>> 0
 
-/** A hash of the positions of the failed commands, and of the amount of lost keys. A command whose result has no encoding was executed. */
+/** A hash of the positions of the failed commands, and of the lost keys. A command whose result has no encoding was executed. */
 const digestOf = ({ results }: Results<unknown>, lost: number): number => {
   let hash = lost === 0 ? 0 : mixed(1 << 30, lost)
   for (const [i, one] of results.entries()) {
@@ -116,18 +116,21 @@ export class Outcomes {
    * The votes in an entry, by the indexes of their batches. In PBFT the voter is the member that has signed the entry, whatever
    * the entry says, and a replica accepts a smaller quorum only from itself.
    */
-  private votesIn(batch: Batch<unknown> | undefined, signer: string | undefined): ReadonlyMap<number, Vote> {
+  private ballotIn(batch: Batch<unknown> | undefined, signer: string | undefined) {
     const entry = batch?.size === 0 ? controlOf(batch.bytes) : undefined
-    if (entry?._tag !== "Outcomes") return new Map()
+    if (entry?._tag !== "Outcomes") return undefined
     const { signers } = this.port
     const voter = signer ?? entry.voter
     const quorum = signers === undefined || voter === signers.node ? entry.quorum : signers.faults + 1
-    return new Map(entry.outcomes.map(({ digest, index }) => [index, { voter, digest, quorum }]))
+    return {
+      voter,
+      votes: new Map<number, Vote>(entry.outcomes.map(({ digest, index }) => [index, { voter, digest, quorum }]))
+    }
   }
 
   /** Takes a batch of the log at a start. A vote counts even if its own entry is not committed, because its batch is. */
   note(batch: Batch<unknown> | undefined, snapshotIndex: number, signer?: string): void {
-    for (const [index, vote] of this.votesIn(batch, signer)) {
+    for (const [index, vote] of this.ballotIn(batch, signer)?.votes ?? []) {
       if (index <= snapshotIndex) continue
       const tally = this.recorded.get(index) ?? new Tally()
       this.recorded.set(index, tally)
@@ -175,12 +178,11 @@ export class Outcomes {
   confirm(entry: Batch<unknown>, position: number): void {
     if (!this.port.isRecording) return
     const nodes = this.port.signers?.nodes
-    const votes = this.votesIn(entry, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
-    const [some] = votes.values()
-    if (some === undefined) return
-    this.onVote(some.voter)
+    const ballot = this.ballotIn(entry, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
+    if (ballot === undefined) return
+    this.onVote(ballot.voter)
     this.keepUnrecorded(({ digest, index, tally }) => {
-      const vote = votes.get(index)
+      const vote = ballot.votes.get(index)
       if (vote !== undefined) tally.add(vote)
       if (tally.decided.length === 0) return true
       if (tally.decided[0] !== digest) this.refuse(index)

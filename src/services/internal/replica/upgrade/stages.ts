@@ -87,7 +87,7 @@ export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>,
   }
   const walk = new Walk(what, refuseBreach, true).keepingKeys(mayBreach)
   const conformed = conform(codec, value, nothing, walk)
-  if (what === "state") losses.count += walk.lost + walk.refused
+  if (what === "state") losses.count += walk.lost
   return copyOf(codec, conformed).copy
 }
 

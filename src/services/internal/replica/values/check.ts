@@ -68,13 +68,11 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
     try {
       // `initial` has not been checked
       let conformed = conform(state, after, revision === 1 ? nothing : before, walk)
-      if (walk.lost + walk.refused > 0) {
-        const earlier = walkThrough(before, after)
-        losses.count += Math.max(0, walk.lost - earlier.lost) + Math.max(0, walk.refused - earlier.refused)
+      if (walk.lost > 0) {
+        const earlier = lostIn(before, after)
+        losses.count += Math.max(0, walk.lost - earlier)
         // the filter has become narrower, and must not delete the keys that were stored before
-        if (walk.lost > 0 && earlier.lost > 0 && revision !== 1) {
-          conformed = conform(state, after, before, walk.keepingKeys())
-        }
+        if (earlier > 0 && revision !== 1) conformed = conform(state, after, before, walk.keepingKeys())
       }
       if (isData) walk.onPart?.(conformed)
       return conformed
@@ -84,14 +82,14 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
       throw error instanceof Misfit && other?._tag === "Wider" ? undecided(name, error) : explained(error)
     }
   }
-  const walkThrough = (value: S, other: S): Walk => {
+  const lostIn = (value: S, other: S): number => {
     const walk = new Walk("state")
     try {
       conform(state, value, other, walk)
     } catch (error) {
       if (!(error instanceof Misfit)) throw error
     }
-    return walk
+    return walk.lost
   }
   const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
     misfitIn(state, before, revision === 1 ? nothing : after, false) !== undefined

@@ -1,0 +1,84 @@
+/**
+ * Who votes on the outcome of a batch (`../upgrade/outcomes.ts`), and how many votes decide it.
+ *
+ * @internal
+ */
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Endpoint } from "../../../../network/Network.js"
+import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
+import { mayRecordOutcomes } from "../upgrade/outcomes.js"
+
+/** The first version of the network protocol whose replicas vote. */
+const firstVoting = 7
+
+/** A silent member is not waited for during this time. A shared log stops listing a killed node sooner. */
+const silenceMillis = 40_000
+
+interface Port {
+  readonly members: () => ReadonlyArray<MemberStatus>
+  readonly links: () => Pick<Endpoint<never>, "peer"> | undefined
+  readonly now: () => number
+  /** The number of members that may lie, in PBFT. */
+  readonly faults: number | undefined
+}
+
+/** A text that this release cannot read belongs to a later one. */
+const mayVote = (declaration: string): boolean => {
+  try {
+    return mayRecordOutcomes(declaration)
+  } catch {
+    return true
+  }
+}
+
+export class Electorate {
+  private readonly declared = new Map<NodeId, { readonly declaration: string; readonly mayVote: boolean }>()
+  /** Since when each member counts as silent. */
+  private silent = new Map<string, number>()
+
+  constructor(readonly self: NodeId, private readonly port: Port) {}
+
+  /**
+   * The number of equal votes that decide, or undefined if this node has no vote. A learner has one only if no other member votes.
+   */
+  get quorum(): number | undefined {
+    const { faults, members } = this.port
+    const { active } = this
+    if (active.length === 0) return members().length === 0 ? undefined : 1 // a node that restarts has no members
+    if (!active.includes(this.self)) return undefined
+    return faults === undefined ? Math.floor(active.length / 2) + 1 : active.length > faults ? faults + 1 : 1
+  }
+
+  /** Stops waiting for the members that have not voted. */
+  noteSilence(hasVoted: (node: NodeId) => boolean): void {
+    const now = this.port.now()
+    const fresh = this.active.filter((node) => node !== this.self && !hasVoted(node))
+    const earlier = [...this.silent].filter(([, since]) => now - since < silenceMillis)
+    this.silent = new Map([...earlier, ...fresh.map((node) => [node, now] as const)])
+  }
+
+  noteVote(voter: string): void {
+    this.silent.delete(voter)
+  }
+
+  private get active(): ReadonlyArray<NodeId> {
+    const { members, now } = this.port
+    const isSilent = (node: NodeId) => this.silent.has(node) && now() - this.silent.get(node)! < silenceMillis
+    return members().filter(({ role }) => role !== "learner").map(({ node }) => node)
+      .filter((node) => node === this.self || !(isSilent(node) || this.abstains(node)))
+  }
+
+  /** True if a member runs an earlier Synod, or a release without the filter. */
+  private abstains(node: NodeId): boolean {
+    const peer = this.port.links()?.peer?.(node)
+    if (peer === undefined) return false
+    const { declaration, protocol } = peer
+    if (protocol < firstVoting) return true
+    if (declaration === undefined) return false
+    if (this.declared.get(node)?.declaration !== declaration) {
+      if (this.declared.size >= 1_000) this.declared.clear() // the nodes of a shared log come and go
+      this.declared.set(node, { declaration, mayVote: mayVote(declaration) })
+    }
+    return !this.declared.get(node)!.mayVote
+  }
+}
