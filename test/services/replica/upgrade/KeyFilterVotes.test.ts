@@ -347,7 +347,7 @@ it.sim(
     yield* Effect.zipRight(log.cut("z"), at("a").propose("a"))
     yield* Effect.forEach(["b", "c"], (node) => start(node, narrow))
     yield* Effect.exit(Effect.delay(at("a").propose("long"), 15_000))
-    expect(yield* at("b").propose("b")).toBe(1)
+    expect(yield* Effect.delay(at("b").propose("b"), 20_000)).toBe(1) // the log no longer lists the killed node
     expect((yield* at("a").status).problem).toContain(otherOutcome)
   })))
 )
