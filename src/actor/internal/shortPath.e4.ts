@@ -13,6 +13,12 @@ interface Operation {
   readonly "~effect/Effect/evaluate": (fiber: AnyFiber) => Operation
 }
 
+/** An operation that continues after another one. */
+interface Continuation extends Operation {
+  readonly "~effect/Effect/args": unknown
+  readonly "~effect/Effect/successCont": (value: undefined) => Operation
+}
+
 interface ParkedFiber extends InternalFiber {
   readonly _stack: Array<unknown>
   /** Restores the stores of `AsyncLocalStorage` with which the fiber was parked. */
@@ -29,6 +35,11 @@ const settled = Symbol()
 
 /** A frame that passes a value on. An operation calls the next frame itself, and must not reach the actor's loop. */
 const boundary = Effect.flatMap(Effect.void, Effect.succeed)
+
+const continuationOf = (effect: Program) => (effect as unknown as Continuation)["~effect/Effect/successCont"]
+
+/** These continuations only return the next operation, so they need no frame. */
+const [ofAs, ofFlatMap] = [continuationOf(Effect.as(Effect.void, 0)), continuationOf(boundary)]
 
 /** A simulation is the Supervisor of its fibers, unless the program has another. */
 const hasWholeTurn = (fiber: AnyFiber): boolean =>
@@ -58,16 +69,37 @@ export const runShort = (fiber: AnyFiber, effect: Program, cell: Cell): boolean 
   return false
 }
 
+/** Most handlers tell and return a state. They need no frame, and a store into the long-lived stack is slow. */
 const advance = (fiber: ParkedFiber, first: Operation, cell: Cell): unknown => {
+  let operation = first
+  for (let steps = 0; steps < maxSteps && fiber._interruptedCause === undefined; steps++) {
+    const kind = operation?.["~effect/Effect/identifier"]
+    if (kind === "Success") return settle(fiber, operation, cell)
+    if (kind !== "OnSuccess") break
+    const frame = operation as Continuation
+    const [tell, next] = [frame["~effect/Effect/args"], frame["~effect/Effect/successCont"]]
+    if (!(tell instanceof Tell) || (next !== ofAs && next !== ofFlatMap)) break
+    const wait = tell.offer()
+    operation = wait === undefined
+      ? next.call(frame, undefined)
+      : Effect.flatMap(wait, () => next.call(frame, undefined) as never) as unknown as Operation
+  }
+  return advanceOnStack(fiber, operation, cell)
+}
+
+const settle = (fiber: ParkedFiber, success: Operation, cell: Cell): unknown => {
+  cell.settle((success as unknown as Exit.Success<unknown>).value)
+  return fiber._deferredInterrupt ? cell.next() : settled
+}
+
+const advanceOnStack = (fiber: ParkedFiber, first: Operation, cell: Cell): unknown => {
   const stack = fiber._stack
   const base = stack.length
   stack.push(boundary)
   let operation = first
   for (let steps = 0; steps < maxSteps && fiber._interruptedCause === undefined && isSynchronous(operation); steps++) {
     operation = operation["~effect/Effect/evaluate"](fiber)
-    if (stack.length > base) continue
-    cell.settle((operation as unknown as Exit.Success<unknown>).value) // `boundary` has returned it
-    return fiber._deferredInterrupt ? cell.next() : settled
+    if (stack.length <= base) return settle(fiber, operation, cell) // `boundary` has returned a success
   }
   return operation
 }
@@ -87,5 +119,19 @@ const isSynchronous = (operation: Operation | undefined): boolean => {
   }
 }
 
-export const telling = (cell: Cell, message: Tagged): Effect.Effect<void> =>
-  Effect.suspend(() => cell.offer(message) ?? Effect.void)
+/** One small object for a tell. `Effect.suspend` would allocate a closure too. */
+class Tell {
+  constructor(private readonly cell: Cell, private readonly message: Tagged) {}
+
+  /** Returns the wait for room in the mailbox, if there is none. */
+  offer(): Effect.Effect<void> | undefined {
+    return this.cell.offer(this.message)
+  }
+
+  "~effect/Effect/evaluate"(): Effect.Effect<void> {
+    return this.offer() ?? Effect.void
+  }
+}
+Object.setPrototypeOf(Tell.prototype, Object.getPrototypeOf(Effect.suspend(() => Effect.void)))
+
+export const telling = (cell: Cell, message: Tagged) => new Tell(cell, message) as unknown as Effect.Effect<void>
