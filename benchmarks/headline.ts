@@ -36,7 +36,7 @@ export const headline: ReadonlyArray<Row> = [
     others: [restate]
   },
   {
-    text: "keyed transfers between durable actors with `Effect.gen`, 64 in flight: transfers a second",
+    text: "keyed transfers between durable actors, 64 in flight: transfers a second",
     brief: "keyed transfers",
     ...durable("a keyed transfer over HTTP"),
     others: [restate]
@@ -48,6 +48,26 @@ export const headline: ReadonlyArray<Row> = [
     cases: ["spread accounts", "one hot account"].map((label) => ({ group: `PostgreSQL, ${label}`, label })),
     ours: "DurableActor",
     others: ["by hand: a SQL transaction", "by hand: a function in PL/pgSQL"]
+  },
+  {
+    text: "transactions of three actors on PostgreSQL, one of them a fee wallet: purchases a second",
+    brief: "transactions on PostgreSQL",
+    ...durable("purchases with a fee wallet in PostgreSQL"),
+    ours: "DurableActor.transaction",
+    others: ["by hand: a SQL transaction"]
+  },
+  {
+    text: "workflows of ten activities on PostgreSQL, 64 in flight: activities a second",
+    brief: "workflows on PostgreSQL",
+    ...durable("workflows in PostgreSQL"),
+    ours: "ActorWorkflows",
+    others: ["Effect Cluster", "DBOS"]
+  },
+  {
+    text: "the same on disk, over HTTP",
+    ...durable("workflows on disk"),
+    ours: "ActorWorkflows",
+    others: [restate]
   },
   {
     text: "actors in memory with plain handlers, `unsafeTell` and unbounded mailboxes: operations a CPU second",

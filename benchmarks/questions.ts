@@ -1,6 +1,6 @@
 /**
  * The tables of benchmarks/README.md and docs/reference/scaling.md, by the names in their marks. `synod bench pages`
- * measures exactly these cases. The sizes keep it below half an hour on two cores.
+ * measures exactly these cases. A round of a durable headline lasts about eight seconds, because shorter ones vary by a third.
  */
 import type { Question } from "./harness/page/tables.js"
 
@@ -11,8 +11,8 @@ const grpc = "etcd over gRPC"
 const json = "etcd, JSON gateway"
 const redlock = "npm redlock, three Redis"
 const bySql = {
-  operations: 6_000,
-  shares: { "by hand: a SQL transaction": 0.2, "by hand: a function in PL/pgSQL": 0.3 }
+  operations: 8_000,
+  shares: { "by hand: a SQL transaction": 0.75, "by hand: a function in PL/pgSQL": 1 }
 }
 const generators = { operations: 200_000, shares: { "Effect Queue loop": 0.25, [erlang]: 2 } }
 const once = { isOnce: true } as const
@@ -21,9 +21,9 @@ export const questions: { readonly [name: string]: Question } = {
   "durable-http": {
     suite: "durable",
     cases: {
-      "1,000 ids, 64 in flight": { shares: { [restate]: 0.125 } },
-      "one at a time": { operations: 2_000, shares: { [restate]: 0.125, [workerd]: 1 } },
-      "three nodes, 1,000 ids, 64 in flight": { operations: 12_000, shares: { [restate]: 0.125 } },
+      "1,000 ids, 64 in flight": { operations: 28_000, shares: { [restate]: 0.1 } },
+      "one at a time": { operations: 5_000, shares: { [restate]: 0.15, [workerd]: 1 } },
+      "three nodes, 1,000 ids, 64 in flight": { operations: 18_000, shares: { [restate]: 0.15 } },
       "a keyed transfer over HTTP": {}
     }
   },

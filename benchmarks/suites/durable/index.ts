@@ -3,7 +3,7 @@ import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { arrivals, counters, transfers, type Workload } from "./clients.js"
 import { idle } from "./idle.js"
-import { hint, peerVersion, startRestate, startWorkerd } from "./peers.js"
+import { hint, isInstalled, peerVersion, startRestate, startWorkerd } from "./peers.js"
 import { postgresGroups } from "./postgres/index.js"
 import { purchaseGroups } from "./purchases/index.js"
 import { rowGroups } from "./rows/index.js"
@@ -32,7 +32,7 @@ const external = (name: string, peer: "restate" | "workerd", module: string, wor
   get version() {
     return peerVersion(module)
   },
-  requires: { installed: () => peerVersion(module) !== "", hint },
+  requires: { installed: () => isInstalled(module), hint },
   start: () => (peer === "restate" ? startRestate() : startWorkerd()).then(workload)
 })
 

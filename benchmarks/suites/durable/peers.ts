@@ -1,4 +1,5 @@
 /** The peers from the folder in BENCH_PEERS. Restate and workerd listen on loopback only, and keep their data on disk. */
+import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join, resolve } from "node:path"
@@ -19,6 +20,18 @@ export const peerVersion = (name: string): string => {
   const file = join(modules, name, "package.json")
   return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")).version : ""
 }
+
+/** The Node.js for the peers and the edition that need version 22. */
+export const laterNode = process.env["BENCH_PEERS_NODE"] ?? process.execPath
+
+export const laterNodeVersion = (): string =>
+  spawnSync(laterNode, ["--version"], { encoding: "utf8" }).stdout?.trim() ?? ""
+
+export const hasLaterNode = (): boolean => Number.parseInt(laterNodeVersion().slice(1)) >= 22
+
+/** On an earlier Node.js the SDK of Restate does not serve, and the benchmark would wait for it forever. */
+export const isInstalled = (name: string): boolean =>
+  peerVersion(name) !== "" && (!name.startsWith("@restatedev/") || hasLaterNode())
 
 export const loadPeer = (name: string): unknown => createRequire(resolve(modules, "..", "package.json"))(name)
 
@@ -126,7 +139,7 @@ bind-address = "127.0.0.1:${admin}"
   )
   const stop = stopping(folder, [
     spawnLeashed("env", ["DO_NOT_TRACK=1", program, "--config-file", join(folder, "restate.toml")]),
-    spawnLeashed(process.env["BENCH_PEERS_NODE"] ?? process.execPath, [join(folder, "service.mjs")])
+    spawnLeashed(laterNode, [join(folder, "service.mjs")])
   ])
   const register = () =>
     fetch(`http://127.0.0.1:${admin}/deployments`, {

@@ -22,19 +22,18 @@ const AccountType = DurableActor.make("Account", {
 export const Account = AccountType.on((self) => ({
   Balance: (account) => Actor.reply(account.balance, account),
   Deposit: ({ balance }, { amount }) => ({ balance: balance + amount }),
-  Transfer: ({ balance }, { amount, to }) =>
-    Effect.gen(function*() {
-      if (amount <= 0 || amount > balance) return yield* new BadAmount()
-      self.send(AccountType, to, new Deposit({ amount }))
-      return Actor.reply(balance - amount, { balance: balance - amount })
-    })
+  *Transfer({ balance }, { amount, to }) {
+    if (amount <= 0 || amount > balance) return yield* new BadAmount()
+    self.send(AccountType, to, new Deposit({ amount }))
+    return Actor.reply(balance - amount, { balance: balance - amount })
+  }
 }))
 
 export const transfer = ({ amount, from, key, to }: Order) =>
-  Effect.gen(function*() {
-    const account = yield* DurableActor.ref(Account, from)
-    return yield* DurableActor.ask(account, new Transfer({ to, amount }), { key })
-  })
+  Effect.flatMap(
+    DurableActor.ref(Account, from),
+    (account) => DurableActor.ask(account, new Transfer({ to, amount }), { key })
+  )
 
 export const balance = (id: string) =>
   Effect.flatMap(DurableActor.ref(Account, id), (account) => DurableActor.ask(account, new Balance()))

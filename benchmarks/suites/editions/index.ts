@@ -1,5 +1,5 @@
 /** Cases of other suites on both editions, which take turns on the same Node.js. */
-import { execFileSync, spawnSync } from "node:child_process"
+import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
@@ -7,13 +7,10 @@ import { root, versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { actor } from "../actor/index.js"
 import { durable } from "../durable/index.js"
-
-const node = process.env["BENCH_PEERS_NODE"] ?? process.execPath
-
-const nodeVersion = (): string => spawnSync(node, ["--version"], { encoding: "utf8" }).stdout?.trim() ?? ""
+import { hasLaterNode, laterNode, laterNodeVersion } from "../durable/peers.js"
 
 const requires = {
-  installed: () => Number.parseInt(nodeVersion().slice(1)) >= 22,
+  installed: hasLaterNode,
   hint: "it needs Node.js 22, which BENCH_PEERS_NODE can name"
 }
 
@@ -27,7 +24,7 @@ const build = (): string => {
   if (built !== undefined) return built
   process.stderr.write("synod bench: building the edition for Effect 4\n")
   const script = join(root, "scripts", "effect4", "bench.mjs")
-  return built = execFileSync(node, [script, "--build"], { encoding: "utf8" }).trim()
+  return built = execFileSync(laterNode, [script, "--build"], { encoding: "utf8" }).trim()
 }
 
 const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group> =>
@@ -36,7 +33,8 @@ const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group
     const from = (folder: () => string): Implementation => ({
       ...own,
       requires,
-      command: () => [node, "--expose-gc", join(folder(), "harness", "worker.js"), suite.name, group.name, own.name]
+      command:
+        () => [laterNode, "--expose-gc", join(folder(), "harness", "worker.js"), suite.name, group.name, own.name]
     })
     return {
       ...group,
@@ -52,7 +50,7 @@ export const editions: Suite = {
   about: "the edition for Effect 4 beside that for Effect 3",
   usesDisk: true,
   isOnRequest: true,
-  machine: () => ({ node: nodeVersion(), effect: `${effect4()} and ${versionOf("effect")}` }),
+  machine: () => ({ node: laterNodeVersion(), effect: `${effect4()} and ${versionOf("effect")}` }),
   groups: [
     ...onBoth(durable, ["a keyed transfer over HTTP"]),
     ...onBoth(actor, ["ask from a fiber", "remote asks, 256 in flight", "effectful ring", "Effect.gen ping-pong"])

@@ -1,7 +1,7 @@
 /** Calls and watchers of durable actors, through a gateway. */
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Role, Started, Suite } from "../../harness/Suite.js"
-import { hint, peerVersion } from "../durable/peers.js"
+import { hint, isInstalled, peerVersion } from "../durable/peers.js"
 import type * as Workloads from "./workloads.js"
 
 const one = (
@@ -30,7 +30,7 @@ const keyedAsks: Group = {
       ...one("Restate, one node", "peer", ({ asks }) => asks("restate", shape), restate),
       peer: "restate",
       share: 0.25,
-      requires: { installed: () => restate !== "", hint }
+      requires: { installed: () => isInstalled("@restatedev/restate-server"), hint }
     }
   ]
 }

@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Program } from "../../declare/internal/generators.js"
+import { running } from "./shortPath.js"
 
 /** `instanceof` only follows prototypes, whereas a lookup of `Symbol.toStringTag` is slow among states of many shapes. */
 function GeneratorObject(): void {}
@@ -15,7 +16,7 @@ export const isGenerator = (value: unknown): value is Program<unknown, unknown> 
 /** Returns the Effect that runs a generator, once. Any other result is returned itself. */
 export const lifted = <A>(result: A): Exclude<A, Program<unknown, unknown>> =>
   // each caller accepts an Effect in the place of its generator
-  (isGenerator(result) ? Effect.gen(() => result) : result) as Exclude<A, Program<unknown, unknown>>
+  (isGenerator(result) ? running(result) : result) as Exclude<A, Program<unknown, unknown>>
 
 type Handler = (state: unknown, message: unknown) => unknown
 

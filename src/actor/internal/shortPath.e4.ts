@@ -135,3 +135,6 @@ class Tell {
 Object.setPrototypeOf(Tell.prototype, Object.getPrototypeOf(Effect.suspend(() => Effect.void)))
 
 export const telling = (cell: Cell, message: Tagged) => new Tell(cell, message) as unknown as Effect.Effect<void>
+
+/** Returns the Effect that runs a generator, once. */
+export const running = (generator: Iterator<unknown>): Program => Effect.gen(() => generator as never)

@@ -15,19 +15,17 @@ export const Show = DurableActor.make("Show", {
   initial: () => "Hamlet",
   collections: { seats: DurableActor.map(Schema.Int, Schema.Struct({ buyer: Schema.String, price: Schema.Int })) }
 }).on((self) => ({
-  Fill: (title, { to }) =>
-    Effect.gen(function*() {
-      const { seats } = self.collections
-      for (let number = yield* seats.size; number < to; number++) seats.set(number, { buyer, price: number })
-      return Actor.reply(yield* seats.size, title)
-    }),
-  Raise: (title, { number }) =>
-    Effect.gen(function*() {
-      const { seats } = self.collections
-      const seat = Option.getOrThrow(yield* seats.get(number))
-      seats.set(number, { ...seat, price: seat.price + 1 })
-      return Actor.reply(seat.price + 1, title)
-    }),
+  *Fill(title, { to }) {
+    const { seats } = self.collections
+    for (let number = yield* seats.size; number < to; number++) seats.set(number, { buyer, price: number })
+    return Actor.reply(yield* seats.size, title)
+  },
+  *Raise(title, { number }) {
+    const { seats } = self.collections
+    const seat = Option.getOrThrow(yield* seats.get(number))
+    seats.set(number, { ...seat, price: seat.price + 1 })
+    return Actor.reply(seat.price + 1, title)
+  },
   Sum: (title, { from }) =>
     Effect.map(
       self.collections.seats.range({ from, limit: pageRows }),

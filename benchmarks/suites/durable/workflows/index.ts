@@ -2,7 +2,7 @@
 import { versionOf } from "../../../harness/Checkout.js"
 import type { Group, Implementation } from "../../../harness/Suite.js"
 import * as Postgres from "../../commit/postgres.js"
-import { hint, peerVersion } from "../peers.js"
+import { hint, isInstalled, peerVersion } from "../peers.js"
 import { shape } from "./workload.js"
 
 const ours = (start: Implementation["start"]): Implementation => ({
@@ -44,7 +44,7 @@ const restate: Implementation = {
   get version() {
     return peerVersion("@restatedev/restate-server")
   },
-  requires: { installed: () => restate.version !== "", hint },
+  requires: { installed: () => isInstalled("@restatedev/restate-server"), hint },
   start: async () => (await import("./http.js")).restate()
 }
 
