@@ -44,9 +44,13 @@ const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => {
 /** True if a record in the values of a codec has a filter on its keys whose code cannot be compared. */
 export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...schemasOf(codec))
 
-/** A positive hash, so that the sums of different keys differ. */
-const weightOf = (key: unknown): number =>
-  Array.from(String(key)).reduce((hash, letter) => (31 * hash + letter.codePointAt(0)!) % 16_777_213, 0) + 1
+const scrambled = (hash: number, letter: string): number => {
+  const product = Math.imul(hash ^ letter.codePointAt(0)!, 0x9e3779b1)
+  return Math.imul(product ^ product >>> 15, 0x85ebca6b) ^ product >>> 13
+}
+
+/** A positive hash. It is not linear, so that the sums of different keys differ. */
+const weightOf = (key: unknown): number => (Array.from(String(key)).reduce(scrambled, 1) >>> 4) + 1
 
 /** Returns a function that adds up the weights of the different keys of a value which the filters of this Schema refuse. */
 const refusalCounter = (root: AST.AST): (value: unknown) => number => {

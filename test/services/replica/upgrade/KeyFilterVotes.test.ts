@@ -389,15 +389,34 @@ onRaft("filters that remove equally many keys, but other ones, have different ou
     ReplicatedStateMachine.machine("keys", {
       command: Schema.String,
       result: Schema.Int,
-      state: schemaOf(Schema.String.pipe(Schema.filter((key) => key !== refused, { identifier: "Key" }))),
+      state: schemaOf(Schema.String.pipe(Schema.filter((key) => !refused.includes(key), { identifier: "Key" }))),
       initial: wrap({}),
       apply: (_, keys) => [wrap(Object.fromEntries(Array.from(keys, (key) => [key, 1]))), 1]
     })
-  yield* Effect.forEach(names, (node) => nodes.start(node, refusing(node === "c" ? "p" : "q")))
-  yield* Effect.forEach(["a", "pq"], (keys) => nodes.at("a").propose(keys))
+  yield* Effect.forEach(names, (node) => nodes.start(node, refusing(node === "c" ? "ps" : "qr")))
+  yield* Effect.forEach(["a", "pqrs"], (keys) => nodes.at("a").propose(keys))
   expect(yield* Effect.delay(nodes.problems, 2_000)).toEqual([
     undefined,
     undefined,
     expect.stringContaining(otherOutcome)
   ])
 })
+
+for (const [story, cutMillis, pauseMillis] of [["has healed", 4_000, 3_000], ["is short, under load", 500, 0]]) {
+  it.sim(
+    `on a shared log, one node with another filter stops alone if a cut of the others ${story}`,
+    { seeds: 1 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const { at, log, start } = yield* onSharedLog
+      yield* Effect.forEach(names, (node) => start(node, node === "a" ? wide : narrow))
+      yield* Effect.forEach(names, (node) => at(node).propose(node))
+      yield* Effect.forEach(["b", "c"], (node) => log.cut(node))
+      yield* Effect.fork(Effect.delay(log.heal, cutMillis))
+      for (let i = 0; i < 40; i++) yield* Effect.delay(Effect.fork(Effect.exit(at("a").propose("a"))), 2)
+      if (pauseMillis > 0) yield* Effect.sleep(cutMillis + pauseMillis + 5_000)
+      yield* Effect.exit(at("a").propose("long"))
+      const statuses = yield* Effect.delay(Effect.forEach(names, (node) => at(node).status), 8_000)
+      expect(statuses.map(({ problem }) => problem?.includes(otherOutcome))).toEqual([true, undefined, undefined])
+    })))
+  )
+}

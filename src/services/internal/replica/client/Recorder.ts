@@ -45,13 +45,20 @@ export class Recorder<S> {
   private proposed = 0
   /** The oldest undecided batch: since when it is that, when this node last had a vote under way, and its entries since. */
   private oldest = { index: 0, since: 0, votedAt: 0, rounds: 0 }
+  private sentAt = -Infinity
+  /** True if others have voted while this node was away. They may count it as silent until the log has an entry of it. */
+  private hasMissedVote = false
 
   constructor(
     private readonly outcomes: Outcomes,
     private readonly electorate: Electorate,
     private readonly port: Port<S>
   ) {
-    outcomes.onVote = (voter) => voter === electorate.self ? this.oldest.rounds++ : electorate.noteVote(voter)
+    outcomes.onVote = (voter, count) => {
+      if (voter === electorate.self) return void this.oldest.rounds++
+      electorate.noteVote(voter)
+      this.hasMissedVote ||= count > 0 && port.now() - this.sentAt >= maxRounds * patienceMillis
+    }
   }
 
   get isVoting(): boolean {
@@ -59,7 +66,7 @@ export class Recorder<S> {
   }
 
   get hasWork(): boolean {
-    return this.outcomes.unrecorded.length > 0
+    return this.outcomes.unrecorded.length > 0 || this.hasMissedVote
   }
 
   /** The latest state that callers may see. */
@@ -106,7 +113,7 @@ export class Recorder<S> {
     const held = this.events.findIndex(({ index }) => index > applied)
     for (const { show } of this.events.splice(0, held < 0 ? this.events.length : held)) show()
     const first = this.outcomes.unrecorded[0]
-    if (first === undefined) return
+    if (first === undefined) return void (this.hasMissedVote && !this.isVoting && this.send([], 1))
     const now = this.port.now()
     if (this.oldest.index !== first.index) this.oldest = { index: first.index, since: now, votedAt: now, rounds: 0 }
     if (this.isVoting) this.oldest.votedAt = now
@@ -116,7 +123,8 @@ export class Recorder<S> {
   private vote(first: Unrecorded, isOverdue: boolean): void {
     const { electorate, electorate: { self: voter }, oldest } = this
     const isDisputed = first.tally.opponentsOf(first.digest).length > 0
-    if (oldest.rounds >= maxRounds && !isDisputed) {
+    const hasWaited = oldest.rounds >= maxRounds && this.port.now() - oldest.since >= maxRounds * patienceMillis
+    if (hasWaited && !isDisputed) {
       electorate.noteSilence((node) => first.tally.hasVoter(node))
       oldest.rounds = 0
     }
@@ -125,9 +133,14 @@ export class Recorder<S> {
       .filter(({ digest, index, tally }) => isOverdue ? !tally.has({ voter, digest, quorum }) : index > this.proposed)
     // an entry without votes shows that the log works, and that the others could have voted
     if (due.length === 0 && (!isOverdue || isDisputed)) return
-    this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter, quorum: quorum ?? 1, outcomes: due }))
+    this.send(due, quorum ?? 1)
+  }
+
+  private send(outcomes: ReadonlyArray<Unrecorded>, quorum: number): void {
+    this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter: this.electorate.self, quorum, outcomes }))
     if (this.flight === undefined) return
-    this.proposed = Math.max(this.proposed, due.at(-1)?.index ?? 0)
-    oldest.votedAt = this.port.now()
+    this.proposed = Math.max(this.proposed, outcomes.at(-1)?.index ?? 0)
+    this.oldest.votedAt = this.sentAt = this.port.now()
+    this.hasMissedVote = false
   }
 }

@@ -81,7 +81,7 @@ export class Outcomes {
   private readonly recorded = new Map<number, Tally>()
   private first = Infinity
   /** Called for each entry of votes that the node applies. */
-  onVote: (voter: string) => void = () => {}
+  onVote: (voter: string, count: number) => void = () => {}
   /** By the last index that each waits for. */
   private readonly waiters = new Map<() => void, number>()
 
@@ -180,7 +180,7 @@ export class Outcomes {
     const nodes = this.port.signers?.nodes
     const ballot = this.ballotIn(entry, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
     if (ballot === undefined) return
-    this.onVote(ballot.voter)
+    this.onVote(ballot.voter, ballot.votes.size)
     this.keepUnrecorded(({ digest, index, tally }) => {
       const vote = ballot.votes.get(index)
       if (vote !== undefined) tally.add(vote)
@@ -208,7 +208,8 @@ export class Outcomes {
       ? ` If that release cannot start, copy the data, and accept the other results by starting this node once with ${acceptance}=${token}`
       : ""
     throw new NodeHalted({
-      detail: `machine ${machine}: ${difference}, so a filter on the keys of a record or \`apply\` has changed. ` +
+      detail:
+        `machine ${machine}: ${difference}, so a filter on the keys of a record, a union around it, or \`apply\` has changed. ` +
         "Nothing was lost. Start this node with the release of those nodes, and stop it cleanly. That is the earlier " +
         `release, unless most nodes already had the later one.${accepting}`
     })
