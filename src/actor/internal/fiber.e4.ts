@@ -158,3 +158,6 @@ export class RemoteAsker implements Asker {
     this._asyncInterruptor(Effect.interrupt)
   }
 }
+
+/** Returns the Effect that runs a generator, once. */
+export const running = (generator: Iterator<unknown>): Program => Effect.gen(() => generator as never)

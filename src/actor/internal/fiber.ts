@@ -313,3 +313,14 @@ export class RemoteAsker implements Asker {
     this._asyncInterruptor(Effect.interrupt)
   }
 }
+
+/** The operation that `Effect.gen` would make through two closures and a `suspend`. */
+class Run {
+  readonly _op = "Iterator"
+  constructor(readonly effect_instruction_i0: Iterator<unknown>) {}
+}
+Object.setPrototypeOf(Run.prototype, Effect.sync(() => {}))
+
+/** Returns the Effect that runs a generator, once. */
+export const running = (generator: Iterator<unknown>) =>
+  new Run(generator) as unknown as Effect.Effect<unknown, unknown, unknown>

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Program } from "../../declare/internal/generators.js"
-import { running } from "./shortPath.js"
+import { running } from "./fiber.js"
 
 /** `instanceof` only follows prototypes, whereas a lookup of `Symbol.toStringTag` is slow among states of many shapes. */
 function GeneratorObject(): void {}

@@ -123,7 +123,7 @@ const isSynchronous = (operation: Operation | undefined): boolean => {
 class Tell {
   constructor(private readonly cell: Cell, private readonly message: Tagged) {}
 
-  /** Returns the wait for room in the mailbox, if there is none. */
+  /** Returns the wait for room if the mailbox is full. */
   offer(): Effect.Effect<void> | undefined {
     return this.cell.offer(this.message)
   }
@@ -135,6 +135,3 @@ class Tell {
 Object.setPrototypeOf(Tell.prototype, Object.getPrototypeOf(Effect.suspend(() => Effect.void)))
 
 export const telling = (cell: Cell, message: Tagged) => new Tell(cell, message) as unknown as Effect.Effect<void>
-
-/** Returns the Effect that runs a generator, once. */
-export const running = (generator: Iterator<unknown>): Program => Effect.gen(() => generator as never)

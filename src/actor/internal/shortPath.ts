@@ -166,13 +166,3 @@ class Tell {
 Object.setPrototypeOf(Tell.prototype, Effect.suspend(() => Effect.void))
 
 export const telling = (cell: Cell, message: Tagged) => new Tell(cell, message) as unknown as Effect.Effect<void>
-
-/** The operation that `Effect.gen` would make through two closures and a `suspend`. */
-class Run {
-  readonly _op = "Iterator"
-  constructor(readonly effect_instruction_i0: Iterator<unknown>) {}
-}
-Object.setPrototypeOf(Run.prototype, Effect.sync(() => {}))
-
-/** Returns the Effect that runs a generator, once. */
-export const running = (generator: Iterator<unknown>) => new Run(generator) as unknown as Program
