@@ -65,6 +65,7 @@ export const headline: ReadonlyArray<Row> = [
   },
   {
     text: "the same on disk, over HTTP",
+    brief: "workflows on disk",
     ...durable("workflows on disk"),
     ours: "ActorWorkflows",
     others: [restate]

@@ -1,6 +1,6 @@
 /**
  * The tables of benchmarks/README.md and docs/reference/scaling.md, by the names in their marks. `synod bench pages`
- * measures exactly these cases. A round of a durable headline lasts about eight seconds, because shorter ones vary by a third.
+ * measures exactly these cases. A round of a durable headline lasts five seconds or more, because shorter ones vary by a third.
  */
 import type { Question } from "./harness/page/tables.js"
 

@@ -1,5 +1,5 @@
 /** The replicas of a cluster vote on what a filter on keys has decided, so that a release with another filter stops alone. */
-import { Cause, Clock, Context, Effect, Exit, Layer, Random, Schema, Stream } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Fiber, Layer, Random, Schema, Stream } from "effect"
 import {
   FaultInjection,
   LogConsensus,
@@ -420,3 +420,16 @@ for (const [story, cutMillis, pauseMillis] of [["has healed", 4_000, 3_000], ["i
     })))
   )
 }
+
+it.sim(
+  "on a shared log, commands wait instead of failing while too many batches are undecided",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const { at, log, start } = yield* onSharedLog
+    yield* Effect.forEach(["a", "b"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
+    yield* log.cut("b")
+    const calls = []
+    for (let i = 0; i < 1_100; i++) calls.push(yield* Effect.delay(Effect.fork(at("a").propose("c")), 1))
+    expect(new Set(yield* Effect.forEach(calls, (call) => Fiber.join(call)))).toEqual(new Set([1]))
+  })))
+)

@@ -244,7 +244,7 @@ export class Client<S, C, R> {
 
   private get hasRoom(): boolean {
     const uncounted = Number(this.smallFlight?.isDone === false) + Number(this.recorder?.isVoting === true)
-    return this.flights.length < this.options.maxInflight + uncounted
+    return this.flights.length < this.options.maxInflight + uncounted && this.recorder?.isFull !== true
   }
 
   private fill(session: number): void {

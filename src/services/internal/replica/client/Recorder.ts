@@ -13,7 +13,7 @@ const patienceMillis = 100
 
 const maxOutcomesInEntry = 256
 
-/** With this many undecided batches, a node refuses further commands. */
+/** With this many undecided batches, a node lets further commands wait. */
 const maxUnrecorded = 1_024
 
 /**
@@ -46,8 +46,8 @@ export class Recorder<S> {
   /** The oldest undecided batch: since when it is that, when this node last had a vote under way, and its entries since. */
   private oldest = { index: 0, since: 0, votedAt: 0, rounds: 0 }
   private sentAt = -Infinity
-  /** True if others have voted while this node was away. They may count it as silent until the log has an entry of it. */
-  private hasMissedVote = false
+  /** When others have voted while this node was away. They may count it as silent until the log has an entry of it. */
+  private missedAt = -Infinity
 
   constructor(
     private readonly outcomes: Outcomes,
@@ -57,8 +57,13 @@ export class Recorder<S> {
     outcomes.onVote = (voter, count) => {
       if (voter === electorate.self) return void this.oldest.rounds++
       electorate.noteVote(voter)
-      this.hasMissedVote ||= count > 0 && port.now() - this.sentAt >= maxRounds * patienceMillis
+      if (count > 0 && port.now() - this.sentAt >= maxRounds * patienceMillis) this.missedAt = port.now()
     }
+  }
+
+  /** It ends after a while, because a node without a quorum would try forever. */
+  private get hasMissedVote(): boolean {
+    return this.port.now() - this.missedAt < 5_000
   }
 
   get isVoting(): boolean {
@@ -79,20 +84,19 @@ export class Recorder<S> {
 
   /** Why the node takes no commands, if outcomes stay undecided. */
   get problem(): string | undefined {
-    const { unrecorded } = this.outcomes
-    const first = unrecorded[0]
+    const first = this.outcomes.unrecorded[0]
     if (first?.index !== this.oldest.index) return undefined
     const opponents = this.port.now() - this.oldest.since < disputeMillis ? [] : first.tally.opponentsOf(first.digest)
-    if (opponents.length > 0) {
-      return `this node decides the commands at log index ${first.index} in another way than ${
-        opponents.join(", ")
-      }, so a ` +
-        "filter on the keys of a record or `apply` has changed. Neither side has a majority. Start the members that are " +
-        "down, or give all members one release"
-    }
-    return unrecorded.length < maxUnrecorded
-      ? undefined
-      : `${unrecorded.length} batches wait for the votes of other members`
+    if (opponents.length === 0) return undefined
+    return `this node decides the commands at log index ${first.index} in another way than ${
+      opponents.join(", ")
+    }, so a ` +
+      "filter on the keys of a record or `apply` has changed. Neither side has a majority. Start the members that are " +
+      "down, or give all members one release"
+  }
+
+  get isFull(): boolean {
+    return this.outcomes.unrecorded.length >= maxUnrecorded
   }
 
   /** Calls `show` as soon as the batches up to this index are recorded. */
@@ -141,6 +145,6 @@ export class Recorder<S> {
     if (this.flight === undefined) return
     this.proposed = Math.max(this.proposed, outcomes.at(-1)?.index ?? 0)
     this.oldest.votedAt = this.sentAt = this.port.now()
-    this.hasMissedVote = false
+    this.missedAt = -Infinity
   }
 }
