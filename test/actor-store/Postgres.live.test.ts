@@ -9,6 +9,7 @@ import { rolledBack } from "synod/protocols/durable-actors/Imports"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import { address, clientOf, kinds, runScript } from "../network/postgresClient.js"
+import { requireAbsentStandby } from "../postgres/standby.js"
 import { quiet } from "../services/support.js"
 import { batch, claim, conformance, put, read, whole } from "./conformance.js"
 
@@ -353,15 +354,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       }
       name.leadTo(server.port)
 
-      const requireStandby = (names: string) =>
-        admin.unsafe(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`).pipe(
-          Effect.zipRight(admin`SELECT pg_reload_conf()`)
-        )
-      yield* requireStandby("absent")
-      yield* Effect.repeat(admin`SELECT FROM current_setting('synchronous_standby_names') name WHERE name = 'absent'`, {
-        until: (rows) => rows.length === 1,
-        schedule: often
-      })
+      yield* requireAbsentStandby(server.port)
       const first = yield* Effect.fork(Effect.flip(write))
       yield* untilWaiting(admin, "SyncRep", 1)
       yield* admin`SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`
@@ -370,7 +363,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       const endings = fibers.map((fiber) => Effect.as(fiber.await, "has ended"))
       // the repeated batch waits for the standby with its lock, which no other call needs
       expect(yield* Effect.raceAll([Effect.as(untilWaiting(admin, "SyncRep", 4), "waits"), ...endings])).toBe("waits")
-      yield* requireStandby("")
+      yield* Effect.zipRight(admin`ALTER SYSTEM RESET synchronous_standby_names`, admin`SELECT pg_reload_conf()`)
       expect(yield* Fiber.joinAll(fibers)).toMatchObject([["Committed"], {}, "1", [{ hasMore: false }]])
     }))
 })

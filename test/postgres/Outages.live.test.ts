@@ -13,6 +13,7 @@ import { batch, put, read } from "../actor-store/conformance.js"
 import { logged } from "../network/logged.js"
 import { clientOf } from "../network/postgresClient.js"
 import { quiet } from "../services/support.js"
+import { requireAbsentStandby } from "./standby.js"
 import { storeOf } from "./support.js"
 
 const often = Schedule.spaced(20)
@@ -29,14 +30,10 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
       await client.connect()
       return (await client.query(text).finally(() => client.end())).rows
     })
-  const requireStandby = (name: string) =>
-    Effect.gen(function*() {
-      yield* query(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`)
-      yield* query("SELECT pg_reload_conf()")
-      const isSet = query(`SELECT WHERE current_setting('synchronous_standby_names') = '${name}'`)
-      yield* Effect.repeat(isSet, { until: (rows) => rows.length > 0, schedule: often })
-    })
-  const withoutStandby = Effect.acquireRelease(requireStandby("absent"), () => requireStandby(""))
+  const withoutStandby = Effect.acquireRelease(
+    Effect.suspend(() => Effect.orDie(requireAbsentStandby(server.port))),
+    () => Effect.zipRight(query("ALTER SYSTEM RESET synchronous_standby_names"), query("SELECT pg_reload_conf()"))
+  )
   const detailOf = <A>(call: Effect.Effect<A, Error>) => Effect.map(Effect.flip(call), ({ message }) => message)
 
   it.scopedLive("a store and a log that start before their server wait for it, and say why", () =>

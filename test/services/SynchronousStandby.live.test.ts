@@ -18,6 +18,7 @@ import { SharedLog } from "synod/services/SharedLog"
 import type { Server } from "../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
 import { address, clientOf, kinds } from "../network/postgresClient.js"
+import { requireAbsentStandby } from "../postgres/standby.js"
 import { sized } from "../scale.js"
 import { quiet } from "./support.js"
 
@@ -67,8 +68,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
   let primary: Server
   let standby: Server
   const connect = Effect.suspend(() => clientOf("own", primary.port))
-  /** A name that no standby has is like a standby that is down. */
-  const requireStandby = (admin: PgClient, name: "*" | "absent" | "") =>
+  const requireStandby = (admin: PgClient, name: "*" | "") =>
     Effect.gen(function*() {
       yield* admin.unsafe(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`)
       yield* admin`SELECT pg_reload_conf()`
@@ -99,7 +99,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
         yield* writer.append(entry)
         yield* writer.snapshot.save({ position: 1, pieces: Stream.fromIterable(entry) })
         yield* reader.read(0, 10)
-        yield* requireStandby(admin, "absent")
+        yield* requireAbsentStandby(primary.port)
         expect(yield* reader.head).toBe(1) // what the standby has stays readable
         const append = yield* cutShort(admin, how, writer.append(entry))
         expect((yield* Effect.flip(Fiber.join(append)))._tag).toBe("LogOutcomeUnknown")
@@ -124,7 +124,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
         const id = `${step} ${how} ${kind}`
         const participant = yield* participantOf(yield* clientOf(kind, primary.port), id)
         if (step !== "prepare") yield* participant.prepare(tx(1), 1)
-        yield* requireStandby(admin, "absent")
+        yield* requireAbsentStandby(primary.port)
         const call = step === "prepare" ? participant.prepare(tx(1), 1) : Effect.retry(participant[step](tx(1)), often)
         const answer = yield* cutShort(admin, how, call)
         yield* expectWaiting(admin, 1, [answer])
@@ -154,7 +154,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
       standby.kill()
       yield* requireStandby(admin, "") // as with an asynchronous standby, these ends are confirmed and then lost
       yield* Effect.all([participant.commit(tx(1)), participant.abort(tx(2)), earlier.commit(tx(5))])
-      yield* requireStandby(admin, "absent")
+      yield* requireAbsentStandby(primary.port)
       const commit = yield* cutShort(admin, "terminate", Effect.retry(participant.commit(tx(3)), often))
       yield* expectWaiting(admin, 1, [commit])
 

@@ -12,6 +12,7 @@ import type { TxId } from "synod/services/AtomicCommit"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
+import { requireAbsentStandby } from "../../postgres/standby.js"
 import { connect } from "./bank.js"
 
 const tx = "a:1:1" as TxId
@@ -163,13 +164,12 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
   it.scopedLive("the transactions that a previous process was preparing end before the next one begins", () =>
     Effect.gen(function*() {
       const { participant, sql } = yield* fresh
-      const standby = (name: string) =>
-        Effect.zipRight(
-          sql.unsafe(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`),
-          sql`SELECT pg_reload_conf()`
-        )
-      yield* Effect.addFinalizer(() => Effect.ignore(standby("")))
-      yield* standby("nobody") // after this, the end of a transaction waits for a missing replica
+      const stopWaiting = Effect.zipRight(
+        sql`ALTER SYSTEM RESET synchronous_standby_names`,
+        sql`SELECT pg_reload_conf()`
+      )
+      yield* Effect.addFinalizer(() => Effect.ignore(stopWaiting))
+      yield* requireAbsentStandby(server.port)
       const former = yield* connect(server.port, "postgres")
       const connection = yield* former.reserve
       yield* connection.executeUnprepared("BEGIN; INSERT INTO item VALUES ('x')", [], undefined)
@@ -178,7 +178,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       const recovery = yield* Effect.fork(Stream.runCollect(participant.recover))
       const preparing = sql`SELECT 1 FROM pg_stat_activity WHERE query LIKE ${"PREPARE%"} AND state = 'active'`
       yield* Effect.repeat(preparing, { until: (rows) => rows.length === 0, schedule: Schedule.spaced(10) })
-      yield* standby("") // the recovery waits for it too
+      yield* stopWaiting // the recovery waits for it too
       expect([...yield* Fiber.join(recovery)]).toEqual([tx])
       yield* participant.abort(tx)
       expect(yield* preparedIn(sql)).toEqual([])
