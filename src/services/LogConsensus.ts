@@ -42,7 +42,6 @@ import { schemasIn } from "./internal/replica/divergence/messages.js"
 import { withUniqueNames } from "./internal/replica/names.js"
 import { replicate } from "./internal/replica/replica.js"
 import { stillInUse } from "./internal/replica/upgrade/edits.js"
-import { mayRecordOutcomes } from "./internal/replica/upgrade/outcomes.js"
 import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
 import { Announcements } from "./internal/shared-log/Announcements.js"
 import { Entries } from "./internal/shared-log/entries.js"
@@ -50,12 +49,12 @@ import { Growth } from "./internal/shared-log/Growth.js"
 import { importInto } from "./internal/shared-log/import.js"
 import { logShelf, savingAfter } from "./internal/shared-log/keptStates.js"
 import type { Contact } from "./internal/shared-log/link.js"
+import { Lookahead } from "./internal/shared-log/Lookahead.js"
 import { keepName } from "./internal/shared-log/name.js"
 import { logNetwork } from "./internal/shared-log/network.js"
 import { findRunning } from "./internal/shared-log/peers.js"
 import { programsOf } from "./internal/shared-log/programs.js"
 import { Receipts } from "./internal/shared-log/Receipts.js"
-import { forEachPage } from "./internal/shared-log/replay.js"
 import { logId, sharedLog } from "./internal/shared-log/replica.js"
 import { Schemas } from "./internal/shared-log/schemas.js"
 import { SnapshotHold } from "./internal/shared-log/SnapshotHold.js"
@@ -181,7 +180,7 @@ const start = <S, C, R>(
   replaced: Effect.Effect<NodeHalted>
 ): Effect.Effect<Replica<S, C, R>, StartError, ActorSystem.ActorSystem | Scope.Scope | SharedLog> =>
   Effect.gen(function*() {
-    const written = new SchemaReader(machine)
+    const written = new SchemaReader(machine, { isOnSharedLog: true })
     const service = yield* SharedLog
     const { entries, logs, schemas } = yield* open(service, settings, machine, written)
     yield* assertUnused(logs.notes, settings, written)
@@ -191,7 +190,6 @@ const start = <S, C, R>(
     const announcements = new Announcements(Scope.extend(openPart("announcements"), lasting), schemas)
     const hold = new SnapshotHold(settings.node, logs.commands, entries, written, announcements)
     yield* assertReplayable(logs.commands, entries, hold, settings, written)
-    yield* readOutcomes(logs.commands, entries, settings, written)
     const shelf = logShelf(service.engine, openPart("kept"))
     const commands = savingAfter(logs.commands, written.kept.save(shelf))
     const receipts = new Receipts(commands, entries, written, hold, announcements)
@@ -202,6 +200,7 @@ const start = <S, C, R>(
       declarations: Effect.succeed([]),
       growth: new Growth(commands, written, hold, settings.snapshotEvery),
       hold,
+      lookahead: new Lookahead(commands, entries, written),
       receipts
     }
     const appendBytes = logs.commands.limits.appendBytes - entryOverhead
@@ -270,39 +269,6 @@ const assertReplayable = <S, C, R>(
     Effect.flatMap((detail) =>
       detail === undefined ? Effect.void : new RecoveryFailed({ node, detail, isHalted: true })
     )
-  )
-}
-
-/** Reads the recorded outcomes of the commands after the snapshot, before the node applies any of those again. */
-const readOutcomes = <S, C, R>(
-  commands: Log,
-  entries: Entries<S, C, R>,
-  { node, timeout }: Settings,
-  written: SchemaReader<S, C, R>
-) => {
-  if (!written.mayDrop || !written.texts.some(mayRecordOutcomes)) return Effect.void
-  const read = Effect.gen(function*() {
-    const covered = Option.getOrUndefined(yield* commands.snapshot.load)?.position ?? 0
-    yield* forEachPage(
-      commands,
-      covered,
-      yield* commands.head,
-      (page) =>
-        Effect.map(entries.decodeAll(page), (decoded) => {
-          for (const { operation } of decoded) {
-            if (operation._tag === "Command") written.outcomes.note(operation.command, covered)
-          }
-        })
-    )
-  })
-  // the replay halts at an entry that this node cannot read, and says why
-  const readable = Effect.catchAllDefect(
-    read,
-    (defect) => defect instanceof NodeHalted ? Effect.void : Effect.die(defect)
-  )
-  return Effect.mapError(
-    persistently(Effect.retry(readable, { times: 3, while: ({ _tag }) => _tag === "LogCompacted" }), timeout),
-    (cause) => new RecoveryFailed({ node, detail: cause.message, isHalted: true, cause })
   )
 }
 

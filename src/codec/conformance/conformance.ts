@@ -11,6 +11,7 @@
  * @internal
  */
 import * as Predicate from "effect/Predicate"
+import type * as AST from "effect/SchemaAST"
 import type { Node } from "../../core/internal/trie.js"
 import type { PageReader } from "../../core/Pages.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
@@ -19,12 +20,11 @@ import type { Values } from "../pages/mapEntries.js"
 import { stored } from "../schema/schemaCodec.js"
 import type { Codec } from "../types.js"
 import { persistentMap } from "./collections.js"
+import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
 import { conformerOfSchema } from "./schemas.js"
 import type { Conform, Warn } from "./Walk.js"
 import { Misfit, nothing, Walk } from "./Walk.js"
-
-const conformers = new WeakMap<object, Conform>()
 
 const unchecked: Conform = (value) => value
 
@@ -42,7 +42,7 @@ export const isChecked = <A>(codec: Codec<A>): boolean => conformerOf(codec) !==
 
 /** Throws `Misfit`. `before` is an earlier version that conforms, or `nothing`. */
 export const conform = <A>(codec: Codec<A>, value: A, before: A | typeof nothing, walk: Walk): A =>
-  Object.is(value, before) ? value : conformerOf(codec)(value, before, walk) as A // a value of the same codec
+  Object.is(value, before) ? value : (hasReferee() ? refereedOf : conformerOf)(codec)(value, before, walk) as A // a value of the same codec
 
 /** Returns why a value has no encoding, with the path, or `undefined` if it has one as far as it can be checked. */
 export const misfitIn = <A>(
@@ -93,35 +93,43 @@ const surveyBy = (conformer: Conform, value: unknown, warn: Warn, root: string):
   }
 }
 
-const conformerOf = <A>(codec: Codec<A>): Conform => {
-  const known = conformers.get(codec)
-  if (known !== undefined) return known
-  const made = derive(codec as Codec<unknown>) // it receives only the values of this codec
-  conformers.set(codec, made)
-  return made
+type ConformerOf = <A>(codec: Codec<A>) => Conform
+
+/** Returns the conformers of codecs, with a variant in the place of each of their Schemas. */
+const conformersBy = (variantOf: (ast: AST.AST) => AST.AST): ConformerOf => {
+  const conformers = new WeakMap<object, Conform>()
+  const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
+    if (isTrusted(codec)) return unchecked
+    const derivation = derivations.get(originalOf(codec))
+    if (derivation?.ast !== undefined) {
+      stored(derivation.node) // the codec must encode whatever conforms
+      return conformerOfSchema(variantOf(derivation.ast), of)
+    }
+    if (codec.values?.codec !== undefined) return persistentMap(of(codec.values.codec))
+    const combination = combinations.get(codec.encode)
+    if (combination !== undefined) return combined(combination, combination.codecs.map(of))
+    const isLarge = codec.steps !== undefined || codec.paged !== undefined || codec.digest !== undefined
+    return isLarge ? unchecked : shortRoundTrip(codec)
+  }
+  const of: ConformerOf = (codec) => {
+    const known = conformers.get(codec)
+    if (known !== undefined) return known
+    const made = derive(codec as Codec<unknown>) // it receives only the values of this codec
+    conformers.set(codec, made)
+    return made
+  }
+  return of
 }
 
-const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
-  if (isTrusted(codec)) return unchecked
-  const derivation = derivations.get(originalOf(codec))
-  if (derivation?.ast !== undefined) {
-    stored(derivation.node) // the codec must encode whatever conforms
-    return conformerOfSchema(derivation.ast, conformerOf)
-  }
-  if (codec.values?.codec !== undefined) return persistentMap(conformerOf(codec.values.codec))
-  const combination = combinations.get(codec.encode)
-  if (combination !== undefined) return combined(combination)
-  const isLarge = codec.steps !== undefined || codec.paged !== undefined || codec.digest !== undefined
-  return isLarge ? unchecked : shortRoundTrip(codec)
-}
+const conformerOf = conformersBy((ast) => ast)
+const refereedOf = conformersBy(refereed)
 
 /** Whether a plain object has some fields of a value, and has changed none of them. */
 const isSelection = (part: unknown, value: unknown): boolean =>
   Predicate.isRecord(part) && Predicate.isRecord(value) && Object.getPrototypeOf(part) === Object.prototype &&
   Object.keys(part).every((key) => Object.is(part[key], value[key]))
 
-const combined = ({ codecs, join, split }: Combination): Conform => {
-  const parts = codecs.map(conformerOf)
+const combined = ({ join, split }: Combination, parts: ReadonlyArray<Conform>): Conform => {
   const partsOf = (value: unknown): ReadonlyArray<unknown> | undefined => {
     try {
       return split(value as never) // a value of another type throws, or has parts that do not conform

@@ -22,24 +22,26 @@ import type { Conform } from "./Walk.js"
 const maxParts = 10_000
 
 /** The Schemas of which a codec is made. */
-const schemasOf = <A>(codec: Codec<A> & { readonly values?: Values<unknown> }): ReadonlyArray<AST.AST> => {
+export const schemasOf = <A>(codec: Codec<A> & { readonly values?: Values<unknown> }): ReadonlyArray<AST.AST> => {
   const ast = derivations.get(originalOf(codec))?.ast
   if (ast !== undefined) return [ast]
   const parts = codec.values?.codec === undefined ? combinations.get(codec.encode)?.codecs : [codec.values.codec]
   return parts?.flatMap(schemasOf) ?? []
 }
 
-const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => {
+/** These Schemas and all their parts, also those that a transformation hides. */
+export const allPartsOf = (...roots: ReadonlyArray<AST.AST>): ReadonlySet<AST.AST> => {
   const parts = new Set(roots)
   for (const ast of parts) {
-    if (filtersKeys(ast)) return true
-    if (parts.size > maxParts) return false
+    if (parts.size > maxParts) break
     const codec = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
     for (const part of codec === undefined ? [] : schemasOf(codec)) parts.add(part)
     for (const part of ast._tag === "Transformation" ? [ast.from, ast.to] : partsOf(ast)) parts.add(part)
   }
-  return false
+  return parts
 }
+
+const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => [...allPartsOf(...roots)].some(filtersKeys)
 
 /** True if a record in the values of a codec has a filter on its keys whose code cannot be compared. */
 export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...schemasOf(codec))
@@ -50,7 +52,7 @@ const scrambled = (hash: number, letter: string): number => {
 }
 
 /** A positive hash. It is not linear, so that the sums of different keys differ. */
-const weightOf = (key: unknown): number => (Array.from(String(key)).reduce(scrambled, 1) >>> 4) + 1
+export const weightOf = (key: unknown): number => (Array.from(String(key)).reduce(scrambled, 1) >>> 4) + 1
 
 /** Returns a function that adds up the weights of the different keys of a value which the filters of this Schema refuse. */
 const refusalCounter = (root: AST.AST): (value: unknown) => number => {

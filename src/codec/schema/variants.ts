@@ -10,19 +10,24 @@ import { isOverlapping, lossesOf } from "./overlaps.js"
 
 type Rewrite = (ast: AST.AST) => AST.AST
 
-/** Applies `change` to each part of a Schema, the innermost first. `original` is the part before any change. */
-export const rewriting = (change: (ast: AST.AST, original: AST.AST) => AST.AST): Rewrite => {
+/**
+ * Applies `change` to each part of a Schema, the innermost first. `original` is the part before any change. `annotationsOf` gives
+ * the annotations of the new parts.
+ */
+export const rewriting = (
+  change: (ast: AST.AST, original: AST.AST) => AST.AST,
+  annotationsOf = (ast: AST.AST): AST.Annotations => ast.annotations
+): Rewrite => {
   const known = new WeakMap<AST.AST, AST.AST>()
   const go: Rewrite = (ast) => {
-    const variant = known.get(ast) ?? change(withParts(ast, go), ast)
+    const variant = known.get(ast) ?? change(withParts(ast, annotationsOf(ast), go), ast)
     known.set(ast, variant)
     return variant
   }
   return go
 }
 
-const withParts = (ast: AST.AST, go: Rewrite): AST.AST => {
-  const { annotations } = ast
+const withParts = (ast: AST.AST, annotations: AST.Annotations, go: Rewrite): AST.AST => {
   switch (ast._tag) {
     case "Declaration":
       return new AST.Declaration(ast.typeParameters.map(go), ast.decodeUnknown, ast.encodeUnknown, annotations)

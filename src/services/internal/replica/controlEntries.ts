@@ -25,13 +25,22 @@ export type Control =
     readonly _tag: "Outcomes"
     readonly voter: string
     readonly quorum: number
+    /** The last index that the voter had executed. Only the nodes of a shared log say it. */
+    readonly applied?: number | undefined
+    /** The hash of `choicesOf` for the release of the voter. */
+    readonly choices: number
     readonly outcomes: ReadonlyArray<BatchOutcome>
   }
 
-/** `digest` is a hash of what the filters on keys have decided in the batch at `index` (`upgrade/outcomes.ts`). */
-export interface BatchOutcome {
-  readonly index: number
+/** What the filters on keys have decided in a batch (`outcomes/Outcomes.ts`). */
+export interface Outcome {
   readonly digest: number
+  /** Hashes of the keys that they have refused, if the voter lists them. */
+  readonly refused?: ReadonlyArray<number> | undefined
+}
+
+export interface BatchOutcome extends Outcome {
+  readonly index: number
 }
 
 /** Synod 0.1.0 and 0.2.0 refuse all but the first kind. */
@@ -54,11 +63,24 @@ export const controlBatch = (control: Control): Batch<never> => {
     for (const number of [control.from, control.to]) writer.varint(number)
   } else if (control._tag === "Outcomes") {
     writer.u8(SKIP)
-    for (const number of [noRevision, control.quorum]) writer.varint(number)
+    for (const number of [noRevision, control.quorum, control.applied ?? 0, control.choices]) writer.varint(number)
     writer.string(control.voter)
-    for (const number of control.outcomes.flatMap(({ digest, index }) => [index, digest])) writer.varint(number)
+    for (const { digest, index, refused } of control.outcomes) {
+      for (const number of [index, digest, (refused?.length ?? -1) + 1, ...refused ?? []]) writer.varint(number)
+    }
   }
   return new Batch<never>([], writer.finish(), () => [])
+}
+
+const votesIn = (reader: Reader, quorum: number): Control => {
+  const [applied, choices, voter] = [reader.varint() || undefined, reader.varint(), reader.string()]
+  const outcomes: Array<BatchOutcome> = []
+  while (reader.remaining > 0) {
+    const [index, digest, length] = [reader.varint(), reader.varint(), reader.varint() - 1]
+    if (length > reader.remaining) reader.fail("a vote lists more keys than it has")
+    outcomes.push({ index, digest, refused: length < 0 ? undefined : Array.from({ length }, () => reader.varint()) })
+  }
+  return { _tag: "Outcomes", voter, quorum, applied, choices, outcomes }
 }
 
 /** The control entry of a batch without commands. Throws `CodecError` for one that this release does not know. */
@@ -68,11 +90,7 @@ export const controlOf = (bytes: Uint8Array): Control => {
   const kind = reader.u8()
   if (kind === SKIP) {
     const [from, to] = [reader.varint(), reader.varint()]
-    if (from !== noRevision) return { _tag: "Skip", from, to }
-    const voter = reader.string()
-    const outcomes: Array<BatchOutcome> = []
-    while (reader.remaining > 0) outcomes.push({ index: reader.varint(), digest: reader.varint() })
-    return { _tag: "Outcomes", voter, quorum: to, outcomes }
+    return from === noRevision ? votesIn(reader, to) : { _tag: "Skip", from, to }
   }
   if (kind !== VERSION && kind !== MIGRATIONS) {
     throw new CodecError({ reason: `a control entry of kind ${kind}, which a later release wrote`, offset: -1 })

@@ -13,8 +13,8 @@ import { toleratingDamage } from "../../../storage/internal/Salvage.js"
 import type { Machine } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Batch, Results } from "./batch.js"
+import type { Client } from "./client/Client.js"
 import type { Feed } from "./client/Feed.js"
-import type { Recorder } from "./client/Recorder.js"
 import { withPieces } from "./disk/messages.js"
 import type { DivergenceCheck } from "./divergence/divergenceCheck.js"
 import { Report, withReports } from "./divergence/messages.js"
@@ -34,7 +34,7 @@ import type { Readiness } from "./status/Readiness.js"
 import type { DropGate } from "./upgrade/DropGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
-  readonly client: { readonly recorder: Recorder<S> | undefined }
+  readonly client: Pick<Client<S, C, R>, "executed" | "installed" | "recorder">
   readonly feed: Feed<C, R>
   readonly founding: Founding<S, C, R, P> | undefined
   readonly gate: DropGate<P>
@@ -109,18 +109,20 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     measuresSilence: algorithm.measuresSilence,
     onEvent: (event) => {
       if (!isApplied(event)) {
-        if (isInstalled(event)) recorder?.skipTo(event.index)
+        if (isInstalled(event)) parts.client.installed(event.index)
         keeper.heard(event)
         repair?.heard(event)
         onEvent?.(event)
       } else if (event.command.size > 0) {
         keeper.applied(event.index, event.command)
-        if (recorder === undefined) feed.push(event)
-        else recorder.hold(event.index, () => feed.push(event))
+        if (recorder === undefined) return feed.push(event)
+        recorder.hold(event.index, () => feed.push(event))
+        parts.client.executed(event.index, event.result)
       } else if (event.result.revision > 0) {
         feed.skip(event.result.revision - 1)
         skip?.onSkip(event.result.revision - 1)
-      } else divergence?.applied(event.index, event.result)
+      } else if (recorder === undefined) divergence?.applied(event.index, event.result)
+      else recorder.hold(event.index, () => divergence?.applied(event.index, event.result))
     },
     onBatch: parts.onBatch,
     onLifeEnd: parts.onIncarnationEnd,

@@ -8,8 +8,8 @@
 import * as Effect from "effect/Effect"
 import type { Administration, Answered, Request, TakeSnapshot } from "../../../protocols/replication/Types.js"
 import * as Standstill from "../../../time/Standstill.js"
+import type { Outcomes } from "./outcomes/Outcomes.js"
 import type { ImageWriter } from "./snapshot/writer.js"
-import type { Outcomes } from "./upgrade/outcomes.js"
 
 /** Sends a request to the local protocol. If the protocol refuses it, `onReply` is never called. */
 type Ask = (

@@ -15,7 +15,7 @@ import { heldSnapshots } from "../replica/upgrade/edits.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Announcements } from "./Announcements.js"
 import type { Entries } from "./entries.js"
-import { forEachPage } from "./replay.js"
+import { forEachPage } from "./pages.js"
 import type { Log } from "./types.js"
 
 const reviewMillis = 5_000

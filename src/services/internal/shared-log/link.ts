@@ -22,6 +22,7 @@ import type { Entries } from "./entries.js"
 import type { Growth } from "./Growth.js"
 import { isImport } from "./import.js"
 import { keepCampaigning } from "./leadership.js"
+import type { Lookahead } from "./Lookahead.js"
 import type { Receipts } from "./Receipts.js"
 import type { SnapshotHold } from "./SnapshotHold.js"
 import type { Appended, Entry, Log } from "./types.js"
@@ -71,6 +72,7 @@ export interface Contact {
   members: () => ReadonlyArray<NodeId>
   /** Finds out what the other running nodes declare. */
   declarations: Effect.Effect<ReadonlyArray<string>>
+  readonly lookahead: Pick<Lookahead<never, never, never>, "cover" | "onLoad">
   readonly receipts: Pick<Receipts<never, never, never>, "cover" | "isNarrower" | "onLoad">
   readonly growth: Pick<Growth<never, never, never>, "onAppended" | "onEntry" | "onSnapshot" | "refusal" | "watch">
   readonly hold: Pick<SnapshotHold<never, never, never>, "allowsSave" | "problem" | "watch">
@@ -136,9 +138,10 @@ export const link = <S, C, R>(
             pageEntries = entriesAfter(found, pageEntries)
             if (request.after === 0 && found[0] !== undefined && isImport(found[0])) return imported(log, ticket)
             const operations = found.filter((entry) => !isImport(entry))
-            return Effect.map(
-              Effect.tap(entries.decodeAll(operations), () => contact.receipts.cover(request.after, onNews)),
-              (decoded): Received<C> => ({ _tag: "Page", ticket, after: request.after, entries: decoded, through })
+            return contact.lookahead.cover(through).pipe(
+              Effect.zipRight(entries.decodeAll(operations)),
+              Effect.tap(() => contact.receipts.cover(request.after, onNews)),
+              Effect.map((all): Received<C> => ({ _tag: "Page", ticket, after: request.after, entries: all, through }))
             )
           })
         case "Load":
@@ -231,11 +234,12 @@ const saving = <S, C, R>(log: Log, entries: Entries<S, C, R>, contact: Contact) 
     })
 }
 
-const noteAnswer = <C>({ growth, receipts }: Contact, answer: Received<C>): void => {
+const noteAnswer = <C>({ growth, lookahead, receipts }: Contact, answer: Received<C>): void => {
   if (answer._tag === "Appended") growth.onAppended(answer)
   else if (answer._tag === "Page") answer.entries.forEach(({ position }) => growth.onEntry(position))
   else if (answer._tag === "Loaded") {
     growth.onSnapshot(answer.snapshot?.index ?? 0)
+    lookahead.onLoad(answer.snapshot?.index ?? 0)
     receipts.onLoad()
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Reads and executes a part of a shared log apart from the replica, so that no caller sees the result.
+ * Executes a part of a shared log apart from the replica, so that no caller sees the result.
  *
  * @internal
  */
@@ -8,35 +8,23 @@ import * as Option from "effect/Option"
 import * as NodeIds from "../../../core/NodeId.js"
 import { Execution } from "../../../protocols/replication/Execution.js"
 import * as SharedLog from "../../../protocols/shared-log/SharedLog.js"
+import { Outcomes } from "../replica/outcomes/Outcomes.js"
+import { executorOf } from "../replica/upgrade/executor.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Entries } from "./entries.js"
-import { isImport } from "./import.js"
-import type { Entry, Log } from "./types.js"
-
-const pageEntries = 64
-
-/** Passes on the operations after one position and up to another, page by page. */
-export const forEachPage = <E>(
-  log: Log,
-  after: number,
-  last: number,
-  onPage: (entries: ReadonlyArray<Entry>) => Effect.Effect<unknown, E>
-) =>
-  Effect.gen(function*() {
-    for (let from = after; from < last;) {
-      const { entries, through } = yield* log.read(from, pageEntries)
-      yield* onPage(entries.filter((entry) => entry.position <= last && !isImport(entry)))
-      if (through <= from) return
-      from = through
-    }
-  })
+import { Lookahead } from "./Lookahead.js"
+import { forEachPage } from "./pages.js"
+import type { Log } from "./types.js"
 
 /** Returns the image of the state at a position, or `undefined` if the snapshot of the log covers that position. */
 export const imageAt = <S, C, R>(log: Log, entries: Entries<S, C, R>, written: SchemaReader<S, C, R>, last: number) =>
   Effect.gen(function*() {
     const found = Option.getOrUndefined(yield* log.snapshot.load)
     if (found !== undefined && found.position >= last) return undefined
-    const machine = written.executor(undefined, undefined, false)
+    const apart = new Outcomes(written.outcomes.port)
+    const [machine, lookahead] = [executorOf(written, { apart }), new Lookahead(log, entries, written, apart)]
+    lookahead.onLoad(found?.position ?? 0)
+    yield* lookahead.cover(last)
     const base = found && (yield* entries.load(found))
     const { sessions, state } = base === undefined
       ? { state: machine.initial, sessions: [] }

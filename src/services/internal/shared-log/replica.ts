@@ -12,6 +12,7 @@ import type { SharedLog as ProtocolTypes, State } from "../../../protocols/share
 import type { Algorithm } from "../replica/algorithm.js"
 import type { Batch, Results, Versioned } from "../replica/batch.js"
 import type { Capacity } from "../replica/client/Capacity.js"
+import { executorOf } from "../replica/upgrade/executor.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Contact, Received } from "./link.js"
 
@@ -41,7 +42,7 @@ export const sharedLog = <S, C, R>(
   { limits, size }: Capacity
 ): Algorithm<Linked<S, C, R>> => {
   const config = SharedLog.config<Versioned<S>, Batch<C>, Results<R>>({
-    machine: written.executor(size),
+    machine: executorOf(written, { size }),
     log: logId,
     maxBytes: appendBytes,
     maxEntries: Math.min(appendEntries, maxEntries),

@@ -87,6 +87,8 @@ for (const [name, ground] of Object.entries(grounds)) {
   const test = (rule: string, body, seeds = 1) =>
     it.sim(`on ${name}, ${rule}`, { seeds }, quiet(Effect.scoped(Effect.flatMap(ground, body))))
 
+  const follows = name === "a shared log"
+
   test("a command that the filter has failed stays failed after a kill", (next) =>
     Effect.gen(function*() {
       expect(yield* addAndDie(next(), narrow)).toBe(false)
@@ -100,6 +102,15 @@ for (const [name, ground] of Object.entries(grounds)) {
       ["a release without the filter", narrow, unfiltered, ["a"]]
     ]
   ) {
+    if (follows && after !== unfiltered) {
+      test(`${change} follows the recorded decisions after a kill`, (next) =>
+        Effect.gen(function*() {
+          yield* addAndDie(next(), before)
+          expect(yield* keysUnder(next(), after)).toEqual(keys)
+          expect(yield* keysUnder(next(), before)).toEqual(keys)
+        }))
+      continue
+    }
     test(`${change} is refused after a kill, and starts after a clean stop of the earlier release`, (next) =>
       Effect.gen(function*() {
         yield* addAndDie(next(), before)
@@ -110,10 +121,13 @@ for (const [name, ground] of Object.entries(grounds)) {
   }
 
   for (const [place, shape] of Object.entries(hidden)) {
-    test(`a narrower filter ${place} is refused after a kill`, (next) =>
+    const isRefused = !follows || place.includes("index signature")
+    test(`a narrower filter ${place} ${isRefused ? "is refused" : "keeps the key"} after a kill`, (next) =>
       Effect.gen(function*() {
         expect(yield* addAndDie(next(), release(9, "Key", shape))).toBe(true)
-        expect(yield* refusalUnder(next(), release(3, "Key", shape))).toContain(otherOutcome)
+        expect((yield* refusalUnder(next(), release(3, "Key", shape)))?.includes(otherOutcome)).toBe(
+          isRefused || undefined
+        )
         expect(yield* keysUnder(next(), release(9, "Key", shape), shape)).toEqual(["a", "long"])
       }))
   }
@@ -126,10 +140,11 @@ for (const [name, ground] of Object.entries(grounds)) {
 
   test("an operator can accept the other results, once", (next) =>
     Effect.gen(function*() {
-      yield* addAndDie(next(), wide)
-      vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=(\S+)/.exec(yield* refusalUnder(next(), narrow))[1])
-      expect(yield* Effect.ensuring(keysUnder(next(), narrow), Effect.sync(() => vi.unstubAllEnvs()))).toEqual(["a"])
-      expect(yield* keysUnder(next(), narrow)).toEqual(["a"])
+      const [before, after] = [9, 3].map((limit) => release(limit, "Key", hidden["beside another index signature"]))
+      yield* addAndDie(next(), before)
+      vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=(\S+)/.exec(yield* refusalUnder(next(), after))[1])
+      expect(yield* Effect.ensuring(keysUnder(next(), after), Effect.sync(() => vi.unstubAllEnvs()))).toEqual(["a"])
+      expect(yield* keysUnder(next(), after)).toEqual(["a"])
     }))
 
   test(
@@ -152,7 +167,7 @@ for (const [name, ground] of Object.entries(grounds)) {
           }))
         const isRefused = (yield* refusalUnder(next(), narrow)) !== undefined
         expect(yield* keysUnder(next(), wide)).toEqual(expect.arrayContaining([...seen]))
-        if (seen.has("long")) expect(isRefused).toBe(true)
+        if (seen.has("long")) expect(isRefused).toBe(!follows)
       }),
     40
   )

@@ -1,16 +1,6 @@
 /** The replicas of a cluster vote on what a filter on keys has decided, so that a release with another filter stops alone. */
 import { Cause, Clock, Context, Effect, Exit, Fiber, Layer, Random, Schema, Stream } from "effect"
-import {
-  FaultInjection,
-  LogConsensus,
-  MemoryLog,
-  Network,
-  NodeId,
-  Pbft,
-  ReplicatedStateMachine,
-  SharedLog,
-  Storage
-} from "synod"
+import { FaultInjection, Network, NodeId, Pbft, ReplicatedStateMachine, Storage } from "synod"
 import { expect } from "vitest"
 import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
@@ -304,54 +294,6 @@ it.sim(
   })))
 )
 
-const onSharedLog = Effect.gen(function*() {
-  const log = MemoryLog.make()
-  const layer = ({ node }) =>
-    Layer.provide(LogConsensus.layer({ node, cluster: "keys" }), Layer.succeed(SharedLog.SharedLog, log.connect(node)))
-  return { ...yield* cluster(layer, () => Layer.empty), log }
-})
-
-it.sim(
-  "on a shared log, one node with another filter stops alone, although it takes the command",
-  { seeds: 2 },
-  quiet(Effect.scoped(Effect.gen(function*() {
-    const { at, start } = yield* onSharedLog
-    yield* Effect.forEach(names, (node) => start(node, node === "c" ? wide : narrow))
-    yield* Effect.forEach(names, (node) => at(node).propose(node))
-    expect(Exit.isSuccess(yield* Effect.exit(at("c").propose("long")))).toBe(false)
-    const statuses = yield* Effect.delay(Effect.forEach(names, (node) => at(node).status), 5_000)
-    expect(statuses.map(({ problem }) => problem?.includes(otherOutcome))).toEqual([undefined, undefined, true])
-    expect(yield* at("a").read(Object.keys)).toEqual(names)
-  })))
-)
-
-it.sim(
-  "on a shared log, a node waits only once for the votes of a killed one",
-  { seeds: 1 },
-  quiet(Effect.scoped(Effect.gen(function*() {
-    const { at, log, start } = yield* onSharedLog
-    yield* Effect.forEach(["a", "b"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
-    yield* Effect.zipRight(log.cut("b"), at("a").propose("c"))
-    const began = yield* Clock.currentTimeMillis
-    yield* Effect.repeatN(at("a").propose("a"), 9)
-    expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_000) // of virtual time
-  })))
-)
-
-it.sim(
-  "on a shared log, the nodes that join after a kill are not outvoted by the survivor",
-  { seeds: 1 },
-  quiet(Effect.scoped(Effect.gen(function*() {
-    const { at, log, start } = yield* onSharedLog
-    yield* Effect.forEach(["a", "z"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
-    yield* Effect.zipRight(log.cut("z"), at("a").propose("a"))
-    yield* Effect.forEach(["b", "c"], (node) => start(node, narrow))
-    yield* Effect.exit(Effect.delay(at("a").propose("long"), 15_000))
-    expect(yield* Effect.delay(at("b").propose("b"), 20_000)).toBe(1) // the log no longer lists the killed node
-    expect((yield* at("a").status).problem).toContain(otherOutcome)
-  })))
-)
-
 it.sim(
   "a learner with another filter does not outvote the only voter",
   { seeds: 1 },
@@ -401,35 +343,3 @@ onRaft("filters that remove equally many keys, but other ones, have different ou
     expect.stringContaining(otherOutcome)
   ])
 })
-
-for (const [story, cutMillis, pauseMillis] of [["has healed", 4_000, 3_000], ["is short, under load", 500, 0]]) {
-  it.sim(
-    `on a shared log, one node with another filter stops alone if a cut of the others ${story}`,
-    { seeds: 1 },
-    quiet(Effect.scoped(Effect.gen(function*() {
-      const { at, log, start } = yield* onSharedLog
-      yield* Effect.forEach(names, (node) => start(node, node === "a" ? wide : narrow))
-      yield* Effect.forEach(names, (node) => at(node).propose(node))
-      yield* Effect.forEach(["b", "c"], (node) => log.cut(node))
-      yield* Effect.fork(Effect.delay(log.heal, cutMillis))
-      for (let i = 0; i < 40; i++) yield* Effect.delay(Effect.fork(Effect.exit(at("a").propose("a"))), 2)
-      if (pauseMillis > 0) yield* Effect.sleep(cutMillis + pauseMillis + 5_000)
-      yield* Effect.exit(at("a").propose("long"))
-      const statuses = yield* Effect.delay(Effect.forEach(names, (node) => at(node).status), 8_000)
-      expect(statuses.map(({ problem }) => problem?.includes(otherOutcome))).toEqual([true, undefined, undefined])
-    })))
-  )
-}
-
-it.sim(
-  "on a shared log, commands wait instead of failing while too many batches are undecided",
-  { seeds: 1 },
-  quiet(Effect.scoped(Effect.gen(function*() {
-    const { at, log, start } = yield* onSharedLog
-    yield* Effect.forEach(["a", "b"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
-    yield* log.cut("b")
-    const calls = []
-    for (let i = 0; i < 1_100; i++) calls.push(yield* Effect.delay(Effect.fork(at("a").propose("c")), 1))
-    expect(new Set(yield* Effect.forEach(calls, (call) => Fiber.join(call)))).toEqual(new Set([1]))
-  })))
-)

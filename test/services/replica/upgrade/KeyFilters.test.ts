@@ -52,33 +52,18 @@ it.sim(
   })
 )
 
-/** Each returns a function that starts a replica. */
-const grounds = {
-  Raft: Effect.flatMap(memory, ({ ground }) => Effect.map(cluster("Raft", ground), ({ start }) => start)),
-  "a shared log": Effect.map(
-    Effect.sync(() => MemoryLog.make()),
-    (log) => (node, machine) =>
-      Layer.build(LogConsensus.layer({ node, cluster: "keys" })).pipe(
-        Effect.flatMap((context) => Context.get(context, ReplicatedStateMachine.Consensus).replicate(machine)),
-        Effect.provideService(SharedLog.SharedLog, log.connect(node))
-      )
-  )
-}
-
-for (const [name, ground] of Object.entries(grounds)) {
-  it.sim(
-    `on ${name}, a replica stops if its filter has refused a key that the majority has stored`,
-    { seeds: 1 },
-    quiet(Effect.scoped(Effect.gen(function*() {
-      const start = yield* ground
-      const [a, b, c] = yield* Effect.forEach(names, (node) => start(node, node === "c" ? narrow : wide))
-      yield* a.propose("long")
-      yield* Effect.sleep(15_000)
-      expect(yield* c.status).toMatchObject({ role: "stopped", problem: expect.stringContaining("in another way") })
-      expect(yield* keysAt(b)).toEqual(["long"])
-    })))
-  )
-}
+it.sim(
+  "a replica stops if its filter has refused a key that the majority has stored",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const { start } = yield* cluster("Raft", (yield* memory).ground)
+    const [a, b, c] = yield* Effect.forEach(names, (node) => start(node, node === "c" ? narrow : wide))
+    yield* a.propose("long")
+    yield* Effect.sleep(15_000)
+    expect(yield* c.status).toMatchObject({ role: "stopped", problem: expect.stringContaining("in another way") })
+    expect(yield* keysAt(b)).toEqual(["long"])
+  })))
+)
 
 it("a codec that stores no state still leaves such a key out", () => {
   const codec = Codec.fromSchema(recordOf(3))

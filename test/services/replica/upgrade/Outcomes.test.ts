@@ -1,7 +1,7 @@
 /** The votes of a faulty PBFT member, which no honest replica would propose. */
 import { expect, it } from "vitest"
 import { controlBatch } from "../../../../src/services/internal/replica/controlEntries.js"
-import { Outcomes } from "../../../../src/services/internal/replica/upgrade/outcomes.js"
+import { Outcomes } from "../../../../src/services/internal/replica/outcomes/Outcomes.js"
 
 const nodes = ["a", "b", "c", "d"]
 const replica = () =>
@@ -12,7 +12,8 @@ const replica = () =>
     tokenAt: String,
     onAccepted: () => {}
   })
-const vote = (voter, digest) => controlBatch({ _tag: "Outcomes", voter, quorum: 1, outcomes: [{ index: 4, digest }] })
+const vote = (voter, digest) =>
+  controlBatch({ _tag: "Outcomes", voter, quorum: 1, choices: 1, outcomes: [{ index: 4, digest }] })
 const execute = (outcomes) => outcomes.execute(4, {}, () => ({ result: { results: [1] } }))
 const signedBy = (node) => 8 + nodes.indexOf(node)
 
@@ -29,8 +30,9 @@ for (const [kind, digest] of [["false", 7], ["true", 0]]) {
 
 it("one member cannot keep a replica from starting, and two can", () => {
   const outcomes = replica()
-  for (const name of nodes) outcomes.note(vote(name, 7), 0, "d")
+  const note = outcomes.readAhead(0)
+  for (const name of nodes) note(vote(name, 7), 0, "d")
   execute(outcomes)
-  outcomes.note(vote("c", 7), 0, "c")
+  note(vote("c", 7), 0, "c")
   expect(() => execute(outcomes)).toThrow("in another way")
 })

@@ -17,6 +17,7 @@ import { type Batch, batchCodec, type Results, resultsCodec, type Versioned } fr
 import type { Capacity } from "../client/Capacity.js"
 import { Guard } from "../repair/Guard.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
+import { executorOf } from "../upgrade/executor.js"
 import { SchemaReader } from "../upgrade/schemaReader.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
@@ -74,14 +75,14 @@ export const pbft = <S, C, R>(
   const command = batchCodec(machine.command)
   const results = resultsCodec(machine.result)
   const message = messageCodec(command)
-  const written = new SchemaReader(machine, { node, nodes, faults })
+  const written = new SchemaReader(machine, { signers: { node, nodes, faults } })
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
   // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know
   const images = new PagedImages(pagedImageBytes > limits.snapshotBytes ? Infinity : pagedImageBytes, loadedStateBytes)
   const guard = new Guard<S>()
   const config = Config.make<Versioned<S>, Batch<C>, Results<R>>({
-    machine: guard.machine(written.executor(size, images)),
+    machine: guard.machine(executorOf(written, { size, images })),
     snapshotsBy: "application",
     authenticator: identity,
     nodes,
@@ -122,9 +123,10 @@ export const pbft = <S, C, R>(
     recovered: (durable) => {
       if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
       written.outcomes.clear()
+      const note = written.outcomes.readAhead(0)
       for (const { batch } of durable.slots.flatMap(({ batches }) => batches)) {
         for (const { operation, origin } of batch) {
-          if (operation._tag === "Command") written.outcomes.note(operation.command, 0, origin)
+          if (operation._tag === "Command") note(operation.command, 0, origin)
         }
       }
       return durable

@@ -23,6 +23,7 @@ import { paced } from "../snapshot/Pacing.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
 import { assertSameStore } from "../snapshot/storeKind.js"
 import { membersOf, waitingOf } from "../status/members.js"
+import { executorOf } from "../upgrade/executor.js"
 import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
 import { withOlderData } from "./olderData.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./raftCodec.js"
@@ -51,7 +52,7 @@ export const raft = <S, C, R>(
   const entry = entryCodec(written.batches)
   const guard = new Guard<S>()
   const config = Config.make({
-    machine: guard.machine(written.executor(size, images)),
+    machine: guard.machine(executorOf(written, { size, images })),
     electionTimeout,
     heartbeatInterval,
     clockDrift,

@@ -23,12 +23,13 @@ import {
 } from "../../../ReplicatedStateMachine.js"
 import { Batch, commandsOf, type Results, Thrown, Unreadable } from "../batch.js"
 import type { Limit } from "../limits.js"
+import { Recorder } from "../outcomes/Recorder.js"
+import { Voter } from "../outcomes/Voter.js"
 import { sequenceAfter } from "../values/check.js"
 import { type Proposal, proposals } from "../values/copies.js"
 import { earliest, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
 import { Reads } from "./Reads.js"
-import { Recorder } from "./Recorder.js"
 import { backoff, oncePerTurn, Patience } from "./timing.js"
 
 /** Maximum number of commands in a batch above `maxBatchBytes`. Other work waits while a replica applies a batch. */
@@ -120,6 +121,7 @@ export class Client<S, C, R> {
   readonly counters = { proposals: 0, entries: 0, retries: 0, largestCommandBytes: 0 }
   readonly reads: Reads<S, C, R>
   readonly recorder: Recorder<S> | undefined
+  readonly voter: Voter | undefined
   private isStopped = false
   private session: number | undefined
   private openAttempts = 0
@@ -128,9 +130,8 @@ export class Client<S, C, R> {
   private sequence = 0
   /** In the order of sequences. Batches of an expired session remain until they end. */
   private flights: ReadonlyArray<Flight<C, R>> = []
-  /** The executed batches whose callers wait until the log has their outcomes. */
-  private held: ReadonlyArray<{ readonly flight: Flight<C, R>; readonly index: number; readonly results: Results<R> }> =
-    []
+  /** The executed batches whose callers wait until the log has their outcomes. An overruled one has no results. */
+  private held: Array<{ readonly flight: Flight<C, R>; readonly index: number; results: Results<R> | undefined }> = []
   private ordered: Flight<C, R> | undefined
   /** The commands of the next batches. Short ones overtake long ones, which have batches of their own. */
   private readonly short = new Waiting<Proposal<C>, R>()
@@ -156,8 +157,19 @@ export class Client<S, C, R> {
     private readonly options: ClientOptions
   ) {
     const { now, recording, state } = port
-    const recorder = this.recorder = recording &&
-      new Recorder(recording.outcomes, recording.electorate, { now, state, send: (entry) => this.send(entry) })
+    const recorder = this.recorder = recording && new Recorder(recording.outcomes, state)
+    if (recording !== undefined) {
+      const { electorate, outcomes } = recording
+      this.voter = new Voter(outcomes, electorate, {
+        now,
+        applied: () => state()?.applied,
+        send: (one) => this.send(one)
+      })
+      outcomes.onOverruled = (index) => {
+        recorder?.forgetFrom(index)
+        for (const one of this.held) if (one.index >= index) one.results = undefined
+      }
+    }
     this.reads = new Reads(port, options, recorder === undefined ? state : () => recorder.shown)
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
@@ -171,7 +183,7 @@ export class Client<S, C, R> {
 
   /** True while it needs calls of `tick`. */
   get isBusy(): boolean {
-    return this.size > 0 || (!this.isStopped && this.recorder?.hasWork === true) ||
+    return this.size > 0 || (!this.isStopped && this.voter?.hasWork === true) ||
       this.port.recording?.outcomes.isAwaited === true
   }
 
@@ -187,21 +199,37 @@ export class Client<S, C, R> {
     else this.showRecorded(this.recorder)
   }
 
+  /** The node has executed the batch at this index, perhaps again. */
+  executed(index: number, results: Results<R>): void {
+    for (const one of this.held) if (one.index === index) one.results = results
+  }
+
+  /** A snapshot has replaced the log up to this index. The results that wait there were never compared with a record. */
+  installed(index: number): void {
+    this.recorder?.skipTo(index)
+    for (const one of this.held) if (one.index <= index) one.results = undefined
+  }
+
   private showRecorded(recorder: Recorder<S>): void {
     const applied = recorder.shown?.applied ?? -1
     const ready = this.held.filter(({ index }) => index <= applied)
     this.held = this.held.filter(({ flight, index }) => index > applied && flight.operations.some(Boolean))
     recorder.advance()
-    // the reply has the results of the leader, and only those of this node were compared with the record
-    for (const { flight, index, results } of ready) this.answer(flight, index, this.keptFor(flight)?.result ?? results)
+    this.voter?.advance()
+    for (const { flight, index, results } of ready) {
+      // the reply has the results of the leader, and only those of this node were compared with the record
+      const own = this.keptFor(flight)?.result ?? results
+      if (own === undefined) this.giveUp(flight, unknown("SessionExpired")) // a snapshot has replaced the batch
+      else this.answer(flight, index, own)
+    }
     this.reads.advanced(applied)
-    if (recorder.hasWork) this.port.busy()
+    if (this.voter?.hasWork === true) this.port.busy()
   }
 
   propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
     if (this.isStopped) return onDone(unavailable("Stopped"))
     if (this.pending >= this.options.maxPending) return onDone(unavailable("Overloaded"))
-    const detail = this.recorder?.problem
+    const detail = this.voter?.problem
     if (detail !== undefined) return onDone(Exit.fail(new Unavailable({ reason: "Overloaded", detail })))
     this.counters.proposals++
     let proposal: Proposal<C>
@@ -243,7 +271,7 @@ export class Client<S, C, R> {
   }
 
   private get hasRoom(): boolean {
-    const uncounted = Number(this.smallFlight?.isDone === false) + Number(this.recorder?.isVoting === true)
+    const uncounted = Number(this.smallFlight?.isDone === false) + Number(this.voter?.isVoting === true)
     return this.flights.length < this.options.maxInflight + uncounted && this.recorder?.isFull !== true
   }
 
@@ -436,7 +464,8 @@ export class Client<S, C, R> {
     this.patience.answered(this.appliedAt - flight.begun)
     if (this.recorder === undefined) return this.answer(flight, index, results)
     flight.open = 1 // the commands were executed, so no deadline may say `Unavailable`
-    if (flight.batch.size > 0) this.held = [...this.held, { flight, index, results }]
+    const isVoid = this.port.recording?.outcomes.isOverruled === true
+    if (flight.batch.size > 0) this.held.push({ flight, index, results: isVoid ? undefined : results })
     // a follower would otherwise learn of the commit only with the next heartbeat
     if ((this.port.state()?.applied ?? index) < index) this.port.request({ _tag: "Read" }, () => {})
     this.showRecorded(this.recorder)

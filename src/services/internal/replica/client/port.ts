@@ -9,8 +9,8 @@ import type { Reply, Request } from "../../../../protocols/replication/Types.js"
 import type { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Foreign, Results, Versioned } from "../batch.js"
 import type { Limit } from "../limits.js"
-import type { Outcomes } from "../upgrade/outcomes.js"
-import type { Electorate } from "./Electorate.js"
+import type { Electorate } from "../outcomes/Electorate.js"
+import type { Outcomes } from "../outcomes/Outcomes.js"
 
 /** The functions of its node that the client uses. */
 export interface Port<S, C, R> {

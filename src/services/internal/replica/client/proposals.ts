@@ -11,6 +11,7 @@ import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
 import { type Foreign, maxBatchCommands, type Results } from "../batch.js"
 import type { Host } from "../host.js"
+import { Electorate } from "../outcomes/Electorate.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
 import { stageAt, stagesOf } from "../upgrade/stages.js"
@@ -18,7 +19,6 @@ import { firstChecking, needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
 import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
-import { Electorate } from "./Electorate.js"
 
 // Handles the deadlines and retries of a client while a request waits.
 
@@ -108,7 +108,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
             members: recentMembers,
             links: host.links,
             now,
-            faults: layout.outcomes.faults
+            faults: layout.outcomes.port.signers?.faults
           })
         }
         : undefined,

@@ -2,11 +2,11 @@
 import type { Difference } from "../../../../codec/translation/differences.js"
 import { Reader } from "../../../../network/Codec.js"
 import type { Foreign, Versioned } from "../batch.js"
+import type { Outcomes } from "../outcomes/Outcomes.js"
 import type { PagedImages, Reference } from "../snapshot/pagedImages.js"
 import type { CleanStop } from "./CleanStop.js"
 import { InitialState } from "./InitialState.js"
 import type { KeptStates } from "./KeptStates.js"
-import type { Outcomes } from "./outcomes.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import type { SchemaHistory } from "./schemaHistory.js"
 

@@ -14,7 +14,7 @@ import { Results, resultsCodec, type Versioned } from "../batch.js"
 import { caught } from "../caught.js"
 import type { Control } from "../controlEntries.js"
 import type { Machine } from "../machine.js"
-import { losses } from "../values/check.js"
+import { isJudging } from "../outcomes/verdicts.js"
 import type { Stage } from "./stages.js"
 import { copyOf, machineAt, stagesOf, stored } from "./stages.js"
 
@@ -32,10 +32,7 @@ export const versionEntry = <S, C, R>(machine: Machine<S, C, R>, version: number
 })
 
 /** The latest conversion of each machine. A rehearsal, a read and the entry share it while no command intervenes. */
-const latest = new WeakMap<
-  object,
-  { readonly before: unknown; readonly to: number; readonly after: unknown; readonly lost: number }
->()
+const latest = new WeakMap<object, { readonly before: unknown; readonly to: number; readonly after: unknown }>()
 
 /** Whether a state is still that of a new cluster. */
 export const isNew = <S, C, R>(machine: Machine<S, C, R>, { revision, state, version }: Versioned<S>): boolean => {
@@ -46,21 +43,17 @@ export const isNew = <S, C, R>(machine: Machine<S, C, R>, { revision, state, ver
 /** Returns a state in memory as it is after the migrations up to a version. Throws if one of them fails. */
 export const converted = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, to: number): S => {
   const known = latest.get(machine)
-  if (known !== undefined && known.to === to && Object.is(known.before, before.state)) {
-    losses.count += known.lost // as at the replicas that have not rehearsed it
-    return known.after as S
-  }
+  if (known?.to === to && Object.is(known.before, before.state) && !isJudging()) return known.after as S
   const stages = between(machine, before.version, to)
   const from = stages[0]?.step.from
   if (from === undefined) return before.state
   if (isNew(machine, before)) return stages.at(-1)!.next.initial as S
   const { copy, hasBreach } = copyOf(from.state, before.state) // a function that changes its argument does no harm
-  const { count } = losses
   let state = copy
   for (const { next, step } of stages) {
     state = stored("state", next.state, step.state(state), hasBreach) // it also shares no page with the earlier state
   }
-  latest.set(machine, { before: before.state, to, after: state, lost: losses.count - count })
+  latest.set(machine, { before: before.state, to, after: state })
   return state as S // the last migration gives the type of that version
 }
 

@@ -10,6 +10,7 @@
  */
 import * as Either from "effect/Either"
 import { hasKeyFilter } from "../../../../codec/conformance/keyLosses.js"
+import { choicesOf } from "../../../../codec/conformance/keyReferee.js"
 import { type Difference, isUnsafe } from "../../../../codec/translation/differences.js"
 import { isUndeclared } from "../../../../codec/translation/edits.js"
 import * as Sides from "../../../../edition/Sides.js"
@@ -17,14 +18,15 @@ import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
 import { isDescribed } from "../../../../network/SchemaChange.js"
 import { acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
+import type { Image } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { Advised, type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
+import { Outcomes } from "../outcomes/Outcomes.js"
+import type { Signers } from "../outcomes/Tally.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
-import { type Decode, isReference, type PagedImages, type ReadUnder, type Reference } from "../snapshot/pagedImages.js"
-import type { StateSize } from "../snapshot/StateSize.js"
+import { type Decode, isReference, type PagedImages, type Reference } from "../snapshot/pagedImages.js"
 import { BatchReader, cached } from "./BatchReader.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
@@ -39,16 +41,14 @@ import {
   undeclaredIn,
   withoutRemovals
 } from "./edits.js"
-import { beginning } from "./firstVersion.js"
 import { InitialState } from "./InitialState.js"
 import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
-import { hasOutcome, Outcomes, type Signers } from "./outcomes.js"
 import type { Unsaved } from "./PromptSnapshot.js"
-import { applyOfStages, versionCodec } from "./stagedCodecs.js"
+import { versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
 
 type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
@@ -62,7 +62,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly kept = new KeptStates()
   readonly cleanStop = new CleanStop()
   readonly outcomes: Outcomes
-  private readonly known: KnownSchemas<S, C, R>
+  readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
   private readonly losses = new Map<string, ReadonlyArray<Difference>>()
   private unsaved: Unsaved | undefined
@@ -79,23 +79,27 @@ export class SchemaReader<S, C, R> implements Layout {
   private readonly images = new WeakMap<Uint8Array, string>()
 
   /** True if signatures and digests cover the bytes, so that they must not change. */
-  private readonly isSigned: boolean
+  readonly isSigned: boolean
 
-  constructor(private readonly machine: Machine<S, C, R>, signers?: Signers) {
+  constructor(
+    readonly machine: Machine<S, C, R>,
+    { isOnSharedLog = false, signers }: { readonly isOnSharedLog?: boolean; readonly signers?: Signers } = {}
+  ) {
     this.isSigned = signers !== undefined
     this.known = new KnownSchemas(machine)
     this.reader = new BatchReader(machine, this.known, () => this.previous)
     this.text = this.known.text
-    const machines = [machine, ...stagesOf(machine).map((stage) => stage.machine)]
+    const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
+    const isRecording = machine.isInitialFixed !== true && states.some(hasKeyFilter)
     this.outcomes = new Outcomes({
       machine: machine.name,
-      isRecording: machine.isInitialFixed !== true && machines.some(({ state }) => hasKeyFilter(state)),
+      isRecording,
+      isFollowing: isOnSharedLog,
+      choices: choicesOf(isRecording && isOnSharedLog ? states : []),
       signers,
       tokenAt: (index) => this.replayToken(index),
-      onAccepted: (index, warning) => {
-        this.kept.warn(warning)
-        this.converted(index) // without a snapshot, the next start would need the token again
-      }
+      warn: (warning) => this.kept.warn(warning),
+      onAccepted: (index) => this.converted(index) // without a snapshot, the next start would need the token again
     })
     const version = this.known.own.minVersion
     const first = { state: machineAt(machine, version).initial, revision: 0, version }
@@ -241,59 +245,6 @@ export class SchemaReader<S, C, R> implements Layout {
     this.unsaved = { reason: "Converted", index: Math.max(index, this.unsaved?.index ?? 0) }
   }
 
-  /**
-   * The machine that the protocol runs. It begins with the initial state that the data have recorded. `images` is set
-   * if snapshots may be in pages. No caller sees the states of an executor that is not `isShown`.
-   */
-  executor(size?: StateSize, images?: PagedImages, isShown = true): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
-    const { initial, isSigned, machine } = this
-    // signed images are equal at all replicas: they have one layout, and no history
-    const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
-    const paging = images && { images, readUnder }
-    const own = batched(machine, size, isSigned || images === undefined ? undefined : this, paging)
-    const apply = machine.migration ? applyOfStages(machine, own, (stage) => batched(stage, size)) : own.apply
-    const { minVersion } = this.known.own
-    const first = () => this.first()
-    return {
-      ...own,
-      apply: (given, batch, index, series, sequence) => {
-        const before = beginning(machine, given, batch)
-        // a shared log may have no snapshot
-        if (before.version < minVersion) {
-          executable(machine.name, "the log", () => this.known.assertMigrations(before.version))
-        }
-        const execute = () => apply(before, batch, index, series, sequence)
-        if (batch.size === 0 && isShown) this.outcomes.confirm(batch, index ?? 0)
-        if (!hasOutcome(batch, sequence ?? 0)) return execute()
-        if (this.outcomes.isRecording) own.keep?.() // readers get `before` until this batch is recorded
-        return this.outcomes.execute(index ?? 0, isShown ? before : undefined, execute)
-      },
-      decode: (bytes) => {
-        const image = own.decode(bytes)
-        this.known.assertMigrations(image.state.version)
-        return image
-      },
-      ...(!isSigned && { renewed: this.renewed }),
-      // a later release may lack the migration, and could not apply the whole log
-      mayInitialChange: !initial.isFixed || machine.migration !== undefined,
-      get initial() {
-        return first()
-      }
-    }
-  }
-
-  /** The state before the first entry of the log. */
-  private first(): Versioned<S> {
-    const { initial, isSigned, known: { history, own: { minVersion } }, machine } = this
-    if (isSigned) return initial.state
-    let first = initial.state
-    // a release that a shared log has refused may have recorded its own version
-    if (first.version > Math.max(minVersion, history[0]?.minVersion ?? 1)) {
-      first = { state: machineAt(machine, minVersion).initial, revision: 0, version: minVersion }
-    }
-    return first.version === 1 ? first : { ...first, isAssumed: true }
-  }
-
   follows(text: string | undefined, known: ReadonlyArray<string> = text === undefined ? [] : [text]): void {
     this.learn(known)
     this.previous = text === this.text ? undefined : text
@@ -369,7 +320,8 @@ export class SchemaReader<S, C, R> implements Layout {
     const seen = this.cleanStop.recovered(log.last)
     const applied = Math.max(log.floor, snapshot?.index ?? 0)
     this.outcomes.clear()
-    for (let index = applied + 1; index <= log.last; index++) this.outcomes.note(log.at(index)?.command, applied)
+    const note = this.outcomes.readAhead(applied)
+    for (let index = applied + 1; index <= log.last; index++) note(log.at(index)?.command, index)
     if (seen > applied && isBehind({ applied, durable })) {
       this.assertReplayable(durable, seen)
       this.kept.warn(this.replayWarning(this.previous))

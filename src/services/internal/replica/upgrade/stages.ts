@@ -13,7 +13,7 @@ import { breach, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { type Codec, encodeSync, Reader } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { Machine, Step, Untyped } from "../machine.js"
-import { losses } from "../values/check.js"
+import { judged } from "../outcomes/verdicts.js"
 import { describe, isSameDescription, readerOf, unsafety } from "./otherSchema.js"
 
 /** An earlier machine, and its migration. */
@@ -85,10 +85,11 @@ export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>,
   const refuseBreach = (reason: string, place: () => string) => {
     if (!mayBreach && reason.endsWith(breach)) throw new TypeError(`${place()}: ${reason}`)
   }
-  const walk = new Walk(what, refuseBreach, true).keepingKeys(mayBreach)
-  const conformed = conform(codec, value, nothing, walk)
-  if (what === "state") losses.count += walk.lost
-  return copyOf(codec, conformed).copy
+  const check = () => {
+    const walk = new Walk(what, refuseBreach, true).keepingKeys(mayBreach)
+    return { value: conform(codec, value, nothing, walk), lost: walk.lost }
+  }
+  return copyOf(codec, what === "state" ? judged(check) : check().value).copy
 }
 
 type Convert = (value: unknown) => unknown

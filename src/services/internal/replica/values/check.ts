@@ -14,6 +14,7 @@ import { derivations, originalOf } from "../../../../codec/derivations.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type OtherState, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
+import { type Conformed, judged } from "../outcomes/verdicts.js"
 import { Guards, mutations } from "./mutations.js"
 import { warningOf } from "./Warnings.js"
 
@@ -35,9 +36,6 @@ export const sequenceAfter = (last: number, isChecked: boolean): number => {
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
   disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
 
-/** A measure of all that filters on keys have removed from the states of commands. Only its differences have a meaning. */
-export const losses = { count: 0 }
-
 const guardsOf = new WeakMap<object, Guards>()
 
 type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
@@ -55,30 +53,28 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   const isData = derivations.has(originalOf(state))
   if (isData && mutations.areRefused) guards.next()?.(machine.initial)
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
-    const conformed = ownStateOf(after, before, revision)
+    const conformed = judged(() => ownStateOf(after, before, revision))
     if (other?._tag !== "Narrower") return conformed
     const misfit = misfitBy(other.check, conformed, before)
     // a state that had such a value before belongs to the wider Schema already
     if (misfit !== undefined && misfitBy(other.check, before, conformed) === undefined) throw explained(misfit)
     return conformed
   }
-  const ownStateOf = (after: S, before: S, revision: number | undefined): S => {
+  const ownStateOf = (after: S, before: S, revision: number | undefined): Conformed<S> => {
     const walk = new Walk("state", warn)
     walk.onPart = guards.next()
     try {
       // `initial` has not been checked
       let conformed = conform(state, after, revision === 1 ? nothing : before, walk)
-      if (walk.lost > 0) {
-        const earlier = lostIn(before, after)
-        losses.count += Math.max(0, walk.lost - earlier)
-        // the filter has become narrower, and must not delete the keys that were stored before
-        if (earlier > 0 && revision !== 1) conformed = conform(state, after, before, walk.keepingKeys())
-      }
+      const earlier = walk.lost > 0 ? lostIn(before, after) : 0
+      const lost = Math.max(0, walk.lost - earlier)
+      // the filter has become narrower, and must not delete the keys that were stored before
+      if (earlier > 0 && revision !== 1) conformed = conform(state, after, before, walk.keepingKeys())
       if (isData) walk.onPart?.(conformed)
-      return conformed
+      return { value: conformed, lost }
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
-      if (error instanceof Misfit && isRepair(after, before, revision)) return after
+      if (error instanceof Misfit && isRepair(after, before, revision)) return { value: after, lost: 0 }
       throw error instanceof Misfit && other?._tag === "Wider" ? undecided(name, error) : explained(error)
     }
   }

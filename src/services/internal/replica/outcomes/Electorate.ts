@@ -1,12 +1,12 @@
 /**
- * Who votes on the outcome of a batch (`../upgrade/outcomes.ts`), and how many votes decide it.
+ * Who votes on the outcome of a batch (`Outcomes.ts`), and how many votes decide it.
  *
  * @internal
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
-import { mayRecordOutcomes } from "../upgrade/outcomes.js"
+import { mayRecordOutcomes } from "./Outcomes.js"
 
 /** The first version of the network protocol whose replicas vote. */
 const firstVoting = 7

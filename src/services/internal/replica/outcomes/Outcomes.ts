@@ -1,0 +1,266 @@
+/**
+ * Keeps two releases from deciding one command in different ways.
+ *
+ * An application's own filter on the keys of a record decides whether a command fails, and a description has only the name of
+ * that filter. A release with other code under that name would drop or execute commands unnoticed, in a replay after a kill or
+ * in a rolling deploy. So in a machine with such a filter, the log records the outcome of each batch:
+ *
+ * ```
+ * a replica:  execute the batch -> vote for its outcome -> wait for a quorum of votes -> show it to callers, readers and watchers
+ * a start:    read the outcomes after the snapshot -> apply each batch again -> halt before the first one that differs
+ * ```
+ * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
+ *
+ * The first outcome that gets a quorum of votes is the true one, and a replica with another one halts. The quorum is a majority,
+ * so the nodes that halt are too few to stop the cluster. In PBFT it is f + 1, so that one of the votes is honest.
+ *
+ * A shared log serves with any number of nodes, so there a single node may overrule a majority that is cut off. Its votes
+ * therefore list the refused keys. An overruled replica restarts, and follows the list where its own outcome differs. It halts
+ * only if that does not give the recorded outcome either.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import { mayHaveKeyFilter } from "../../../../codec/description/ownFilters.js"
+import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
+import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
+import { type BatchOutcome, controlOf, type Outcome } from "../controlEntries.js"
+import { parse } from "../upgrade/descriptions.js"
+import { nodeOf } from "../upgrade/edits.js"
+import { isCheckedAt } from "../values/check.js"
+import { Ballots, type Signers, Tally } from "./Tally.js"
+import { Verdicts } from "./verdicts.js"
+
+/** False if the release of this text has certainly recorded no outcomes. */
+export const mayRecordOutcomes = (text: string): boolean => {
+  const { migrations, state } = parse(text)
+  return [state, ...migrations.map(([, later]) => later)].some((one) => one !== null && mayHaveKeyFilter(nodeOf(one)))
+}
+
+const mixed = (hash: number, number: number): number => Math.imul(hash ^ number, 16_777_619) >>> 0
+
+/** A hash of the positions of the failed commands, and of the lost keys. A command whose result has no encoding was executed. */
+const digestOf = ({ results }: Results<unknown>, lost: number): number => {
+  let hash = lost === 0 ? 0 : mixed(1 << 30, lost)
+  for (const [i, one] of results.entries()) {
+    if (one instanceof Thrown && !(one instanceof Unreadable)) hash = mixed(hash, i + 1)
+  }
+  return hash
+}
+
+interface Executed {
+  readonly result: Results<unknown>
+}
+
+const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
+  const applied = verdicts.during(apply)
+  return { applied, digest: digestOf(applied.result, verdicts.lost), refused: verdicts.refused }
+}
+
+/** True if a filter can take part in this batch: its commands are checked, or it runs a migration. */
+export const hasOutcome = (batch: Batch<unknown>, sequence: number): boolean => {
+  if (batch.size > 0) return isCheckedAt(sequence)
+  const entry = controlOf(batch.bytes)
+  return entry._tag === "Version" && (entry.migrations?.length ?? 0) > 0
+}
+
+interface Port {
+  readonly machine: string
+  /** True if the machine of this release has such a filter. */
+  readonly isRecording: boolean
+  /** True if votes list the refused keys, and an overruled node follows them. */
+  readonly isFollowing: boolean
+  /** A release can follow only the votes of those with the same number (`choicesOf`). */
+  readonly choices: number
+  readonly signers: Signers | undefined
+  readonly tokenAt: (index: number) => string
+  readonly warn: (warning: string) => void
+  /** Called when an operator has accepted another outcome of the batch at this index. */
+  readonly onAccepted: (index: number) => void
+}
+
+/** A batch that this node has executed, and whose outcome the log has not decided. */
+export interface Unrecorded extends BatchOutcome {
+  readonly before: Versioned<unknown>
+  readonly tally: Tally
+  /** True if an operator has accepted that it differs from the recorded outcome. */
+  readonly isAccepted: boolean
+}
+
+export class Outcomes {
+  /** In the order of the log. */
+  unrecorded: Array<Unrecorded> = []
+  /** True from an overruling until the node executes again. Its unrecorded outcomes are then wrong, and only hide its state. */
+  isOverruled = false
+  /** Called for each entry of votes that the node applies. */
+  onVote: (voter: string, isEmpty: boolean) => void = () => {}
+  /** Called before the restart of an overruled node. Its results from this index on are void. */
+  onOverruled: (index: number) => void = () => {}
+  /**
+   * The outcomes that are known before the node executes their batches, by index. There may be several in PBFT, whose journal
+   * does not say which of its entries came first.
+   */
+  private readonly recorded = new Map<number, ReadonlyArray<Outcome>>()
+  private first = Infinity
+  private hasWarned = false
+  private readonly ballots: Ballots
+  /** By the last index that each waits for. */
+  private readonly waiters = new Map<() => void, number>()
+
+  constructor(readonly port: Port) {
+    this.ballots = new Ballots(port.signers, port.choices)
+  }
+
+  get isRecording(): boolean {
+    return this.port.isRecording
+  }
+
+  get isAwaited(): boolean {
+    return this.waiters.size > 0
+  }
+
+  /** Calls `done` when the log has the outcomes of all batches that the node has executed so far. Returns a cancellation. */
+  onceRecorded(done: () => void): () => void {
+    const last = this.unrecorded.at(-1)
+    if (last === undefined) done()
+    else this.waiters.set(done, last.index)
+    return () => void this.waiters.delete(done)
+  }
+
+  readonly allRecorded: Effect.Effect<void> = Effect.async((resume) =>
+    Effect.sync(this.onceRecorded(() => resume(Effect.void)))
+  )
+
+  /**
+   * Returns a function that takes the entries after a snapshot, before the node executes them. A vote counts even if its own entry
+   * is not committed, because its batch is.
+   */
+  readAhead(snapshotIndex: number): (batch: Batch<unknown> | undefined, position: number, signer?: string) => void {
+    const { choices, signers } = this.port
+    const [ballots, tallies] = [new Ballots(signers, choices), new Map<number, Tally>()]
+    this.first = Infinity
+    for (const index of this.recorded.keys()) {
+      if (index <= snapshotIndex) this.recorded.delete(index)
+      else this.first = Math.min(this.first, index)
+    }
+    return (batch, position, signer) => {
+      for (const [index, vote] of ballots.read(batch, position, signer)?.votes ?? []) {
+        if (index <= snapshotIndex || (signers === undefined && this.recorded.has(index))) continue
+        const tally = tallies.get(index) ?? new Tally()
+        tallies.set(index, tally)
+        tally.add(vote)
+        if (tally.decided.length > 0) this.record(index, tally.decided)
+      }
+    }
+  }
+
+  private record(index: number, outcomes: ReadonlyArray<Outcome>): void {
+    this.recorded.set(index, outcomes)
+    this.first = Math.min(this.first, index)
+  }
+
+  clear(): void {
+    this.recorded.clear()
+    this.unrecorded = []
+  }
+
+  /**
+   * Executes a batch that has an outcome. Throws `NodeHalted` if the log has another one that this release cannot follow. `before`
+   * is undefined if no caller sees this execution.
+   */
+  execute<A extends Executed>(index: number, before: Versioned<unknown> | undefined, apply: () => A): A {
+    const { isFollowing, isRecording } = this.port
+    const recorded = this.recorded.get(index)
+    if (recorded === undefined && !isRecording) return apply()
+    const own = outcomeOf(apply, new Verdicts(isFollowing ? "list" : "decide"))
+    const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
+    const followed = isRight ? own : this.follow(index, recorded![0]!, apply)
+    if (followed === undefined) this.refuse(index)
+    const { applied, digest, refused } = followed ?? own
+    if (isRecording && before !== undefined) {
+      // a node that has restarted executes its batches again
+      while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
+      this.unrecorded.push({ index, digest, refused, before, tally: new Tally(), isAccepted: followed === undefined })
+      this.isOverruled = false
+    }
+    return applied
+  }
+
+  /** Executes a batch with the recorded refusals. Returns undefined if that does not give the recorded outcome. */
+  private follow<A extends Executed>(index: number, { digest, refused }: Outcome, apply: () => A) {
+    if (refused === undefined || !this.port.isFollowing) return undefined
+    const followed = outcomeOf(apply, new Verdicts({ imposed: new Set(refused) }))
+    if (followed.digest !== digest) return undefined
+    if (!this.hasWarned) {
+      this.port.warn(
+        `${
+          differenceAt(index)
+        }, so a filter on the keys of a record has changed under its identifier. This node follows ` +
+          "the recorded decisions. Give all nodes one release"
+      )
+    }
+    this.hasWarned = true
+    return followed
+  }
+
+  /** Takes the control entry at `position`. If it decides another outcome than this node has, the node restarts or halts. */
+  confirm(entry: Batch<unknown>, position: number): void {
+    if (!this.port.isRecording) return
+    const nodes = this.port.signers?.nodes
+    const ballot = this.ballots.read(entry, position, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
+    if (ballot === undefined) return
+    this.onVote(ballot.voter, ballot.isEmpty)
+    this.keepUnrecorded(({ digest, index, isAccepted, tally }) => {
+      const vote = ballot.votes.get(index)
+      if (vote !== undefined) tally.add(vote)
+      const [decided] = tally.decided
+      if (decided !== undefined && decided.digest !== digest && !isAccepted) this.giveWay(index, decided)
+      return decided === undefined
+    })
+  }
+
+  private giveWay(index: number, decided: Outcome): void {
+    if (decided.refused === undefined || !this.port.isFollowing) return this.refuse(index)
+    this.record(index, [decided])
+    this.isOverruled = true
+    this.onOverruled(index)
+    // the supervisor restarts the node, and stops it if that happens too often
+    throw new Error(
+      `machine ${this.port.machine}: ${
+        differenceAt(index)
+      }, so the node reads the log again to follow them. Give all nodes one release`
+    )
+  }
+
+  keepUnrecorded(isKept: (batch: Unrecorded) => boolean): void {
+    this.unrecorded = this.unrecorded.filter(isKept)
+    for (const [done, index] of this.waiters) {
+      if (index < (this.unrecorded[0]?.index ?? Infinity) && this.waiters.delete(done)) done()
+    }
+  }
+
+  private refuse(index: number): void {
+    const { machine, onAccepted, tokenAt, warn } = this.port
+    const token = tokenAt(Math.min(this.first, index))
+    if (acceptedTokens().includes(token)) {
+      warn(`${differenceAt(index)}, and an operator has accepted that`)
+      return onAccepted(index)
+    }
+    // the next start has other outcomes in its log, and so may need another token
+    const accepting = this.recorded.has(index)
+      ? ` If that release cannot start, copy the data, and accept the other results by starting this node once with ${acceptance}=${token}`
+      : ""
+    throw new NodeHalted({
+      detail:
+        `machine ${machine}: ${
+          differenceAt(index)
+        }, so a filter on the keys of a record, a union around it, or \`apply\` ` +
+        "has changed. Nothing was lost. Start this node with the release of those nodes, and stop it cleanly. That is the " +
+        `earlier release, unless most nodes already had the later one.${accepting}`
+    })
+  }
+}
+
+const differenceAt = (index: number): string =>
+  `this release decides the commands at log index ${index} in another way than the nodes that have recorded them`

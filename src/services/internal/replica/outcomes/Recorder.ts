@@ -1,0 +1,58 @@
+/**
+ * Holds back what a node has executed until the log has its outcome (`Outcomes.ts`).
+ *
+ * @internal
+ */
+import type { Versioned } from "../batch.js"
+import type { Outcomes } from "./Outcomes.js"
+
+/** With this many undecided batches, a node lets further commands wait. */
+const maxUnrecorded = 1_024
+
+interface Executed<S> {
+  readonly applied: number
+  readonly machine: Versioned<S>
+}
+
+export class Recorder<S> {
+  /** The events for watchers and for the comparison of states, in the order of the log. */
+  private events: Array<{ readonly index: number; readonly show: () => void }> = []
+
+  constructor(private readonly outcomes: Outcomes, private readonly state: () => Executed<S> | undefined) {}
+
+  /** The latest state that callers may see. */
+  get shown(): Executed<S> | undefined {
+    const [state, first] = [this.state(), this.outcomes.unrecorded[0]]
+    return state === undefined || first === undefined || first.index > state.applied
+      ? state
+      : { applied: first.index - 1, machine: first.before as Versioned<S> } // a state of this machine
+  }
+
+  get isFull(): boolean {
+    return this.outcomes.unrecorded.length >= maxUnrecorded
+  }
+
+  /** Calls `show` as soon as the batches up to this index are recorded. */
+  hold(index: number, show: () => void): void {
+    this.events.push({ index, show })
+  }
+
+  /** Drops the events from this index on, because the node will execute their batches again. */
+  forgetFrom(index: number): void {
+    this.events = this.events.filter((event) => event.index < index)
+  }
+
+  /** A snapshot has replaced the log up to this index, so the node cannot learn whether its own outcomes there were the true ones. */
+  skipTo(index: number): void {
+    const first = this.outcomes.unrecorded[0]?.index ?? Infinity
+    this.events = this.events.filter((event) => event.index < first || event.index > index)
+    this.outcomes.keepUnrecorded((one) => one.index > index)
+  }
+
+  /** Shows the events that are recorded now. */
+  advance(): void {
+    const applied = this.shown?.applied ?? 0
+    const held = this.events.findIndex(({ index }) => index > applied)
+    for (const { show } of this.events.splice(0, held < 0 ? this.events.length : held)) show()
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * Proposes the votes of a node on the outcomes of its batches (`Outcomes.ts`).
+ *
+ * @internal
+ */
+import type { Batch } from "../batch.js"
+import { controlBatch } from "../controlEntries.js"
+import type { Electorate } from "./Electorate.js"
+import type { Outcomes, Unrecorded } from "./Outcomes.js"
+import { maxRefused } from "./verdicts.js"
+
+/** The time between two votes on a batch that stays undecided. */
+const patienceMillis = 100
+
+const maxOutcomesInEntry = 256
+
+/**
+ * A member may never vote: a shared log lists a killed node for a while, and a description may hide that a release has no filter.
+ * So a node stops waiting for it once the log has taken this many of its own entries.
+ */
+const maxRounds = 15
+
+/** After this time, members that disagree are no longer expected to be outvoted soon. */
+const disputeMillis = 1_000
+
+export interface Port {
+  /** The last index that the node has executed. */
+  readonly applied: () => number | undefined
+  readonly now: () => number
+  /** Proposes a control entry. Returns undefined if that is not possible now. */
+  readonly send: (entry: Batch<never>) => { readonly isDone: boolean } | undefined
+}
+
+/** The first of these outcomes, as many as one entry takes. */
+const fitting = (outcomes: ReadonlyArray<Unrecorded>): ReadonlyArray<Unrecorded> => {
+  let keys = 0
+  return outcomes.filter(({ refused }) => (keys += refused?.length ?? 0) <= maxRefused)
+}
+
+export class Voter {
+  private flight: { readonly isDone: boolean } | undefined
+  /** The last index whose outcome this node has proposed. */
+  private proposed = 0
+  /**
+   * The oldest undecided batch: since when it is that, when this node last had a vote under way, its entries in this wait, and
+   * the number of waits that have ended.
+   */
+  private oldest = { index: 0, since: 0, votedAt: 0, rounds: 0, waits: 0 }
+  private sentAt = -Infinity
+  /** When others have voted while this node was away. They may count it as silent until the log has an entry of it. */
+  private missedAt = -Infinity
+
+  constructor(
+    private readonly outcomes: Outcomes,
+    private readonly electorate: Electorate,
+    private readonly port: Port
+  ) {
+    outcomes.onVote = (voter, isEmpty) => {
+      if (voter === electorate.self) {
+        this.oldest.rounds++
+        if (this.isVoting) this.missedAt = -Infinity
+        return
+      }
+      electorate.noteVote(voter)
+      if (!isEmpty && port.now() - this.sentAt >= maxRounds * patienceMillis) this.missedAt = port.now()
+    }
+  }
+
+  /** It ends after a while, because a node without a quorum would try forever. */
+  private get hasMissedVote(): boolean {
+    return this.port.now() - this.missedAt < 5_000
+  }
+
+  get isVoting(): boolean {
+    return this.flight?.isDone === false
+  }
+
+  get hasWork(): boolean {
+    return this.outcomes.unrecorded.length > 0 || this.hasMissedVote
+  }
+
+  /** Why the node takes no commands, if outcomes stay undecided. Nodes that can follow each other settle a tie themselves. */
+  get problem(): string | undefined {
+    const first = this.outcomes.unrecorded[0]
+    if (first?.index !== this.oldest.index || this.outcomes.port.isFollowing) return undefined
+    const opponents = this.port.now() - this.oldest.since < disputeMillis ? [] : first.tally.opponentsOf(first.digest)
+    if (opponents.length === 0) return undefined
+    const names = opponents.join(", ")
+    return `this node decides the commands at log index ${first.index} in another way than ${names}, so a filter on ` +
+      "the keys of a record or `apply` has changed. Neither side has a majority. Start the members that are down, or " +
+      "give all members one release"
+  }
+
+  /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
+  advance(): void {
+    const first = this.outcomes.unrecorded[0]
+    if (first === undefined) return void (this.hasMissedVote && !this.isVoting && this.send([], 1))
+    if (this.outcomes.isOverruled) return
+    const now = this.port.now()
+    if (this.oldest.index !== first.index) {
+      this.oldest = { index: first.index, since: now, votedAt: now, rounds: 0, waits: 0 }
+    }
+    if (this.isVoting) this.oldest.votedAt = now
+    else this.vote(first, now - this.oldest.votedAt >= patienceMillis)
+  }
+
+  private vote({ digest, tally }: Unrecorded, isOverdue: boolean): void {
+    const { electorate, electorate: { self: voter }, oldest, outcomes } = this
+    const isDisputed = tally.opponentsOf(digest).length > 0
+    const isStuck = isDisputed && !outcomes.port.isFollowing
+    if (!isStuck && oldest.rounds >= maxRounds && this.port.now() - oldest.since >= maxRounds * patienceMillis) {
+      electorate.noteSilence((node) => tally.voters.includes(node))
+      oldest.rounds = 0
+      oldest.waits++
+    }
+    // the first voter by name wins a tie, so that the same node restarts each time
+    const rank = tally.voters.filter((node) => node < voter).length
+    const winsTie = isDisputed && !isStuck && tally.isLeading(digest) && oldest.waits > rank
+    const quorum = winsTie ? 1 : electorate.quorum
+    const due = quorum === undefined ? [] : outcomes.unrecorded.slice(0, maxOutcomesInEntry)
+      .filter((one) => isOverdue ? !one.tally.has({ voter, digest: one.digest, quorum }) : one.index > this.proposed)
+    // an entry without votes shows that the log works, and that the others could have voted
+    if (due.length === 0 && (!isOverdue || isStuck)) return
+    this.send(fitting(due), quorum ?? 1)
+  }
+
+  private send(outcomes: ReadonlyArray<Unrecorded>, quorum: number): void {
+    const { choices, isFollowing } = this.outcomes.port
+    const [voter, applied] = [this.electorate.self, isFollowing ? this.port.applied() : undefined]
+    this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter, quorum, applied, choices, outcomes }))
+    if (this.flight === undefined) return
+    this.proposed = Math.max(this.proposed, outcomes.at(-1)?.index ?? 0)
+    this.oldest.votedAt = this.sentAt = this.port.now()
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * The machine that a protocol runs: it applies batches under the version in force, and records their outcomes.
+ *
+ * @internal
+ */
+import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
+import type { Machine } from "../../../ReplicatedStateMachine.js"
+import { type Batch, executable, type Results, type Versioned } from "../batch.js"
+import { batched, imageCodec } from "../batchMachine.js"
+import { hasOutcome, type Outcomes } from "../outcomes/Outcomes.js"
+import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
+import type { StateSize } from "../snapshot/StateSize.js"
+import { beginning } from "./firstVersion.js"
+import type { InitialState } from "./InitialState.js"
+import type { KnownSchemas } from "./KnownSchemas.js"
+import type { Layout } from "./layout.js"
+import { applyOfStages } from "./stagedCodecs.js"
+import { machineAt } from "./stages.js"
+
+/** What the data of a node have recorded about their machine. */
+interface Written<S, C, R> extends Layout {
+  readonly machine: Machine<S, C, R>
+  readonly known: KnownSchemas<S, C, R>
+  readonly initial: InitialState<Versioned<S>>
+  readonly isSigned: boolean
+  readonly readUnder: ReadUnder<Image<Versioned<S>, Results<R>>>
+}
+
+interface Options {
+  readonly size?: StateSize
+  /** Set if snapshots may be in pages. */
+  readonly images?: PagedImages
+  /** Set for an execution apart from the replica, whose states no caller sees. */
+  readonly apart?: Outcomes
+}
+
+/** The state before the first entry of the log. */
+const firstOf = <S, C, R>({ initial, isSigned, known, machine }: Written<S, C, R>): Versioned<S> => {
+  const { history, own: { minVersion } } = known
+  if (isSigned) return initial.state
+  let first = initial.state
+  // a release that a shared log has refused may have recorded its own version
+  if (first.version > Math.max(minVersion, history[0]?.minVersion ?? 1)) {
+    first = { state: machineAt(machine, minVersion).initial, revision: 0, version: minVersion }
+  }
+  return first.version === 1 ? first : { ...first, isAssumed: true }
+}
+
+export const executorOf = <S, C, R>(
+  written: Written<S, C, R>,
+  { apart, images, size }: Options
+): StateMachine<Versioned<S>, Batch<C>, Results<R>> => {
+  const { initial, isSigned, known, machine } = written
+  // signed images are equal at all replicas: they have one layout, and no history
+  const readUnder: typeof written.readUnder = isSigned ? (_, decode) => decode(imageCodec(machine)) : written.readUnder
+  const paging = images && { images, readUnder }
+  const own = batched(machine, size, isSigned || images === undefined ? undefined : written, paging)
+  const apply = machine.migration ? applyOfStages(machine, own, (stage) => batched(stage, size)) : own.apply
+  const [{ minVersion }, outcomes] = [known.own, apart ?? written.outcomes]
+  return {
+    ...own,
+    apply: (given, batch, index, series, sequence) => {
+      const before = beginning(machine, given, batch)
+      // a shared log may have no snapshot
+      if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
+      const execute = () => apply(before, batch, index, series, sequence)
+      if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
+      if (!hasOutcome(batch, sequence ?? 0)) return execute()
+      if (outcomes.isRecording) own.keep?.() // readers get `before` until this batch is recorded
+      return outcomes.execute(index ?? 0, apart === undefined ? before : undefined, execute)
+    },
+    decode: (bytes) => {
+      const image = own.decode(bytes)
+      known.assertMigrations(image.state.version)
+      return image
+    },
+    ...(!isSigned && { renewed: written.renewed }),
+    // a later release may lack the migration, and could not apply the whole log
+    mayInitialChange: !initial.isFixed || machine.migration !== undefined,
+    get initial() {
+      return firstOf(written)
+    }
+  }
+}
