@@ -13,7 +13,7 @@ import { combinations, derivations, originalOf } from "../derivations.js"
 import type { Values } from "../pages/mapEntries.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { partsOf } from "../schema/defaults.js"
-import { filtersKeys, SkipWatcher } from "../schema/recordKeys.js"
+import { choosesByFilter, filtersKeys, SkipWatcher } from "../schema/recordKeys.js"
 import { byLoss, rewriting } from "../schema/variants.js"
 import type { Codec } from "../types.js"
 import type { Conform } from "./Walk.js"
@@ -45,6 +45,9 @@ const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => [...allPar
 
 /** True if a record in the values of a codec has a filter on its keys whose code cannot be compared. */
 export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...schemasOf(codec))
+
+/** True if such a filter may remove a key although the walk keeps keys, because it chooses among index signatures. */
+export const maySkipKeys = <A>(codec: Codec<A>): boolean => [...allPartsOf(...schemasOf(codec))].some(choosesByFilter)
 
 const scrambled = (hash: number, letter: string): number => {
   const product = Math.imul(hash ^ letter.codePointAt(0)!, 0x9e3779b1)

@@ -67,7 +67,7 @@ export const filtersKeys = (ast: AST.AST): boolean =>
   ast._tag === "TypeLiteral" && ast.indexSignatures.some(({ parameter }) => isFiltered(parameter))
 
 /** True for a struct with several index signatures, among which a filter of the application chooses. */
-const choosesByFilter = (ast: AST.AST): ast is AST.TypeLiteral =>
+export const choosesByFilter = (ast: AST.AST): ast is AST.TypeLiteral =>
   ast._tag === "TypeLiteral" && ast.indexSignatures.length > 1 && filtersKeys(ast)
 
 const isPlain = (value: unknown): value is Readonly<Record<string, unknown>> =>

@@ -14,6 +14,8 @@ import type { Log } from "./types.js"
 
 interface Pass {
   readonly note: ReturnType<Outcomes["readAhead"]>
+  /** The control entries that were read. A client may append one twice, and a replica executes only the first. */
+  readonly seen: Set<string>
   /** The entries up to this position were read. */
   position: number
   /** The end of the log when the pass last reached it. */
@@ -36,7 +38,9 @@ export class Lookahead<S, C, R> {
   onLoad(position: number): void {
     const { outcomes, written } = this
     const hasOutcomes = written.mayDrop && written.texts.some(mayRecordOutcomes)
-    this.pass = hasOutcomes ? { note: outcomes.readAhead(position), position, head: Infinity } : undefined
+    this.pass = hasOutcomes
+      ? { note: outcomes.readAhead(position), seen: new Set(), position, head: Infinity }
+      : undefined
   }
 
   /** Ends when the node may execute the entries up to this position. */
@@ -48,8 +52,11 @@ export class Lookahead<S, C, R> {
       yield* forEachPage(log, pass.position, head, (page) =>
         Effect.map(entries.decodeAll(page), (decoded) => {
           for (const { operation, position } of decoded) {
-            if (operation._tag === "Command") pass.note(operation.command, position)
             pass.position = position
+            if (operation._tag !== "Command" || operation.command.size > 0) continue
+            const name = `${operation.session} ${operation.sequence}`
+            if (!pass.seen.has(name)) pass.note(operation.command, position)
+            pass.seen.add(name)
           }
         }))
       pass.position = pass.head = head

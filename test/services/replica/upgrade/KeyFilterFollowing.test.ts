@@ -226,7 +226,7 @@ const oneOf = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => a
 
 it.sim(
   "law: under any filters, cuts and deploys, all nodes have one history, and it has each answer that a caller got",
-  { seeds: sized(6, 200) },
+  { seeds: sized(6, 200), maxTurns: 600_000 },
   quiet(Effect.scoped(Effect.gen(function*() {
     const [[, shape], members] = [yield* oneOf(shapes), ["a", "b", "c", "d"].slice(0, yield* oneOf([2, 3, 3, 4]))]
     const { at, log, problemsOf, restart, start } = yield* onSharedLog(

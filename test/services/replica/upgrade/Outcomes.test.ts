@@ -13,7 +13,7 @@ const replica = () =>
     onAccepted: () => {}
   })
 const vote = (voter, digest) =>
-  controlBatch({ _tag: "Outcomes", voter, quorum: 1, choices: 1, outcomes: [{ index: 4, digest }] })
+  controlBatch({ _tag: "Outcomes", voter, quorum: 1, choices: 1, outcomes: [{ index: 4, basis: 0, digest }] })
 const execute = (outcomes) => outcomes.execute(4, {}, () => ({ result: { results: [1] } }))
 const signedBy = (node) => 8 + nodes.indexOf(node)
 

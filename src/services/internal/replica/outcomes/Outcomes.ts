@@ -25,20 +25,18 @@ import { mayHaveKeyFilter } from "../../../../codec/description/ownFilters.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
-import { type BatchOutcome, controlOf, type Outcome } from "../controlEntries.js"
+import { controlOf, type Outcome } from "../controlEntries.js"
 import { parse } from "../upgrade/descriptions.js"
 import { nodeOf } from "../upgrade/edits.js"
 import { isCheckedAt } from "../values/check.js"
 import { Ballots, type Signers, Tally } from "./Tally.js"
-import { Verdicts } from "./verdicts.js"
+import { mixed, Verdicts } from "./verdicts.js"
 
 /** False if the release of this text has certainly recorded no outcomes. */
 export const mayRecordOutcomes = (text: string): boolean => {
   const { migrations, state } = parse(text)
   return [state, ...migrations.map(([, later]) => later)].some((one) => one !== null && mayHaveKeyFilter(nodeOf(one)))
 }
-
-const mixed = (hash: number, number: number): number => Math.imul(hash ^ number, 16_777_619) >>> 0
 
 /** A hash of the positions of the failed commands, and of the lost keys. A command whose result has no encoding was executed. */
 const digestOf = ({ results }: Results<unknown>, lost: number): number => {
@@ -81,11 +79,12 @@ interface Port {
 }
 
 /** A batch that this node has executed, and whose outcome the log has not decided. */
-export interface Unrecorded extends BatchOutcome {
+export interface Unrecorded extends Outcome {
+  readonly index: number
   readonly before: Versioned<unknown>
   readonly tally: Tally
-  /** True if an operator has accepted that it differs from the recorded outcome. */
-  readonly isAccepted: boolean
+  /** The recorded digest, if the node has tried to follow it and has failed. */
+  readonly missed: number | undefined
 }
 
 export class Outcomes {
@@ -176,12 +175,15 @@ export class Outcomes {
     const own = outcomeOf(apply, new Verdicts(isFollowing ? "list" : "decide"))
     const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
     const followed = isRight ? own : this.follow(index, recorded![0]!, apply)
-    if (followed === undefined) this.refuse(index)
+    const isHeld = isRecording && before !== undefined
+    // the cause may be an earlier batch on which the node is about to be overruled, and `confirm` comes to that one first
+    if (followed === undefined && !(isHeld && isFollowing)) this.refuse(index)
     const { applied, digest, refused } = followed ?? own
-    if (isRecording && before !== undefined) {
+    if (isHeld) {
       // a node that has restarted executes its batches again
       while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
-      this.unrecorded.push({ index, digest, refused, before, tally: new Tally(), isAccepted: followed === undefined })
+      const missed = followed === undefined ? recorded![0]!.digest : undefined
+      this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally() })
       this.isOverruled = false
     }
     return applied
@@ -209,19 +211,19 @@ export class Outcomes {
     if (!this.port.isRecording) return
     const nodes = this.port.signers?.nodes
     const ballot = this.ballots.read(entry, position, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
-    if (ballot === undefined) return
+    if (ballot === undefined || this.isOverruled) return
     this.onVote(ballot.voter, ballot.isEmpty)
-    this.keepUnrecorded(({ digest, index, isAccepted, tally }) => {
-      const vote = ballot.votes.get(index)
-      if (vote !== undefined) tally.add(vote)
-      const [decided] = tally.decided
-      if (decided !== undefined && decided.digest !== digest && !isAccepted) this.giveWay(index, decided)
+    this.keepUnrecorded((batch) => {
+      const vote = ballot.votes.get(batch.index)
+      if (vote !== undefined) batch.tally.add(vote)
+      const [decided] = batch.tally.decided
+      if (decided !== undefined && decided.digest !== batch.digest) this.giveWay(batch, decided)
       return decided === undefined
     })
   }
 
-  private giveWay(index: number, decided: Outcome): void {
-    if (decided.refused === undefined || !this.port.isFollowing) return this.refuse(index)
+  private giveWay({ index, missed }: Unrecorded, decided: Outcome): void {
+    if (missed === decided.digest || decided.refused === undefined || !this.port.isFollowing) return this.refuse(index)
     this.record(index, [decided])
     this.isOverruled = true
     this.onOverruled(index)

@@ -5,49 +5,55 @@
  * @internal
  */
 import type { Batch } from "../batch.js"
-import { controlOf, type Outcome } from "../controlEntries.js"
+import { type BatchOutcome, controlOf, type Outcome } from "../controlEntries.js"
 
 /** One member's vote for the outcome of one batch. */
-export interface Vote extends Outcome {
+export interface Vote extends Omit<BatchOutcome, "index"> {
   readonly voter: string
   /** The number of equal votes with which this one decides the outcome. */
   readonly quorum: number
+  readonly applied?: number | undefined
 }
+
+const areEqual = (a: Vote, b: Vote): boolean => a.digest === b.digest && a.basis === b.basis
 
 /** The votes on one batch. Only the latest vote of a member counts, because it may have been restarted with another release. */
 export class Tally {
-  /** The votes that have completed a quorum, one for each digest. The first one has the outcome. */
-  readonly decided: Array<Vote> = []
+  /** The outcomes that have had their quorum. The first one is true. */
+  readonly decided: Array<Outcome> = []
   private readonly votes = new Map<string, Vote>()
 
   add(vote: Vote): void {
-    const { digest, quorum, voter } = vote
-    this.votes.set(voter, vote)
-    if (this.countOf(digest) >= quorum && !this.decided.some((one) => one.digest === digest)) this.decided.push(vote)
+    this.votes.set(vote.voter, vote)
+    const equal = [...this.votes.values()].filter((one) => areEqual(one, vote))
+    if (equal.length < vote.quorum || this.decided.some(({ digest }) => digest === vote.digest)) return
+    // a voter that had read less may have been overruled on an earlier batch, and then has refused other keys
+    this.decided.push(equal.reduce((best, one) => (one.applied ?? 0) > (best.applied ?? 0) ? one : best))
   }
 
-  private countOf(digest: number): number {
-    return [...this.votes.values()].filter((one) => one.digest === digest).length
+  /** True if the member has cast this vote, and has not asked for a larger quorum. */
+  has(vote: Vote): boolean {
+    const cast = this.votes.get(vote.voter)
+    return cast !== undefined && areEqual(cast, vote) && cast.quorum <= vote.quorum
   }
 
-  /** True if no other digest has more votes. */
-  isLeading(digest: number): boolean {
-    return [...this.votes.values()].every((one) => this.countOf(one.digest) <= this.countOf(digest))
-  }
-
-  /** True if the member has voted for this digest, and has not asked for a larger quorum. */
-  has({ digest, quorum, voter }: Vote): boolean {
-    const vote = this.votes.get(voter)
-    return vote?.digest === digest && vote.quorum <= quorum
+  /** The votes that can decide the oldest undecided batch. The others were cast while an earlier one was undecided. */
+  private get current(): ReadonlyArray<Vote> {
+    return [...this.votes.values()].filter(({ basis }) => basis === 0)
   }
 
   get voters(): ReadonlyArray<string> {
-    return [...this.votes.keys()]
+    return this.current.map(({ voter }) => voter)
   }
 
   /** The members that have voted for another digest. */
   opponentsOf(digest: number): ReadonlyArray<string> {
-    return [...this.votes.values()].filter((one) => one.digest !== digest).map(({ voter }) => voter)
+    return this.current.filter((one) => one.digest !== digest).map(({ voter }) => voter)
+  }
+
+  /** True if no other digest has more votes. */
+  isLeading(digest: number): boolean {
+    return this.current.every((one) => this.opponentsOf(one.digest).length >= this.opponentsOf(digest).length)
   }
 }
 
@@ -77,10 +83,16 @@ export class Ballots {
     const voter = signer ?? entry.voter
     const quorum = signers === undefined || voter === signers.node ? entry.quorum : signers.faults + 1
     const votes = new Map<number, Vote>()
-    if (!this.isOvertaken(entry.applied, position, quorum)) {
-      for (const { digest, index, refused } of entry.outcomes) {
-        votes.set(index, { voter, quorum, digest, refused: entry.choices === this.choices ? refused : undefined })
-      }
+    const { applied, choices } = entry
+    for (const { basis, digest, index, refused } of this.isOvertaken(applied, position, quorum) ? [] : entry.outcomes) {
+      votes.set(index, {
+        voter,
+        quorum,
+        applied,
+        basis,
+        digest,
+        refused: choices === this.choices ? refused : undefined
+      })
     }
     if (entry.outcomes.length > 0) this.positions.set(quorum, position)
     return { voter, isEmpty: entry.outcomes.length === 0, votes }

@@ -4,10 +4,10 @@
  * @internal
  */
 import type { Batch } from "../batch.js"
-import { controlBatch } from "../controlEntries.js"
+import { type BatchOutcome, controlBatch } from "../controlEntries.js"
 import type { Electorate } from "./Electorate.js"
 import type { Outcomes, Unrecorded } from "./Outcomes.js"
-import { maxRefused } from "./verdicts.js"
+import { maxRefused, mixed } from "./verdicts.js"
 
 /** The time between two votes on a batch that stays undecided. */
 const patienceMillis = 100
@@ -31,16 +31,24 @@ export interface Port {
   readonly send: (entry: Batch<never>) => { readonly isDone: boolean } | undefined
 }
 
-/** The first of these outcomes, as many as one entry takes. */
-const fitting = (outcomes: ReadonlyArray<Unrecorded>): ReadonlyArray<Unrecorded> => {
-  let keys = 0
-  return outcomes.filter(({ refused }) => (keys += refused?.length ?? 0) <= maxRefused)
+/**
+ * The oldest undecided outcomes, as many as one entry takes. An entry always begins with the oldest, so that no batch is decided
+ * before an earlier one. The journal of PBFT has no order from which a start could tell which basis was the latest, so it has none.
+ */
+const ballotOf = ({ port, unrecorded }: Outcomes): ReadonlyArray<BatchOutcome & { readonly of: Unrecorded }> => {
+  let [basis, keys] = [0, 0]
+  return unrecorded.slice(0, maxOutcomesInEntry).map((of) => {
+    const { digest, index, refused } = of
+    const outcome = { index, basis, digest, refused, of }
+    if (digest !== 0 && port.signers === undefined) basis = mixed(mixed(basis, index), digest)
+    return outcome
+  }).filter(({ refused }) => (keys += refused?.length ?? 0) <= maxRefused)
 }
 
 export class Voter {
   private flight: { readonly isDone: boolean } | undefined
-  /** The last index whose outcome this node has proposed. */
-  private proposed = 0
+  /** The basis with which this node has last proposed each outcome. */
+  private readonly proposed = new WeakMap<Unrecorded, number>()
   /**
    * The oldest undecided batch: since when it is that, when this node last had a vote under way, its entries in this wait, and
    * the number of waits that have ended.
@@ -117,19 +125,21 @@ export class Voter {
     const rank = tally.voters.filter((node) => node < voter).length
     const winsTie = isDisputed && !isStuck && tally.isLeading(digest) && oldest.waits > rank
     const quorum = winsTie ? 1 : electorate.quorum
-    const due = quorum === undefined ? [] : outcomes.unrecorded.slice(0, maxOutcomesInEntry)
-      .filter((one) => isOverdue ? !one.tally.has({ voter, digest: one.digest, quorum }) : one.index > this.proposed)
-    // an entry without votes shows that the log works, and that the others could have voted
-    if (due.length === 0 && (!isOverdue || isStuck)) return
-    this.send(fitting(due), quorum ?? 1)
+    const ballot = ballotOf(outcomes)
+    const isDue = quorum !== undefined &&
+      ballot.some(({ basis, digest, of }) =>
+        isOverdue ? !of.tally.has({ voter, basis, digest, quorum }) : this.proposed.get(of) !== basis
+      )
+    if (isDue) {
+      if (this.send(ballot, quorum)) { for (const { basis, of } of ballot) this.proposed.set(of, basis) }
+    } else if (isOverdue && !isStuck) this.send([], 1) // it shows that the log works, and that the others could have voted
   }
 
-  private send(outcomes: ReadonlyArray<Unrecorded>, quorum: number): void {
+  private send(outcomes: ReadonlyArray<BatchOutcome>, quorum: number): boolean {
     const { choices, isFollowing } = this.outcomes.port
     const [voter, applied] = [this.electorate.self, isFollowing ? this.port.applied() : undefined]
     this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter, quorum, applied, choices, outcomes }))
-    if (this.flight === undefined) return
-    this.proposed = Math.max(this.proposed, outcomes.at(-1)?.index ?? 0)
-    this.oldest.votedAt = this.sentAt = this.port.now()
+    if (this.flight !== undefined) this.oldest.votedAt = this.sentAt = this.port.now()
+    return this.flight !== undefined
   }
 }

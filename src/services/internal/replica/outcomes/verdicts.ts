@@ -9,6 +9,10 @@ import { type Referee, withReferee } from "../../../../codec/conformance/keyRefe
 /** Keeps a vote far below the smallest append of an engine. Other releases cannot follow a batch that refuses more keys. */
 export const maxRefused = 8_192
 
+/** Adds a number to a hash. */
+export const mixed = (hash: number, number: number): number =>
+  Math.imul((Math.imul(hash, 0x9e3779b1) >>> 1) ^ hash ^ number, 16_777_619) >>> 0
+
 /** A value as it is stored, and the measure of the keys that filters have removed from it (`Walk.lost`). */
 export interface Conformed<A> {
   readonly value: A
@@ -20,6 +24,8 @@ let running: Verdicts | undefined
 
 export class Verdicts {
   lost = 0
+  /** A refusal holds only for the check with this number, because another command may keep the key beside older ones. */
+  private checks = 0
   private readonly listed = new Set<number>()
   private isAmbiguous = false
 
@@ -39,8 +45,9 @@ export class Verdicts {
 
   judge<A>(check: () => Conformed<A>): A {
     const { mode } = this
+    this.checks++
     const { lost, value } = typeof mode === "object"
-      ? withReferee(imposing(mode.imposed), check)
+      ? withReferee(imposing(mode.imposed, this.checks), check)
       : mode === "list"
       ? this.listing(check)
       : check()
@@ -65,8 +72,8 @@ export class Verdicts {
       try {
         return verdict = isAccepted()
       } finally {
-        if (verdict) accepted.add(id)
-        else if (this.listed.size <= maxRefused) this.listed.add(id)
+        if (verdict) accepted.add(mixed(id, this.checks))
+        else if (this.listed.size <= maxRefused) this.listed.add(mixed(id, this.checks))
       }
     }
     try {
@@ -89,8 +96,8 @@ const within = <A>(verdicts: Verdicts, run: () => A): A => {
   }
 }
 
-const imposing = (refused: ReadonlySet<number>): Referee => ({ id, isAccepted, isAlwaysStorable }) =>
-  !refused.has(id) && (isAlwaysStorable || isAccepted())
+const imposing = (refused: ReadonlySet<number>, check: number): Referee => ({ id, isAccepted, isAlwaysStorable }) =>
+  !refused.has(mixed(id, check)) && (isAlwaysStorable || isAccepted())
 
 /** Runs the check of a state, as a part of the running batch if there is one. */
 export const judged = <A>(check: () => Conformed<A>): A => running === undefined ? check().value : running.judge(check)

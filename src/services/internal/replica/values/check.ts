@@ -9,6 +9,7 @@
  * @internal
  */
 import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
+import { maySkipKeys } from "../../../../codec/conformance/keyLosses.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../codec/derivations.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
@@ -65,19 +66,23 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
     walk.onPart = guards.next()
     try {
       // `initial` has not been checked
-      let conformed = conform(state, after, revision === 1 ? nothing : before, walk)
-      const earlier = walk.lost > 0 ? lostIn(before, after) : 0
-      const lost = Math.max(0, walk.lost - earlier)
-      // the filter has become narrower, and must not delete the keys that were stored before
-      if (earlier > 0 && revision !== 1) conformed = conform(state, after, before, walk.keepingKeys())
-      if (isData) walk.onPart?.(conformed)
-      return { value: conformed, lost }
+      const value = conform(state, after, revision === 1 ? nothing : before, walk)
+      const earlier = walk.lost > 0 && revision !== 1 ? lostIn(before, after) : 0
+      const conformed = earlier === 0 ? { value, lost: walk.lost } : keepingKeys(after, before, walk, earlier)
+      if (isData) walk.onPart?.(conformed.value)
+      return conformed
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
       if (error instanceof Misfit && isRepair(after, before, revision)) return { value: after, lost: 0 }
       throw error instanceof Misfit && other?._tag === "Wider" ? undecided(name, error) : explained(error)
     }
   }
+  /** The filter has become narrower, and must not delete the keys that were stored before. So it deletes none, if possible. */
+  const keepingKeys = (after: S, before: S, walk: Walk, earlier: number): Conformed<S> => ({
+    // the sign tells it from a replica that has removed the same keys
+    lost: walk.lost > earlier && maySkipKeys(state) ? earlier - walk.lost : 0,
+    value: conform(state, after, before, walk.keepingKeys())
+  })
   const lostIn = (value: S, other: S): number => {
     const walk = new Walk("state")
     try {
