@@ -1,8 +1,8 @@
 /** The peers from the folder in BENCH_PEERS. Restate and workerd listen on loopback only, and keep their data on disk. */
-import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join, resolve } from "node:path"
+import { hasLaterNode, laterNode } from "../../harness/LaterNode.js"
 import { temporaryFolder } from "../../harness/Machine.js"
 import { freePorts } from "../../harness/Ports.js"
 import { spawnLeashed } from "../replicated/processes.js"
@@ -20,14 +20,6 @@ export const peerVersion = (name: string): string => {
   const file = join(modules, name, "package.json")
   return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")).version : ""
 }
-
-/** The Node.js for the peers and the edition that need version 22. */
-export const laterNode = process.env["BENCH_PEERS_NODE"] ?? process.execPath
-
-export const laterNodeVersion = (): string =>
-  spawnSync(laterNode, ["--version"], { encoding: "utf8" }).stdout?.trim() ?? ""
-
-export const hasLaterNode = (): boolean => Number.parseInt(laterNodeVersion().slice(1)) >= 22
 
 /** On an earlier Node.js the SDK of Restate does not serve, and the benchmark would wait for it forever. */
 export const isInstalled = (name: string): boolean =>

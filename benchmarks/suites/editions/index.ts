@@ -4,10 +4,10 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { root, versionOf } from "../../harness/Checkout.js"
+import { hasLaterNode, laterNode, laterNodeVersion } from "../../harness/LaterNode.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { actor } from "../actor/index.js"
 import { durable } from "../durable/index.js"
-import { hasLaterNode, laterNode, laterNodeVersion } from "../durable/peers.js"
 
 const requires = {
   installed: hasLaterNode,

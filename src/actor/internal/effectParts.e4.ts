@@ -1,3 +1,5 @@
+import * as Effect from "effect/Effect"
+
 export { getCurrentVersion } from "effect/Version"
 
 export const supportedRange = "~4.2.1"
@@ -14,6 +16,14 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   _interruptedCause: ["undefined", "object"]
 }
 
-export const programParts: Readonly<Record<string, ReadonlyArray<string>>> = {}
+/** The parts of the programs that `shortPath.e4.ts` runs by hand. */
+export const programParts: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "~effect/Effect/identifier": ["string"],
+  "~effect/Effect/evaluate": ["function"],
+  "~effect/Effect/args": ["object"],
+  "~effect/Effect/successCont": ["function"]
+}
 
-export const programs = (): ReadonlyArray<object> => []
+const first = Effect.sync(() => undefined)
+
+export const programs = (): ReadonlyArray<object> => [Effect.as(first, 0), Effect.flatMap(first, Effect.succeed)]

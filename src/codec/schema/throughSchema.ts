@@ -10,8 +10,9 @@ import { foreignClassOf, schemaOf } from "./effectTypes.js"
 import { notA, withoutHint } from "./hints.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./node.js"
-import { keepingKeys, refusingLostKeys, skipsIn, SkipWatcher } from "./recordKeys.js"
+import { keepingKeys } from "./recordKeys.js"
 import { encodedSide, encodingOf } from "./sides.js"
+import { refusingLostKeys, skipsIn, SkipWatcher } from "./skippedKeys.js"
 import { byLoss, unfiltered } from "./variants.js"
 
 const [preserving, lossless] = [byLoss(true), byLoss(false)]

@@ -1,5 +1,5 @@
 /** The replicas of a cluster vote on what a filter on keys has decided, so that a release with another filter stops alone. */
-import { Cause, Clock, Context, Effect, Exit, Fiber, Layer, Random, Schema, Stream } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Layer, Random, Schema, Stream } from "effect"
 import { FaultInjection, Network, NodeId, Pbft, ReplicatedStateMachine, Storage } from "synod"
 import { expect } from "vitest"
 import { it } from "../../../simulated.js"

@@ -1,5 +1,5 @@
 /** The code of a filter on the keys of a record can differ between releases. A key that is stored must outlast a narrower one. */
-import { Context, Effect, Layer, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { Codec, LogConsensus, MemoryLog, ReplicatedStateMachine, SharedLog } from "synod"
 import { expect } from "vitest"
 import { it } from "../../../simulated.js"
