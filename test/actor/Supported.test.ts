@@ -39,7 +39,7 @@ describe("the supported versions of Effect", () => {
     Effect.gen(function*() {
       const fiber = yield* fiberWithout("")
       for (const part of Object.keys(programParts)) {
-        expect(() => assertSupported(fiber, [{ _op: "Async" }])).toThrow(`lacks ${part}`)
+        expect(() => assertSupported(fiber, [{ _op: "Async" }])).toThrow(new RegExp(`lacks .*${part}`))
       }
     }))
 })

@@ -10,6 +10,7 @@ import * as AST from "effect/SchemaAST"
 import * as Schemas from "../../edition/Schemas.js"
 import { Writer } from "../bytes.js"
 import { combinations, derivations, originalOf } from "../derivations.js"
+import { nameOf } from "../description/shape.js"
 import type { Values } from "../pages/mapEntries.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { partsOf } from "../schema/defaults.js"
@@ -58,15 +59,30 @@ const scrambled = (hash: number, letter: string): number => {
 /** A positive hash. It is not linear, so that the sums of different keys differ. */
 export const weightOf = (key: unknown): number => (Array.from(String(key)).reduce(scrambled, 1) >>> 4) + 1
 
-/** Returns a function that adds up the weights of the different keys of a value which the filters of this Schema refuse. */
+/** What the filters of one name have said about one key. */
+interface Answers {
+  readonly refusing: Set<unknown>
+  isAccepted: boolean
+}
+
+/**
+ * Returns a function that adds up the weights of the different keys of a value which the filters of this Schema refuse. If filters
+ * of one name disagree, the number of those that refuse counts too.
+ */
 const refusalCounter = (root: AST.AST): (value: unknown) => number => {
-  const refused = new Set<unknown>()
-  const watched = (key: AST.AST): AST.AST =>
-    key._tag !== "Refinement" ? key : new AST.Refinement(watched(key.from), (one, options, self) => {
-      const issue = key.filter(one, options, self)
-      if (Option.isSome(issue)) refused.add(one)
+  const answers = new Map<string, Answers>()
+  const watched = (key: AST.AST): AST.AST => {
+    if (key._tag !== "Refinement") return key
+    const name = nameOf(key)
+    return new AST.Refinement(watched(key.from), (one, options, self) => {
+      const [issue, question] = [key.filter(one, options, self), `${name} ${one}`]
+      const given = answers.get(question) ?? { refusing: new Set(), isAccepted: false }
+      answers.set(question, given)
+      if (Option.isSome(issue)) given.refusing.add(key.filter)
+      else given.isAccepted = true
       return issue
     }, key.annotations)
+  }
   const encode = Schemas.encoderOf(
     byLoss(true)(
       rewriting((ast) => {
@@ -79,9 +95,13 @@ const refusalCounter = (root: AST.AST): (value: unknown) => number => {
     )
   )
   return (value) => {
-    refused.clear()
     Either.try(() => encode(value))
-    return [...refused].reduce<number>((sum, key) => sum + weightOf(key), 0)
+    let sum = 0
+    for (const [question, { isAccepted, refusing: { size } }] of answers) {
+      if (size > 0) sum += weightOf(question) * (isAccepted ? 1 + size : 1)
+    }
+    answers.clear()
+    return sum
   }
 }
 

@@ -25,8 +25,8 @@ export type Control =
     readonly _tag: "Outcomes"
     readonly voter: string
     readonly quorum: number
-    /** The last index that the voter had executed. Only the nodes of a shared log say it. */
-    readonly applied?: number | undefined
+    /** The last index that the voter had executed. */
+    readonly applied: number
     /** The hash of `choicesOf` for the release of the voter. */
     readonly choices: number
     readonly outcomes: ReadonlyArray<BatchOutcome>
@@ -41,11 +41,6 @@ export interface Outcome {
 
 export interface BatchOutcome extends Outcome {
   readonly index: number
-  /**
-   * A hash of the voter's undecided outcomes before this one, apart from those with the digest 0. Votes with different hashes do
-   * not add up, because they may come from different states.
-   */
-  readonly basis: number
 }
 
 /** Synod 0.1.0 and 0.2.0 refuse all but the first kind. */
@@ -68,23 +63,23 @@ export const controlBatch = (control: Control): Batch<never> => {
     for (const number of [control.from, control.to]) writer.varint(number)
   } else if (control._tag === "Outcomes") {
     writer.u8(SKIP)
-    for (const number of [noRevision, control.quorum, control.applied ?? 0, control.choices]) writer.varint(number)
+    for (const number of [noRevision, control.quorum, control.applied, control.choices]) writer.varint(number)
     writer.string(control.voter)
-    for (const { basis, digest, index, refused } of control.outcomes) {
-      for (const number of [index, basis, digest, (refused?.length ?? -1) + 1, ...refused ?? []]) writer.varint(number)
+    for (const { digest, index, refused } of control.outcomes) {
+      for (const number of [index, digest, (refused?.length ?? -1) + 1, ...refused ?? []]) writer.varint(number)
     }
   }
   return new Batch<never>([], writer.finish(), () => [])
 }
 
 const votesIn = (reader: Reader, quorum: number): Control => {
-  const [applied, choices, voter] = [reader.varint() || undefined, reader.varint(), reader.string()]
+  const [applied, choices, voter] = [reader.varint(), reader.varint(), reader.string()]
   const outcomes: Array<BatchOutcome> = []
   while (reader.remaining > 0) {
-    const [index, basis, digest, length] = [reader.varint(), reader.varint(), reader.varint(), reader.varint() - 1]
+    const [index, digest, length] = [reader.varint(), reader.varint(), reader.varint() - 1]
     if (length > reader.remaining) reader.fail("a vote lists more keys than it has")
     const refused = length < 0 ? undefined : Array.from({ length }, () => reader.varint())
-    outcomes.push({ index, basis, digest, refused })
+    outcomes.push({ index, digest, refused })
   }
   return { _tag: "Outcomes", voter, quorum, applied, choices, outcomes }
 }

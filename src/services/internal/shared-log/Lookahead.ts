@@ -1,25 +1,44 @@
 /**
- * Reads the recorded outcomes of batches before a node executes them (`../replica/outcomes/Outcomes.ts`). It does so from each
- * snapshot that the node loads until the node has reached the end of the log, because the votes on a batch come after it.
+ * Reads the log ahead of a node that catches up, so that the node knows the recorded outcome of a batch before it executes it
+ * (`../replica/outcomes/Outcomes.ts`). The pages wait here until the node asks for them, so none is read twice.
  *
  * @internal
  */
 import * as Effect from "effect/Effect"
 import { NodeHalted } from "../../../node/NodeError.js"
+import type { LogCompacted, LogError } from "../../SharedLogError.js"
 import { mayRecordOutcomes, type Outcomes } from "../replica/outcomes/Outcomes.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Entries } from "./entries.js"
-import { forEachPage } from "./pages.js"
-import type { Log } from "./types.js"
+import { isImport } from "./import.js"
+import { entriesAfter, firstEntries } from "./pages.js"
+import type { Log, Page } from "./types.js"
 
+/** The votes on a batch follow it closely, because a node stops proposing while too many batches are undecided. */
+const maxEntries = 4_096
+const maxBytes = 16_777_216
+
+/** The reading from one position until the node has caught up. */
 interface Pass {
   readonly note: ReturnType<Outcomes["readAhead"]>
   /** The control entries that were read. A client may append one twice, and a replica executes only the first. */
   readonly seen: Set<string>
-  /** The entries up to this position were read. */
-  position: number
-  /** The end of the log when the pass last reached it. */
-  head: number
+  pages: Array<Page>
+  /** The pages have the entries after `from`, and up to `through`. */
+  from: number
+  through: number
+  limit: number
+  /** The last index with a recorded outcome. Batches are decided in their order. */
+  decided: number
+  /** The end of the log when the pass began. */
+  head: number | undefined
+  /** True if the last page was not full. */
+  isAtEnd: boolean
+}
+
+const isFull = ({ pages }: Pass): boolean => {
+  const entries = pages.flatMap((page) => page.entries)
+  return entries.length >= maxEntries || entries.reduce((sum, { data }) => sum + data.length, 0) >= maxBytes
 }
 
 export class Lookahead<S, C, R> {
@@ -35,37 +54,59 @@ export class Lookahead<S, C, R> {
   ) {}
 
   /** The node continues from the snapshot at this position, or from the beginning. */
-  onLoad(position: number): void {
+  onLoad(from: number): void {
     const { outcomes, written } = this
-    const hasOutcomes = written.mayDrop && written.texts.some(mayRecordOutcomes)
-    this.pass = hasOutcomes
-      ? { note: outcomes.readAhead(position), seen: new Set(), position, head: Infinity }
-      : undefined
+    if (!written.mayDrop || !written.texts.some(mayRecordOutcomes)) return
+    const empty = {
+      seen: new Set<string>(),
+      pages: [],
+      limit: firstEntries,
+      decided: 0,
+      head: undefined,
+      isAtEnd: false
+    }
+    this.pass = { ...empty, note: outcomes.readAhead(from), from, through: from }
   }
 
-  /** Ends when the node may execute the entries up to this position. */
-  cover(through: number) {
-    const { entries, log, pass } = this
-    if (pass === undefined) return Effect.void
-    const read = Effect.gen(this, function*() {
-      const [isLast, head] = [through >= pass.head, yield* log.head]
-      yield* forEachPage(log, pass.position, head, (page) =>
-        Effect.map(entries.decodeAll(page), (decoded) => {
-          for (const { operation, position } of decoded) {
-            pass.position = position
-            if (operation._tag !== "Command" || operation.command.size > 0) continue
-            const name = `${operation.session} ${operation.sequence}`
-            if (!pass.seen.has(name)) pass.note(operation.command, position)
-            pass.seen.add(name)
-          }
-        }))
-      pass.position = pass.head = head
-      if ((isLast || through >= head) && this.pass === pass) this.pass = undefined
+  /** Like `Log.read`, but `limit` holds only when the node has caught up. */
+  readonly read = (after: number, limit: number): Effect.Effect<Page, LogCompacted | LogError | NodeHalted> =>
+    this.pass === undefined ? this.log.read(after, limit) : this.lock.withPermits(1)(Effect.gen(this, function*() {
+      // the node may have executed entries that it has appended itself
+      if (this.pass !== undefined && after > this.pass.through) this.onLoad(after)
+      const { pass } = this
+      if (pass === undefined || after < pass.from) return yield* this.log.read(after, limit)
+      pass.pages = pass.pages.filter(({ through }) => through > after)
+      pass.from = after
+      pass.head ??= yield* this.log.head
+      const hasCaughtUp = () => pass.isAtEnd && pass.through >= pass.head!
+      while (!hasCaughtUp() && pass.decided < (pass.pages[0]?.through ?? Infinity) && !isFull(pass)) {
+        yield* this.extend(pass)
+      }
+      const [page] = pass.pages
+      if (page !== undefined) return { ...page, entries: page.entries.filter(({ position }) => position > after) }
+      if (this.pass === pass) this.pass = undefined
+      return yield* this.log.read(after, limit)
+    }))
+
+  private extend(pass: Pass) {
+    return Effect.gen(this, function*() {
+      const page = yield* this.log.read(pass.through, pass.limit)
+      // the replay halts at an entry that this node cannot read, and says why
+      const decoded = yield* Effect.catchAllDefect(
+        this.entries.decodeAll(page.entries.filter((entry) => !isImport(entry))),
+        (defect) => defect instanceof NodeHalted ? Effect.succeed([]) : Effect.die(defect)
+      )
+      for (const { operation, position } of decoded) {
+        if (operation._tag !== "Command" || operation.command.size > 0) continue
+        const name = `${operation.session} ${operation.sequence}`
+        if (!pass.seen.has(name)) pass.decided = Math.max(pass.decided, pass.note(operation.command, position))
+        pass.seen.add(name)
+      }
+      pass.isAtEnd = page.entries.length < pass.limit
+      pass.limit = entriesAfter(page.entries, pass.limit)
+      if (page.through <= pass.through) pass.head = pass.through // the log has nothing more, whatever its head says
+      else pass.pages.push(page)
+      pass.through = Math.max(pass.through, page.through)
     })
-    // the replay halts at an entry that this node cannot read, and says why
-    return Effect.catchAllDefect(
-      this.lock.withPermits(1)(read),
-      (defect) => defect instanceof NodeHalted ? Effect.void : Effect.die(defect)
-    )
   }
 }

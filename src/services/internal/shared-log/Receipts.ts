@@ -24,6 +24,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { isUndeclared } from "../../../codec/translation/edits.js"
 import { shielded } from "../../../edition/Waits.js"
+import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { LogCompacted, LogUnavailable } from "../../SharedLogError.js"
 import { cached } from "../replica/upgrade/BatchReader.js"
@@ -108,7 +109,8 @@ export class Receipts<S, C, R> {
       if (saved >= this.attempted) return
       yield* this.write(this.attempted)
       yield* this.decide(saved)
-      yield* this.saveAt(this.attempted)
+      // the other nodes may still outvote this release. Without their decision the stop is like a kill
+      for (let tries = 0; tries < 4 && !(yield* this.saveAt(this.attempted, true)); tries++) yield* Durations.sleep(500)
     })
     return Effect.asVoid(shielded(Effect.raceFirst(Effect.exit(save), Standstill.deadline(stopMillis))))
   })
@@ -140,17 +142,20 @@ export class Receipts<S, C, R> {
     })
   }
 
-  private saveAt(position: number) {
+  /** Returns false if it has left the snapshot for later. An announcer has waited for the outcomes, if its release has any. */
+  private saveAt(position: number, needsOutcomes = false) {
     const { entries, hold, log, written } = this
     return this.replays.withPermits(1)(Effect.gen(function*() {
-      const data = yield* imageAt(log, entries, written, position)
-      if (data === undefined) return
+      const image = yield* imageAt(log, entries, written, position)
+      if (image === undefined) return true
+      if (needsOutcomes && !image.isDecided) return false
       // a third release may have fields that this one lacks
       if (!(yield* hold.allowsSave(position, []))) {
         const detail = hold.problem ?? `the snapshot at position ${position} is not saved yet`
         return yield* new LogUnavailable({ engine: "The shared log", detail })
       }
-      yield* log.snapshot.save(entries.snapshot(position, data, log.limits.pieceBytes))
+      yield* log.snapshot.save(entries.snapshot(position, image.data, log.limits.pieceBytes))
+      return true
     }))
   }
 }

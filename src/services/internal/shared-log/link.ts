@@ -23,9 +23,10 @@ import type { Growth } from "./Growth.js"
 import { isImport } from "./import.js"
 import { keepCampaigning } from "./leadership.js"
 import type { Lookahead } from "./Lookahead.js"
+import { entriesAfter, firstEntries } from "./pages.js"
 import type { Receipts } from "./Receipts.js"
 import type { SnapshotHold } from "./SnapshotHold.js"
-import type { Appended, Entry, Log } from "./types.js"
+import type { Appended, Log } from "./types.js"
 
 /** The node must stop, and must not start again from the same log. */
 interface Halt {
@@ -50,21 +51,6 @@ const actions = {
   Save: "save a snapshot of"
 }
 
-/**
- * A node applies a page of entries in one step, and does nothing else meanwhile. So it asks for about this number of
- * bytes, by the size of the entries that it read last.
- */
-const pageBytes = 262_144
-const firstEntries = 4
-const mostEntries = 256
-
-/** Returns the number of entries for the page after this one. It at most doubles, because later entries may be longer. */
-const entriesAfter = (page: ReadonlyArray<Entry>, asked: number): number => {
-  if (page.length === 0) return asked
-  const bytes = page.reduce((sum, { data }) => sum + data.length, 1)
-  return Math.min(2 * asked, mostEntries, Math.ceil(page.length * pageBytes / bytes))
-}
-
 /** What a node knows of its log and of the other nodes that use it. */
 export interface Contact {
   /** Why the last request failed. `undefined` if it succeeded. */
@@ -72,7 +58,7 @@ export interface Contact {
   members: () => ReadonlyArray<NodeId>
   /** Finds out what the other running nodes declare. */
   declarations: Effect.Effect<ReadonlyArray<string>>
-  readonly lookahead: Pick<Lookahead<never, never, never>, "cover" | "onLoad">
+  readonly lookahead: Pick<Lookahead<never, never, never>, "onLoad" | "read">
   readonly receipts: Pick<Receipts<never, never, never>, "cover" | "isNarrower" | "onLoad">
   readonly growth: Pick<Growth<never, never, never>, "onAppended" | "onEntry" | "onSnapshot" | "refusal" | "watch">
   readonly hold: Pick<SnapshotHold<never, never, never>, "allowsSave" | "problem" | "watch">
@@ -134,12 +120,11 @@ export const link = <S, C, R>(
         case "Look":
           return Effect.map(log.head, (position): Received<C> => ({ _tag: "Head", ticket, position }))
         case "Read":
-          return Effect.flatMap(log.read(request.after, pageEntries), ({ entries: found, through }) => {
+          return Effect.flatMap(contact.lookahead.read(request.after, pageEntries), ({ entries: found, through }) => {
             pageEntries = entriesAfter(found, pageEntries)
             if (request.after === 0 && found[0] !== undefined && isImport(found[0])) return imported(log, ticket)
             const operations = found.filter((entry) => !isImport(entry))
-            return contact.lookahead.cover(through).pipe(
-              Effect.zipRight(entries.decodeAll(operations)),
+            return entries.decodeAll(operations).pipe(
               Effect.tap(() => contact.receipts.cover(request.after, onNews)),
               Effect.map((all): Received<C> => ({ _tag: "Page", ticket, after: request.after, entries: all, through }))
             )

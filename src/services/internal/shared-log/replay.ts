@@ -16,7 +16,10 @@ import { Lookahead } from "./Lookahead.js"
 import { forEachPage } from "./pages.js"
 import type { Log } from "./types.js"
 
-/** Returns the image of the state at a position, or `undefined` if the snapshot of the log covers that position. */
+/**
+ * Returns the image of the state at a position, or `undefined` if the snapshot of the log covers that position. `isDecided` is false
+ * if the nodes have not yet agreed on the outcome of a batch in it.
+ */
 export const imageAt = <S, C, R>(log: Log, entries: Entries<S, C, R>, written: SchemaReader<S, C, R>, last: number) =>
   Effect.gen(function*() {
     const found = Option.getOrUndefined(yield* log.snapshot.load)
@@ -24,7 +27,6 @@ export const imageAt = <S, C, R>(log: Log, entries: Entries<S, C, R>, written: S
     const apart = new Outcomes(written.outcomes.port)
     const [machine, lookahead] = [executorOf(written, { apart }), new Lookahead(log, entries, written, apart)]
     lookahead.onLoad(found?.position ?? 0)
-    yield* lookahead.cover(last)
     const base = found && (yield* entries.load(found))
     const { sessions, state } = base === undefined
       ? { state: machine.initial, sessions: [] }
@@ -32,9 +34,12 @@ export const imageAt = <S, C, R>(log: Log, entries: Entries<S, C, R>, written: S
     // only the limits of sessions matter, which must be those of the replica
     const config = SharedLog.config({ machine, log: NodeIds.make("log") })
     const execution = new Execution(config, state, sessions, { emit: () => {} })
-    yield* forEachPage(log, base?.index ?? 0, last, (page) =>
+    yield* forEachPage(lookahead, base?.index ?? 0, last, (page) =>
       Effect.map(entries.decodeAll(page), (decoded) => {
         for (const { operation, position } of decoded) execution.run(position, operation)
       }))
-    return machine.encode({ state: execution.state, sessions: execution.sessions })
+    return {
+      data: machine.encode({ state: execution.state, sessions: execution.sessions }),
+      isDecided: !apart.hasGuessed
+    }
   })

@@ -15,6 +15,7 @@ import type { Capacity } from "../replica/client/Capacity.js"
 import { executorOf } from "../replica/upgrade/executor.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Contact, Received } from "./link.js"
+import { rewinding } from "./rewinding.js"
 
 /** The id of the log on the network of a node. Nodes cannot have it. */
 export const logId = NodeIds.make("(log)")
@@ -50,9 +51,10 @@ export const sharedLog = <S, C, R>(
     snapshotBytes: limits.logBytes,
     sizeOf: ({ bytes, foreign }) => bytes.length + (foreign?.mark.length ?? 0)
   })
+  const [plain, { outcomes }] = [SharedLog.protocol(config), written]
   return {
     name: "shared log",
-    protocol: halting(SharedLog.protocol(config)),
+    protocol: halting(outcomes.isRecording ? rewinding(config, plain, outcomes) : plain),
     codecs: {
       message: written.messages<Received<C>>(() => unsent as Codec<Received<C>>),
       record: life,

@@ -10,13 +10,18 @@ import { quiet } from "../../support.js"
 import { hidden, keyOf, narrow, otherOutcome, plain, recordOf, release, unfiltered, wide } from "./keyFilters.js"
 import { cluster, names } from "./upgrades.js"
 
-const onSharedLog = (options = {}, logOptions = {}) =>
+/** `alter` may change the operations of each log that a node opens. */
+const onSharedLog = (options = {}, logOptions = {}, alter = (_node, _name, log) => log) =>
   Effect.gen(function*() {
     const log = MemoryLog.make(logOptions)
+    const connect = (node) => {
+      const service = log.connect(node)
+      return { ...service, open: (name) => Effect.map(service.open(name), (opened) => alter(node, name, opened)) }
+    }
     const layer = ({ node }) =>
       Layer.provide(
         LogConsensus.layer({ node, cluster: "keys", ...options }),
-        Layer.succeed(SharedLog.SharedLog, log.connect(node))
+        Layer.succeed(SharedLog.SharedLog, connect(node))
       )
     const nodes = yield* cluster(layer, () => Layer.empty)
     const problemsOf = (some) => Effect.forEach(some, (node) => Effect.map(nodes.at(node).status, (one) => one.problem))
@@ -25,11 +30,11 @@ const onSharedLog = (options = {}, logOptions = {}) =>
     return { ...nodes, keysAt, log, problemsOf }
   })
 
-const story = (name, body, options?) =>
+const story = (name, body, ...options) =>
   it.sim(
     name,
     { seeds: 1 },
-    quiet(Effect.scoped(Effect.flatMap(onSharedLog(options), (nodes) => Effect.gen(() => body(nodes)))))
+    quiet(Effect.scoped(Effect.flatMap(onSharedLog(...options), (nodes) => Effect.gen(() => body(nodes)))))
   )
 
 /** Starts `a` with its own release, and cuts the other two off. */
@@ -78,14 +83,14 @@ for (const [place, shape] of shapes) {
   }
 }
 
-story("one restart is enough for any number of batches, also if the deciding node is gone", function*(nodes) {
+story("a node follows any number of batches without a restart, also if the deciding node is gone", function*(nodes) {
   const { at, keysAt, log } = nodes
   yield* isolated(nodes, wide, narrow)
   for (let i = 0; i < 300; i++) yield* at("a").propose(`long${i % 3}`)
   yield* Effect.all([log.heal, log.cut("a"), Effect.sleep(3_000)])
   expect(yield* at("b").propose("b")).toBe(1)
   expect((yield* keysAt(["b"]))[0]).toEqual([...names, "long0", "long1", "long2"])
-  expect((yield* at("b").stats).restarts).toBe(1)
+  expect((yield* at("b").stats).restarts).toBe(0)
 })
 
 story("a release that has no type for an accepted key stops, and the earlier one serves", function*(nodes) {
@@ -131,7 +136,7 @@ it.sim(
         yield* Effect.forEach(names, (node) => start(node, node === "c" ? wide : narrow))
         yield* Effect.forEach(names, (node) => at(node).propose(node))
         const watching = yield* Effect.fork(Stream.runHead(at("c").watch({ from: 4 })))
-        expect(String(yield* Effect.exit(at("c").propose("long")))).toContain("does not have this key")
+        for (let i = 0; i < 20; i++) expect(Exit.isSuccess(yield* Effect.exit(at("c").propose("long")))).toBe(false)
         yield* at("c").propose("d")
         expect(Option.getOrThrow(yield* Fiber.join(watching)).command).toBe("d")
         expect(yield* keysAt(["a", "c"])).toEqual([[...names, "d"], [...names, "d"]])
@@ -147,7 +152,6 @@ story("of two nodes that disagree, the first by name decides", function*({ at, k
   yield* Effect.forEach(["a", "b"], (node) => at(node).propose(node))
   expect(yield* Effect.forEach(["long", "longer"], (key) => at("b").propose(key))).toEqual([1, 1])
   expect(yield* keysAt(["b"])).toEqual([["a", "b", "long", "longer"]])
-  expect((yield* at("a").stats).restarts).toBe(0)
 })
 
 story("a migration is followed too", function*({ at, keysAt, log, problemsOf, restart, start }) {
@@ -207,6 +211,84 @@ story("commands wait instead of failing while too many batches are undecided", f
   expect(new Set(yield* Effect.forEach(calls, (call) => Fiber.join(call)))).toEqual(new Set([1]))
 })
 
+story(
+  "votes fit into the appends of the log",
+  function*({ at, log, start }) {
+    const { schemaOf, wrap } = hidden["in a transformation"]
+    const flooding = ReplicatedStateMachine.machine("keys", {
+      command: Schema.Int,
+      result: Schema.Int,
+      state: schemaOf(keyOf(3)),
+      initial: wrap({}),
+      apply: (_, length) => [wrap(Object.fromEntries(Array.from({ length }, (_, i) => [`long${i}`, 1]))), length]
+    })
+    yield* Effect.forEach(["a", "b"], (node) => start(node, flooding))
+    yield* Effect.delay(log.cut("b"), 1_000)
+    const lengths = [1_000, ...Array(30).fill(40)]
+    const calls = yield* Effect.forEach(lengths, (length) => Effect.delay(Effect.fork(at("a").propose(length)), 1))
+    expect(yield* Effect.forEach(calls, (call) => Fiber.join(call))).toEqual(lengths)
+  },
+  {},
+  { limits: { appendBytes: 4_096, pieceBytes: 2_048 } }
+)
+
+let reads = 0
+story(
+  "a node that starts reads each entry once",
+  function*({ at, log, start }) {
+    yield* start("a", wide)
+    for (let i = 0; i < 150; i++) yield* at("a").propose("a")
+    reads = 0
+    yield* Effect.zipRight(log.cut("a"), start("b", wide))
+    yield* at("b").read(Object.keys)
+    expect(reads).toBeGreaterThan(290)
+    expect(reads).toBeLessThan(330)
+  },
+  {},
+  {},
+  (_, name, log) => ({
+    ...log,
+    read: (...range) =>
+      Effect.tap(log.read(...range), ({ entries }) => void (reads += name.includes("commands") ? entries.length : 0))
+  })
+)
+
+const allowed = { a: Infinity, b: Infinity, c: Infinity, d: Infinity }
+for (const [own, theirs] of [[9, 3], [3, 9]]) {
+  story(
+    `a release with another field and the limit ${own} saves no undecided batch when it stops`,
+    function*(nodes) {
+      const { at, start, stop } = nodes
+      const withFields = (limit, fields) =>
+        release(
+          limit,
+          "Key",
+          inside((record) => Schema.Struct({ record, ...fields }), (record) => ({ record }), ({ record }) => record)
+        )
+      const [usual, wider] = [withFields(theirs, {}), withFields(own, { note: Schema.optional(Schema.Int) })]
+      yield* Effect.forEach(names, (node) => start(node, node === "c" ? wider : usual))
+      yield* Effect.zipRight(Effect.forEach(names, (node) => at(node).propose(node)), Effect.sleep(3_000))
+      Object.assign(allowed, { a: 1, b: 0 }) // the command gets through, and the votes of the majority are late
+      const call = yield* Effect.fork(Effect.exit(at("a").propose("long")))
+      yield* Effect.delay(stop("c"), 50)
+      Object.assign(allowed, { a: Infinity, b: Infinity })
+      yield* Effect.zipRight(Fiber.join(call), start("d", usual))
+      const [first, joined] = yield* Effect.forEach(["a", "d"], (node) => at(node).read(({ record }) => record))
+      expect(joined).toEqual(first)
+    },
+    {},
+    {},
+    (node, name, log) => ({
+      ...log,
+      append: (entries) =>
+        Effect.gen(function*() {
+          while (name.includes("commands") && allowed[node]-- <= 0) yield* Effect.sleep(10)
+          return yield* log.append(entries)
+        })
+    })
+  )
+}
+
 /** Each answer and each failure depends on all earlier commands, so one batch that a node has decided alone shows in the rest. */
 const counting = (limit, { schemaOf, unwrap, wrap }) =>
   ReplicatedStateMachine.machine("keys", {
@@ -228,13 +310,13 @@ it.sim(
   "law: under any filters, cuts and deploys, all nodes have one history, and it has each answer that a caller got",
   { seeds: sized(6, 200), maxTurns: 600_000 },
   quiet(Effect.scoped(Effect.gen(function*() {
-    const [[, shape], members] = [yield* oneOf(shapes), ["a", "b", "c", "d"].slice(0, yield* oneOf([2, 3, 3, 4]))]
+    const [[, shape], members] = [yield* oneOf(shapes), ["a", "b", "c", "d", "e"].slice(0, yield* oneOf([2, 3, 4, 5]))]
     const { at, log, problemsOf, restart, start } = yield* onSharedLog(
-      { snapshotEvery: yield* oneOf([16, 2_000]), restarts: { intensity: 1_000 } },
+      { snapshotEvery: yield* oneOf([16, 2_000]) },
       { seed: yield* Random.nextInt, faults: { delay: yield* oneOf([0, 8]), loss: yield* oneOf([0, 0.02]) } }
     )
     const releases = [3, 5, 9].map((limit) => counting(limit, shape))
-    const [history, answers, failed] = [new Map(), new Map(), []]
+    const [history, answers, failed, seen] = [new Map(), new Map(), [], new Set()]
     const record = (node) =>
       Effect.forkScoped(
         Stream.runForEach(at(node).watch(), ({ command, result, revision }) =>
@@ -247,6 +329,8 @@ it.sim(
     const call = Effect.gen(function*() {
       const command = { id: ++id, key: yield* oneOf(["b", "c", "long", "more", "longest"]) }
       const exit = yield* Effect.exit(at(yield* oneOf(members)).propose(command))
+      const look = at(yield* oneOf(members)).read((state) => void seen.add(shape.unwrap(state).a), { level: "stale" })
+      yield* Effect.forkScoped(Effect.exit(look))
       if (Exit.isSuccess(exit)) answers.set(command.id, exit.value)
       else if (Option.isNone(Cause.failureOption(exit.cause))) failed.push(command.id)
     })
@@ -257,7 +341,11 @@ it.sim(
       )
     for (let round = 0; round < 3; round++) {
       const [node, millis] = [yield* oneOf(members), yield* oneOf([300, 2_500, 2_500, 40_000])]
-      yield* Effect.forEach(members.filter((other) => other !== node), (other) => log.cut(other))
+      const cut = yield* Effect.filter(
+        members,
+        (other) => Effect.map(Random.next, (chance) => other !== node && chance < 0.7)
+      )
+      yield* Effect.forEach(cut, (other) => log.cut(other))
       yield* Effect.all([load(6), Effect.sleep(millis)])
       yield* Effect.all([load(10), Effect.delay(log.heal, 150)], { concurrency: 2 })
       if (yield* Random.nextBoolean) yield* Effect.flatMap(restart(node, yield* oneOf(releases)), () => record(node))
@@ -269,7 +357,14 @@ it.sim(
     expect([...history].filter(([, versions]) => versions.size > 1)).toEqual([])
     const watched = new Map([...history.values()].map(([one]) => one.split(" ").map(Number)))
     expect([...answers].filter(([id, result]) => (watched.get(id) ?? result) !== result)).toEqual([])
+    const hashes = [0, ...watched.values()]
+    // a watcher ends when a snapshot overtakes it
+    const isWhole = history.size === Math.max(...history.keys()) && hashes.includes(states[0].a)
+    if (isWhole) expect([...seen].filter((hash) => !hashes.includes(hash))).toEqual([])
     expect(failed.filter((id) => watched.has(id))).toEqual([])
+    expect(yield* Effect.forEach(members, (node) => Effect.map(at(node).stats, (one) => one.restarts))).toEqual(
+      members.map(() => 0)
+    )
     expect(answers.size).toBeGreaterThan(0)
   })))
 )

@@ -343,3 +343,25 @@ onRaft("filters that remove equally many keys, but other ones, have different ou
     expect.stringContaining(otherOutcome)
   ])
 })
+
+for (const [kind, other] of [["two identifiers", "Other"], ["one identifier", "Key"]]) {
+  onRaft(`a key that one record loses differs from one that two records with ${kind} lose`, function*(nodes) {
+    const twice = (limit) =>
+      ReplicatedStateMachine.machine("keys", {
+        command: Schema.String,
+        result: Schema.Int,
+        state: Schema.parseJson(Schema.Struct({ x: recordOf(keyOf(limit)), y: recordOf(keyOf(3, other)) })).pipe(
+          Schema.transform(Schema.instanceOf(Box), { decode: (both) => new Box(both), encode: (box) => box.open() })
+        ),
+        initial: new Box({ x: {}, y: {} }),
+        apply: (_, key) => [new Box({ x: { [key]: 1 }, y: { [key]: 1 } }), 1]
+      })
+    yield* Effect.forEach(names, (node) => nodes.start(node, twice(node === "c" ? 9 : 3)))
+    yield* Effect.forEach(["a", "long"], (key) => nodes.at("a").propose(key))
+    expect((yield* Effect.delay(nodes.problems, 2_000)).map((one) => one?.includes(otherOutcome))).toEqual([
+      undefined,
+      undefined,
+      true
+    ])
+  })
+}

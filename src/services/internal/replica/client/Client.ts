@@ -161,6 +161,7 @@ export class Client<S, C, R> {
     if (recording !== undefined) {
       const { electorate, outcomes } = recording
       this.voter = new Voter(outcomes, electorate, {
+        maxBytes: options.maxBatchBytes,
         now,
         applied: () => state()?.applied,
         send: (one) => this.send(one)

@@ -15,7 +15,7 @@
  * so the nodes that halt are too few to stop the cluster. In PBFT it is f + 1, so that one of the votes is honest.
  *
  * A shared log serves with any number of nodes, so there a single node may overrule a majority that is cut off. Its votes
- * therefore list the refused keys. An overruled replica restarts, and follows the list where its own outcome differs. It halts
+ * therefore list the refused keys. An overruled replica executes the batch again, and follows the list where its own outcome differs. It halts
  * only if that does not give the recorded outcome either.
  *
  * @internal
@@ -25,11 +25,12 @@ import { mayHaveKeyFilter } from "../../../../codec/description/ownFilters.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
-import { controlOf, type Outcome } from "../controlEntries.js"
+import { type BatchOutcome, controlOf } from "../controlEntries.js"
 import { parse } from "../upgrade/descriptions.js"
 import { nodeOf } from "../upgrade/edits.js"
 import { isCheckedAt } from "../values/check.js"
-import { Ballots, type Signers, Tally } from "./Tally.js"
+import { Ballots, type Signers } from "./Ballots.js"
+import { type Decision, Tally } from "./Tally.js"
 import { mixed, Verdicts } from "./verdicts.js"
 
 /** False if the release of this text has certainly recorded no outcomes. */
@@ -63,6 +64,13 @@ export const hasOutcome = (batch: Batch<unknown>, sequence: number): boolean => 
   return entry._tag === "Version" && (entry.migrations?.length ?? 0) > 0
 }
 
+/** Ends the step in which a node learns that it was overruled on the batch at `index`. A shared log catches it. */
+export class Overruled extends Error {
+  constructor(readonly index: number) {
+    super(`overruled at log index ${index}`)
+  }
+}
+
 interface Port {
   readonly machine: string
   /** True if the machine of this release has such a filter. */
@@ -79,8 +87,7 @@ interface Port {
 }
 
 /** A batch that this node has executed, and whose outcome the log has not decided. */
-export interface Unrecorded extends Outcome {
-  readonly index: number
+export interface Unrecorded extends BatchOutcome {
   readonly before: Versioned<unknown>
   readonly tally: Tally
   /** The recorded digest, if the node has tried to follow it and has failed. */
@@ -92,15 +99,19 @@ export class Outcomes {
   unrecorded: Array<Unrecorded> = []
   /** True from an overruling until the node executes again. Its unrecorded outcomes are then wrong, and only hide its state. */
   isOverruled = false
+  /** True if a batch was executed apart from the replica although its outcome is undecided. */
+  hasGuessed = false
   /** Called for each entry of votes that the node applies. */
   onVote: (voter: string, isEmpty: boolean) => void = () => {}
-  /** Called before the restart of an overruled node. Its results from this index on are void. */
+  /** Called when the image that is being made for a snapshot has an overruled batch. */
+  onImageVoid: () => void = () => {}
+  /** Called when the node is overruled. Its results from this index on are void. */
   onOverruled: (index: number) => void = () => {}
   /**
    * The outcomes that are known before the node executes their batches, by index. There may be several in PBFT, whose journal
    * does not say which of its entries came first.
    */
-  private readonly recorded = new Map<number, ReadonlyArray<Outcome>>()
+  private readonly recorded = new Map<number, ReadonlyArray<Decision>>()
   private first = Infinity
   private hasWarned = false
   private readonly ballots: Ballots
@@ -133,9 +144,9 @@ export class Outcomes {
 
   /**
    * Returns a function that takes the entries after a snapshot, before the node executes them. A vote counts even if its own entry
-   * is not committed, because its batch is.
+   * is not committed, because its batch is. The function returns the last index that the entry has decided, or 0.
    */
-  readAhead(snapshotIndex: number): (batch: Batch<unknown> | undefined, position: number, signer?: string) => void {
+  readAhead(snapshotIndex: number): (batch: Batch<unknown> | undefined, position: number, signer?: string) => number {
     const { choices, signers } = this.port
     const [ballots, tallies] = [new Ballots(signers, choices), new Map<number, Tally>()]
     this.first = Infinity
@@ -144,17 +155,25 @@ export class Outcomes {
       else this.first = Math.min(this.first, index)
     }
     return (batch, position, signer) => {
-      for (const [index, vote] of ballots.read(batch, position, signer)?.votes ?? []) {
-        if (index <= snapshotIndex || (signers === undefined && this.recorded.has(index))) continue
-        const tally = tallies.get(index) ?? new Tally()
-        tallies.set(index, tally)
-        tally.add(vote)
-        if (tally.decided.length > 0) this.record(index, tally.decided)
+      const ballot = ballots.read(batch, position, signer)
+      let last = 0
+      for (const index of ballot?.outcomes.keys() ?? []) {
+        if (index <= snapshotIndex) continue
+        if (signers !== undefined || !this.recorded.has(index)) {
+          const tally = tallies.get(index) ?? new Tally(index)
+          tallies.set(index, tally)
+          tally.add(ballot!) // it has this index
+          if (tally.decided.length > 0) this.record(index, tally.decided)
+        }
+        if (!this.recorded.has(index)) continue
+        last = index
+        if (signers === undefined) tallies.delete(index)
       }
+      return last
     }
   }
 
-  private record(index: number, outcomes: ReadonlyArray<Outcome>): void {
+  private record(index: number, outcomes: ReadonlyArray<Decision>): void {
     this.recorded.set(index, outcomes)
     this.first = Math.min(this.first, index)
   }
@@ -176,63 +195,58 @@ export class Outcomes {
     const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
     const followed = isRight ? own : this.follow(index, recorded![0]!, apply)
     const isHeld = isRecording && before !== undefined
+    this.hasGuessed ||= !isHeld && recorded === undefined
     // the cause may be an earlier batch on which the node is about to be overruled, and `confirm` comes to that one first
-    if (followed === undefined && !(isHeld && isFollowing)) this.refuse(index)
+    if (followed === undefined && !(isHeld && isFollowing)) this.refuse(index, recorded![0]!)
     const { applied, digest, refused } = followed ?? own
     if (isHeld) {
-      // a node that has restarted executes its batches again
+      // a node that has restarted or was overruled executes its batches again
       while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
       const missed = followed === undefined ? recorded![0]!.digest : undefined
-      this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally() })
+      this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally(index) })
       this.isOverruled = false
     }
     return applied
   }
 
   /** Executes a batch with the recorded refusals. Returns undefined if that does not give the recorded outcome. */
-  private follow<A extends Executed>(index: number, { digest, refused }: Outcome, apply: () => A) {
+  private follow<A extends Executed>(index: number, { digest, refused, voter }: Decision, apply: () => A) {
     if (refused === undefined || !this.port.isFollowing) return undefined
     const followed = outcomeOf(apply, new Verdicts({ imposed: new Set(refused) }))
     if (followed.digest !== digest) return undefined
     if (!this.hasWarned) {
+      const cause = ", so a filter on the keys of a record has changed under its identifier"
       this.port.warn(
-        `${
-          differenceAt(index)
-        }, so a filter on the keys of a record has changed under its identifier. This node follows ` +
-          "the recorded decisions. Give all nodes one release"
+        `${differenceAt(index, voter)}${cause}. This node follows the recorded decisions. Give all nodes one release`
       )
     }
     this.hasWarned = true
     return followed
   }
 
-  /** Takes the control entry at `position`. If it decides another outcome than this node has, the node restarts or halts. */
+  /** Takes the control entry at `position`. If it decides another outcome than this node has, it throws `Overruled` or `NodeHalted`. */
   confirm(entry: Batch<unknown>, position: number): void {
     if (!this.port.isRecording) return
     const nodes = this.port.signers?.nodes
     const ballot = this.ballots.read(entry, position, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
     if (ballot === undefined || this.isOverruled) return
-    this.onVote(ballot.voter, ballot.isEmpty)
+    this.onVote(ballot.voter, ballot.outcomes.size === 0)
     this.keepUnrecorded((batch) => {
-      const vote = ballot.votes.get(batch.index)
-      if (vote !== undefined) batch.tally.add(vote)
+      batch.tally.add(ballot)
       const [decided] = batch.tally.decided
       if (decided !== undefined && decided.digest !== batch.digest) this.giveWay(batch, decided)
       return decided === undefined
     })
   }
 
-  private giveWay({ index, missed }: Unrecorded, decided: Outcome): void {
-    if (missed === decided.digest || decided.refused === undefined || !this.port.isFollowing) return this.refuse(index)
+  private giveWay({ index, missed }: Unrecorded, decided: Decision): void {
+    if (missed === decided.digest || decided.refused === undefined || !this.port.isFollowing) {
+      return this.refuse(index, decided)
+    }
     this.record(index, [decided])
     this.isOverruled = true
     this.onOverruled(index)
-    // the supervisor restarts the node, and stops it if that happens too often
-    throw new Error(
-      `machine ${this.port.machine}: ${
-        differenceAt(index)
-      }, so the node reads the log again to follow them. Give all nodes one release`
-    )
+    throw new Overruled(index)
   }
 
   keepUnrecorded(isKept: (batch: Unrecorded) => boolean): void {
@@ -242,11 +256,11 @@ export class Outcomes {
     }
   }
 
-  private refuse(index: number): void {
+  private refuse(index: number, { voter }: Decision): void {
     const { machine, onAccepted, tokenAt, warn } = this.port
-    const token = tokenAt(Math.min(this.first, index))
+    const [token, difference] = [tokenAt(Math.min(this.first, index)), differenceAt(index, voter)]
     if (acceptedTokens().includes(token)) {
-      warn(`${differenceAt(index)}, and an operator has accepted that`)
+      warn(`${difference}, and an operator has accepted that`)
       return onAccepted(index)
     }
     // the next start has other outcomes in its log, and so may need another token
@@ -255,14 +269,11 @@ export class Outcomes {
       : ""
     throw new NodeHalted({
       detail:
-        `machine ${machine}: ${
-          differenceAt(index)
-        }, so a filter on the keys of a record, a union around it, or \`apply\` ` +
-        "has changed. Nothing was lost. Start this node with the release of those nodes, and stop it cleanly. That is the " +
-        `earlier release, unless most nodes already had the later one.${accepting}`
+        `machine ${machine}: ${difference}, so a filter on the keys of a record, a union around it, or \`apply\` has ` +
+        `changed. Nothing was lost. Start this node with the release that ${voter} had then, and stop it cleanly.${accepting}`
     })
   }
 }
 
-const differenceAt = (index: number): string =>
-  `this release decides the commands at log index ${index} in another way than the nodes that have recorded them`
+const differenceAt = (index: number, voter: string): string =>
+  `this release decides the commands at log index ${index} in another way than the nodes that have recorded them, such as ${voter}`

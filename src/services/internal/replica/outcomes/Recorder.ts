@@ -17,15 +17,21 @@ interface Executed<S> {
 export class Recorder<S> {
   /** The events for watchers and for the comparison of states, in the order of the log. */
   private events: Array<{ readonly index: number; readonly show: () => void }> = []
+  /** What callers could see when the node was overruled. The node goes back further, and they must not. */
+  private floor: Executed<S> | undefined
 
   constructor(private readonly outcomes: Outcomes, private readonly state: () => Executed<S> | undefined) {}
 
   /** The latest state that callers may see. */
   get shown(): Executed<S> | undefined {
     const [state, first] = [this.state(), this.outcomes.unrecorded[0]]
-    return state === undefined || first === undefined || first.index > state.applied
+    const recorded = state === undefined || first === undefined || first.index > state.applied
       ? state
       : { applied: first.index - 1, machine: first.before as Versioned<S> } // a state of this machine
+    if (recorded === undefined || this.floor === undefined) return recorded
+    if (recorded.applied < this.floor.applied) return this.floor
+    if (!this.outcomes.isOverruled && recorded.applied > this.floor.applied) this.floor = undefined
+    return recorded
   }
 
   get isFull(): boolean {
@@ -39,6 +45,7 @@ export class Recorder<S> {
 
   /** Drops the events from this index on, because the node will execute their batches again. */
   forgetFrom(index: number): void {
+    this.floor = this.shown
     this.events = this.events.filter((event) => event.index < index)
   }
 

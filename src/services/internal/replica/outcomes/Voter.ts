@@ -7,7 +7,6 @@ import type { Batch } from "../batch.js"
 import { type BatchOutcome, controlBatch } from "../controlEntries.js"
 import type { Electorate } from "./Electorate.js"
 import type { Outcomes, Unrecorded } from "./Outcomes.js"
-import { maxRefused, mixed } from "./verdicts.js"
 
 /** The time between two votes on a batch that stays undecided. */
 const patienceMillis = 100
@@ -24,6 +23,8 @@ const maxRounds = 15
 const disputeMillis = 1_000
 
 export interface Port {
+  /** The size of the largest entry that the log takes. */
+  readonly maxBytes: number
   /** The last index that the node has executed. */
   readonly applied: () => number | undefined
   readonly now: () => number
@@ -31,24 +32,18 @@ export interface Port {
   readonly send: (entry: Batch<never>) => { readonly isDone: boolean } | undefined
 }
 
-/**
- * The oldest undecided outcomes, as many as one entry takes. An entry always begins with the oldest, so that no batch is decided
- * before an earlier one. The journal of PBFT has no order from which a start could tell which basis was the latest, so it has none.
- */
-const ballotOf = ({ port, unrecorded }: Outcomes): ReadonlyArray<BatchOutcome & { readonly of: Unrecorded }> => {
-  let [basis, keys] = [0, 0]
-  return unrecorded.slice(0, maxOutcomesInEntry).map((of) => {
-    const { digest, index, refused } = of
-    const outcome = { index, basis, digest, refused, of }
-    if (digest !== 0 && port.signers === undefined) basis = mixed(mixed(basis, index), digest)
-    return outcome
-  }).filter(({ refused }) => (keys += refused?.length ?? 0) <= maxRefused)
+/** At least the size of an entry without outcomes and without the name of its voter. */
+const headBytes = 48
+
+/** The oldest of these outcomes, as many as fit into an entry. If the first does not, it goes without its refused keys. */
+const fitting = (outcomes: ReadonlyArray<Unrecorded>, bytes: number): ReadonlyArray<BatchOutcome> => {
+  const some = outcomes.filter(({ refused }) => (bytes -= 16 + 5 * (refused?.length ?? 0)) >= 0)
+  return some.length > 0 ? some : outcomes.slice(0, 1).map(({ digest, index }) => ({ index, digest }))
 }
 
 export class Voter {
   private flight: { readonly isDone: boolean } | undefined
-  /** The basis with which this node has last proposed each outcome. */
-  private readonly proposed = new WeakMap<Unrecorded, number>()
+  private readonly proposed = new WeakSet<Unrecorded>()
   /**
    * The oldest undecided batch: since when it is that, when this node last had a vote under way, its entries in this wait, and
    * the number of waits that have ended.
@@ -121,23 +116,23 @@ export class Voter {
       oldest.rounds = 0
       oldest.waits++
     }
-    // the first voter by name wins a tie, so that the same node restarts each time
+    // the first voter by name wins a tie, so that one release decides all ties
     const rank = tally.voters.filter((node) => node < voter).length
     const winsTie = isDisputed && !isStuck && tally.isLeading(digest) && oldest.waits > rank
     const quorum = winsTie ? 1 : electorate.quorum
-    const ballot = ballotOf(outcomes)
+    // in a dispute, the votes of each side on later batches would only void those of the other
+    const oldestOnes = outcomes.unrecorded.slice(0, isDisputed ? 1 : maxOutcomesInEntry)
+    const ballot = fitting(oldestOnes, this.port.maxBytes - headBytes - 3 * voter.length)
+    const batches = oldestOnes.slice(0, ballot.length)
     const isDue = quorum !== undefined &&
-      ballot.some(({ basis, digest, of }) =>
-        isOverdue ? !of.tally.has({ voter, basis, digest, quorum }) : this.proposed.get(of) !== basis
-      )
+      batches.some((one) => isOverdue ? !one.tally.has(voter, one.digest, quorum) : !this.proposed.has(one))
     if (isDue) {
-      if (this.send(ballot, quorum)) { for (const { basis, of } of ballot) this.proposed.set(of, basis) }
+      if (this.send(ballot, quorum)) batches.forEach((one) => this.proposed.add(one))
     } else if (isOverdue && !isStuck) this.send([], 1) // it shows that the log works, and that the others could have voted
   }
 
   private send(outcomes: ReadonlyArray<BatchOutcome>, quorum: number): boolean {
-    const { choices, isFollowing } = this.outcomes.port
-    const [voter, applied] = [this.electorate.self, isFollowing ? this.port.applied() : undefined]
+    const [{ choices }, voter, applied] = [this.outcomes.port, this.electorate.self, this.port.applied() ?? 0]
     this.flight = this.port.send(controlBatch({ _tag: "Outcomes", voter, quorum, applied, choices, outcomes }))
     if (this.flight !== undefined) this.oldest.votedAt = this.sentAt = this.port.now()
     return this.flight !== undefined

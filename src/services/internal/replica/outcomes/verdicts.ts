@@ -6,8 +6,8 @@
  */
 import { type Referee, withReferee } from "../../../../codec/conformance/keyReferee.js"
 
-/** Keeps a vote far below the smallest append of an engine. Other releases cannot follow a batch that refuses more keys. */
-export const maxRefused = 8_192
+/** Other releases cannot follow a batch that refuses more keys. Their list fits into the smallest append of etcd. */
+const maxRefused = 8_192
 
 /** Adds a number to a hash. */
 export const mixed = (hash: number, number: number): number =>

@@ -178,6 +178,10 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       keep?.()
       return host.state()
     }, now)
+    layout.outcomes.onImageVoid = () => {
+      prompt.abandoned()
+      imageWriter.forget()
+    }
     const tidy = yield* makeTidy(machine, host, status)
     return {
       heard: (event) => {
