@@ -8,6 +8,7 @@ import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as AST from "effect/SchemaAST"
 import * as Schemas from "../../edition/Schemas.js"
+import * as Sides from "../../edition/Sides.js"
 import { isOwnFilter } from "../description/ownFilters.js"
 import { ruleOf } from "../description/shape.js"
 import { isOverlapping } from "../schema/overlaps.js"
@@ -44,7 +45,11 @@ export const withReferee = <A>(chosen: Referee, run: () => A): A => {
   }
 }
 
-const refuse = (key: unknown) => Either.getLeft(Schemas.decoderOf(new AST.Literal(null))(key))
+/** Returns an issue of the edition in use. */
+const refuse = (key: string) => {
+  const parsed = Schemas.decoderOf(new AST.Literal(null))(key)
+  return Either.isLeft(parsed) ? Option.some(Sides.left(parsed)) : Option.none()
+}
 
 const refereedKey = (record: AST.TypeLiteral, ast: AST.AST): AST.AST => {
   if (ast._tag !== "Refinement") return ast
@@ -56,7 +61,7 @@ const refereedKey = (record: AST.TypeLiteral, ast: AST.AST): AST.AST => {
     // the parser of Effect would take an accepted field for an entry too
     if (referee === undefined || record.propertySignatures.some(({ name }) => name === key)) return own()
     const question = { id: weightOf(`${rule.name} ${key}`), isAccepted: () => Option.isNone(own()), isAlwaysStorable }
-    return referee(question) ? Option.none() : refuse(key)
+    return referee(question) ? Option.none() : refuse(String(key))
   }, ast.annotations)
 }
 

@@ -350,8 +350,10 @@ for (const [kind, other] of [["two identifiers", "Other"], ["one identifier", "K
       ReplicatedStateMachine.machine("keys", {
         command: Schema.String,
         result: Schema.Int,
-        state: Schema.parseJson(Schema.Struct({ x: recordOf(keyOf(limit)), y: recordOf(keyOf(3, other)) })).pipe(
-          Schema.transform(Schema.instanceOf(Box), { decode: (both) => new Box(both), encode: (box) => box.open() })
+        state: Schema.transform(
+          Schema.Struct({ x: recordOf(keyOf(limit)), y: recordOf(keyOf(3, other)) }),
+          Schema.instanceOf(Box),
+          { decode: (both) => new Box(both), encode: (box) => box.open() }
         ),
         initial: new Box({ x: {}, y: {} }),
         apply: (_, key) => [new Box({ x: { [key]: 1 }, y: { [key]: 1 } }), 1]
