@@ -42,6 +42,8 @@ export class Walk {
   lost = 0
   /** Whether a key of a record that an opaque filter refuses only gets a warning (`../schema/recordKeys.ts`). */
   keepsKeys = false
+  /** True if filters must see no key of the earlier version, which a union would test in order to share its parts. */
+  hidesEarlierKeys = false
   private readonly keys: Array<unknown> = []
 
   constructor(

@@ -227,11 +227,8 @@ const union = (ast: AST.Union, { go }: Context): Conform => {
   const conform: Conform = (value, before, walk) => {
     const index = indexOf(value, walk)
     if (index < 0) return walk.expect(String(ast), value)
-    const conformed = members[index]!(
-      value,
-      before !== nothing && indexOf(before, walk) === index ? before : nothing,
-      walk
-    )
+    const isComparable = before !== nothing && !(walk.hidesEarlierKeys && objects.length > 1)
+    const conformed = members[index]!(value, isComparable && indexOf(before, walk) === index ? before : nothing, walk)
     // without its excess fields the value may belong to an earlier member
     return Object.is(conformed, value) || indexOf(conformed, walk) >= index
       ? conformed

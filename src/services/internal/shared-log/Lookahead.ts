@@ -11,7 +11,7 @@ import { mayRecordOutcomes, type Outcomes } from "../replica/outcomes/Outcomes.j
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Entries } from "./entries.js"
 import { isImport } from "./import.js"
-import { entriesAfter, firstEntries } from "./pages.js"
+import { entriesAfter } from "./pages.js"
 import type { Log, Page } from "./types.js"
 
 /** The votes on a batch follow it closely, because a node stops proposing while too many batches are undecided. */
@@ -27,7 +27,7 @@ interface Pass {
   /** The pages have the entries after `from`, and up to `through`. */
   from: number
   through: number
-  limit: number
+  limit: number | undefined
   /** The last index with a recorded outcome. Batches are decided in their order. */
   decided: number
   /** The end of the log when the pass began. */
@@ -43,8 +43,6 @@ const isFull = ({ pages }: Pass): boolean => {
 
 export class Lookahead<S, C, R> {
   private pass: Pass | undefined
-  /** The protocol repeats a read that takes long, and no vote may be counted twice. */
-  private readonly lock = Effect.unsafeMakeSemaphore(1)
 
   constructor(
     private readonly log: Log,
@@ -60,7 +58,7 @@ export class Lookahead<S, C, R> {
     const empty = {
       seen: new Set<string>(),
       pages: [],
-      limit: firstEntries,
+      limit: undefined,
       decided: 0,
       head: undefined,
       isAtEnd: false
@@ -68,9 +66,9 @@ export class Lookahead<S, C, R> {
     this.pass = { ...empty, note: outcomes.readAhead(from), from, through: from }
   }
 
-  /** Like `Log.read`, but `limit` holds only when the node has caught up. */
+  /** Like `Log.read`, but the pages of a pass may grow beyond `limit`. */
   readonly read = (after: number, limit: number): Effect.Effect<Page, LogCompacted | LogError | NodeHalted> =>
-    this.pass === undefined ? this.log.read(after, limit) : this.lock.withPermits(1)(Effect.gen(this, function*() {
+    this.pass === undefined ? this.log.read(after, limit) : Effect.gen(this, function*() {
       // the node may have executed entries that it has appended itself
       if (this.pass !== undefined && after > this.pass.through) this.onLoad(after)
       const { pass } = this
@@ -80,30 +78,37 @@ export class Lookahead<S, C, R> {
       pass.head ??= yield* this.log.head
       const hasCaughtUp = () => pass.isAtEnd && pass.through >= pass.head!
       while (!hasCaughtUp() && pass.decided < (pass.pages[0]?.through ?? Infinity) && !isFull(pass)) {
-        yield* this.extend(pass)
+        yield* this.extend(pass, pass.limit ?? limit)
       }
       const [page] = pass.pages
-      if (page !== undefined) return { ...page, entries: page.entries.filter(({ position }) => position > after) }
-      if (this.pass === pass) this.pass = undefined
+      if (page !== undefined && pass.from === after) {
+        return {
+          ...page,
+          entries: page.entries.filter(({ position }) => position > after)
+        }
+      }
+      if (page === undefined && this.pass === pass) this.pass = undefined
       return yield* this.log.read(after, limit)
-    }))
+    })
 
-  private extend(pass: Pass) {
+  private extend(pass: Pass, limit: number) {
     return Effect.gen(this, function*() {
-      const page = yield* this.log.read(pass.through, pass.limit)
+      const { through } = pass
+      const page = yield* this.log.read(through, limit)
       // the replay halts at an entry that this node cannot read, and says why
       const decoded = yield* Effect.catchAllDefect(
         this.entries.decodeAll(page.entries.filter((entry) => !isImport(entry))),
         (defect) => defect instanceof NodeHalted ? Effect.succeed([]) : Effect.die(defect)
       )
+      if (pass.through !== through) return // the protocol repeats a read that takes long, and the other one was faster
       for (const { operation, position } of decoded) {
         if (operation._tag !== "Command" || operation.command.size > 0) continue
         const name = `${operation.session} ${operation.sequence}`
         if (!pass.seen.has(name)) pass.decided = Math.max(pass.decided, pass.note(operation.command, position))
         pass.seen.add(name)
       }
-      pass.isAtEnd = page.entries.length < pass.limit
-      pass.limit = entriesAfter(page.entries, pass.limit)
+      pass.isAtEnd = page.entries.length < limit
+      pass.limit = entriesAfter(page.entries, limit)
       if (page.through <= pass.through) pass.head = pass.through // the log has nothing more, whatever its head says
       else pass.pages.push(page)
       pass.through = Math.max(pass.through, page.through)

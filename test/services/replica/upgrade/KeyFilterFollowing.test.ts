@@ -83,6 +83,20 @@ for (const [place, shape] of shapes) {
   }
 }
 
+for (const [place, shape] of shapes) {
+  story(`a stored key stays ${place}, and the narrower filter still holds for new ones`, function*(nodes) {
+    const { at, keysAt, restart, start } = nodes
+    yield* start("a", release(9, "Key", shape))
+    yield* Effect.forEach(["a", "long"], (key) => at("a").propose(key))
+    yield* restart("a", release(3, "Key", shape))
+    yield* Effect.forEach(["long", "b"], (key) => at("a").propose(key))
+    yield* Effect.exit(at("a").propose("much too long"))
+    expect(yield* at("a").read(shape.unwrap)).toEqual({ a: 1, b: 1, long: 2 })
+    yield* restart("a", release(3, "Key", shape))
+    expect(yield* keysAt(["a"], shape)).toEqual([["a", "b", "long"]])
+  })
+}
+
 story("a node follows any number of batches without a restart, also if the deciding node is gone", function*(nodes) {
   const { at, keysAt, log } = nodes
   yield* isolated(nodes, wide, narrow)
@@ -147,10 +161,14 @@ it.sim(
   })
 )
 
-story("of two nodes that disagree, the first by name decides", function*({ at, keysAt, start }) {
+story("of two nodes that disagree, the first by name decides without a wait", function*({ at, keysAt, start }) {
   yield* Effect.forEach([["a", wide], ["b", narrow]], ([node, machine]) => start(node, machine))
   yield* Effect.forEach(["a", "b"], (node) => at(node).propose(node))
-  expect(yield* Effect.forEach(["long", "longer"], (key) => at("b").propose(key))).toEqual([1, 1])
+  const began = yield* Effect.delay(Clock.currentTimeMillis, 1_000)
+  for (let i = 0; i < 20; i++) {
+    yield* Effect.forEach(["long", "longer"], (key) => at("b").propose(key), { concurrency: 2 })
+  }
+  expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_000) // of virtual time
   expect(yield* keysAt(["b"])).toEqual([["a", "b", "long", "longer"]])
 })
 
@@ -230,6 +248,46 @@ story(
   },
   {},
   { limits: { appendBytes: 4_096, pieceBytes: 2_048 } }
+)
+
+story(
+  "a fast node that is often outvoted executes each command only a few times",
+  function*({ at, start }) {
+    let count = 0
+    const counted = { ...narrow, apply: (...given) => (count++, narrow.apply(...given)) }
+    yield* Effect.forEach(names, (node) => start(node, node === "a" ? counted : wide))
+    const add = (i) => Effect.delay(Effect.fork(at("a").propose(i % 2 === 0 ? "long" : "a")), 10)
+    const calls = yield* Effect.delay(Effect.forEach(Array(200).keys(), add), 2_000)
+    yield* Effect.forEach(calls, (call) => Fiber.join(call))
+    expect(count).toBeGreaterThan(200)
+    expect(count).toBeLessThan(2_000)
+  },
+  {},
+  {},
+  (node, _, log) => {
+    const slow = (request) => Effect.delay(request, node === "a" ? 1 : 30)
+    return { ...log, append: (entries) => slow(log.append(entries)), read: (...range) => slow(log.read(...range)) }
+  }
+)
+
+const limits = []
+story(
+  "a node that loads a later snapshot keeps the size of its pages",
+  function*({ at, log, start }) {
+    yield* Effect.forEach(["a", "b"], (node) => start(node, wide))
+    const burst = Effect.repeatN(at("a").propose("a"), 59)
+    yield* Effect.zipRight(burst, log.cut("b"))
+    const before = limits.splice(0).at(-1)
+    yield* Effect.all([burst, burst, log.heal, Effect.sleep(15_000)])
+    expect(yield* at("b").read(({ a }) => a)).toBe(180)
+    expect([before > 4, Math.min(...limits) >= before]).toEqual([true, true])
+  },
+  { snapshotEvery: 50 },
+  {},
+  (node, name, log) => ({
+    ...log,
+    read: (after, limit) => (node === "b" && name.includes("commands") && limits.push(limit), log.read(after, limit))
+  })
 )
 
 let reads = 0

@@ -225,6 +225,7 @@ export class Client<S, C, R> {
     }
     this.reads.advanced(applied)
     if (this.voter?.hasWork === true) this.port.busy()
+    if (this.short.length + this.long.length > 0) this.flushSoon() // they may have waited for a decision
   }
 
   propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
@@ -273,7 +274,7 @@ export class Client<S, C, R> {
 
   private get hasRoom(): boolean {
     const uncounted = Number(this.smallFlight?.isDone === false) + Number(this.voter?.isVoting === true)
-    return this.flights.length < this.options.maxInflight + uncounted && this.recorder?.isFull !== true
+    return this.flights.length < this.options.maxInflight + uncounted && this.voter?.isFull !== true
   }
 
   private fill(session: number): void {

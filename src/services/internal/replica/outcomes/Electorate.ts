@@ -57,6 +57,11 @@ export class Electorate {
     this.silent = new Map([...earlier, ...fresh.map((node) => [node, now] as const)])
   }
 
+  /** True if no member is left whose vote is worth waiting for. */
+  isComplete(voters: ReadonlyArray<string>): boolean {
+    return this.active.every((node) => voters.includes(node))
+  }
+
   noteVote(voter: string): void {
     this.silent.delete(voter)
   }

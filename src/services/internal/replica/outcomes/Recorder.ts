@@ -6,9 +6,6 @@
 import type { Versioned } from "../batch.js"
 import type { Outcomes } from "./Outcomes.js"
 
-/** With this many undecided batches, a node lets further commands wait. */
-const maxUnrecorded = 1_024
-
 interface Executed<S> {
   readonly applied: number
   readonly machine: Versioned<S>
@@ -32,10 +29,6 @@ export class Recorder<S> {
     if (recorded.applied < this.floor.applied) return this.floor
     if (!this.outcomes.isOverruled && recorded.applied > this.floor.applied) this.floor = undefined
     return recorded
-  }
-
-  get isFull(): boolean {
-    return this.outcomes.unrecorded.length >= maxUnrecorded
   }
 
   /** Calls `show` as soon as the batches up to this index are recorded. */

@@ -51,8 +51,9 @@ export class Tally {
     return this.votes.filter((one) => one.digest !== digest).map(({ voter }) => voter)
   }
 
-  /** True if no other digest has more votes. */
-  isLeading(digest: number): boolean {
-    return this.votes.every((one) => this.countOf(one.digest) <= this.countOf(digest))
+  /** The members whose digests have the most votes, by name. */
+  get leaders(): ReadonlyArray<string> {
+    const most = Math.max(...this.votes.map(({ digest }) => this.countOf(digest)))
+    return this.votes.filter(({ digest }) => this.countOf(digest) === most).map(({ voter }) => voter).toSorted()
   }
 }

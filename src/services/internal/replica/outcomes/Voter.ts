@@ -22,6 +22,15 @@ const maxRounds = 15
 /** After this time, members that disagree are no longer expected to be outvoted soon. */
 const disputeMillis = 1_000
 
+/** With this many undecided batches, a node lets further commands wait. */
+const maxUnrecorded = 1_024
+
+/**
+ * The same for some time after a dispute on a shared log. A round of votes may then decide only one batch, and an overruled node
+ * executes all later ones again, so few large batches are faster than many small ones.
+ */
+const [maxInDispute, cautionMillis] = [2, 5_000]
+
 export interface Port {
   /** The size of the largest entry that the log takes. */
   readonly maxBytes: number
@@ -50,6 +59,7 @@ export class Voter {
    */
   private oldest = { index: 0, since: 0, votedAt: 0, rounds: 0, waits: 0 }
   private sentAt = -Infinity
+  private disputedAt = -Infinity
   /** When others have voted while this node was away. They may count it as silent until the log has an entry of it. */
   private missedAt = -Infinity
 
@@ -78,6 +88,11 @@ export class Voter {
     return this.flight?.isDone === false
   }
 
+  get isFull(): boolean {
+    const { length } = this.outcomes.unrecorded
+    return length >= maxUnrecorded || (length >= maxInDispute && this.port.now() - this.disputedAt < cautionMillis)
+  }
+
   get hasWork(): boolean {
     return this.outcomes.unrecorded.length > 0 || this.hasMissedVote
   }
@@ -98,8 +113,9 @@ export class Voter {
   advance(): void {
     const first = this.outcomes.unrecorded[0]
     if (first === undefined) return void (this.hasMissedVote && !this.isVoting && this.send([], 1))
-    if (this.outcomes.isOverruled) return
-    const now = this.port.now()
+    const [{ isOverruled, port: { isFollowing } }, now] = [this.outcomes, this.port.now()]
+    if (isFollowing && (isOverruled || first.tally.opponentsOf(first.digest).length > 0)) this.disputedAt = now
+    if (isOverruled) return
     if (this.oldest.index !== first.index) {
       this.oldest = { index: first.index, since: now, votedAt: now, rounds: 0, waits: 0 }
     }
@@ -116,16 +132,18 @@ export class Voter {
       oldest.rounds = 0
       oldest.waits++
     }
-    // the first voter by name wins a tie, so that one release decides all ties
-    const rank = tally.voters.filter((node) => node < voter).length
-    const winsTie = isDisputed && !isStuck && tally.isLeading(digest) && oldest.waits > rank
+    // the first voter by name wins a tie, so that one release decides all ties. The next ones follow if it has died
+    const rank = isDisputed && !isStuck ? tally.leaders.indexOf(voter) : -1
+    const winsTie = rank >= 0 && (oldest.waits > rank || (rank === 0 && electorate.isComplete(tally.voters)))
     const quorum = winsTie ? 1 : electorate.quorum
     // in a dispute, the votes of each side on later batches would only void those of the other
-    const oldestOnes = outcomes.unrecorded.slice(0, isDisputed ? 1 : maxOutcomesInEntry)
+    const oldestOnes = outcomes.unrecorded.slice(0, isDisputed && !winsTie ? 1 : maxOutcomesInEntry)
     const ballot = fitting(oldestOnes, this.port.maxBytes - headBytes - 3 * voter.length)
     const batches = oldestOnes.slice(0, ballot.length)
+    // a node of a shared log has applied its last vote when that is answered, whereas a follower may have to wait for it
+    const isCounted = isOverdue || outcomes.port.isFollowing
     const isDue = quorum !== undefined &&
-      batches.some((one) => isOverdue ? !one.tally.has(voter, one.digest, quorum) : !this.proposed.has(one))
+      batches.some((one) => isCounted ? !one.tally.has(voter, one.digest, quorum) : !this.proposed.has(one))
     if (isDue) {
       if (this.send(ballot, quorum)) batches.forEach((one) => this.proposed.add(one))
     } else if (isOverdue && !isStuck) this.send([], 1) // it shows that the log works, and that the others could have voted

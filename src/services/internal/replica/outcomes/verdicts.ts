@@ -4,7 +4,9 @@
  *
  * @internal
  */
+import * as Either from "effect/Either"
 import { type Referee, withReferee } from "../../../../codec/conformance/keyReferee.js"
+import * as Sides from "../../../../edition/Sides.js"
 
 /** Other releases cannot follow a batch that refuses more keys. Their list fits into the smallest append of etcd. */
 const maxRefused = 8_192
@@ -17,6 +19,15 @@ export const mixed = (hash: number, number: number): number =>
 export interface Conformed<A> {
   readonly value: A
   readonly lost: number
+  /** True if it has kept refused keys of any age, because some were stored before. */
+  readonly isLenient?: boolean
+}
+
+/** The check of one state. */
+export interface Check<A> {
+  readonly run: () => Conformed<A>
+  /** Visits the parts of the state before the command that the command has changed. */
+  readonly visitEarlier?: (() => void) | undefined
 }
 
 /** The batch that is running. Its checks happen deep inside `apply` and the migrations, which are synchronous. */
@@ -43,47 +54,64 @@ export class Verdicts {
     return within(this, run)
   }
 
-  judge<A>(check: () => Conformed<A>): A {
+  judge<A>(check: Check<A>): A {
     const { mode } = this
     this.checks++
     const { lost, value } = typeof mode === "object"
-      ? withReferee(imposing(mode.imposed, this.checks), check)
-      : mode === "list"
-      ? this.listing(check)
-      : check()
+      ? withReferee(imposing(mode.imposed, this.checks), check.run)
+      : this.decide(check)
     this.lost += lost
     return value
   }
 
-  /** Only a check that fails or loses a key runs again under a referee, so other commands pay nothing. */
-  private listing<A>(check: () => Conformed<A>): Conformed<A> {
-    let conformed: Conformed<A> | undefined
-    try {
-      return conformed = check()
-    } finally {
-      if (conformed?.lost !== 0) this.list(check)
-    }
-  }
-
-  private list(check: () => unknown): void {
-    const accepted = new Set<number>()
-    const watching: Referee = ({ id, isAccepted }) => {
+  /** Only a check in which a filter has refused something runs again under a referee, so other commands pay nothing. */
+  private decide<A>({ run, visitEarlier }: Check<A>): Conformed<A> {
+    const first = attempt(run)
+    if (isClean(first)) return resultOf(first)
+    // a filter that has become narrower must not delete the keys that were stored before, and still holds for new ones
+    const stored = refusedIn(visitEarlier)
+    if (stored.size === 0 && this.mode !== "list") return resultOf(first)
+    const [accepted, refused] = [new Set<number>(), new Set<number>()]
+    const referee: Referee = ({ id, isAccepted }) => {
       let verdict = false
       try {
-        return verdict = isAccepted()
+        return verdict = stored.has(id) || isAccepted()
       } finally {
-        if (verdict) accepted.add(mixed(id, this.checks))
-        else if (this.listed.size <= maxRefused) this.listed.add(mixed(id, this.checks))
+        ;(verdict ? accepted : refused).add(id) // a filter that throws has refused the key
       }
     }
-    try {
-      withReferee(watching, check)
-    } catch {
-      return // the command fails, whichever record has refused the key
+    const second = attempt(() => withReferee(referee, run))
+    if (!isClean(second)) {
+      for (const id of refused) if (this.listed.size <= maxRefused) this.listed.add(mixed(id, this.checks))
+      // if two filters of one name disagree, a list cannot say which record loses the key. A command fails in any case
+      this.isAmbiguous ||= Either.isRight(second) && [...refused].some((id) => accepted.has(id))
     }
-    // two filters of one name disagree, and a list cannot say which record loses the key
-    this.isAmbiguous ||= [...this.listed].some((id) => accepted.has(id))
+    return resultOf(stored.size === 0 ? first : second)
   }
+}
+
+type Attempt<A> = Either.Either<Conformed<A>, unknown>
+
+const attempt = <A>(run: () => Conformed<A>): Attempt<A> => Either.try({ try: run, catch: (error) => error })
+
+const isClean = <A>(one: Attempt<A>): boolean =>
+  Either.isRight(one) && Sides.right(one).lost === 0 && Sides.right(one).isLenient !== true
+
+const resultOf = <A>(one: Attempt<A>): Conformed<A> => {
+  if (Either.isLeft(one)) throw Sides.left(one)
+  return Sides.right(one)
+}
+
+/** The keys that the filters refuse during a visit, as far as a record can keep them. */
+const refusedIn = (visit: (() => void) | undefined): ReadonlySet<number> => {
+  const refused = new Set<number>()
+  const keeping: Referee = ({ id, isAccepted, isAlwaysStorable }) => {
+    if (!isAlwaysStorable) return isAccepted()
+    if (Either.getOrElse(Either.try(isAccepted), () => false) === false) refused.add(id)
+    return true
+  }
+  if (visit !== undefined) withReferee(keeping, visit)
+  return refused
 }
 
 const within = <A>(verdicts: Verdicts, run: () => A): A => {
@@ -100,7 +128,7 @@ const imposing = (refused: ReadonlySet<number>, check: number): Referee => ({ id
   !refused.has(mixed(id, check)) && (isAlwaysStorable || isAccepted())
 
 /** Runs the check of a state, as a part of the running batch if there is one. */
-export const judged = <A>(check: () => Conformed<A>): A => running === undefined ? check().value : running.judge(check)
+export const judged = <A>(check: Check<A>): A => (running ?? new Verdicts("decide")).judge(check)
 
 /** True if the running batch records its outcome, so that a result from an earlier execution would be missing in it. */
 export const isJudging = (): boolean => running !== undefined

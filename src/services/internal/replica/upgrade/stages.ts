@@ -89,7 +89,7 @@ export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>,
     const walk = new Walk(what, refuseBreach, true).keepingKeys(mayBreach)
     return { value: conform(codec, value, nothing, walk), lost: walk.lost }
   }
-  return copyOf(codec, what === "state" ? judged(check) : check().value).copy
+  return copyOf(codec, what === "state" ? judged({ run: check }) : check().value).copy
 }
 
 type Convert = (value: unknown) => unknown

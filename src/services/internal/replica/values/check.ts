@@ -9,7 +9,7 @@
  * @internal
  */
 import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
-import { maySkipKeys } from "../../../../codec/conformance/keyLosses.js"
+import { hasKeyFilter, maySkipKeys } from "../../../../codec/conformance/keyLosses.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../codec/derivations.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
@@ -37,6 +37,9 @@ export const sequenceAfter = (last: number, isChecked: boolean): number => {
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
   disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
 
+/** For each codec of a state, whether it has a filter of the application on keys. */
+const filtered = new WeakMap<object, boolean>()
+
 const guardsOf = new WeakMap<object, Guards>()
 
 type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
@@ -53,8 +56,13 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   // the value of a codec that was written by hand may have caches
   const isData = derivations.has(originalOf(state))
   if (isData && mutations.areRefused) guards.next()?.(machine.initial)
+  let isFiltered = filtered.get(state)
+  if (isFiltered === undefined) filtered.set(state, isFiltered = hasKeyFilter(state))
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
-    const conformed = judged(() => ownStateOf(after, before, revision))
+    const run = () => ownStateOf(after, before, revision)
+    const conformed = isFiltered
+      ? judged({ run, visitEarlier: revision === 1 ? undefined : () => lostIn(before, after, true) })
+      : run().value
     if (other?._tag !== "Narrower") return conformed
     const misfit = misfitBy(other.check, conformed, before)
     // a state that had such a value before belongs to the wider Schema already
@@ -73,18 +81,22 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
       return conformed
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
-      if (error instanceof Misfit && isRepair(after, before, revision)) return { value: after, lost: 0 }
+      if (error instanceof Misfit && isRepair(after, before, revision)) {
+        return { value: after, lost: 0, isLenient: true }
+      }
       throw error instanceof Misfit && other?._tag === "Wider" ? undecided(name, error) : explained(error)
     }
   }
-  /** The filter has become narrower, and must not delete the keys that were stored before. So it deletes none, if possible. */
+  /** Some refused keys were stored before. `judged` then tells them from the new ones, and this result stands only if it cannot. */
   const keepingKeys = (after: S, before: S, walk: Walk, earlier: number): Conformed<S> => ({
+    isLenient: true,
     // the sign tells it from a replica that has removed the same keys
     lost: walk.lost > earlier && maySkipKeys(state) ? earlier - walk.lost : 0,
     value: conform(state, after, before, walk.keepingKeys())
   })
-  const lostIn = (value: S, other: S): number => {
+  const lostIn = (value: S, other: S, hidesOther = false): number => {
     const walk = new Walk("state")
+    walk.hidesEarlierKeys = hidesOther
     try {
       conform(state, value, other, walk)
     } catch (error) {
