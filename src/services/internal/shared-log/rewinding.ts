@@ -6,8 +6,9 @@
  * @internal
  */
 import type { Protocol } from "../../../core/Protocol.js"
+import { advance } from "../../../protocols/shared-log/Applying.js"
 import { copy, look, type Out } from "../../../protocols/shared-log/Node.js"
-import type { Config, Entry, SharedLog, State } from "../../../protocols/shared-log/Types.js"
+import type { Config, Entry, Message, SharedLog, State } from "../../../protocols/shared-log/Types.js"
 import type { Batch } from "../replica/batch.js"
 import { type Outcomes, Overruled } from "../replica/outcomes/Outcomes.js"
 
@@ -41,6 +42,8 @@ export const rewinding = <S, C extends Batch<unknown>, R>(
 ): Protocol<SharedLog<S, C, R>> => {
   /** One state before each undecided batch, and the latest. */
   let checkpoints: Array<Checkpoint<S, C, R>> = []
+  /** The last batch on which the node was overruled. */
+  let overruled = 0
 
   const remember = ({ applied, isLoaded, machine, sessions }: State<S, C, R>): void => {
     // a snapshot may replace batches whose outcomes this node never learns
@@ -78,7 +81,7 @@ export const rewinding = <S, C extends Batch<unknown>, R>(
         return attempt(out, (held) => step(state, held))
       } catch (error) {
         if (!(error instanceof Overruled)) throw error
-        state = rewound(state, error.index, out)
+        state = rewound(state, overruled = error.index, out)
         const note = outcomes.readAhead(state.applied)
         // the votes on a batch count only together with all entries since that batch
         if (state !== first) continue
@@ -87,15 +90,29 @@ export const rewinding = <S, C extends Batch<unknown>, R>(
     }
   }
 
+  /** Executes a page up to the overruled batch in a step of its own. The next overruling then need not go back as far. */
+  const repeated = (state: State<S, C, R>, message: Message<C>, out: Out<S, C, R>): State<S, C, R> => {
+    if (message._tag !== "Page" || message.ticket.life !== state.life || message.ticket.id !== state.fetching?.id) {
+      return state
+    }
+    const { after, entries, through } = message
+    if (after > state.applied || state.applied >= overruled || overruled >= through) return state
+    const last = overruled
+    const known = entries.filter(({ position }) => position <= last)
+    return run(state, entries, out, (now, held) => {
+      if (after > now.applied || !now.isLoaded) return now
+      const draft = copy(now)
+      advance(config, draft, known, last, held)
+      return draft
+    })
+  }
+
   return {
     ...protocol,
-    onMessage: (state, from, message, out) =>
-      run(
-        state,
-        message._tag === "Page" ? message.entries : [],
-        out,
-        (now, held) => protocol.onMessage(now, from, message, held)
-      ),
+    onMessage: (state, from, message, out) => {
+      const page = message._tag === "Page" ? message.entries : []
+      return run(repeated(state, message, out), page, out, (now, held) => protocol.onMessage(now, from, message, held))
+    },
     onRequest: (state, id, request, out) =>
       run(state, [], out, (now, held) => protocol.onRequest!(now, id, request, held)) // it has one
   }

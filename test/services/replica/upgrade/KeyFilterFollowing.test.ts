@@ -256,10 +256,10 @@ story(
     let count = 0
     const counted = { ...narrow, apply: (...given) => (count++, narrow.apply(...given)) }
     yield* Effect.forEach(names, (node) => start(node, node === "a" ? counted : wide))
-    const add = (i) => Effect.delay(Effect.fork(at("a").propose(i % 2 === 0 ? "long" : "a")), 10)
+    const add = (i) => Effect.delay(Effect.fork(at("a").propose(i % 2 === 0 ? `long${i}` : "a")), 10)
     const calls = yield* Effect.delay(Effect.forEach(Array(200).keys(), add), 2_000)
     yield* Effect.forEach(calls, (call) => Fiber.join(call))
-    expect(count).toBeGreaterThan(200)
+  expect(count).toBeGreaterThan(200)
     expect(count).toBeLessThan(2_000)
   },
   {},
@@ -275,7 +275,7 @@ story(
   "a node that loads a later snapshot keeps the size of its pages",
   function*({ at, log, start }) {
     yield* Effect.forEach(["a", "b"], (node) => start(node, wide))
-    const burst = Effect.repeatN(at("a").propose("a"), 59)
+    const burst = Effect.repeatN(Effect.delay(at("a").propose("a"), 20), 59)
     yield* Effect.zipRight(burst, log.cut("b"))
     const before = limits.splice(0).at(-1)
     yield* Effect.all([burst, burst, log.heal, Effect.sleep(15_000)])
