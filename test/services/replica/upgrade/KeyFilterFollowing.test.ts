@@ -259,7 +259,7 @@ story(
     const add = (i) => Effect.delay(Effect.fork(at("a").propose(i % 2 === 0 ? `long${i}` : "a")), 10)
     const calls = yield* Effect.delay(Effect.forEach(Array(200).keys(), add), 2_000)
     yield* Effect.forEach(calls, (call) => Fiber.join(call))
-  expect(count).toBeGreaterThan(200)
+    expect(count).toBeGreaterThan(200)
     expect(count).toBeLessThan(2_000)
   },
   {},
@@ -340,7 +340,8 @@ for (const [own, theirs] of [[9, 3], [3, 9]]) {
       ...log,
       append: (entries) =>
         Effect.gen(function*() {
-          while (name.includes("commands") && allowed[node]-- <= 0) yield* Effect.sleep(10)
+          const isHeld = () => name.includes("commands") && allowed[node]-- <= 0
+          while (isHeld()) yield* Effect.sleep(10)
           return yield* log.append(entries)
         })
     })

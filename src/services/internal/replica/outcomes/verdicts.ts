@@ -26,8 +26,10 @@ export interface Conformed<A> {
 /** The check of one state. */
 export interface Check<A> {
   readonly run: () => Conformed<A>
-  /** Visits the parts of the state before the command that the command has changed. */
-  readonly visitEarlier?: (() => void) | undefined
+  /** Returns the refused keys that were stored before, and must stay. */
+  readonly storedKeys?: () => ReadonlySet<number>
+  /** Called with the result if the filters of this release have checked all its new keys. */
+  readonly onFiltered?: (value: A) => void
 }
 
 /** The batch that is running. Its checks happen deep inside `apply` and the migrations, which are synchronous. */
@@ -57,19 +59,20 @@ export class Verdicts {
   judge<A>(check: Check<A>): A {
     const { mode } = this
     this.checks++
-    const { lost, value } = typeof mode === "object"
+    const { isLenient, lost, value } = typeof mode === "object"
       ? withReferee(imposing(mode.imposed, this.checks), check.run)
       : this.decide(check)
+    if (typeof mode !== "object" && isLenient !== true) check.onFiltered?.(value)
     this.lost += lost
     return value
   }
 
   /** Only a check in which a filter has refused something runs again under a referee, so other commands pay nothing. */
-  private decide<A>({ run, visitEarlier }: Check<A>): Conformed<A> {
+  private decide<A>({ run, storedKeys }: Check<A>): Conformed<A> {
     const first = attempt(run)
     if (isClean(first)) return resultOf(first)
     // a filter that has become narrower must not delete the keys that were stored before, and still holds for new ones
-    const stored = refusedIn(visitEarlier)
+    const stored = storedKeys?.() ?? new Set()
     if (stored.size === 0 && this.mode !== "list") return resultOf(first)
     const [accepted, refused] = [new Set<number>(), new Set<number>()]
     const referee: Referee = ({ id, isAccepted }) => {
@@ -100,18 +103,6 @@ const isClean = <A>(one: Attempt<A>): boolean =>
 const resultOf = <A>(one: Attempt<A>): Conformed<A> => {
   if (Either.isLeft(one)) throw Sides.left(one)
   return Sides.right(one)
-}
-
-/** The keys that the filters refuse during a visit, as far as a record can keep them. */
-const refusedIn = (visit: (() => void) | undefined): ReadonlySet<number> => {
-  const refused = new Set<number>()
-  const keeping: Referee = ({ id, isAccepted, isAlwaysStorable }) => {
-    if (!isAlwaysStorable) return isAccepted()
-    if (Either.getOrElse(Either.try(isAccepted), () => false) === false) refused.add(id)
-    return true
-  }
-  if (visit !== undefined) withReferee(keeping, visit)
-  return refused
 }
 
 const within = <A>(verdicts: Verdicts, run: () => A): A => {

@@ -119,6 +119,11 @@ export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received">,
   readonly last: Pick<ImageWriter<never, never, unknown>, "hurry" | "isComplete">
 }
 
+const abandoning = (prompt: PromptSnapshot, imageWriter: { readonly forget: () => void }) => (): void => {
+  prompt.abandoned()
+  imageWriter.forget()
+}
+
 export const make = <S, C, R, P extends Replicating<S, C, R>>(
   machine: Machine<S, C, R>,
   { images = new PagedImages(), isSelfChecking, keep, layout }: Pick<
@@ -165,6 +170,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       { request, crash, answered, stalled, isAwaited: () => prompt.isSaving, mayPage, now, save },
       digests
     )
+    layout.outcomes.onImageVoid = abandoning(prompt, imageWriter)
     const warn = (text: string) => statusLog.warn(text)
     const receiver = yield* Arriving.make(
       machine,
@@ -178,10 +184,6 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       keep?.()
       return host.state()
     }, now)
-    layout.outcomes.onImageVoid = () => {
-      prompt.abandoned()
-      imageWriter.forget()
-    }
     const tidy = yield* makeTidy(machine, host, status)
     return {
       heard: (event) => {

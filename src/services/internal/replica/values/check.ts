@@ -12,11 +12,13 @@ import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conf
 import { hasKeyFilter, maySkipKeys } from "../../../../codec/conformance/keyLosses.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../codec/derivations.js"
+import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type OtherState, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { type Conformed, judged } from "../outcomes/verdicts.js"
 import { Guards, mutations } from "./mutations.js"
+import { StoredKeys } from "./storedKeys.js"
 import { warningOf } from "./Warnings.js"
 
 /** The first version of the network protocol whose replicas check their batches. */
@@ -37,8 +39,13 @@ export const sequenceAfter = (last: number, isChecked: boolean): number => {
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
   disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
 
-/** For each codec of a state, whether it has a filter of the application on keys. */
-const filtered = new WeakMap<object, boolean>()
+/** For each codec of a state. It is null if the state has no filter of the application on keys. */
+const storedKeys = new WeakMap<object, unknown>()
+
+const storedKeysOf = <S>(state: Codec<S>): StoredKeys<S> | null => {
+  if (!storedKeys.has(state)) storedKeys.set(state, hasKeyFilter(state) ? new StoredKeys(state) : null)
+  return storedKeys.get(state) as StoredKeys<S> | null // it was made for this codec
+}
 
 const guardsOf = new WeakMap<object, Guards>()
 
@@ -56,13 +63,13 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   // the value of a codec that was written by hand may have caches
   const isData = derivations.has(originalOf(state))
   if (isData && mutations.areRefused) guards.next()?.(machine.initial)
-  let isFiltered = filtered.get(state)
-  if (isFiltered === undefined) filtered.set(state, isFiltered = hasKeyFilter(state))
+  const stored = storedKeysOf(state)
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
-    const run = () => ownStateOf(after, before, revision)
-    const conformed = isFiltered
-      ? judged({ run, visitEarlier: revision === 1 ? undefined : () => lostIn(before, after, true) })
-      : run().value
+    const conformed = stored === null ? ownStateOf(after, before, revision).value : judged({
+      run: () => ownStateOf(after, before, revision),
+      storedKeys: () => stored.find(after, revision === 1 ? nothing : before, before),
+      onFiltered: (value) => stored.passOn(before, value)
+    })
     if (other?._tag !== "Narrower") return conformed
     const misfit = misfitBy(other.check, conformed, before)
     // a state that had such a value before belongs to the wider Schema already
@@ -94,9 +101,8 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
     lost: walk.lost > earlier && maySkipKeys(state) ? earlier - walk.lost : 0,
     value: conform(state, after, before, walk.keepingKeys())
   })
-  const lostIn = (value: S, other: S, hidesOther = false): number => {
+  const lostIn = (value: S, other: S): number => {
     const walk = new Walk("state")
-    walk.hidesEarlierKeys = hidesOther
     try {
       conform(state, value, other, walk)
     } catch (error) {
