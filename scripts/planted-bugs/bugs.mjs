@@ -198,7 +198,7 @@ export const bugs = [
   },
   {
     name: "blank-member-misses-a-migration",
-    file: `${replica}/upgrade/schemaReader.ts`,
+    file: `${replica}/upgrade/executor.ts`,
     at: "!initial.isFixed || «machine.migration !== undefined»",
     bug: "false",
     needs: ["machine", "state: disk", "upgrade", "migration", "blank disk"]
