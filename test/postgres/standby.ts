@@ -4,7 +4,7 @@ import { clientOf } from "../network/postgresClient.js"
 
 const often = Schedule.spaced(10)
 
-const probe = "SELECT pg_logical_emit_message(true, 'probe', '')"
+const probe = "SELECT pg_logical_emit_message(true, 'probe', '')::text"
 
 /**
  * Makes the server wait for a standby that does not exist, and returns when commits really wait. Sessions show the new setting
