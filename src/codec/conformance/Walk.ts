@@ -4,6 +4,21 @@
  * @internal
  */
 
+/** The keys of filtered records within classes that one value has, and another one lacks in the same place (`classKeys.ts`). */
+export class KeyCensus {
+  /** The sum of their hashes. */
+  sum = 0
+  /** The number of those that their filter refuses. */
+  refused = 0
+  /** The number of classes around the part that is visited. */
+  classes = 0
+
+  add(hash: number, isAccepted: boolean): void {
+    this.sum += hash
+    if (!isAccepted) this.refused++
+  }
+}
+
 /**
  * Returns the value as it is after encoding and decoding, and throws `Misfit` if it has no encoding. A value that
  * already has this form is returned itself. `before` is what was in the same place before, or `nothing`. The parts that
@@ -44,6 +59,8 @@ export class Walk {
   keepsKeys = false
   /** True if filters must see no key of the earlier version, which a union would test in order to share its parts. */
   hidesEarlierKeys = false
+  /** Set if the walk only counts keys. It must then skip the same parts if the two values change places. */
+  census: KeyCensus | undefined = undefined
   private readonly keys: Array<unknown> = []
 
   constructor(

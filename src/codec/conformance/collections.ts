@@ -15,12 +15,29 @@ import { Branch, childrenOf, Collision, differing, Leaf, leafOf, loaded, UnreadL
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { keysOf } from "../../edition/HashNodes.js"
 import { changesOf } from "./hashTrees.js"
-import type { Conform } from "./Walk.js"
+import type { Conform, Walk } from "./Walk.js"
 import { nothing } from "./Walk.js"
+
+/** Returns the objects of a list that the other one lacks. Of an object that both have several times, it returns the surplus. */
+const unsharedOf = (list: ReadonlyArray<unknown>, other: ReadonlyArray<unknown>): ReadonlyArray<unknown> => {
+  const isMoved = (of: ReadonlyArray<unknown>) => (one: unknown, i: number) => typeof one === "object" && one !== of[i]
+  const counts = new Map<unknown, number>()
+  for (const one of other.filter(isMoved(list))) counts.set(one, (counts.get(one) ?? 0) + 1)
+  return list.filter(isMoved(other)).filter((one) => {
+    const left = counts.get(one) ?? 0
+    counts.set(one, left - 1)
+    return left <= 0
+  })
+}
 
 export const array = (item: Conform): Conform => (value, before, walk) => {
   if (!Array.isArray(value)) return walk.expect("an array", value)
   const earlier: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
+  if (walk.census !== undefined) {
+    const gone = unsharedOf(earlier, value)
+    unsharedOf(value, earlier).forEach((one, i) => item(one, i < gone.length ? gone[i] : nothing, walk))
+    return value
+  }
   const shift = earlier.length - value.length
   let copy: Array<unknown> | undefined = Object.getPrototypeOf(value) === Array.prototype ? undefined : [...value]
   // `at` follows the same element in the earlier array, across insertions and removals
@@ -152,6 +169,9 @@ const isAlike = (a: unknown, b: unknown): boolean => {
     own.every(([name, one], i) => name === others[i]![0] && isAlike(one, others[i]![1]))
 }
 
+/** A change of a collection may replace a key by an equal object. */
+const mayDiffer = (key: unknown, walk: Walk): boolean => typeof key === "object" && walk.census === undefined
+
 export const hashMap = (key: Conform, member: Conform): Conform => {
   const name = hashKey(key)
   return (value, before, walk) => {
@@ -160,8 +180,7 @@ export const hashMap = (key: Conform, member: Conform): Conform => {
     let all = value
     for (const [at, one] of changesOf(value, earlier)) {
       const known = HashMap.get(earlier, at)
-      // `set` also replaces a key by an equal one
-      const stored = Option.isNone(known) || typeof at === "object" ? walk.part(at, name, at, nothing) : at
+      const stored = Option.isNone(known) || mayDiffer(at, walk) ? walk.part(at, name, at, nothing) : at
       const conformed = walk.part(at, member, one, Option.isNone(known) ? nothing : known.value)
       if (!Object.is(stored, at)) all = HashMap.set(HashMap.remove(all, at), stored, conformed)
       else if (!Object.is(conformed, one)) all = HashMap.set(all, at, conformed)
@@ -178,7 +197,7 @@ export const hashSet = (item: Conform): Conform => {
     const [own, other] = [keysOf(value), keysOf(earlier)]
     let all = value
     for (const one of own === undefined || other === undefined ? value : changesOf(own, other).map(([key]) => key)) {
-      const stored = typeof one === "object" || !HashSet.has(earlier, one) ? walk.part(one, name, one, nothing) : one
+      const stored = mayDiffer(one, walk) || !HashSet.has(earlier, one) ? walk.part(one, name, one, nothing) : one
       if (!Object.is(stored, one)) all = HashSet.add(HashSet.remove(all, one), stored)
     }
     return HashSet.size(all) < HashSet.size(value) ? walk.fail(merged) : all

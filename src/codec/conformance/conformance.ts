@@ -22,9 +22,9 @@ import type { Codec } from "../types.js"
 import { persistentMap } from "./collections.js"
 import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
-import { conformerOfSchema } from "./schemas.js"
+import { censusOfSchema, conformerOfSchema, type OfCodec } from "./schemas.js"
 import type { Conform, Warn } from "./Walk.js"
-import { Misfit, nothing, Walk } from "./Walk.js"
+import { KeyCensus, Misfit, nothing, Walk } from "./Walk.js"
 
 const unchecked: Conform = (value) => value
 
@@ -95,15 +95,15 @@ const surveyBy = (conformer: Conform, value: unknown, warn: Warn, root: string):
 
 type ConformerOf = <A>(codec: Codec<A>) => Conform
 
-/** Returns the conformers of codecs, with a variant in the place of each of their Schemas. */
-const conformersBy = (variantOf: (ast: AST.AST) => AST.AST): ConformerOf => {
+/** Returns the conformers of codecs, which `ofSchema` makes for each of their Schemas. */
+const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform): ConformerOf => {
   const conformers = new WeakMap<object, Conform>()
   const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
     if (isTrusted(codec)) return unchecked
     const derivation = derivations.get(originalOf(codec))
     if (derivation?.ast !== undefined) {
       stored(derivation.node) // the codec must encode whatever conforms
-      return conformerOfSchema(variantOf(derivation.ast), of)
+      return ofSchema(derivation.ast, of)
     }
     if (codec.values?.codec !== undefined) return persistentMap(of(codec.values.codec))
     const combination = combinations.get(codec.encode)
@@ -121,8 +121,34 @@ const conformersBy = (variantOf: (ast: AST.AST) => AST.AST): ConformerOf => {
   return of
 }
 
-const conformerOf = conformersBy((ast) => ast)
-const refereedOf = conformersBy(refereed)
+const conformerOf = conformersBy(conformerOfSchema)
+const refereedOf = conformersBy((ast, ofCodec) => conformerOfSchema(refereed(ast), ofCodec))
+const censusOf = conformersBy(censusOfSchema)
+
+/** What a command has done to the keys of the filtered records within classes (`classKeys.ts`). */
+export interface KeyChange {
+  /** The hashes of the added keys minus those of the removed ones. */
+  readonly sum: number
+  /** True if the state had more keys that their filter refuses than it has now. */
+  readonly hasLostStoredKey: boolean
+}
+
+/** Returns `undefined` if one of the states has no encoding. */
+export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof nothing): KeyChange | undefined => {
+  const count = (value: unknown, other: unknown): KeyCensus => {
+    const walk = new Walk("state").keepingKeys()
+    const census = walk.census = new KeyCensus()
+    if (value !== nothing && !Object.is(value, other)) censusOf(codec)(value, other, walk)
+    return census
+  }
+  try {
+    const [added, removed] = [count(after, before), count(before, after)]
+    return { sum: added.sum - removed.sum, hasLostStoredKey: removed.refused > added.refused }
+  } catch (error) {
+    if (error instanceof Misfit) return undefined
+    throw error
+  }
+}
 
 /** Whether a plain object has some fields of a value, and has changed none of them. */
 const isSelection = (part: unknown, value: unknown): boolean =>

@@ -43,7 +43,7 @@ export const allPartsOf = (...roots: ReadonlyArray<AST.AST>): ReadonlySet<AST.AS
   return parts
 }
 
-const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => [...allPartsOf(...roots)].some(filtersKeys)
+export const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => [...allPartsOf(...roots)].some(filtersKeys)
 
 /** True if a record in the values of a codec has a filter on its keys whose code cannot be compared. */
 export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...schemasOf(codec))
@@ -65,12 +65,9 @@ interface Answers {
   isAccepted: boolean
 }
 
-/**
- * Returns a function that adds up the weights of the different keys of a value which the filters of this Schema refuse. If filters
- * of one name disagree, the number of those that refuse counts too.
- */
-const refusalCounter = (root: AST.AST): (value: unknown) => number => {
-  const answers = new Map<string, Answers>()
+/** Returns a function that tells what the filters of this Schema say about the keys of a value, by the name of filter and key. */
+export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string, Answers> => {
+  let answers = new Map<string, Answers>()
   const watched = (key: AST.AST): AST.AST => {
     if (key._tag !== "Refinement") return key
     const name = nameOf(key)
@@ -95,14 +92,20 @@ const refusalCounter = (root: AST.AST): (value: unknown) => number => {
     )
   )
   return (value) => {
+    const found = answers
     Either.try(() => encode(value))
-    let sum = 0
-    for (const [question, { isAccepted, refusing: { size } }] of answers) {
-      if (size > 0) sum += weightOf(question) * (isAccepted ? 1 + size : 1)
-    }
-    answers.clear()
-    return sum
+    answers = new Map()
+    return found
   }
+}
+
+/** Adds up the weights of the refused keys. If filters of one name disagree, the number of those that refuse counts too. */
+const weightOfRefusals = (answers: ReadonlyMap<string, Answers>): number => {
+  let sum = 0
+  for (const [question, { isAccepted, refusing: { size } }] of answers) {
+    if (size > 0) sum += weightOf(question) * (isAccepted ? 1 + size : 1)
+  }
+  return sum
 }
 
 /**
@@ -115,14 +118,14 @@ export const countingLosses = (
   filteredBy: (value: unknown, conformed: unknown) => AST.AST | undefined
 ): Conform => {
   let isFiltered: boolean | undefined
-  const counters = new Map<AST.AST, (value: unknown) => number>()
+  const counters = new Map<AST.AST, ReturnType<typeof answersOf>>()
   return (value, before, walk) => {
     const conformed = conform(value, before, walk)
     const mayLose = !walk.keepsKeys && !Object.is(conformed, value) && (isFiltered ??= hasKeyFilterIn(ast))
     const culprit = mayLose ? filteredBy(value, conformed) : undefined
     if (culprit === undefined) return conformed
-    if (!counters.has(culprit)) counters.set(culprit, refusalCounter(culprit))
-    walk.lost += Math.max(1, counters.get(culprit)!(value))
+    if (!counters.has(culprit)) counters.set(culprit, answersOf(culprit))
+    walk.lost += Math.max(1, weightOfRefusals(counters.get(culprit)!(value)))
     return conformed
   }
 }

@@ -104,3 +104,6 @@ export const choicesOf = <A>(codecs: ReadonlyArray<Codec<A>>): number => {
     .map((structs) => structs.map((one) => one.propertySignatures.map(({ name }) => String(name)).toSorted()))
   return weightOf([...new Set(unions.map((fields) => JSON.stringify(fields)))].toSorted())
 }
+
+/** What `choicesOf` returns if there is no such union. */
+export const noChoices = weightOf([])

@@ -58,6 +58,10 @@ const list = (item: Conform): Conform => {
   return (value, before, walk) => {
     if (!List.isList(value)) return walk.expect("a List", value)
     const earlier = List.isList(before) ? before : List.nil()
+    if (walk.census !== undefined) {
+      items(List.toArray(value), List.toArray(earlier), walk)
+      return value
+    }
     const rest = List.isCons(earlier) ? earlier.tail : earlier
     const front: Array<unknown> = []
     let shared = value

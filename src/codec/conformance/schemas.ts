@@ -15,22 +15,25 @@ import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { notA } from "../schema/hints.js"
 import { anything } from "../schema/leafCodec.js"
 import type { Compile, Node } from "../schema/node.js"
-import { storedKeysOf } from "../schema/recordKeys.js"
+import { isFiltered, storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
+import { countingKeys } from "./classKeys.js"
 import * as Collections from "./collections.js"
-import { countingLosses, hasLostBytes } from "./keyLosses.js"
+import { countingLosses, hasKeyFilterIn, hasLostBytes, weightOf } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
 import type { Conform, Walk } from "./Walk.js"
 import { breach, nothing } from "./Walk.js"
 
+export type OfCodec = (codec: Codec<unknown>) => Conform
+
 /** `ofCodec` conforms the declarations that have a codec of their own. */
-export const conformerOfSchema = (root: AST.AST, ofCodec: (codec: Codec<unknown>) => Conform): Conform => {
+export const conformerOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
   const within = (isParsed: boolean): Part => {
     const known = new Map<AST.AST, Conform>()
     return (ast) => {
@@ -43,6 +46,18 @@ export const conformerOfSchema = (root: AST.AST, ofCodec: (codec: Codec<unknown>
   return direct(root)
 }
 
+/** The walk for `Walk.census`. It encodes nothing, and leaves out the parts that have no filter on keys. */
+export const censusOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
+  const known = new Map<AST.AST, Conform>()
+  const go: Part = (ast) => {
+    const conform = known.get(ast) ??
+      (hasKeyFilterIn(ast) ? conformerOf(ast, { go, parsed: go, isParsed: false, ofCodec }) : (value) => value)
+    known.set(ast, conform)
+    return conform
+  }
+  return go(root)
+}
+
 type Part = (ast: AST.AST) => Conform
 
 interface Context {
@@ -50,7 +65,7 @@ interface Context {
   /** For the elements of Effect's collections, which the parser of Effect encodes and decodes. */
   readonly parsed: Part
   readonly isParsed: boolean
-  readonly ofCodec: (codec: Codec<unknown>) => Conform
+  readonly ofCodec: OfCodec
 }
 
 const conformerOf = (ast: AST.AST, context: Context): Conform => {
@@ -106,10 +121,11 @@ const lazily = (make: () => Conform): Conform => {
 const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
   const [keeping, dropping] = [by(true), by(false)]
+  const counting = lazily(() => countingKeys(ast))
   let keeper: Node | undefined
   return countingLosses(
     ast,
-    (value, before, walk) => (walk.keepsKeys ? keeping : dropping)(value, before, walk),
+    (value, before, walk) => (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk),
     (value, left) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left) ? ast : undefined
   )
 }
@@ -202,10 +218,12 @@ const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined =
   if (ast._tag === "StringKeyword") return undefined
   const [isKey, isKept] = [Schemas.guardOf(ast), Schemas.guardOf(storedKeysOf(record))]
   const isValid = Option.liftThrowable(isKey)
+  const isOwn = isFiltered(ast)
   const reason = `the key is not a ${String(ast)}${breach}`
   return (key, _, walk) => {
     if (!(walk.keepsKeys ? isKept : isKey)(key)) walk.fail("the Schema of the record does not have this key")
     if (walk.keepsKeys && walk.isHeard && Option.getOrUndefined(isValid(key)) !== true) walk.warn(reason, key)
+    if (isOwn && walk.census?.classes) walk.census.add(weightOf(key), Option.getOrUndefined(isValid(key)) === true)
     return key
   }
 }
@@ -319,6 +337,12 @@ const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: un
     return plain?._tag === "TypeLiteral" ? typeLiteral(plain, context, true) : context.go(of)
   })
   return (value, before, walk) => {
+    if (walk.census !== undefined) {
+      walk.census.classes++
+      fields(value, before, walk)
+      walk.census.classes--
+      return value
+    }
     const made = make(fields(value, before, walk))
     if (!Either.isEither(made) || Either.isLeft(made)) return walk.expect(String(ast), value)
     if (!isPlain(value) && Object.getPrototypeOf(Sides.right(made)) !== Object.getPrototypeOf(value)) {

@@ -16,10 +16,13 @@ export const isOwnFilter = (rule: Rule): boolean => "name" in rule && !comparabl
 const ownFiltersIn = (root: Described): ReadonlyArray<string> =>
   placesIn(root).filter(({ node }) => bare(node).rules.some(isOwnFilter)).map(({ path }) => path)
 
-/** True if a record has such a filter on its keys, or may have one in a part whose encoded side alone is described. */
+/** True if a record has such a filter on its keys. */
+export const hasDescribedKeyFilter = (root: Described): boolean =>
+  ownFiltersIn(root).some((path) => path.endsWith("[key]"))
+
+/** The same, or if a record may have one in a part whose encoded side alone is described. */
 export const mayHaveKeyFilter = (root: Described): boolean =>
-  ownFiltersIn(root).some((path) => path.endsWith("[key]")) ||
-  placesIn(root).some(({ node }) => bare(node).base.shape.kind === "encoded")
+  hasDescribedKeyFilter(root) || placesIn(root).some(({ node }) => bare(node).base.shape.kind === "encoded")
 
 /** Returns the filters that may have changed between two releases, each with the condition for a deploy. */
 export const uncomparedFilters = (

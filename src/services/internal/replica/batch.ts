@@ -41,6 +41,8 @@ export interface Foreign<C> {
   readonly stateAt?: (version: number) => OtherState | undefined
   /** The `minVersion` of the release that wrote them, if it may differ. */
   readonly minVersion?: number
+  /** True if that release has removed a filter on keys which this one has, and the state has such a filter within a class. */
+  readonly lacksClassFilter?: boolean
 }
 
 /**

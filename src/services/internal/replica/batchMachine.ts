@@ -13,6 +13,7 @@ import type { Machine } from "../../ReplicatedStateMachine.js"
 import { type Batch, executable, Results, resultsCodec, Thrown, type Versioned } from "./batch.js"
 import { caught } from "./caught.js"
 import { type Control, controlOf } from "./controlEntries.js"
+import { isCheckedAt } from "./sequences.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
 import { storedState } from "./snapshot/storedState.js"
@@ -21,7 +22,7 @@ import { migrated } from "./upgrade/migration.js"
 import { type SchemaHistory, schemaHistoryCodec } from "./upgrade/schemaHistory.js"
 import { imagesOfStages } from "./upgrade/stagedCodecs.js"
 import { machineAt } from "./upgrade/stages.js"
-import { checking, isCheckedAt, Undecided } from "./values/check.js"
+import { checking, Undecided } from "./values/check.js"
 
 /**
  * The answer to a mark. The first reader can take the state at its position. Afterwards it keeps no state in memory.

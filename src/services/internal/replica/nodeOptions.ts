@@ -34,7 +34,7 @@ import type { Readiness } from "./status/Readiness.js"
 import type { DropGate } from "./upgrade/DropGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
-  readonly client: Pick<Client<S, C, R>, "executed" | "installed" | "recorder">
+  readonly client: Pick<Client<S, C, R>, "recording">
   readonly feed: Feed<C, R>
   readonly founding: Founding<S, C, R, P> | undefined
   readonly gate: DropGate<P>
@@ -58,7 +58,6 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   parts: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
   const { divergence, feed, founding, gate, keeper, liveMajority, readiness, repair, separation, skip } = parts
-  const { recorder } = parts.client
   const { images, onEvent } = algorithm
   const protocol = separation?.protocol(algorithm) ?? algorithm.protocol
   const hosted = withOrigin({ ...algorithm, protocol: algorithm.paced?.(protocol, parts.pacing) ?? protocol }, settings)
@@ -108,21 +107,22 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     channel: machine.name,
     measuresSilence: algorithm.measuresSilence,
     onEvent: (event) => {
+      const { recording } = parts.client
       if (!isApplied(event)) {
-        if (isInstalled(event)) parts.client.installed(event.index)
+        if (isInstalled(event)) recording?.installed(event.index)
         keeper.heard(event)
         repair?.heard(event)
         onEvent?.(event)
       } else if (event.command.size > 0) {
         keeper.applied(event.index, event.command)
-        if (recorder === undefined) return feed.push(event)
-        recorder.hold(event.index, () => feed.push(event))
-        parts.client.executed(event.index, event.result)
+        if (recording === undefined) return feed.push(event)
+        recording.recorder.hold(event.index, () => feed.push(event))
+        recording.executed(event.index, event.result)
       } else if (event.result.revision > 0) {
         feed.skip(event.result.revision - 1)
         skip?.onSkip(event.result.revision - 1)
-      } else if (recorder === undefined) divergence?.applied(event.index, event.result)
-      else recorder.hold(event.index, () => divergence?.applied(event.index, event.result))
+      } else if (recording === undefined) divergence?.applied(event.index, event.result)
+      else recording.recorder.hold(event.index, () => divergence?.applied(event.index, event.result))
     },
     onBatch: parts.onBatch,
     onLifeEnd: parts.onIncarnationEnd,

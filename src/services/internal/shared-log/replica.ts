@@ -54,7 +54,7 @@ export const sharedLog = <S, C, R>(
   const [plain, { outcomes }] = [SharedLog.protocol(config), written]
   return {
     name: "shared log",
-    protocol: halting(outcomes.isRecording ? rewinding(config, plain, outcomes) : plain),
+    protocol: halting(outcomes.canFollow ? rewinding(config, plain, outcomes) : plain),
     codecs: {
       message: written.messages<Received<C>>(() => unsent as Codec<Received<C>>),
       record: life,

@@ -60,7 +60,7 @@ for (const algorithm of Object.keys(algorithms)) {
   }
 
   it.sim(
-    `on ${algorithm}, the last node with a filter decides alone, also if the descriptions do not show that`,
+    `on ${algorithm}, the last node with a filter serves beside those without one`,
     { seeds: 1 },
     quiet(Effect.forEach([plain, hidden["in a transformation"]], (shape) =>
       Effect.scoped(Effect.gen(function*() {

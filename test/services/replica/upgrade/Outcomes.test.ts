@@ -7,14 +7,14 @@ const nodes = ["a", "b", "c", "d"]
 const replica = () =>
   new Outcomes({
     machine: "keys",
-    isRecording: true,
+    hasKeyFilter: true,
     signers: { node: "a", nodes, faults: 1 },
     tokenAt: String,
     onAccepted: () => {}
   })
 const vote = (voter, digest) =>
   controlBatch({ _tag: "Outcomes", voter, quorum: 1, applied: 4, choices: 1, outcomes: [{ index: 4, digest }] })
-const execute = (outcomes) => outcomes.execute(4, {}, () => ({ result: { results: [1] } }))
+const execute = (outcomes) => outcomes.execute(4, "required", {}, () => ({ result: { results: [1] } }))
 const signedBy = (node) => 8 + nodes.indexOf(node)
 
 for (const [kind, digest] of [["false", 7], ["true", 0]]) {
@@ -39,7 +39,7 @@ it("one member cannot keep a replica from starting, and two can", () => {
 
 /** Returns the last batch that each entry decides. An entry has a voter, the position that it had read, and its digests from batch 4 on. */
 const decisionsOf = (snapshotIndex, entries) => {
-  const note = new Outcomes({ isRecording: true, choices: 1 }).readAhead(snapshotIndex)
+  const note = new Outcomes({ hasKeyFilter: true, choices: 1 }).readAhead(snapshotIndex)
   return entries.map(([voter, applied, ...digests], i) => {
     const outcomes = digests.flatMap((digest, at) => digest === undefined ? [] : [{ index: 4 + at, digest }])
     return note(controlBatch({ _tag: "Outcomes", voter, quorum: 2, applied, choices: 1, outcomes }), 10 + i)

@@ -23,14 +23,16 @@ import {
 } from "../../../ReplicatedStateMachine.js"
 import { Batch, commandsOf, type Results, Thrown, Unreadable } from "../batch.js"
 import type { Limit } from "../limits.js"
-import { Recorder } from "../outcomes/Recorder.js"
-import { Voter } from "../outcomes/Voter.js"
-import { sequenceAfter } from "../values/check.js"
+import type { Recorder } from "../outcomes/Recorder.js"
+import { runsMigration } from "../outcomes/voting.js"
+import { sequenceAfter } from "../sequences.js"
 import { type Proposal, proposals } from "../values/copies.js"
 import { earliest, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
 import { Reads } from "./Reads.js"
+import { Recording } from "./Recording.js"
 import { backoff, oncePerTurn, Patience } from "./timing.js"
+import { Waiting } from "./Waiting.js"
 
 /** Maximum number of commands in a batch above `maxBatchBytes`. Other work waits while a replica applies a batch. */
 const maxOversizedCommands = 4
@@ -43,57 +45,6 @@ const slowedMillis = 10_000
 
 /** Small batches overtake another one at most so often. Its session would drop it after `maxReplies` later results. */
 const maxOvertakes = 2_048
-
-// Commands that a client has not sent yet, in their order.
-
-class Waiting<C, R> {
-  /** `operations[i]` waits for `commands[i]`. */
-  commands: Array<C> = []
-  operations: Array<Operation<R>> = []
-
-  get length(): number {
-    return this.operations.length
-  }
-
-  push(command: C, operation: Operation<R>): void {
-    this.commands.push(command)
-    this.operations.push(operation)
-  }
-
-  /** Puts commands before all others. */
-  restore(commands: ReadonlyArray<C>, operations: ReadonlyArray<Operation<R>>): void {
-    this.commands = [...commands, ...this.commands]
-    this.operations = [...operations, ...this.operations]
-  }
-
-  /** Removes the first commands. */
-  drop(count: number): void {
-    this.commands = this.commands.slice(count)
-    this.operations = this.operations.slice(count)
-  }
-
-  /** Moves the smallest commands that have `room` together to another queue. */
-  moveSmallest(to: Waiting<C, R>, room: number, sizeOf: (command: C) => number): void {
-    const { commands, operations } = this
-    const sizes = commands.map(sizeOf)
-    const candidates = [...sizes.keys()].filter((i) => sizes[i]! <= room).sort((a, b) => sizes[a]! - sizes[b]!)
-    const chosen = new Set(candidates.filter((i) => (room -= sizes[i]!) >= 0))
-    this.commands = []
-    this.operations = []
-    for (const [i, command] of commands.entries()) (chosen.has(i) ? to : this).push(command, operations[i]!)
-  }
-
-  /** Removes the commands whose deadline has passed, and returns their operations. */
-  expire(now: number): ReadonlyArray<Operation<R>> {
-    const { commands, operations } = this
-    const expired = operations.filter(({ deadline }) => deadline <= now)
-    if (expired.length > 0) {
-      this.commands = commands.filter((_, i) => operations[i]!.deadline > now)
-      this.operations = operations.filter(({ deadline }) => deadline > now)
-    }
-    return expired
-  }
-}
 
 // How commands end that have no result.
 
@@ -120,8 +71,8 @@ const tooLarge = (bytes: number, { bytes: limit, option }: Limit): Unavailable =
 export class Client<S, C, R> {
   readonly counters = { proposals: 0, entries: 0, retries: 0, largestCommandBytes: 0 }
   readonly reads: Reads<S, C, R>
-  readonly recorder: Recorder<S> | undefined
-  readonly voter: Voter | undefined
+  /** Use `recording`, which is undefined until the node has taken part in a vote. */
+  private readonly votes: Recording<S, C, R> | undefined
   private isStopped = false
   private session: number | undefined
   private openAttempts = 0
@@ -130,8 +81,6 @@ export class Client<S, C, R> {
   private sequence = 0
   /** In the order of sequences. Batches of an expired session remain until they end. */
   private flights: ReadonlyArray<Flight<C, R>> = []
-  /** The executed batches whose callers wait until the log has their outcomes. An overruled one has no results. */
-  private held: Array<{ readonly flight: Flight<C, R>; readonly index: number; results: Results<R> | undefined }> = []
   private ordered: Flight<C, R> | undefined
   /** The commands of the next batches. Short ones overtake long ones, which have batches of their own. */
   private readonly short = new Waiting<Proposal<C>, R>()
@@ -156,22 +105,10 @@ export class Client<S, C, R> {
     command: Codec<C>,
     private readonly options: ClientOptions
   ) {
-    const { now, recording, state } = port
-    const recorder = this.recorder = recording && new Recorder(recording.outcomes, state)
-    if (recording !== undefined) {
-      const { electorate, outcomes } = recording
-      this.voter = new Voter(outcomes, electorate, {
-        maxBytes: options.maxBatchBytes,
-        now,
-        applied: () => state()?.applied,
-        send: (one) => this.send(one)
-      })
-      outcomes.onOverruled = (index) => {
-        recorder?.forgetFrom(index)
-        for (const one of this.held) if (one.index >= index) one.results = undefined
-      }
-    }
-    this.reads = new Reads(port, options, recorder === undefined ? state : () => recorder.shown)
+    const { now, state, voting } = port
+    this.votes = voting &&
+      new Recording(voting, state, { maxBytes: options.maxBatchBytes, now, send: (entry) => this.send(entry) })
+    this.reads = new Reads(port, options, () => this.recording === undefined ? state() : this.recording.recorder.shown)
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
     this.proposalOf = proposals(command)
@@ -182,41 +119,36 @@ export class Client<S, C, R> {
     return this.pending + this.reads.size
   }
 
+  /** Set if callers may see only the batches whose outcomes the log has recorded. */
+  get recording(): Recording<S, C, R> | undefined {
+    return this.votes?.outcomes.isInUse === true ? this.votes : undefined
+  }
+
   /** True while it needs calls of `tick`. */
   get isBusy(): boolean {
-    return this.size > 0 || (!this.isStopped && this.voter?.hasWork === true) ||
-      this.port.recording?.outcomes.isAwaited === true
+    const { recording } = this
+    return this.size > 0 || (!this.isStopped && recording?.voter.hasWork === true) ||
+      recording?.outcomes.isAwaited === true
   }
 
   /** The node has started. If it records outcomes, this shows the recorded part of its replay, and returns that state. */
   started(): Recorder<S>["shown"] {
-    if (this.recorder !== undefined) this.showRecorded(this.recorder)
-    return this.recorder?.shown
+    if (this.recording !== undefined) this.showRecorded(this.recording)
+    return this.recording?.recorder.shown
   }
 
   /** The node has executed the entries up to this index. */
   advanced(applied: number): void {
-    if (this.recorder === undefined) this.reads.advanced(applied)
-    else this.showRecorded(this.recorder)
+    if (this.recording === undefined) this.reads.advanced(applied)
+    else this.showRecorded(this.recording)
   }
 
-  /** The node has executed the batch at this index, perhaps again. */
-  executed(index: number, results: Results<R>): void {
-    for (const one of this.held) if (one.index === index) one.results = results
-  }
-
-  /** A snapshot has replaced the log up to this index. The results that wait there were never compared with a record. */
-  installed(index: number): void {
-    this.recorder?.skipTo(index)
-    for (const one of this.held) if (one.index <= index) one.results = undefined
-  }
-
-  private showRecorded(recorder: Recorder<S>): void {
+  private showRecorded(recording: Recording<S, C, R>): void {
+    const { recorder, voter } = recording
     const applied = recorder.shown?.applied ?? -1
-    const ready = this.held.filter(({ index }) => index <= applied)
-    this.held = this.held.filter(({ flight, index }) => index > applied && flight.operations.some(Boolean))
+    const ready = recording.takeThrough(applied)
     recorder.advance()
-    this.voter?.advance()
+    voter.advance()
     for (const { flight, index, results } of ready) {
       // the reply has the results of the leader, and only those of this node were compared with the record
       const own = this.keptFor(flight)?.result ?? results
@@ -224,14 +156,14 @@ export class Client<S, C, R> {
       else this.answer(flight, index, own)
     }
     this.reads.advanced(applied)
-    if (this.voter?.hasWork === true) this.port.busy()
+    if (voter.hasWork) this.port.busy()
     if (this.short.length + this.long.length > 0) this.flushSoon() // they may have waited for a decision
   }
 
   propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
     if (this.isStopped) return onDone(unavailable("Stopped"))
     if (this.pending >= this.options.maxPending) return onDone(unavailable("Overloaded"))
-    const detail = this.voter?.problem
+    const detail = this.recording?.voter.problem
     if (detail !== undefined) return onDone(Exit.fail(new Unavailable({ reason: "Overloaded", detail })))
     this.counters.proposals++
     let proposal: Proposal<C>
@@ -254,9 +186,11 @@ export class Client<S, C, R> {
   }
 
   private send(batch: Batch<never>): Flight<C, R> | undefined {
-    if (this.isStopped && this.port.recording?.outcomes.isAwaited !== true) return undefined // the last snapshot waits for a record
+    if (this.isStopped && this.recording?.outcomes.isAwaited !== true) return undefined // the last snapshot waits for a record
     if (this.session === undefined) return void this.openSession()
-    const flight = new Flight<C, R>(this.session, ++this.sequence, batch, [], this.port.now())
+    const vote = runsMigration(batch) ? this.votes?.nextVote() : undefined
+    this.sequence = vote === undefined ? this.sequence + 1 : sequenceAfter(this.sequence, true, vote)
+    const flight = new Flight<C, R>(this.session, this.sequence, batch, [], this.port.now())
     this.flights = [...this.flights, flight]
     this.attempt(flight)
     return flight
@@ -273,8 +207,9 @@ export class Client<S, C, R> {
   }
 
   private get hasRoom(): boolean {
-    const uncounted = Number(this.smallFlight?.isDone === false) + Number(this.voter?.isVoting === true)
-    return this.flights.length < this.options.maxInflight + uncounted && this.voter?.isFull !== true
+    const voter = this.recording?.voter
+    const uncounted = Number(this.smallFlight?.isDone === false) + Number(voter?.isVoting === true)
+    return this.flights.length < this.options.maxInflight + uncounted && voter?.isFull !== true
   }
 
   private fill(session: number): void {
@@ -347,7 +282,8 @@ export class Client<S, C, R> {
     }
     waiting.drop(taken)
     if (chosen.length === 0) return undefined
-    this.sequence = sequenceAfter(this.sequence, this.port.isChecked?.() === true)
+    const isChecked = this.port.isChecked?.() === true
+    this.sequence = sequenceAfter(this.sequence, isChecked, isChecked ? this.votes?.nextVote() : undefined)
     const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
     flight.reserved = reserved
     this.flights = [...this.flights, flight]
@@ -418,7 +354,7 @@ export class Client<S, C, R> {
   /** The lowest sequence of its session that still waits. All lower ones were answered or given up. */
   private lowest(flight: Flight<C, R>): number {
     let lowest = this.flights.find(({ session }) => session === flight.session)?.sequence ?? flight.sequence
-    for (const { flight: { sequence, session } } of this.held) {
+    for (const { sequence, session } of this.recording?.flights ?? []) {
       if (session === flight.session) lowest = Math.min(lowest, sequence)
     }
     return lowest
@@ -464,13 +400,13 @@ export class Client<S, C, R> {
     this.end(flight)
     this.appliedAt = this.port.now()
     this.patience.answered(this.appliedAt - flight.begun)
-    if (this.recorder === undefined) return this.answer(flight, index, results)
+    const { recording } = this
+    if (recording === undefined) return this.answer(flight, index, results)
     flight.open = 1 // the commands were executed, so no deadline may say `Unavailable`
-    const isVoid = this.port.recording?.outcomes.isOverruled === true
-    if (flight.batch.size > 0) this.held.push({ flight, index, results: isVoid ? undefined : results })
+    if (flight.batch.size > 0) recording.hold(flight, index, results)
     // a follower would otherwise learn of the commit only with the next heartbeat
     if ((this.port.state()?.applied ?? index) < index) this.port.request({ _tag: "Read" }, () => {})
-    this.showRecorded(this.recorder)
+    this.showRecorded(recording)
     this.flushSoon()
   }
 
@@ -555,8 +491,8 @@ export class Client<S, C, R> {
       if (!flight.isDone && flight.deadline <= now) this.expire(flight, now)
       if (!flight.isDone && flight.due <= now) this.attempt(flight)
     }
-    for (const { flight } of this.held) if (flight.deadline <= now) this.expire(flight, now)
-    if (this.recorder !== undefined) this.showRecorded(this.recorder)
+    for (const flight of this.recording?.flights ?? []) if (flight.deadline <= now) this.expire(flight, now)
+    if (this.recording !== undefined) this.showRecorded(this.recording)
     for (const operation of [...this.short.expire(now), ...this.long.expire(now)]) {
       // a leader that answers earlier commands is only too slow
       this.settle(
@@ -602,9 +538,7 @@ export class Client<S, C, R> {
       if (flight.isDone) continue
       this.giveUp(flight, flight.open > 0 ? unknown("Stopped") : unavailable("Stopped"))
     }
-    const { held } = this
-    this.held = []
-    for (const { flight } of held) this.giveUp(flight, unknown("Stopped"))
+    for (const { flight } of this.recording?.takeThrough(Infinity) ?? []) this.giveUp(flight, unknown("Stopped"))
     for (const operation of [this.small, this.short, this.long].flatMap((waiting) => waiting.expire(Infinity))) {
       this.settle(operation, unavailable("Stopped"))
     }

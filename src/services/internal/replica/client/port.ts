@@ -9,8 +9,7 @@ import type { Reply, Request } from "../../../../protocols/replication/Types.js"
 import type { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Foreign, Results, Versioned } from "../batch.js"
 import type { Limit } from "../limits.js"
-import type { Electorate } from "../outcomes/Electorate.js"
-import type { Outcomes } from "../outcomes/Outcomes.js"
+import type { Voting } from "./Recording.js"
 
 /** The functions of its node that the client uses. */
 export interface Port<S, C, R> {
@@ -36,8 +35,8 @@ export interface Port<S, C, R> {
   readonly reservationOf?: ((command: C, bytes: number) => number) | undefined
   /** Whether the replicas must check the next batch (`../values/check.ts`). */
   readonly isChecked?: () => boolean
-  /** Set if the log must have the outcome of a checked batch before a caller sees its effects. */
-  readonly recording?: { readonly outcomes: Outcomes; readonly electorate: Electorate } | undefined
+  /** Set if the replicas may have to vote on the outcome of a batch before a caller sees its effects. */
+  readonly voting?: Voting | undefined
   /** Whether the node is between two lifetimes. It then knows neither its members nor its state, so no batch is formed. */
   readonly isRestarting?: () => boolean
   /** The mark of the next batch, if a member has a narrower Schema of the state. */

@@ -12,6 +12,7 @@ import { isAdministered } from "../algorithms/membershipCodec.js"
 import { type Foreign, maxBatchCommands, type Results } from "../batch.js"
 import type { Host } from "../host.js"
 import { Electorate } from "../outcomes/Electorate.js"
+import { needsVoteWith } from "../outcomes/voting.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
 import { stageAt, stagesOf } from "../upgrade/stages.js"
@@ -87,6 +88,9 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
     const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
     return protocol === undefined ? now() - host.begun >= meetingMillis : protocol >= firstChecking
   }
+  const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+  const { outcomes } = layout
+  const needsVote = needsVoteWith(layout.text, outcomes.port.signers !== undefined)
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
@@ -101,25 +105,22 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       soon: (turn) => AsyncContext.scheduleOutside(queueMicrotask, turn),
       busy: () => alarm.ring(),
       isRestarting: () => host.state() === undefined,
-      recording: layout.outcomes.isRecording
-        ? {
-          outcomes: layout.outcomes,
-          electorate: new Electorate(settings.node, {
-            members: recentMembers,
-            links: host.links,
-            now,
-            faults: layout.outcomes.port.signers?.faults
-          })
-        }
-        : undefined,
+      voting: machine.isInitialFixed === true ? undefined : {
+        outcomes,
+        electorate: new Electorate(settings.node, {
+          members: recentMembers,
+          links: host.links,
+          now,
+          faults: outcomes.port.signers?.faults
+        }),
+        isNeeded: () => declarations().some(([, declaration]) => needsVote(declaration))
+      },
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
         return members.length > 0 && members.every(({ node }) => checks(node))
       },
       foreign: () => {
-        const declared = isCheckNeeded
-          ? declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
-          : []
+        const declared = isCheckNeeded ? declarations() : []
         return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine
       },
       copyOf: copier(machine.result),

@@ -6,7 +6,6 @@
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
-import { mayRecordOutcomes } from "./Outcomes.js"
 
 /** The first version of the network protocol whose replicas vote. */
 const firstVoting = 7
@@ -22,17 +21,7 @@ interface Port {
   readonly faults: number | undefined
 }
 
-/** A text that this release cannot read belongs to a later one. */
-const mayVote = (declaration: string): boolean => {
-  try {
-    return mayRecordOutcomes(declaration)
-  } catch {
-    return true
-  }
-}
-
 export class Electorate {
-  private readonly declared = new Map<NodeId, { readonly declaration: string; readonly mayVote: boolean }>()
   /** Since when each member counts as silent. */
   private silent = new Map<string, number>()
 
@@ -73,17 +62,8 @@ export class Electorate {
       .filter((node) => node === this.self || !(isSilent(node) || this.abstains(node)))
   }
 
-  /** True if a member runs an earlier Synod, or a release without the filter. */
+  /** True if a member runs an earlier Synod. */
   private abstains(node: NodeId): boolean {
-    const peer = this.port.links()?.peer?.(node)
-    if (peer === undefined) return false
-    const { declaration, protocol } = peer
-    if (protocol < firstVoting) return true
-    if (declaration === undefined) return false
-    if (this.declared.get(node)?.declaration !== declaration) {
-      if (this.declared.size >= 1_000) this.declared.clear() // the nodes of a shared log come and go
-      this.declared.set(node, { declaration, mayVote: mayVote(declaration) })
-    }
-    return !this.declared.get(node)!.mayVote
+    return (this.port.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting
   }
 }

@@ -11,6 +11,9 @@
  * ```
  * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
  *
+ * The proposer of a batch says whether it needs a vote (`../sequences.ts`). So a release without the filter votes too, as long as
+ * a member has the filter. If that member was away, it may meet a batch without a vote, and then accepts all its keys.
+ *
  * The first outcome that gets a quorum of votes is the true one, and a replica with another one halts. The quorum is a majority,
  * so the nodes that halt are too few to stop the cluster. In PBFT it is f + 1, so that one of the votes is honest.
  *
@@ -21,27 +24,20 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import { mayHaveKeyFilter } from "../../../../codec/description/ownFilters.js"
+import { noChoices } from "../../../../codec/conformance/keyReferee.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
-import { type BatchOutcome, controlOf } from "../controlEntries.js"
-import { parse } from "../upgrade/descriptions.js"
-import { nodeOf } from "../upgrade/edits.js"
-import { isCheckedAt } from "../values/check.js"
+import type { BatchOutcome } from "../controlEntries.js"
+import type { Vote } from "../sequences.js"
 import { Ballots, type Signers } from "./Ballots.js"
 import { type Decision, Tally } from "./Tally.js"
 import { mixed, Verdicts } from "./verdicts.js"
 
-/** False if the release of this text has certainly recorded no outcomes. */
-export const mayRecordOutcomes = (text: string): boolean => {
-  const { migrations, state } = parse(text)
-  return [state, ...migrations.map(([, later]) => later)].some((one) => one !== null && mayHaveKeyFilter(nodeOf(one)))
-}
-
-/** A hash of the positions of the failed commands, and of the lost keys. A command whose result has no encoding was executed. */
-const digestOf = ({ results }: Results<unknown>, lost: number): number => {
+/** A hash of the positions of the failed commands, and of the keys. A command whose result has no encoding was executed. */
+const digestOf = ({ results }: Results<unknown>, { classKeys = 0, lost }: Verdicts): number => {
   let hash = lost === 0 ? 0 : mixed(1 << 30, lost)
+  if (classKeys !== 0) hash = mixed(mixed(hash, 1 << 29), classKeys)
   for (const [i, one] of results.entries()) {
     if (one instanceof Thrown && !(one instanceof Unreadable)) hash = mixed(hash, i + 1)
   }
@@ -54,14 +50,7 @@ interface Executed {
 
 const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
   const applied = verdicts.during(apply)
-  return { applied, digest: digestOf(applied.result, verdicts.lost), refused: verdicts.refused }
-}
-
-/** True if a filter can take part in this batch: its commands are checked, or it runs a migration. */
-export const hasOutcome = (batch: Batch<unknown>, sequence: number): boolean => {
-  if (batch.size > 0) return isCheckedAt(sequence)
-  const entry = controlOf(batch.bytes)
-  return entry._tag === "Version" && (entry.migrations?.length ?? 0) > 0
+  return { applied, digest: digestOf(applied.result, verdicts), refused: verdicts.refused }
 }
 
 /** Ends the step in which a node learns that it was overruled on the batch at `index`. A shared log catches it. */
@@ -74,8 +63,8 @@ export class Overruled extends Error {
 interface Port {
   readonly machine: string
   /** True if the machine of this release has such a filter. */
-  readonly isRecording: boolean
-  /** True if votes list the refused keys, and an overruled node follows them. */
+  readonly hasKeyFilter: boolean
+  /** True if votes list the refused keys. An overruled node follows them if it has a filter. */
   readonly isFollowing: boolean
   /** A release can follow only the votes of those with the same number (`choicesOf`). */
   readonly choices: number
@@ -95,6 +84,8 @@ export interface Unrecorded extends BatchOutcome {
 }
 
 export class Outcomes {
+  /** True if the node has a filter, or has taken part in a vote. From then on, callers see only what is recorded. */
+  isInUse: boolean
   /** In the order of the log. */
   unrecorded: Array<Unrecorded> = []
   /** True from an overruling until the node executes again. Its unrecorded outcomes are then wrong, and only hide its state. */
@@ -120,10 +111,16 @@ export class Outcomes {
 
   constructor(readonly port: Port) {
     this.ballots = new Ballots(port.signers, port.choices)
+    this.isInUse = port.hasKeyFilter
   }
 
-  get isRecording(): boolean {
-    return this.port.isRecording
+  get canFollow(): boolean {
+    return this.port.isFollowing && this.port.hasKeyFilter
+  }
+
+  /** True if this node votes on a batch with this request. */
+  votesOn(vote: Vote): boolean {
+    return vote === "required" || (vote === "unspecified" && this.port.hasKeyFilter)
   }
 
   get isAwaited(): boolean {
@@ -187,17 +184,16 @@ export class Outcomes {
    * Executes a batch that has an outcome. Throws `NodeHalted` if the log has another one that this release cannot follow. `before`
    * is undefined if no caller sees this execution.
    */
-  execute<A extends Executed>(index: number, before: Versioned<unknown> | undefined, apply: () => A): A {
-    const { isFollowing, isRecording } = this.port
-    const recorded = this.recorded.get(index)
-    if (recorded === undefined && !isRecording) return apply()
-    const own = outcomeOf(apply, new Verdicts(isFollowing ? "list" : "decide"))
+  execute<A extends Executed>(index: number, vote: Vote, before: Versioned<unknown> | undefined, apply: () => A): A {
+    const [recorded, isVoting] = [this.recorded.get(index), this.votesOn(vote)]
+    if (recorded === undefined && !isVoting) return apply()
+    const own = outcomeOf(apply, new Verdicts(this.port.isFollowing ? "list" : "decide"))
     const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
     const followed = isRight ? own : this.follow(index, recorded![0]!, apply)
-    const isHeld = isRecording && before !== undefined
+    const isHeld = isVoting && before !== undefined
     this.hasGuessed ||= !isHeld && recorded === undefined
     // the cause may be an earlier batch on which the node is about to be overruled, and `confirm` comes to that one first
-    if (followed === undefined && !(isHeld && isFollowing)) this.refuse(index, recorded![0]!)
+    if (followed === undefined && !(isHeld && this.canFollow)) this.refuse(index, recorded![0]!)
     const { applied, digest, refused } = followed ?? own
     if (isHeld) {
       // a node that has restarted or was overruled executes its batches again
@@ -205,13 +201,33 @@ export class Outcomes {
       const missed = followed === undefined ? recorded![0]!.digest : undefined
       this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally(index) })
       this.isOverruled = false
+      this.isInUse = true
+    }
+    return applied
+  }
+
+  /**
+   * Executes a batch of a release without a filter, on which nobody votes, and accepts all keys as that release does. Throws
+   * `NodeHalted` if that may not give the same state. `lacksClassFilter` says that the other release has removed a filter in a class.
+   */
+  executeUnvoted<A>(index: number, lacksClassFilter: boolean, apply: () => A): A {
+    const { choices, hasKeyFilter } = this.port
+    if (!hasKeyFilter) return apply()
+    // in a union, an accepted key may become an entry where the other release has dropped an excess field
+    const verdicts = new Verdicts(choices === noChoices ? { imposed: new Set() } : "list")
+    const applied = verdicts.during(apply)
+    if (verdicts.hasRefused || (lacksClassFilter && verdicts.classKeys !== undefined)) {
+      this.first = Math.min(this.first, index)
+      const problem = `the commands at log index ${index} come from a release without the filter on keys, and may ` +
+        "store a key that this release refuses"
+      this.halt(index, problem, ". Nothing was lost. Start this node with that release", true)
     }
     return applied
   }
 
   /** Executes a batch with the recorded refusals. Returns undefined if that does not give the recorded outcome. */
   private follow<A extends Executed>(index: number, { digest, refused, voter }: Decision, apply: () => A) {
-    if (refused === undefined || !this.port.isFollowing) return undefined
+    if (refused === undefined || !this.canFollow) return undefined
     const followed = outcomeOf(apply, new Verdicts({ imposed: new Set(refused) }))
     if (followed.digest !== digest) return undefined
     if (!this.hasWarned) {
@@ -226,7 +242,6 @@ export class Outcomes {
 
   /** Takes the control entry at `position`. If it decides another outcome than this node has, it throws `Overruled` or `NodeHalted`. */
   confirm(entry: Batch<unknown>, position: number): void {
-    if (!this.port.isRecording) return
     const nodes = this.port.signers?.nodes
     const ballot = this.ballots.read(entry, position, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
     if (ballot === undefined || this.isOverruled) return
@@ -240,7 +255,7 @@ export class Outcomes {
   }
 
   private giveWay({ index, missed }: Unrecorded, decided: Decision): void {
-    if (missed === decided.digest || decided.refused === undefined || !this.port.isFollowing) {
+    if (missed === decided.digest || decided.refused === undefined || !this.canFollow) {
       return this.refuse(index, decided)
     }
     this.record(index, [decided])
@@ -257,21 +272,24 @@ export class Outcomes {
   }
 
   private refuse(index: number, { voter }: Decision): void {
+    const advice = ", so a filter on the keys of a record, a Schema around it, or `apply` has changed. Nothing was " +
+      `lost. Start this node with the release that ${voter} had then, and stop it cleanly`
+    // the next start has other outcomes in its log, and so may need another token
+    this.halt(index, differenceAt(index, voter), advice, this.recorded.has(index))
+  }
+
+  /** Throws `NodeHalted`, unless an operator has accepted the problem. */
+  private halt(index: number, problem: string, advice: string, showsToken: boolean): void {
     const { machine, onAccepted, tokenAt, warn } = this.port
-    const [token, difference] = [tokenAt(Math.min(this.first, index)), differenceAt(index, voter)]
+    const token = tokenAt(Math.min(this.first, index))
     if (acceptedTokens().includes(token)) {
-      warn(`${difference}, and an operator has accepted that`)
+      warn(`${problem}, and an operator has accepted that`)
       return onAccepted(index)
     }
-    // the next start has other outcomes in its log, and so may need another token
-    const accepting = this.recorded.has(index)
+    const accepting = showsToken
       ? ` If that release cannot start, copy the data, and accept the other results by starting this node once with ${acceptance}=${token}`
       : ""
-    throw new NodeHalted({
-      detail:
-        `machine ${machine}: ${difference}, so a filter on the keys of a record, a union around it, or \`apply\` has ` +
-        `changed. Nothing was lost. Start this node with the release that ${voter} had then, and stop it cleanly.${accepting}`
-    })
+    throw new NodeHalted({ detail: `machine ${machine}: ${problem}${advice}.${accepting}` })
   }
 }
 

@@ -14,7 +14,7 @@ const patienceMillis = 100
 const maxOutcomesInEntry = 256
 
 /**
- * A member may never vote: a shared log lists a killed node for a while, and a description may hide that a release has no filter.
+ * A member may never vote: it may be down, and a shared log lists a killed node for a while.
  * So a node stops waiting for it once the log has taken this many of its own entries.
  */
 const maxRounds = 15

@@ -5,6 +5,7 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import type { KeyChange } from "../../../../codec/conformance/conformance.js"
 import { type Referee, withReferee } from "../../../../codec/conformance/keyReferee.js"
 import * as Sides from "../../../../edition/Sides.js"
 
@@ -37,6 +38,8 @@ let running: Verdicts | undefined
 
 export class Verdicts {
   lost = 0
+  /** A hash of the changes to the keys within classes, or undefined if no state of the batch has such keys. */
+  classKeys: number | undefined
   /** A refusal holds only for the check with this number, because another command may keep the key beside older ones. */
   private checks = 0
   private readonly listed = new Set<number>()
@@ -52,6 +55,11 @@ export class Verdicts {
     return mode === "decide" || this.isAmbiguous || listed.size > maxRefused ? undefined : [...listed]
   }
 
+  /** True if a filter has removed a key, or a refusal was listed. */
+  get hasRefused(): boolean {
+    return this.listed.size > 0 || this.lost !== 0
+  }
+
   during<A>(run: () => A): A {
     return within(this, run)
   }
@@ -65,6 +73,16 @@ export class Verdicts {
     if (typeof mode !== "object" && isLenient !== true) check.onFiltered?.(value)
     this.lost += lost
     return value
+  }
+
+  /** Takes the change that the last check has passed. Its refusal is listed like that of a key, so that others can follow it. */
+  noteKeyChange({ hasLostStoredKey, sum }: KeyChange): void {
+    const [{ mode }, id] = [this, mixed(0, this.checks)]
+    if (typeof mode === "object" ? mode.imposed.has(id) : hasLostStoredKey) {
+      this.listed.add(id)
+      throw new TypeError(lostStoredKey)
+    }
+    this.classKeys = sum === 0 ? this.classKeys ?? 0 : mixed(this.classKeys ?? 0, sum)
   }
 
   /** Only a check in which a filter has refused something runs again under a referee, so other commands pay nothing. */
@@ -93,6 +111,10 @@ export class Verdicts {
   }
 }
 
+const lostStoredKey = "the command would remove a stored key that the filter of its record no longer accepts. The " +
+  "constructor of a class drops such keys silently, so this may be a loss. Go back to the earlier filter, or give the " +
+  "new one another `identifier` and remove the keys in a `migration`"
+
 type Attempt<A> = Either.Either<Conformed<A>, unknown>
 
 const attempt = <A>(run: () => Conformed<A>): Attempt<A> => Either.try({ try: run, catch: (error) => error })
@@ -120,6 +142,11 @@ const imposing = (refused: ReadonlySet<number>, check: number): Referee => ({ id
 
 /** Runs the check of a state, as a part of the running batch if there is one. */
 export const judged = <A>(check: Check<A>): A => (running ?? new Verdicts("decide")).judge(check)
+
+/** Makes a change to the keys within classes a part of the running batch. Throws if the command must fail. */
+export const noteKeyChange = (change: KeyChange | undefined): void => {
+  if (change !== undefined) (running ?? new Verdicts("decide")).noteKeyChange(change)
+}
 
 /** True if the running batch records its outcome, so that a result from an earlier execution would be missing in it. */
 export const isJudging = (): boolean => running !== undefined

@@ -7,11 +7,13 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import { hasClassFilter } from "../../../../codec/conformance/classKeys.js"
 import { type Codec, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, batchCodec, commandsOf, type Foreign, type Versioned } from "../batch.js"
 import { parse, partOf, textOf } from "./descriptions.js"
+import { removesKeyFilter } from "./edits.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import type { Loss } from "./layout.js"
 import { fillerOf, isConverted, isSameMeaning, lossOf, readerOf, resultReaderOf } from "./otherSchema.js"
@@ -114,16 +116,22 @@ export class BatchReader<S, C, R> {
       const stages = versions.toSorted((a, b) => a - b).map((version) => {
         const description = partOf(theirs, version)
         const isOwn = description === partOf(this.known.own, version)
+        const { state } = machineAt(this.machine, version)
         return {
           version,
-          other: isOwn ? undefined : compareStates(description, machineAt(this.machine, version).state)
+          other: isOwn ? undefined : compareStates(description, state),
+          isUnfiltered: !isOwn && hasClassFilter(state) &&
+            removesKeyFilter(partOf(this.known.own, version), description)
         }
       })
       const { minVersion } = theirs
-      return minVersion === this.known.own.minVersion && stages.every(({ other }) => other === undefined) ?
+      const lacksClassFilter = stages.some(({ isUnfiltered }) => isUnfiltered)
+      const isSame = minVersion === this.known.own.minVersion && stages.every(({ other }) => other === undefined)
+      return isSame && !lacksClassFilter ?
         undefined :
         {
           minVersion,
+          lacksClassFilter,
           text: textOf({ ...theirs, command: null, result: null }),
           at: (inForce) => stages.findLast(({ version }) => version <= inForce)?.other
         }
@@ -137,7 +145,8 @@ export class BatchReader<S, C, R> {
       ...commands,
       mark: markWith(commands?.mark ?? this.known.own.command, types.text),
       stateAt: types.at,
-      minVersion: types.minVersion
+      minVersion: types.minVersion,
+      lacksClassFilter: types.lacksClassFilter
     }
   }
 

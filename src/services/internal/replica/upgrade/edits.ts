@@ -162,9 +162,7 @@ export const uncoveredEdits = (
   findingsBetween(before, after).filter(({ change }) => change === "widened").flatMap((one) => {
     const why = isSigned
       ? "Over Pbft"
-      : part === "result"
-      ? isOnDisk && "With a state on disk"
-      : losesKeyFilter(one, before) && "Without the filter on these keys"
+      : part === "result" && isOnDisk && "With a state on disk"
     if (why === false) return []
     const difference = differenceOf(one)
     const ofPbft = " A PBFT cluster never leaves its first version, so the command then always fails. To use the new " +
@@ -176,6 +174,11 @@ export const uncoveredEdits = (
         `version.${isSigned ? ofPbft : ""}`
     }]
   })
+
+/** True if a record of one state has a filter of the application on its keys, and lacks it in the other. */
+export const removesKeyFilter = (before: Stored | null, after: Stored | null): boolean =>
+  before !== null && after !== null &&
+  findingsBetween(before, after).some((one) => one.change === "widened" && losesKeyFilter(one, before))
 
 /** Whether the keys of a record lose a filter that a replica cannot test by its description. */
 const losesKeyFilter = ({ after, before, path }: Finding, written: Stored): boolean =>

@@ -7,7 +7,9 @@ import type { Image, StateMachine } from "../../../../protocols/replication/Type
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
-import { hasOutcome, type Outcomes } from "../outcomes/Outcomes.js"
+import type { Outcomes } from "../outcomes/Outcomes.js"
+import { hasOutcome } from "../outcomes/voting.js"
+import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
 import { beginning } from "./firstVersion.js"
@@ -66,8 +68,12 @@ export const executorOf = <S, C, R>(
       const execute = () => apply(before, batch, index, series, sequence)
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
-      if (outcomes.isRecording) own.keep?.() // readers get `before` until this batch is recorded
-      return outcomes.execute(index ?? 0, apart === undefined ? before : undefined, execute)
+      const vote = voteAt(sequence ?? 0)
+      if (vote === "skipped") {
+        return outcomes.executeUnvoted(index ?? 0, batch.foreign?.lacksClassFilter === true, execute)
+      }
+      if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
+      return outcomes.execute(index ?? 0, vote, apart === undefined ? before : undefined, execute)
     },
     decode: (bytes) => {
       const image = own.decode(bytes)

@@ -90,12 +90,12 @@ export class SchemaReader<S, C, R> implements Layout {
     this.reader = new BatchReader(machine, this.known, () => this.previous)
     this.text = this.known.text
     const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
-    const isRecording = machine.isInitialFixed !== true && states.some(hasKeyFilter)
+    const isFiltered = machine.isInitialFixed !== true && states.some(hasKeyFilter)
     this.outcomes = new Outcomes({
       machine: machine.name,
-      isRecording,
+      hasKeyFilter: isFiltered,
       isFollowing: isOnSharedLog,
-      choices: choicesOf(isRecording && isOnSharedLog ? states : []),
+      choices: choicesOf(isFiltered ? states : []),
       signers,
       tokenAt: (index) => this.replayToken(index),
       warn: (warning) => this.kept.warn(warning),

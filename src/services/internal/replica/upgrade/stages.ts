@@ -8,12 +8,13 @@
  *
  * @internal
  */
-import { conform } from "../../../../codec/conformance/conformance.js"
+import { hasClassFilter } from "../../../../codec/conformance/classKeys.js"
+import { conform, keyChangeOf } from "../../../../codec/conformance/conformance.js"
 import { breach, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { type Codec, encodeSync, Reader } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { Machine, Step, Untyped } from "../machine.js"
-import { judged } from "../outcomes/verdicts.js"
+import { judged, noteKeyChange } from "../outcomes/verdicts.js"
 import { describe, isSameDescription, readerOf, unsafety } from "./otherSchema.js"
 
 /** An earlier machine, and its migration. */
@@ -89,7 +90,10 @@ export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>,
     const walk = new Walk(what, refuseBreach, true).keepingKeys(mayBreach)
     return { value: conform(codec, value, nothing, walk), lost: walk.lost }
   }
-  return copyOf(codec, what === "state" ? judged({ run: check }) : check().value).copy
+  if (what !== "state") return copyOf(codec, check().value).copy
+  const state = judged({ run: check })
+  if (hasClassFilter(codec)) noteKeyChange(keyChangeOf(codec, state, nothing))
+  return copyOf(codec, state).copy
 }
 
 type Convert = (value: unknown) => unknown

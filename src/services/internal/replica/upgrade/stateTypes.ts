@@ -25,6 +25,8 @@ export interface StateTypes {
   /** Their descriptions. */
   readonly text: string
   readonly minVersion: number
+  /** See `Foreign.lacksClassFilter`. */
+  readonly lacksClassFilter: boolean
   readonly at: (version: number) => OtherState | undefined
 }
 

@@ -3,12 +3,12 @@
  *
  * 0.1.0 and 0.2.0 execute a command without this check. Their logs must give the same state again, and their replicas
  * the same state as ours. So the log says for each batch whether it is checked, and a client asks for the check only if
- * every member has it. The client says so by the sequence of the batch: those versions store and forward any
- * sequence, and the signatures of PBFT cover it.
+ * every member has it. The client says so by the sequence of the batch (`../sequences.ts`).
  *
  * @internal
  */
-import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
+import { hasClassFilter } from "../../../../codec/conformance/classKeys.js"
+import { conform, isChecked, keyChangeOf, misfitIn } from "../../../../codec/conformance/conformance.js"
 import { hasKeyFilter, maySkipKeys } from "../../../../codec/conformance/keyLosses.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../codec/derivations.js"
@@ -16,24 +16,13 @@ import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type OtherState, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
-import { type Conformed, judged } from "../outcomes/verdicts.js"
+import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
 import { Guards, mutations } from "./mutations.js"
 import { StoredKeys } from "./storedKeys.js"
 import { warningOf } from "./Warnings.js"
 
 /** The first version of the network protocol whose replicas check their batches. */
 export const firstChecking = 5
-
-/** Sequences alternate between unchecked and checked in ranges of this length. At 100,000 batches a second, one lasts 22 years. */
-const range = 2 ** 46
-
-export const isCheckedAt = (sequence: number): boolean => Math.floor(sequence / range) % 2 === 1
-
-/** Returns the next sequence of a session. After 127 changes, all further batches are checked. */
-export const sequenceAfter = (last: number, isChecked: boolean): number => {
-  const next = (Math.floor(last / range) + 1) * range
-  return isCheckedAt(last) === isChecked || !Number.isSafeInteger(next) ? last + 1 : next
-}
 
 /** Whether a check could change anything. A state on disk has a check of its own. */
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
@@ -64,16 +53,15 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   const isData = derivations.has(originalOf(state))
   if (isData && mutations.areRefused) guards.next()?.(machine.initial)
   const stored = storedKeysOf(state)
+  const countsKeys = stored !== null && hasClassFilter(state)
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
     const conformed = stored === null ? ownStateOf(after, before, revision).value : judged({
       run: () => ownStateOf(after, before, revision),
       storedKeys: () => stored.find(after, revision === 1 ? nothing : before, before),
       onFiltered: (value) => stored.passOn(before, value)
     })
-    if (other?._tag !== "Narrower") return conformed
-    const misfit = misfitBy(other.check, conformed, before)
-    // a state that had such a value before belongs to the wider Schema already
-    if (misfit !== undefined && misfitBy(other.check, before, conformed) === undefined) throw explained(misfit)
+    if (other?._tag === "Narrower") assertFits(other.check, conformed, before)
+    if (countsKeys) noteKeyChange(keyChangeOf(state, conformed, before))
     return conformed
   }
   const ownStateOf = (after: S, before: S, revision: number | undefined): Conformed<S> => {
@@ -133,6 +121,12 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
       return [stateOf(after, before, revision), all.map(resultOf)]
     })
   }
+}
+
+const assertFits = (narrower: Conform, after: unknown, before: unknown): void => {
+  const misfit = misfitBy(narrower, after, before)
+  // a state that had such a value before belongs to the wider Schema already
+  if (misfit !== undefined && misfitBy(narrower, before, after) === undefined) throw explained(misfit)
 }
 
 const misfitBy = (check: Conform, value: unknown, before: unknown): Misfit | undefined => {

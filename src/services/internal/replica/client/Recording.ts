@@ -1,0 +1,82 @@
+/**
+ * The part of a client that takes part in votes on outcomes (`../outcomes/Outcomes.ts`). It keeps the answers to executed batches
+ * until the log has decided them.
+ *
+ * @internal
+ */
+import type { Results } from "../batch.js"
+import type { Electorate } from "../outcomes/Electorate.js"
+import type { Outcomes } from "../outcomes/Outcomes.js"
+import { Recorder } from "../outcomes/Recorder.js"
+import { type Port as VoterPort, Voter } from "../outcomes/Voter.js"
+import type { Vote } from "../sequences.js"
+import type { Flight } from "./Flight.js"
+
+/** What the replica provides for votes. */
+export interface Voting {
+  readonly outcomes: Outcomes
+  readonly electorate: Electorate
+  /** True while the release of a member may decide a command in another way than this one. */
+  readonly isNeeded: () => boolean
+}
+
+/** An executed batch whose callers wait. It has no results if they were overruled, or were never compared with a decision. */
+interface Held<C, R> {
+  readonly flight: Flight<C, R>
+  readonly index: number
+  results: Results<R> | undefined
+}
+
+export class Recording<S, C, R> {
+  readonly outcomes: Outcomes
+  readonly recorder: Recorder<S>
+  readonly voter: Voter
+  private held: Array<Held<C, R>> = []
+
+  constructor(
+    private readonly voting: Voting,
+    state: () => Recorder<S>["shown"],
+    port: Omit<VoterPort, "applied">
+  ) {
+    this.outcomes = voting.outcomes
+    this.recorder = new Recorder(this.outcomes, state)
+    this.voter = new Voter(this.outcomes, voting.electorate, { ...port, applied: () => state()?.applied })
+    this.outcomes.onOverruled = (index) => {
+      this.recorder.forgetFrom(index)
+      for (const one of this.held) if (one.index >= index) one.results = undefined
+    }
+  }
+
+  /** Returns what the next batch asks of the replicas. */
+  nextVote(): Vote {
+    if (!this.outcomes.port.hasKeyFilter && !this.voting.isNeeded()) return "skipped"
+    this.outcomes.isInUse = true
+    return "required"
+  }
+
+  get flights(): ReadonlyArray<Flight<C, R>> {
+    return this.held.map(({ flight }) => flight)
+  }
+
+  hold(flight: Flight<C, R>, index: number, results: Results<R>): void {
+    this.held.push({ flight, index, results: this.outcomes.isOverruled ? undefined : results })
+  }
+
+  /** The node has executed the batch at this index, perhaps again. */
+  executed(index: number, results: Results<R>): void {
+    for (const one of this.held) if (one.index === index) one.results = results
+  }
+
+  /** A snapshot has replaced the log up to this index. */
+  installed(index: number): void {
+    this.recorder.skipTo(index)
+    for (const one of this.held) if (one.index <= index) one.results = undefined
+  }
+
+  /** Removes the batches up to an index, and returns them. Batches for which nobody waits any more are dropped. */
+  takeThrough(last: number): ReadonlyArray<Held<C, R>> {
+    const taken = this.held.filter(({ index }) => index <= last)
+    this.held = this.held.filter(({ flight, index }) => index > last && flight.operations.some(Boolean))
+    return taken
+  }
+}

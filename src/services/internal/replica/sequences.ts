@@ -1,0 +1,40 @@
+/**
+ * The sequence number of a batch also tells the replicas how to execute it: whether they check its values (`values/check.ts`), and
+ * whether they vote on its outcome (`outcomes/Outcomes.ts`). All versions of Synod store and forward any sequence, and the
+ * signatures of PBFT cover it, so every replica and every replay sees the same request.
+ *
+ * Sequences come in ranges of eight kinds, which repeat. A client changes its request by skipping to the next range of that kind.
+ *
+ * | kind | checked | vote |
+ * |---|---|---|
+ * | 0 | no | |
+ * | 4 | yes | unspecified |
+ * | 5 | yes | skipped |
+ * | 6 | yes | required |
+ *
+ * @internal
+ */
+
+/** Synod 0.3.0 and 0.4.0 leave it unspecified, and so do the machines of Synod itself. */
+export type Vote = "unspecified" | "skipped" | "required"
+
+const votes: ReadonlyArray<Vote> = ["unspecified", "skipped", "required"]
+
+/** At 100,000 batches a second, a range lasts five years. */
+const range = 2 ** 44
+
+const [firstChecked, kinds] = [4, 8]
+
+const kindAt = (sequence: number): number => Math.floor(sequence / range) % kinds
+
+export const isCheckedAt = (sequence: number): boolean => kindAt(sequence) >= firstChecked
+
+export const voteAt = (sequence: number): Vote => votes[kindAt(sequence) % firstChecked] ?? "required"
+
+/** Returns the next sequence of a session. When no range is left, after 64 rounds of kinds, it keeps the stricter request. */
+export const sequenceAfter = (last: number, isChecked: boolean, vote: Vote = "unspecified"): number => {
+  const wanted = isChecked ? firstChecked + votes.indexOf(vote) : 0
+  const distance = (wanted - kindAt(last) + kinds) % kinds
+  const next = (Math.floor(last / range) + distance) * range
+  return distance === 0 || !Number.isSafeInteger(next) ? last + 1 : next
+}

@@ -1,0 +1,165 @@
+/** The constructor of a class runs a filter on keys inside `apply`, and silently drops the keys that it refuses. */
+import { Cause, Chunk, Effect, Exit, HashMap, Option, Random, Schema } from "effect"
+import { Codec, ReplicatedStateMachine } from "synod"
+import { PersistentMap } from "synod/core/PersistentMap"
+import { expect } from "vitest"
+import { keyChangeOf } from "../../../../src/codec/conformance/conformance.js"
+import { nothing } from "../../../../src/codec/conformance/Walk.js"
+import { it } from "../../../simulated.js"
+import { Box, keyOf, otherOutcome, recordOf } from "./keyFilters.js"
+import { storyOn } from "./mixedClusters.js"
+import { names } from "./upgrades.js"
+
+const classOf = (limit, fields = {}) => {
+  const key = limit === undefined ? Schema.String : keyOf(limit)
+  return class Holder extends Schema.Class<Holder>("Holder")({ record: recordOf(key), ...fields }) {}
+}
+
+/** The Schema around one instance, and how to put it in and take it out. */
+const places = {
+  "as the state": [(one) => one, (one) => one, (one) => one],
+  "in an array": [Schema.Array, (one) => [one], ([one]) => one],
+  "in a HashMap": [
+    (value) => Schema.HashMap({ key: Schema.String, value }),
+    (one) => HashMap.make(["only", one]),
+    (map) => Option.getOrThrow(HashMap.get(map, "only"))
+  ],
+  "in a PersistentMap": [
+    (one) => Codec.persistentMap(Codec.fromSchema(one)),
+    (one) => PersistentMap.empty().set("only", one),
+    (map) => map.get("only")
+  ],
+  "in a transformation": [
+    (one) => Schema.transform(one, Schema.instanceOf(Box), { decode: (of) => new Box(of), encode: (b) => b.open() }),
+    (one) => new Box(one),
+    (box) => box.open()
+  ]
+}
+
+const release = (limit, [schemaOf, wrap, unwrap] = places["as the state"], fields = {}) => {
+  const Holder = classOf(limit, fields)
+  return ReplicatedStateMachine.machine("keys", {
+    command: Schema.String,
+    result: Schema.Int,
+    state: schemaOf(Holder),
+    initial: wrap(new Holder({ record: {} })),
+    apply: (before, key) => [wrap(new Holder({ record: { ...unwrap(before).record, [key]: 1 } })), 1]
+  })
+}
+const inRecord = ([, , unwrap] = places["as the state"]) => ({ unwrap: (state) => unwrap(state).record })
+
+for (const foundation of ["Raft", "a shared log"]) {
+  const story = storyOn(foundation)
+
+  for (const [name, place] of Object.entries(places)) {
+    story(`a node whose class ${name} keeps a key that the others drop is outvoted`, function*(nodes) {
+      yield* nodes.startAll((node) => release(node === "c" ? 9 : 3, place))
+      expect(Exit.isSuccess(yield* Effect.exit(nodes.at("c").propose("long")))).toBe(false)
+      expect(yield* nodes.stopped).toEqual({ c: expect.stringContaining(otherOutcome) })
+      yield* nodes.restart("c", release(3, place))
+      expect(yield* nodes.keysAt(names, inRecord(place))).toEqual([names, names, names])
+    })
+
+    story(`a narrower class ${name} fails the command that would drop a stored key`, function*(nodes) {
+      const { at, keysAt, start, startAll, stop } = nodes
+      const deploy = (limit) =>
+        Effect.all([
+          Effect.delay(Effect.forEach(names, stop), 500),
+          Effect.forEach(names, (node) => start(node, release(limit, place)))
+        ])
+      yield* startAll(() => release(9, place))
+      yield* Effect.zipRight(at("a").propose("long"), deploy(3))
+      const cause = yield* Effect.flip(Effect.sandbox(at("a").propose("d")))
+      expect(Cause.squash(cause).message).toContain("would remove a stored key")
+      yield* deploy(9)
+      expect(yield* keysAt(["b"], inRecord(place))).toEqual([[...names, "long"]])
+    })
+  }
+
+  story("a class may get a filtered record in a rolling deploy", function*({ at, restart, startAll, stopped }) {
+    const tagged = release(undefined, undefined, { tags: Schema.optional(recordOf(keyOf(3))) })
+    yield* startAll(() => release(undefined))
+    const load = yield* Effect.fork(
+      Effect.forever(Effect.delay(Effect.suspend(() => Effect.exit(at("a").propose("long"))), 50))
+    )
+    for (const node of ["c", "b", "a"]) yield* Effect.delay(restart(node, tagged), 1_000)
+    expect([yield* stopped, yield* load.poll]).toEqual([{}, Option.none()])
+  })
+
+  story(
+    "a node that goes back to a filter in its class stops at the commands of a release without one",
+    function*(nodes) {
+      yield* Effect.all([nodes.startAll(() => release(3)), Effect.forEach(names, nodes.stop)])
+      yield* Effect.forEach(names, (node) => nodes.start(node, release(undefined)))
+      yield* Effect.zipRight(nodes.stop("c"), Effect.delay(nodes.at("a").propose("long"), 1_000))
+      const refusal = yield* Effect.match(nodes.start("c", release(3)), {
+        onFailure: String,
+        onSuccess: () => undefined
+      })
+      expect(refusal ?? (yield* nodes.stopped).c).toContain("come from a release without the filter")
+    }
+  )
+
+  story("two migrations whose constructors keep other keys have other outcomes", function*(nodes) {
+    const from = release(undefined)
+    const migrating = (limit) => {
+      const Holder = classOf(limit)
+      return ReplicatedStateMachine.machine("keys", {
+        command: Schema.String,
+        result: Schema.Int,
+        version: 2,
+        state: Holder,
+        initial: new Holder({ record: {} }),
+        migration: { from, state: ({ record }) => new Holder({ record }) },
+        apply: (before) => [before, 1]
+      })
+    }
+    yield* nodes.startAll(() => from)
+    yield* nodes.at("a").propose("long")
+    yield* Effect.forEach(names, (node) => nodes.restart(node, migrating(node === "c" ? 9 : 3)))
+    expect(yield* Effect.delay(nodes.stopped, 12_000)).toEqual({ c: expect.stringContaining(otherOutcome) })
+  })
+}
+
+const collections = {
+  array: [Schema.Array, (all) => all],
+  Chunk: [Schema.Chunk, Chunk.fromIterable],
+  Set: [Schema.ReadonlySet, (all) => new Set(all)],
+  record: [(value) => recordOf(Schema.String, value), (all) => ({ ...all })],
+  HashMap: [(value) => Schema.HashMap({ key: Schema.Int, value }), (all) => HashMap.fromIterable(all.entries())],
+  "array of arrays": [(one) => Schema.Array(Schema.Array(one)), (all) => [all.slice(0, 2), all.slice(2)]]
+}
+
+for (const [name, [schemaOf, make]] of Object.entries(collections)) {
+  it.sim(
+    `law: the change of the keys in a ${name} is that of their totals, whatever the states share`,
+    { seeds: 2 },
+    Effect.gen(function*() {
+      const Holder = classOf(3)
+      const codec = Codec.fromSchema(schemaOf(Holder))
+      const totalOf = (state) => keyChangeOf(codec, state, nothing).sum
+      const pool = [{}, { a: 1 }, { a: 1 }, { a: 1, b: 1 }, { c: 1 }].map((record) => new Holder({ record }))
+      const draw = Effect.flatMap(
+        Random.nextIntBetween(0, 6),
+        (length) => Effect.replicateEffect(Effect.map(Random.nextIntBetween(0, pool.length), (i) => pool[i]), length)
+      )
+      const sums = new Set()
+      for (let i = 0; i < 100; i++) {
+        const [after, before] = [make(yield* draw), make(yield* draw)]
+        sums.add(keyChangeOf(codec, after, before).sum)
+        expect(keyChangeOf(codec, after, before).sum).toBe(totalOf(after) - totalOf(before))
+      }
+      expect(sums.size).toBeGreaterThan(10)
+    })
+  )
+}
+
+it("a shift of a long array tests only the keys of the elements that come and go", () => {
+  let tests = 0
+  const key = Schema.String.pipe(Schema.filter(() => ++tests > 0, { identifier: "Key" }))
+  class Holder extends Schema.Class<Holder>("Holder")({ record: recordOf(key) }) {}
+  const all = Array.from({ length: 500 }, (_, i) => new Holder({ record: { [`k${i}`]: 1 } }))
+  tests = 0
+  expect(keyChangeOf(Codec.fromSchema(Schema.Array(Holder)), all.slice(1), all.slice(0, -1)).sum).not.toBe(0)
+  expect(tests).toBeLessThan(10)
+})

@@ -1,0 +1,110 @@
+/** A release may remove its filter on keys in a rolling deploy, and the replicas still decide each command alike. */
+import { Clock, Effect, Exit, Schema } from "effect"
+import { ReplicatedStateMachine } from "synod"
+import { expect } from "vitest"
+import { isCheckedAt, sequenceAfter, voteAt } from "../../../../src/services/internal/replica/sequences.js"
+import { it } from "../../../simulated.js"
+import { hidden, narrow, otherOutcome, plain, release, unfiltered } from "./keyFilters.js"
+import { foundations, storyOn } from "./mixedClusters.js"
+import { names } from "./upgrades.js"
+
+/** Among several index signatures, removing a filter needs a migration. */
+const shapes = Object.entries({ "in a record": plain, ...hidden }).filter(([place]) => !place.includes("signature"))
+
+for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
+  const story = storyOn(foundation)
+
+  for (const caller of ["a", "c"]) {
+    story(`the first node without the filter is outvoted if ${caller} takes a refused key`, function*(nodes) {
+      const { at, keysAt, restart, startAll, stopped } = nodes
+      yield* startAll(() => narrow)
+      yield* restart("c", unfiltered)
+      expect(Exit.isSuccess(yield* Effect.exit(at(caller).propose("long")))).toBe(false)
+      expect(yield* stopped).toEqual({ c: expect.stringContaining(otherOutcome) })
+      yield* restart("c", narrow)
+      expect(yield* keysAt(names)).toEqual([names, names, names])
+    })
+  }
+
+  story("the last node with the filter is outvoted", function*({ at, keysAt, restart, startAll, stopped }) {
+    yield* startAll((node) => node === "a" ? narrow : unfiltered)
+    yield* at("b").propose("long")
+    expect(Object.keys(yield* stopped)).toEqual(foundation === "a shared log" ? [] : ["a"])
+    yield* restart("a", unfiltered)
+    expect(yield* keysAt(names)).toEqual(names.map(() => [...names, "long"]))
+  })
+
+  story("the votes end with the deploy", function*({ at, restart, startAll }) {
+    const entriesOf = (command) =>
+      Effect.gen(function*() {
+        const index = Effect.map(Effect.delay(at("a").status, 300), ({ commitIndex }) => commitIndex)
+        const [before, , after] = yield* Effect.all([index, Effect.repeatN(at("a").propose(command), 9), index])
+        return after - before
+      })
+    yield* startAll(() => narrow)
+    yield* Effect.forEach(["a", "b"], (node) => Effect.delay(restart(node, unfiltered), 500))
+    const began = yield* Effect.delay(Clock.currentTimeMillis, 2_000)
+    expect(yield* entriesOf("a")).toBeGreaterThan(20)
+    expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_500) // of virtual time: no node waits for a silent one
+    yield* Effect.zipRight(restart("c", unfiltered), Effect.sleep(12_000))
+    expect(yield* entriesOf("long")).toBeLessThan(13)
+  })
+
+  for (const [place, shape] of shapes) {
+    const isFollowed = !place.includes("union")
+    const end = isFollowed ? "keeps the keys that were stored meanwhile" : "stops at a key that it cannot keep"
+    story(`a node that goes back to a filter ${place} ${end}`, function*(nodes) {
+      const { at, deploy, keysAt, restart, start, startAll, stop, stopped } = nodes
+      const [without, filtered] = [undefined, 3].map((limit) => release(limit, "Key", shape))
+      yield* Effect.zipRight(startAll(() => filtered), deploy(without))
+      yield* Effect.zipRight(stop("c"), Effect.delay(at("a").propose("long"), 1_000))
+      const refusal = yield* Effect.match(start("c", filtered), { onFailure: String, onSuccess: () => undefined })
+      const problem = refusal ?? (yield* stopped).c
+      if (isFollowed) expect(problem).toBeUndefined()
+      else {
+        expect(problem).toContain("come from a release without the filter")
+        yield* restart("c", without)
+      }
+      expect(yield* keysAt(["a", "c"], shape)).toEqual([[...names, "long"], [...names, "long"]])
+    })
+  }
+}
+
+const members = foundations.PBFT.members
+
+storyOn("PBFT")("a member without the filter is outvoted", function*({ at, restart, startAll, stopped }) {
+  yield* startAll(() => narrow)
+  yield* restart("d", unfiltered)
+  expect(Exit.isSuccess(yield* Effect.exit(at("d").propose("long")))).toBe(false)
+  expect(Object.keys(yield* stopped)).toEqual(["d"])
+})
+
+storyOn("PBFT")("a member with a wider state does not execute a command that the others fail", function*(nodes) {
+  const storing = (...literals) =>
+    ReplicatedStateMachine.machine("keys", {
+      command: Schema.String,
+      result: Schema.Int,
+      state: Schema.Literal(...literals),
+      initial: "a",
+      apply: (_, command) => [command, 1]
+    })
+  yield* nodes.startAll(() => storing(...members))
+  yield* nodes.restart("d", storing(...members, "e"))
+  expect(Exit.isSuccess(yield* Effect.exit(nodes.at("d").propose("e")))).toBe(false)
+  expect(Object.keys(yield* nodes.stopped)).toEqual(["d"])
+})
+
+it("a sequence grows, and says what its client has asked for until no range is left", () => {
+  const requests = [[false], [true, "unspecified"], [true, "skipped"], [true, "required"]]
+  let last = 0
+  for (let i = 0; i < 1_000; i++) {
+    const [isChecked, vote = "unspecified"] = requests[(i * i + (i >> 2)) % 4]
+    const next = sequenceAfter(last, isChecked, vote)
+    expect(next > last && Number.isSafeInteger(next)).toBe(true)
+    if (next < 2 ** 53 - 2 ** 47) expect([isCheckedAt(next), voteAt(next)]).toEqual([isChecked, vote])
+    // the rule of Synod 0.3.0 and 0.4.0
+    expect(isCheckedAt(next)).toBe(Math.floor(next / 2 ** 46) % 2 === 1)
+    last = next
+  }
+  expect([isCheckedAt(last), voteAt(last)]).toEqual([true, "required"])
+})
