@@ -22,7 +22,7 @@ export const advising = <A>(read: () => A): A => {
     return read()
   } catch (error) {
     if (!(error instanceof CodecError)) throw error
-    throw new CodecError({ reason: `${error.reason}; ${waysForward(error)}`, offset: -1 })
+    throw new CodecError({ reason: `${error.reason.replace(/\.$/, "")}; ${waysForward(error)}`, offset: -1 })
   }
 }
 

@@ -79,19 +79,31 @@ storyOn("PBFT")("a member without the filter is outvoted", function*({ at, resta
   expect(Object.keys(yield* stopped)).toEqual(["d"])
 })
 
+const storing = (...literals) =>
+  ReplicatedStateMachine.machine("keys", {
+    command: Schema.String,
+    result: Schema.Int,
+    state: Schema.Literal(...members, ...literals),
+    initial: "a",
+    apply: (_, command) => [command, 1]
+  })
+
 storyOn("PBFT")("a member with a wider state does not execute a command that the others fail", function*(nodes) {
-  const storing = (...literals) =>
-    ReplicatedStateMachine.machine("keys", {
-      command: Schema.String,
-      result: Schema.Int,
-      state: Schema.Literal(...literals),
-      initial: "a",
-      apply: (_, command) => [command, 1]
-    })
-  yield* nodes.startAll(() => storing(...members))
-  yield* nodes.restart("d", storing(...members, "e"))
+  yield* nodes.startAll(() => storing())
+  yield* nodes.restart("d", storing("e"))
   expect(Exit.isSuccess(yield* Effect.exit(nodes.at("d").propose("e")))).toBe(false)
   expect(Object.keys(yield* nodes.stopped)).toEqual(["d"])
+})
+
+storyOn("PBFT")("it does not execute such a command either if it has missed it", function*(nodes) {
+  yield* nodes.startAll(() => storing())
+  yield* Effect.all([nodes.stop("d"), Effect.exit(nodes.at("a").propose("e")), nodes.start("d", storing("e"))])
+  expect(yield* nodes.stopped).toEqual({ d: expect.stringContaining("the other members cannot store") })
+  yield* nodes.restart("d", storing())
+  expect(yield* nodes.at("d").read((state) => state)).toBe("d")
+  yield* nodes.deploy(storing("e"))
+  yield* Effect.zipRight(Effect.sleep(2_000), nodes.at("a").propose("e"))
+  expect([yield* nodes.stopped, yield* nodes.at("d").read((state) => state)]).toEqual([{}, "e"])
 })
 
 it("a sequence grows, and says what its client has asked for until no range is left", () => {

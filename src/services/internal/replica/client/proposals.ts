@@ -89,6 +89,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
     return protocol === undefined ? now() - host.begun >= meetingMillis : protocol >= firstChecking
   }
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+  layout.declarations = declarations
   const { outcomes } = layout
   const needsVote = needsVoteWith(layout.text, outcomes.port.signers !== undefined)
   for (const one of machines) capacity.warnings.follow(one)

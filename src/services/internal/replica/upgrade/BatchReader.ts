@@ -107,7 +107,7 @@ export class BatchReader<S, C, R> {
   }
 
   /** The Schemas of the state in a text. `undefined` if they accept the same values as those of this node. */
-  private statesUnder(text: string): StateTypes | undefined {
+  statesUnder(text: string): StateTypes | undefined {
     return cached(this.states, text, () => {
       // a declaration may have been too long to be sent; `lossAt` then refuses the commands
       const theirs = Either.getOrUndefined(Either.try(() => parse(text)))

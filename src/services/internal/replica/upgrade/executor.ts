@@ -3,6 +3,8 @@
  *
  * @internal
  */
+import type { Conform } from "../../../../codec/conformance/Walk.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
@@ -12,6 +14,7 @@ import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
+import { refusalBy } from "../values/check.js"
 import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
@@ -26,6 +29,7 @@ interface Written<S, C, R> extends Layout {
   readonly initial: InitialState<Versioned<S>>
   readonly isSigned: boolean
   readonly readUnder: ReadUnder<Image<Versioned<S>, Results<R>>>
+  readonly narrowerMembers: (version: number) => ReadonlyArray<Conform>
 }
 
 interface Options {
@@ -46,6 +50,21 @@ const firstOf = <S, C, R>({ initial, isSigned, known, machine }: Written<S, C, R
     first = { state: machineAt(machine, minVersion).initial, revision: 0, version: minVersion }
   }
   return first.version === 1 ? first : { ...first, isAssumed: true }
+}
+
+/**
+ * A signed batch does not name the Schema that checks it. If it has no vote, it was proposed while all members had one Schema, which
+ * may be the narrower one that they have now. They have then failed a command that this node executes. Up to f members may lie.
+ */
+const assertStorable = <S, C, R>(written: Written<S, C, R>, before: Versioned<S>, after: Versioned<S>): void => {
+  const misfits = written.narrowerMembers(before.version)
+    .flatMap((check) => refusalBy(check, after.state, before.state) ?? [])
+  if (misfits.length <= (written.outcomes.port.signers?.faults ?? 0)) return
+  throw new NodeHalted({
+    detail:
+      `machine ${written.machine.name}: a command that this node has missed gives a state that the other members ` +
+      `cannot store (${misfits[0]?.message}). Start it with their release, let it catch up, and deploy again`
+  })
 }
 
 export const executorOf = <S, C, R>(
@@ -70,7 +89,9 @@ export const executorOf = <S, C, R>(
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
       const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
-        return outcomes.executeUnvoted(index ?? 0, batch.foreign?.lacksClassFilter === true, execute)
+        const applied = outcomes.executeUnvoted(index ?? 0, batch.foreign?.lacksClassFilter === true, execute)
+        if (isSigned) assertStorable(written, before, applied.state)
+        return applied
       }
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
       return outcomes.execute(index ?? 0, vote, apart === undefined ? before : undefined, execute)

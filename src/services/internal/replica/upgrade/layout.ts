@@ -34,6 +34,8 @@ export interface Layout extends SchemaHistory {
     declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
     at: Omit<Versioned<unknown>, "state"> | undefined
   ) => Foreign<unknown> | undefined
+  /** Returns the members that have other Schemas, with their declarations. The client of the node sets it. */
+  declarations: () => ReadonlyArray<readonly [node: unknown, declaration: string]>
   /** Reads an image from its pages. */
   readonly imageOf: (images: PagedImages, reference: Reference) => unknown
   /** Returns the image of another node, which declared this text, in the layout of this node. */

@@ -11,6 +11,7 @@
 import * as Either from "effect/Either"
 import { hasKeyFilter } from "../../../../codec/conformance/keyLosses.js"
 import { choicesOf } from "../../../../codec/conformance/keyReferee.js"
+import type { Conform } from "../../../../codec/conformance/Walk.js"
 import { type Difference, isUnsafe } from "../../../../codec/translation/differences.js"
 import { isUndeclared } from "../../../../codec/translation/edits.js"
 import * as Sides from "../../../../edition/Sides.js"
@@ -68,6 +69,7 @@ export class SchemaReader<S, C, R> implements Layout {
   private unsaved: Unsaved | undefined
   dropping: ReadonlyArray<Difference> = []
   isUntried = false
+  declarations: Layout["declarations"] = () => []
   /** The texts of a shared log in their order. One is there again if its release has returned after a removal. */
   private order: ReadonlyArray<string> = []
   /** The Schemas of the journal, as far as it is read. `undefined` for the Schemas of this node. */
@@ -279,6 +281,14 @@ export class SchemaReader<S, C, R> implements Layout {
     at: Omit<Versioned<unknown>, "state"> | undefined
   ): Foreign<C> | undefined {
     return this.reader.narrowest(this.isSigned ? [] : declared, at)
+  }
+
+  /** The checks of the members whose state has a narrower Schema than this release in a version. */
+  narrowerMembers(version: number): ReadonlyArray<Conform> {
+    return this.declarations().flatMap(([, declaration]) => {
+      const other = this.reader.statesUnder(declaration)?.at(version)
+      return other?._tag === "Narrower" ? [other.check] : []
+    })
   }
 
   /** The codec of batches in the journal. */

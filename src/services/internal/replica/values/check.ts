@@ -60,7 +60,8 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
       storedKeys: () => stored.find(after, revision === 1 ? nothing : before, before),
       onFiltered: (value) => stored.passOn(before, value)
     })
-    if (other?._tag === "Narrower") assertFits(other.check, conformed, before)
+    const misfit = other?._tag === "Narrower" ? refusalBy(other.check, conformed, before) : undefined
+    if (misfit !== undefined) throw explained(misfit)
     if (countsKeys) noteKeyChange(keyChangeOf(state, conformed, before))
     return conformed
   }
@@ -123,10 +124,11 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   }
 }
 
-const assertFits = (narrower: Conform, after: unknown, before: unknown): void => {
-  const misfit = misfitBy(narrower, after, before)
+/** Returns why a narrower Schema refuses a step from one state to another. */
+export const refusalBy = (narrower: Conform, after: unknown, before: unknown): Misfit | undefined => {
+  const misfit = Object.is(after, before) ? undefined : misfitBy(narrower, after, before)
   // a state that had such a value before belongs to the wider Schema already
-  if (misfit !== undefined && misfitBy(narrower, before, after) === undefined) throw explained(misfit)
+  return misfit !== undefined && misfitBy(narrower, before, after) === undefined ? misfit : undefined
 }
 
 const misfitBy = (check: Conform, value: unknown, before: unknown): Misfit | undefined => {
