@@ -42,6 +42,7 @@ import type { Codec } from "../network/Codec.js"
 import * as SchemaChange from "../network/SchemaChange.js"
 import type { OpenError } from "../storage/StorageError.js"
 import {
+  classKeyEdits,
   filtersBetween,
   findingsBetween,
   hasRunIn,
@@ -447,7 +448,10 @@ const changeOf = (part: Part, old: SchemaChange.Description, next: SchemaChange.
   const removed = part === "result" ? lackingIn(next, old) : change.skipped
   return {
     unsafe: [],
-    mixed: of(removed, ({ path }) => `${path || "The value"} was removed: ${whileMixed[part]}.`),
+    mixed: [
+      ...of(removed, ({ path }) => `${path || "The value"} was removed: ${whileMixed[part]}.`),
+      ...of(part === "state" && removed.length === 0 ? classKeyEdits(old, next) : [])
+    ],
     later: of([...change.filled, ...change.widened])
   }
 }

@@ -1,6 +1,6 @@
 /** Finds the filters of an application. A description has only their names, so an edit of their code goes unnoticed. */
 import { placesIn } from "./places.js"
-import type { Described, Rule } from "./shape.js"
+import { type Described, follow, mapShape, type Rule } from "./shape.js"
 import { bare } from "./typeNames.js"
 
 /** The names that say all about a filter: patterns, templates, limits, and the other filters of Effect. */
@@ -23,6 +23,29 @@ export const hasDescribedKeyFilter = (root: Described): boolean =>
 /** The same, or if a record may have one in a part whose encoded side alone is described. */
 export const mayHaveKeyFilter = (root: Described): boolean =>
   hasDescribedKeyFilter(root) || placesIn(root).some(({ node }) => bare(node).base.shape.kind === "encoded")
+
+/** The number of places with a record that has such a filter on its keys, within classes and elsewhere. */
+export const keyFiltersIn = (root: Described): { readonly inClasses: number; readonly elsewhere: number } => {
+  const known = new Map<Described, ReturnType<typeof keyFiltersIn>>()
+  const count = (part: Described): ReturnType<typeof keyFiltersIn> => {
+    const { base, base: { shape } } = bare(follow(part))
+    const found = known.get(base)
+    if (found !== undefined) return found
+    known.set(base, { inClasses: 0, elsewhere: 0 }) // a Schema may contain itself
+    const key = shape.kind === "struct" ? shape.entries?.key : undefined
+    const sum = { inClasses: 0, elsewhere: Number(key !== undefined && bare(follow(key)).rules.some(isOwnFilter)) }
+    mapShape(shape, (one) => {
+      const { elsewhere, inClasses } = count(one)
+      sum.inClasses += inClasses
+      sum.elsewhere += elsewhere
+    })
+    const isClass = shape.kind === "struct" && shape.class !== undefined
+    const total = isClass ? { inClasses: sum.inClasses + sum.elsewhere, elsewhere: 0 } : sum
+    known.set(base, total)
+    return total
+  }
+  return count(root)
+}
 
 /** Returns the filters that may have changed between two releases, each with the condition for a deploy. */
 export const uncomparedFilters = (

@@ -221,6 +221,20 @@ describe("MachineChange: a verdict", () => {
     assert.strictEqual(warned(machine(), machine({ result: Schema.NullOr(Int) })), "")
   })
 
+  it("says Stop if a filtered record enters or leaves a class, and not if a class gets a new one", () => {
+    const own = String.pipe(Schema.filter((key) => key !== "root", { identifier: "NotRoot" }))
+    const [filtered, open] = [own, String].map((key) => Schema.Record({ key, value: Int }))
+    const inClass = (fields: Schema.Struct.Fields) => Schema.Class<never>("Holder")(fields) as never
+    const verdictOf = (before: Any, after: Any) =>
+      MachineChange.check(stored(machine({ state: before })), machine({ state: after }))._tag
+    const both = { a: filtered!, b: filtered! }
+    assert.strictEqual(verdictOf(inClass(both), inClass({ ...both, b: open! })), "Stop")
+    assert.strictEqual(verdictOf(inClass(both), Struct(both)), "Stop")
+    assert.strictEqual(verdictOf(Struct(both), inClass(both)), "Stop")
+    assert.strictEqual(verdictOf(inClass(both), inClass({ ...both, c: optional(filtered!) })), "Rolling")
+    assert.strictEqual(verdictOf(Struct(both), Struct({ ...both, b: open! })), "Rolling")
+  })
+
   it("names the removal of a filter from the keys of a record, unless replicas can test it", () => {
     const by = (key: Schema.Schema<string>) => machine({ state: Schema.Record({ key, value: Int }) })
     const own = String.pipe(Schema.filter((key) => key !== "root", { identifier: "NotRoot" }))

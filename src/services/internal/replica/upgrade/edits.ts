@@ -5,7 +5,7 @@
  */
 import * as Either from "effect/Either"
 import type { Description } from "../../../../codec/description/description.js"
-import { uncomparedFilters } from "../../../../codec/description/ownFilters.js"
+import { keyFiltersIn, uncomparedFilters } from "../../../../codec/description/ownFilters.js"
 import { placesIn } from "../../../../codec/description/places.js"
 import type { Described } from "../../../../codec/description/shape.js"
 import { bare } from "../../../../codec/description/typeNames.js"
@@ -162,7 +162,9 @@ export const uncoveredEdits = (
   findingsBetween(before, after).filter(({ change }) => change === "widened").flatMap((one) => {
     const why = isSigned
       ? "Over Pbft"
-      : part === "result" && isOnDisk && "With a state on disk"
+      : part === "result"
+      ? isOnDisk && "With a state on disk"
+      : losesKeyFilter(one, before) && "Without the filter on these keys"
     if (why === false) return []
     const difference = differenceOf(one)
     const ofPbft = " A PBFT cluster never leaves its first version, so the command then always fails. To use the new " +
@@ -174,6 +176,22 @@ export const uncoveredEdits = (
         `version.${isSigned ? ofPbft : ""}`
     }]
   })
+
+/** Replicas compare the keys of the filtered records within classes, so two releases that run together must have the same ones. */
+export const classKeyEdits = (before: Stored, after: Stored): ReadonlyArray<Difference> => {
+  const [old, next] = [keyFiltersIn(nodeOf(before)), keyFiltersIn(nodeOf(after))]
+  const hasMovedIn = next.inClasses > old.inClasses && next.elsewhere < old.elsewhere
+  return next.inClasses >= old.inClasses && !hasMovedIn ? [] : [{
+    path: "",
+    before: `${old.inClasses} filtered records in classes`,
+    after: `${next.inClasses} filtered records in classes`,
+    message:
+      `A record with a filter on its keys has ${
+        hasMovedIn ? "moved into a class" : "left its class or lost the filter"
+      }. ` +
+      "The constructor of a class drops the keys that the filter refuses, so the nodes of one release would stop."
+  }]
+}
 
 /** True if a record of one state has a filter of the application on its keys, and lacks it in the other. */
 export const removesKeyFilter = (before: Stored | null, after: Stored | null): boolean =>
