@@ -15,7 +15,7 @@ import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { notA } from "../schema/hints.js"
 import { anything } from "../schema/leafCodec.js"
 import type { Compile, Node } from "../schema/node.js"
-import { isFiltered, storedKeysOf } from "../schema/recordKeys.js"
+import { ownFiltersOf, storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
@@ -218,12 +218,14 @@ const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined =
   if (ast._tag === "StringKeyword") return undefined
   const [isKey, isKept] = [Schemas.guardOf(ast), Schemas.guardOf(storedKeysOf(record))]
   const isValid = Option.liftThrowable(isKey)
-  const isOwn = isFiltered(ast)
+  const filters = ownFiltersOf(ast).join()
   const reason = `the key is not a ${String(ast)}${breach}`
   return (key, _, walk) => {
     if (!(walk.keepsKeys ? isKept : isKey)(key)) walk.fail("the Schema of the record does not have this key")
     if (walk.keepsKeys && walk.isHeard && Option.getOrUndefined(isValid(key)) !== true) walk.warn(reason, key)
-    if (isOwn && walk.census?.classes) walk.census.add(weightOf(key), Option.getOrUndefined(isValid(key)) === true)
+    if (filters !== "" && walk.census?.classes) {
+      walk.census.add(weightOf(`${filters} ${key}`), Option.getOrUndefined(isValid(key)) === true)
+    }
     return key
   }
 }

@@ -55,8 +55,14 @@ export const keepingKeys = rewriting((ast) => {
   return new AST.TypeLiteral(ast.propertySignatures, [signature], ast.annotations)
 })
 
-export const isFiltered = (key: AST.AST): boolean =>
-  key._tag === "Refinement" && (isOwnFilter(ruleOf(key)) || isFiltered(key.from))
+/** The names of the application's filters on a key. */
+export const ownFiltersOf = (key: AST.AST): ReadonlyArray<string> => {
+  if (key._tag !== "Refinement") return []
+  const rule = ruleOf(key)
+  return [..."name" in rule && isOwnFilter(rule) ? [rule.name] : [], ...ownFiltersOf(key.from)]
+}
+
+export const isFiltered = (key: AST.AST): boolean => ownFiltersOf(key).length > 0
 
 /** True for a struct or a record that has a filter of the application on its keys. */
 export const filtersKeys = (ast: AST.AST): boolean =>

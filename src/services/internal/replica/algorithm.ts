@@ -84,6 +84,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly recovered?: (durable: P["durable"]) => P["durable"]
   /** Whether there are commands that the node has not applied. Absent if it takes no snapshot on request. */
   readonly isBehind?: (state: P["state"]) => boolean
+  /** Without `isBehind`: the last index that the latest checkpoint covers. */
+  readonly checkpointed?: (state: P["state"]) => number
   /** Returns the log, whose entries the node applies in order. Only for an `OpenAlgorithm`. */
   readonly logOf?: (state: P["state"]) => Log<Entry<unknown>>
   /** Without `logOf`: whether the node has executed every command that it holds. */

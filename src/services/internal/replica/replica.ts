@@ -49,7 +49,7 @@ import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal, withScrubber } from "./repair/Repair.js"
 import { make as makeSkip } from "./revisionSkip.js"
-import { leave } from "./shutdown.js"
+import { leave, reachCheckpoint } from "./shutdown.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import { make as makeKeeper } from "./snapshot/snapshots.js"
 import { Changes } from "./status/changes.js"
@@ -259,13 +259,20 @@ const warnOfUnknown = (
 
 /** What the node does before it stops. */
 const leaving = <S, C, R, P extends Replicating<S, C, R>>(
-  { isBehind, layout, shelf }: Pick<Algorithm<P>, "isBehind" | "layout" | "shelf">,
+  { checkpointed, isBehind, layout, shelf }: Pick<Algorithm<P>, "checkpointed" | "isBehind" | "layout" | "shelf">,
   host: Host<P>,
   { last }: SnapshotKeeper,
   gate: DropGate<P>,
   client: { readonly stop: () => void; readonly reads: { readonly seen: number } }
-): Effect.Effect<void> =>
-  isBehind === undefined || gate.problem !== undefined ? Effect.void : leave({
+): Effect.Effect<void> => {
+  const { lastVoted } = layout.outcomes
+  if (checkpointed !== undefined && lastVoted > 0) {
+    return reachCheckpoint(host.request, () => {
+      const state = host.state()
+      return state === undefined || checkpointed(state) >= lastVoted
+    })
+  }
+  return isBehind === undefined || gate.problem !== undefined ? Effect.void : leave({
     ask: host.request,
     leads: host.isLeader,
     isBehind: () => {
@@ -286,6 +293,7 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
       return seen
     }
   })
+}
 
 /** Writes the verdict about the state of this node into its data, if there is one. */
 const condemned = (

@@ -127,6 +127,22 @@ const takeSnapshot = (
     })
   )
 
+/** A node without a quorum gives up its checkpoint after this many reads in a row have timed out. */
+const maxMissedReads = 4
+
+/**
+ * The stop of a PBFT member, which cannot take a snapshot alone. The members sign a checkpoint after a fixed number of requests, so
+ * it fills the rest with reads. Its next start then repeats no batch whose outcome another release might not reproduce.
+ */
+export const reachCheckpoint = (ask: Ask, isReached: () => boolean): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    let isOver = false
+    const timer = setTimeout(() => isOver = true, snapshotMillis)
+    const isDue = () => !isOver && !isReached()
+    for (let missed = 0; missed < maxMissedReads && isDue();) missed = (yield* catchUp(ask)) ? 0 : missed + 1
+    clearTimeout(timer)
+  })
+
 /** The functions of its node that a stop uses. */
 interface Shutdown {
   readonly ask: Ask

@@ -121,6 +121,13 @@ for (const foundation of ["Raft", "a shared log"]) {
   })
 }
 
+it("a key counts differently under each filter, so that two records cannot trade it unnoticed", () => {
+  const [x, y] = ["X", "Y"].map((name) => recordOf(keyOf(9, name)))
+  class Both extends Schema.Class<Both>("Both")({ x, y }) {}
+  const [inX, inY] = [new Both({ x: { long: 1 }, y: {} }), new Both({ x: {}, y: { long: 1 } })]
+  expect(keyChangeOf(Codec.fromSchema(Both), inX, inY).sum).not.toBe(0)
+})
+
 const collections = {
   array: [Schema.Array, (all) => all],
   Chunk: [Schema.Chunk, Chunk.fromIterable],

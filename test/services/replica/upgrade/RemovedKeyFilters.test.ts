@@ -79,6 +79,16 @@ storyOn("PBFT")("a member without the filter is outvoted", function*({ at, resta
   expect(Object.keys(yield* stopped)).toEqual(["d"])
 })
 
+for (const [change, before, after] of [["removed", narrow, unfiltered], ["narrowed", release(9), narrow]]) {
+  storyOn("PBFT")(`a filter can be ${change} after clean stops, whatever it has decided`, function*(nodes) {
+    yield* nodes.startAll(() => before)
+    yield* Effect.exit(nodes.at("a").propose("long"))
+    const keys = yield* nodes.keysAt(members)
+    yield* nodes.deploy(after)
+    expect([yield* nodes.stopped, yield* nodes.keysAt(members)]).toEqual([{}, keys])
+  })
+}
+
 const storing = (...literals) =>
   ReplicatedStateMachine.machine("keys", {
     command: Schema.String,

@@ -15,7 +15,12 @@ const signed = () => {
   const publicKeys = Object.fromEntries(four.map((node) => [node, keys[node].publicKey]))
   return journaled((options) => {
     const { privateKey } = keys[options.node]
-    return Pbft.layer({ ...options, nodes: four, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
+    return Pbft.layer({
+      ...options,
+      nodes: four,
+      snapshotEvery: 32,
+      authentication: { _tag: "Ed25519", privateKey, publicKeys }
+    })
   })
 }
 

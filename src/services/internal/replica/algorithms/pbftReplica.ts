@@ -8,6 +8,7 @@ import { encodeSync } from "../../../../network/Codec.js"
 import type { NetworkService } from "../../../../network/Network.js"
 import * as Config from "../../../../protocols/pbft/Config.js"
 import { kindOf } from "../../../../protocols/pbft/Digests.js"
+import { lastIndexOf } from "../../../../protocols/pbft/Executing.js"
 import { isMoot } from "../../../../protocols/pbft/Ordering.js"
 import * as Protocol from "../../../../protocols/pbft/Pbft.js"
 import type { Evidence, Message, Pbft } from "../../../../protocols/pbft/Types.js"
@@ -131,6 +132,7 @@ export const pbft = <S, C, R>(
       }
       return durable
     },
+    checkpointed: ({ durable }) => lastIndexOf(config, durable.checkpoint.sequence),
     hasExecutedAll: ({ durable: { checkpoint, slots }, executed }) =>
       executed >= checkpoint.sequence &&
       slots.slice(executed - checkpoint.sequence).every(({ batches }) => batches.length === 0),

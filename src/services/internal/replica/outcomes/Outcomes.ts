@@ -86,6 +86,8 @@ export interface Unrecorded extends BatchOutcome {
 export class Outcomes {
   /** True if the node has a filter, or has taken part in a vote. From then on, callers see only what is recorded. */
   isInUse: boolean
+  /** The index of the last batch on which the node has voted. */
+  lastVoted = 0
   /** In the order of the log. */
   unrecorded: Array<Unrecorded> = []
   /** True from an overruling until the node executes again. Its unrecorded outcomes are then wrong, and only hide its state. */
@@ -202,6 +204,7 @@ export class Outcomes {
       this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally(index) })
       this.isOverruled = false
       this.isInUse = true
+      this.lastVoted = index
     }
     return applied
   }
