@@ -41,11 +41,12 @@ import { edition } from "../edition/Schemas.js"
 import type { Codec } from "../network/Codec.js"
 import * as SchemaChange from "../network/SchemaChange.js"
 import type { OpenError } from "../storage/StorageError.js"
+import { classKeyEdits } from "./internal/replica/outcomes/classEdits.js"
 import {
-  classKeyEdits,
   filtersBetween,
   findingsBetween,
   hasRunIn,
+  nodeOf,
   refusalsIn,
   removedIn,
   uncoveredEdits,
@@ -450,7 +451,7 @@ const changeOf = (part: Part, old: SchemaChange.Description, next: SchemaChange.
     unsafe: [],
     mixed: [
       ...of(removed, ({ path }) => `${path || "The value"} was removed: ${whileMixed[part]}.`),
-      ...of(part === "state" && removed.length === 0 ? classKeyEdits(old, next) : [])
+      ...of(part === "state" && removed.length === 0 ? classKeyEdits(nodeOf(old), nodeOf(next)) : [])
     ],
     later: of([...change.filled, ...change.widened])
   }

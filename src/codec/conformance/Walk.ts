@@ -8,15 +8,10 @@
 export class KeyCensus {
   /** The sum of their hashes. */
   sum = 0
-  /** The number of those that their filter refuses. */
-  refused = 0
+  /** Those that a record keeps although its filter refuses them, as ids of `KeyQuestion`. */
+  readonly refused: Array<number> = []
   /** The number of classes around the part that is visited. */
   classes = 0
-
-  add(hash: number, isAccepted: boolean): void {
-    this.sum += hash
-    if (!isAccepted) this.refused++
-  }
 }
 
 /**

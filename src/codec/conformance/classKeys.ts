@@ -26,16 +26,22 @@ export const hasClassFilter = <A>(codec: Codec<A>): boolean => {
   return known.get(codec) === true
 }
 
-/** Counts the keys of a value whose parts only the parser of Effect knows. */
-export const countingKeys = (ast: AST.AST): Conform => {
+/**
+ * Counts the keys of a value whose parts only the parser of Effect knows. The parser also asks filters about valid keys, while it
+ * tries the members of a union. So a refusal counts only if `hasRefusedKey` says that the filters would remove something.
+ */
+export const countingKeys = (ast: AST.AST, hasRefusedKey: (value: unknown) => boolean): Conform => {
   const [isFiltered, hasClass] = [hasKeyFilterIn(ast), hasClassFilterIn(ast)]
   const answersIn = isFiltered ? answersOf(ast) : undefined
   return (value, before, { census }) => {
     if (answersIn === undefined || census === undefined || (census.classes === 0 && !hasClass)) return value
-    const earlier = before === nothing ? undefined : answersIn(before)
-    for (const [question, { refusing }] of answersIn(value)) {
-      if (earlier?.has(question) !== true) census.add(weightOf(question), refusing.size === 0)
+    const [answers, earlier] = [answersIn(value), before === nothing ? undefined : answersIn(before)]
+    const refused: Array<number> = []
+    for (const [question, { isKept }] of answers) {
+      if (earlier?.has(question) !== true) census.sum += weightOf(question)
+      if (isKept) refused.push(weightOf(question))
     }
+    if (refused.length > 0 && hasRefusedKey(value)) { for (const id of refused) census.refused.push(id) }
     return value
   }
 }

@@ -143,7 +143,7 @@ export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof not
   }
   try {
     const [added, removed] = [count(after, before), count(before, after)]
-    return { sum: added.sum - removed.sum, hasLostStoredKey: removed.refused > added.refused }
+    return { sum: added.sum - removed.sum, hasLostStoredKey: removed.refused.length > added.refused.length }
   } catch (error) {
     if (error instanceof Misfit) return undefined
     throw error

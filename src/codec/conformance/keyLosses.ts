@@ -10,7 +10,8 @@ import * as AST from "effect/SchemaAST"
 import * as Schemas from "../../edition/Schemas.js"
 import { Writer } from "../bytes.js"
 import { combinations, derivations, originalOf } from "../derivations.js"
-import { nameOf } from "../description/shape.js"
+import { isOwnFilter } from "../description/ownFilters.js"
+import { nameOf, ruleOf } from "../description/shape.js"
 import type { Values } from "../pages/mapEntries.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { partsOf } from "../schema/defaults.js"
@@ -59,24 +60,31 @@ const scrambled = (hash: number, letter: string): number => {
 /** A positive hash. It is not linear, so that the sums of different keys differ. */
 export const weightOf = (key: unknown): number => (Array.from(String(key)).reduce(scrambled, 1) >>> 4) + 1
 
+/** The same in all releases. */
+export const keyIdOf = (filter: string, key: unknown): number => weightOf(`${filter} ${key}`)
+
 /** What the filters of one name have said about one key. */
 interface Answers {
   readonly refusing: Set<unknown>
   isAccepted: boolean
+  /** True if one of the application has refused it in a record that can keep it, because that has one index signature. */
+  isKept: boolean
 }
 
 /** Returns a function that tells what the filters of this Schema say about the keys of a value, by the name of filter and key. */
 export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string, Answers> => {
   let answers = new Map<string, Answers>()
-  const watched = (key: AST.AST): AST.AST => {
+  const watched = (key: AST.AST, keepsKeys: boolean): AST.AST => {
     if (key._tag !== "Refinement") return key
-    const name = nameOf(key)
-    return new AST.Refinement(watched(key.from), (one, options, self) => {
+    const rule = ruleOf(key)
+    const name = "name" in rule ? rule.name : nameOf(key)
+    return new AST.Refinement(watched(key.from, keepsKeys), (one, options, self) => {
       const [issue, question] = [key.filter(one, options, self), `${name} ${one}`]
-      const given = answers.get(question) ?? { refusing: new Set(), isAccepted: false }
+      const given = answers.get(question) ?? { refusing: new Set(), isAccepted: false, isKept: false }
       answers.set(question, given)
       if (Option.isSome(issue)) given.refusing.add(key.filter)
       else given.isAccepted = true
+      given.isKept ||= Option.isSome(issue) && keepsKeys && isOwnFilter(rule)
       return issue
     }, key.annotations)
   }
@@ -85,7 +93,7 @@ export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string
       rewriting((ast) => {
         if (ast._tag !== "TypeLiteral" || !filtersKeys(ast)) return ast
         const signatures = ast.indexSignatures.map(({ isReadonly, parameter, type }) =>
-          new AST.IndexSignature(watched(parameter), type, isReadonly)
+          new AST.IndexSignature(watched(parameter, ast.indexSignatures.length === 1), type, isReadonly)
         )
         return new AST.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
       })(root)

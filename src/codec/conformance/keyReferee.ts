@@ -15,7 +15,7 @@ import { isOverlapping } from "../schema/overlaps.js"
 import { filtersKeys } from "../schema/recordKeys.js"
 import { rewriting } from "../schema/variants.js"
 import type { Codec } from "../types.js"
-import { allPartsOf, schemasOf, weightOf } from "./keyLosses.js"
+import { allPartsOf, keyIdOf, schemasOf, weightOf } from "./keyLosses.js"
 
 export interface KeyQuestion {
   /** A hash of the key and of the name of the filter, which is the same in all releases. */
@@ -60,7 +60,7 @@ const refereedKey = (record: AST.TypeLiteral, ast: AST.AST): AST.AST => {
     const own = () => ast.filter(key, options, self)
     // the parser of Effect would take an accepted field for an entry too
     if (referee === undefined || record.propertySignatures.some(({ name }) => name === key)) return own()
-    const question = { id: weightOf(`${rule.name} ${key}`), isAccepted: () => Option.isNone(own()), isAlwaysStorable }
+    const question = { id: keyIdOf(rule.name, key), isAccepted: () => Option.isNone(own()), isAlwaysStorable }
     return referee(question) ? Option.none() : refuse(String(key))
   }, ast.annotations)
 }

@@ -15,7 +15,7 @@ import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { notA } from "../schema/hints.js"
 import { anything } from "../schema/leafCodec.js"
 import type { Compile, Node } from "../schema/node.js"
-import { ownFiltersOf, storedKeysOf } from "../schema/recordKeys.js"
+import { ownFiltersOf, refusingFilters, storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
@@ -23,12 +23,11 @@ import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import { countingKeys } from "./classKeys.js"
 import * as Collections from "./collections.js"
-import { countingLosses, hasKeyFilterIn, hasLostBytes, weightOf } from "./keyLosses.js"
+import { countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
-import type { Conform, Walk } from "./Walk.js"
-import { breach, nothing } from "./Walk.js"
+import { breach, type Conform, nothing, Walk } from "./Walk.js"
 
 export type OfCodec = (codec: Codec<unknown>) => Conform
 
@@ -121,12 +120,15 @@ const lazily = (make: () => Conform): Conform => {
 const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
   const [keeping, dropping] = [by(true), by(false)]
-  const counting = lazily(() => countingKeys(ast))
   let keeper: Node | undefined
+  const hasLost = (value: unknown, left: unknown) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left)
+  const hasRefusedKey = (value: unknown): boolean =>
+    Either.getOrElse(Either.try(() => hasLost(value, dropping(value, nothing, new Walk("state")))), () => true)
+  const counting = lazily(() => countingKeys(ast, hasRefusedKey))
   return countingLosses(
     ast,
     (value, before, walk) => (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk),
-    (value, left) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left) ? ast : undefined
+    (value, left) => hasLost(value, left) ? ast : undefined
   )
 }
 
@@ -224,7 +226,10 @@ const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined =
     if (!(walk.keepsKeys ? isKept : isKey)(key)) walk.fail("the Schema of the record does not have this key")
     if (walk.keepsKeys && walk.isHeard && Option.getOrUndefined(isValid(key)) !== true) walk.warn(reason, key)
     if (filters !== "" && walk.census?.classes) {
-      walk.census.add(weightOf(`${filters} ${key}`), Option.getOrUndefined(isValid(key)) === true)
+      walk.census.sum += keyIdOf(filters, key)
+      if (Option.getOrUndefined(isValid(key)) !== true) {
+        for (const name of refusingFilters(ast, key)) walk.census.refused.push(keyIdOf(name, key))
+      }
     }
     return key
   }

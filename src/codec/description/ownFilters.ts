@@ -1,6 +1,6 @@
 /** Finds the filters of an application. A description has only their names, so an edit of their code goes unnoticed. */
 import { placesIn } from "./places.js"
-import { type Described, follow, mapShape, type Rule } from "./shape.js"
+import { type Described, follow, mapShape, type Rule, type Struct } from "./shape.js"
 import { bare } from "./typeNames.js"
 
 /** The names that say all about a filter: patterns, templates, limits, and the other filters of Effect. */
@@ -24,16 +24,23 @@ export const hasDescribedKeyFilter = (root: Described): boolean =>
 export const mayHaveKeyFilter = (root: Described): boolean =>
   hasDescribedKeyFilter(root) || placesIn(root).some(({ node }) => bare(node).base.shape.kind === "encoded")
 
-/** The number of places with a record that has such a filter on its keys, within classes and elsewhere. */
-export const keyFiltersIn = (root: Described): { readonly inClasses: number; readonly elsewhere: number } => {
-  const known = new Map<Described, ReturnType<typeof keyFiltersIn>>()
-  const count = (part: Described): ReturnType<typeof keyFiltersIn> => {
+export const isFilteredRecord = ({ entries }: Struct<Described>): boolean =>
+  entries !== undefined && bare(follow(entries.key)).rules.some(isOwnFilter)
+
+export interface Sums {
+  readonly inClasses: number
+  readonly elsewhere: number
+}
+
+/** Adds up a number for each place that has a struct or a record. */
+export const sumsIn = (root: Described, weigh: (struct: Struct<Described>) => number): Sums => {
+  const known = new Map<Described, Sums>()
+  const count = (part: Described): Sums => {
     const { base, base: { shape } } = bare(follow(part))
     const found = known.get(base)
     if (found !== undefined) return found
     known.set(base, { inClasses: 0, elsewhere: 0 }) // a Schema may contain itself
-    const key = shape.kind === "struct" ? shape.entries?.key : undefined
-    const sum = { inClasses: 0, elsewhere: Number(key !== undefined && bare(follow(key)).rules.some(isOwnFilter)) }
+    const sum = { inClasses: 0, elsewhere: shape.kind === "struct" ? weigh(shape) : 0 }
     mapShape(shape, (one) => {
       const { elsewhere, inClasses } = count(one)
       sum.inClasses += inClasses

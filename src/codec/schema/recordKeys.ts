@@ -62,6 +62,15 @@ export const ownFiltersOf = (key: AST.AST): ReadonlyArray<string> => {
   return [..."name" in rule && isOwnFilter(rule) ? [rule.name] : [], ...ownFiltersOf(key.from)]
 }
 
+/** The names of those that refuse a key. A filter that throws refuses it. */
+export const refusingFilters = (ast: AST.AST, key: unknown): ReadonlyArray<string> => {
+  if (ast._tag !== "Refinement") return []
+  const rule = ruleOf(ast)
+  const issueOf = Option.liftThrowable(() => ast.filter(key, AST.defaultParseOption, ast))
+  const refuses = "name" in rule && isOwnFilter(rule) && !Option.exists(issueOf(), Option.isNone)
+  return [...refuses ? [rule.name] : [], ...refusingFilters(ast.from, key)]
+}
+
 export const isFiltered = (key: AST.AST): boolean => ownFiltersOf(key).length > 0
 
 /** True for a struct or a record that has a filter of the application on its keys. */

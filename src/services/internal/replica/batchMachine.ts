@@ -13,6 +13,7 @@ import type { Machine } from "../../ReplicatedStateMachine.js"
 import { type Batch, executable, Results, resultsCodec, Thrown, type Versioned } from "./batch.js"
 import { caught } from "./caught.js"
 import { type Control, controlOf } from "./controlEntries.js"
+import { mustFail } from "./outcomes/verdicts.js"
 import { isCheckedAt } from "./sequences.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
@@ -55,6 +56,7 @@ const together = <S, C, R>(
   if (applyAll === undefined) return undefined
   try {
     const [state, results] = applyAll(before, commands, version, revision + 1, series)
+    if (commands.some((_, i) => mustFail(i))) return undefined
     return results.length === commands.length ? { state, executed: results.length, results } : undefined
   } catch (error) {
     if (error instanceof PageLost) throw incomplete(name, error)
@@ -77,9 +79,10 @@ const oneByOne = <S, C, R>(
 ): Applied<S, R> => {
   let state = before
   let executed = 0
-  const results = commands.map((command): R | Thrown => {
+  const results = commands.map((command, i): R | Thrown => {
     try {
       const [next, result] = apply(state, command, version, revision + executed + 1)
+      if (mustFail(i)) return new Thrown("the filter on keys of another release has refused the command")
       state = next
       executed++
       return result

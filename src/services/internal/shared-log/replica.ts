@@ -12,6 +12,7 @@ import type { SharedLog as ProtocolTypes, State } from "../../../protocols/share
 import type { Algorithm } from "../replica/algorithm.js"
 import type { Batch, Results, Versioned } from "../replica/batch.js"
 import type { Capacity } from "../replica/client/Capacity.js"
+import { declaresKeyFilter } from "../replica/outcomes/voting.js"
 import { executorOf } from "../replica/upgrade/executor.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Contact, Received } from "./link.js"
@@ -52,9 +53,10 @@ export const sharedLog = <S, C, R>(
     sizeOf: ({ bytes, foreign }) => bytes.length + (foreign?.mark.length ?? 0)
   })
   const [plain, { outcomes }] = [SharedLog.protocol(config), written]
+  outcomes.canRewind = outcomes.port.hasKeyFilter || (written.mayDrop && written.texts.some(declaresKeyFilter))
   return {
     name: "shared log",
-    protocol: halting(outcomes.canFollow ? rewinding(config, plain, outcomes) : plain),
+    protocol: halting(outcomes.canRewind ? rewinding(config, plain, outcomes) : plain),
     codecs: {
       message: written.messages<Received<C>>(() => unsent as Codec<Received<C>>),
       record: life,

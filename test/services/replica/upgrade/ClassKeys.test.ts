@@ -6,9 +6,10 @@ import { expect } from "vitest"
 import { keyChangeOf } from "../../../../src/codec/conformance/conformance.js"
 import { nothing } from "../../../../src/codec/conformance/Walk.js"
 import { it } from "../../../simulated.js"
+import { quiet } from "../../support.js"
 import { Box, keyOf, otherOutcome, recordOf } from "./keyFilters.js"
 import { storyOn } from "./mixedClusters.js"
-import { names } from "./upgrades.js"
+import { cluster, memory, names } from "./upgrades.js"
 
 const classOf = (limit, fields = {}) => {
   const key = limit === undefined ? Schema.String : keyOf(limit)
@@ -121,6 +122,34 @@ for (const foundation of ["Raft", "a shared log"]) {
   })
 }
 
+storyOn("Raft")("a valid key that one index signature refuses is no stored key", function*({ at, startAll }) {
+  const beside = Schema.Struct({}, recordOf(keyOf(3)), recordOf(Schema.TemplateLiteral("x", Schema.String)))
+  class Item extends Schema.Class<Item>("Item")({ beside }) {}
+  const list = ReplicatedStateMachine.machine("keys", {
+    command: Schema.String,
+    result: Schema.Int,
+    state: Schema.Array(Item),
+    initial: [],
+    apply: (all, command) => [command === "clear" ? [] : [new Item({ beside: { xlong: 1 } })], all.length]
+  })
+  yield* startAll(() => list)
+  expect(yield* at("a").propose("clear")).toBe(1)
+})
+
+it.sim(
+  "a stored key is safe from the constructor also before all members have met",
+  { seeds: 1 },
+  quiet(Effect.scoped(Effect.gen(function*() {
+    const { ground, newNetwork } = yield* memory
+    const { at, start, stop } = yield* cluster("Raft", ground)
+    yield* Effect.forEach(names, (node) => start(node, release(9)))
+    yield* Effect.all([at("a").propose("long"), Effect.sleep(500), Effect.forEach(names, stop), newNetwork])
+    yield* Effect.forEach(["a", "b"], (node) => start(node, release(3)))
+    yield* Effect.exit(at("a").propose("d"))
+    expect(yield* at("a").read(({ record }) => record)).toEqual({ long: 1 })
+  })))
+)
+
 it("a key counts differently under each filter, so that two records cannot trade it unnoticed", () => {
   const [x, y] = ["X", "Y"].map((name) => recordOf(keyOf(9, name)))
   class Both extends Schema.Class<Both>("Both")({ x, y }) {}
@@ -139,7 +168,7 @@ const collections = {
 
 for (const [name, [schemaOf, make]] of Object.entries(collections)) {
   it.sim(
-    `law: the change of the keys in a ${name} is that of their totals, whatever the states share`,
+    `law: the change of the keys in each ${name} is that of their totals, whatever the states share`,
     { seeds: 2 },
     Effect.gen(function*() {
       const Holder = classOf(3)

@@ -1,6 +1,16 @@
-/** Any node of a shared log may decide a batch alone, so the others follow what its filter on keys has decided. */
-import { Cause, Clock, Effect, Exit, Fiber, HashMap, Layer, Option, Random, Schema, Stream } from "effect"
-import { Codec, LogConsensus, MemoryLog, ReplicatedStateMachine, SharedLog } from "synod"
+/** Nodes follow what the filter on keys of another release has decided. On a shared log, any node may decide a batch alone. */
+import { Cause, Clock, Context, Effect, Exit, Fiber, HashMap, Layer, Option, Random, Schema, Stream } from "effect"
+import {
+  Codec,
+  FaultInjection,
+  LogConsensus,
+  MemoryLog,
+  Network,
+  NodeId,
+  ReplicatedStateMachine,
+  SharedLog,
+  Storage
+} from "synod"
 import { PersistentMap } from "synod/core/PersistentMap"
 import { expect } from "vitest"
 import { logged } from "../../../network/logged.js"
@@ -353,7 +363,7 @@ const counting = (limit, { schemaOf, unwrap, wrap }) =>
   ReplicatedStateMachine.machine("keys", {
     command: Schema.Struct({ id: Schema.Int, key: Schema.String }),
     result: Schema.Int,
-    state: schemaOf(keyOf(limit)),
+    state: schemaOf(limit === undefined ? Schema.String : keyOf(limit)),
     initial: wrap({ a: 0 }),
     apply: (before, { id, key }) => {
       const { [key]: old, ...rest } = unwrap(before)
@@ -365,65 +375,98 @@ const counting = (limit, { schemaOf, unwrap, wrap }) =>
 
 const oneOf = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => all[i])
 
-it.sim(
-  "law: under any filters, cuts and deploys, all nodes have one history, and it has each answer that a caller got",
-  { seeds: sized(6, 200), maxTurns: 600_000 },
-  quiet(Effect.scoped(Effect.gen(function*() {
-    const [[, shape], members] = [yield* oneOf(shapes), ["a", "b", "c", "d", "e"].slice(0, yield* oneOf([2, 3, 4, 5]))]
-    const { at, log, problemsOf, restart, start } = yield* onSharedLog(
-      { snapshotEvery: yield* oneOf([16, 2_000]) },
-      { seed: yield* Random.nextInt, faults: { delay: yield* oneOf([0, 8]), loss: yield* oneOf([0, 0.02]) } }
-    )
-    const releases = [3, 5, 9].map((limit) => counting(limit, shape))
-    const [history, answers, failed, seen] = [new Map(), new Map(), [], new Set()]
-    const record = (node) =>
-      Effect.forkScoped(
-        Stream.runForEach(at(node).watch(), ({ command, result, revision }) =>
-          Effect.sync(() =>
-            history.set(revision, new Set(history.get(revision)).add(`${command.id} ${result}`))
-          ))
+/** A cluster with journals, whose network has the controls of the shared log. */
+const journaled = (algorithm) => (options, { faults: { delay, loss }, seed }, members) =>
+  Effect.gen(function*() {
+    const faults = { loss, delay: { _tag: "Constant", millis: delay } }
+    const network = Layer.provideMerge(FaultInjection.layer({ seed, faults }), Network.layerMemory({ serialise: true }))
+    const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, network))
+    const nodes = yield* cluster(algorithm, () => Layer.succeedContext(ground), { ...options, nodes: members })
+    const { heal, isolate, setFaults } = Context.get(ground, FaultInjection.FaultInjection)
+    const problemsOf = (some) => Effect.forEach(some, (node) => Effect.map(nodes.at(node).status, (one) => one.problem))
+    return { ...nodes, problemsOf, log: { cut: (node) => isolate(NodeId.make(node)), heal, setFaults } }
+  })
+
+for (
+  const [name, foundation, seeds] of [
+    ["a shared log", (options, faults) => onSharedLog(options, faults), sized(4, 200)],
+    ["Raft", journaled("Raft"), sized(2, 100)],
+    ["Multi-Paxos", journaled("Multi-Paxos"), sized(1, 100)]
+  ]
+) {
+  it.sim(
+    `law: on ${name}, under any filters, cuts and deploys, all nodes have one history, and it has each answer that a caller got`,
+    { seeds, maxTurns: 1_500_000 },
+    quiet(Effect.scoped(Effect.gen(function*() {
+      const [[place, shape], members] = [
+        yield* oneOf(shapes),
+        ["a", "b", "c", "d", "e"].slice(0, yield* oneOf([2, 3, 4, 5]))
+      ]
+      const { at, log, problemsOf, restart, start } = yield* foundation(
+        { snapshotEvery: yield* oneOf([16, 2_000]) },
+        { seed: yield* Random.nextInt, faults: { delay: yield* oneOf([0, 8]), loss: yield* oneOf([0, 0.02]) } },
+        members
       )
-    for (const node of members) yield* Effect.flatMap(start(node, yield* oneOf(releases)), () => record(node))
-    let id = 0
-    const call = Effect.gen(function*() {
-      const command = { id: ++id, key: yield* oneOf(["b", "c", "long", "more", "longest"]) }
-      const exit = yield* Effect.exit(at(yield* oneOf(members)).propose(command))
-      const look = at(yield* oneOf(members)).read((state) => void seen.add(shape.unwrap(state).a), { level: "stale" })
-      yield* Effect.forkScoped(Effect.exit(look))
-      if (Exit.isSuccess(exit)) answers.set(command.id, exit.value)
-      else if (Option.isNone(Cause.failureOption(exit.cause))) failed.push(command.id)
-    })
-    const load = (count) =>
-      Effect.repeatN(
-        Effect.flatMap(oneOf([0, 2, 5, 100]), (pause) => Effect.delay(Effect.forkScoped(call), pause)),
-        count
-      )
-    for (let round = 0; round < 3; round++) {
-      const [node, millis] = [yield* oneOf(members), yield* oneOf([300, 2_500, 2_500, 40_000])]
-      const cut = yield* Effect.filter(
-        members,
-        (other) => Effect.map(Random.next, (chance) => other !== node && chance < 0.7)
-      )
-      yield* Effect.forEach(cut, (other) => log.cut(other))
-      yield* Effect.all([load(6), Effect.sleep(millis)])
-      yield* Effect.all([load(10), Effect.delay(log.heal, 150)], { concurrency: 2 })
-      if (yield* Random.nextBoolean) yield* Effect.flatMap(restart(node, yield* oneOf(releases)), () => record(node))
-    }
-    yield* Effect.all([log.setFaults({}), Effect.sleep(45_000)])
-    expect(yield* problemsOf(members)).toEqual(members.map(() => undefined))
-    const states = yield* Effect.forEach(members, (node) => at(node).read(shape.unwrap))
-    expect(states).toEqual(members.map(() => states[0]))
-    expect([...history].filter(([, versions]) => versions.size > 1)).toEqual([])
-    const watched = new Map([...history.values()].map(([one]) => one.split(" ").map(Number)))
-    expect([...answers].filter(([id, result]) => (watched.get(id) ?? result) !== result)).toEqual([])
-    const hashes = [0, ...watched.values()]
-    // a watcher ends when a snapshot overtakes it
-    const isWhole = history.size === Math.max(...history.keys()) && hashes.includes(states[0].a)
-    if (isWhole) expect([...seen].filter((hash) => !hashes.includes(hash))).toEqual([])
-    expect(failed.filter((id) => watched.has(id))).toEqual([])
-    expect(yield* Effect.forEach(members, (node) => Effect.map(at(node).stats, (one) => one.restarts))).toEqual(
-      members.map(() => 0)
-    )
-    expect(answers.size).toBeGreaterThan(0)
-  })))
-)
+      const releases = [3, 5, 9].map((limit) => counting(limit, shape))
+      const [history, answers, failed, seen] = [new Map(), new Map(), [], new Set()]
+      const record = (node) =>
+        Effect.forkScoped(
+          Stream.runForEach(at(node).watch(), ({ command, result, revision }) =>
+            Effect.sync(() =>
+              history.set(revision, new Set(history.get(revision)).add(`${command.id} ${result}`))
+            ))
+        )
+      for (const node of members) yield* Effect.flatMap(start(node, yield* oneOf(releases)), () => record(node))
+      let id = 0
+      const call = Effect.gen(function*() {
+        const command = { id: ++id, key: yield* oneOf(["b", "c", "long", "more", "longest"]) }
+        const exit = yield* Effect.exit(at(yield* oneOf(members)).propose(command))
+        const look = at(yield* oneOf(members)).read((state) => void seen.add(shape.unwrap(state).a), { level: "stale" })
+        yield* Effect.forkScoped(Effect.exit(look))
+        if (Exit.isSuccess(exit)) answers.set(command.id, exit.value)
+        else if (Option.isNone(Cause.failureOption(exit.cause))) failed.push(command.id)
+      })
+      const load = (count) =>
+        Effect.repeatN(
+          Effect.flatMap(oneOf([0, 2, 5, 100]), (pause) => Effect.delay(Effect.forkScoped(call), pause)),
+          count
+        )
+      for (let round = 0; round < 3; round++) {
+        const [node, millis] = [yield* oneOf(members), yield* oneOf([300, 2_500, 2_500, 40_000])]
+        const cut = yield* Effect.filter(
+          members,
+          (other) => Effect.map(Random.next, (chance) => other !== node && chance < 0.7)
+        )
+        yield* Effect.forEach(cut, (other) => log.cut(other))
+        yield* Effect.all([load(6), Effect.sleep(millis)])
+        yield* Effect.all([load(10), Effect.delay(log.heal, 150)], { concurrency: 2 })
+        if (yield* Random.nextBoolean) yield* Effect.flatMap(restart(node, yield* oneOf(releases)), () => record(node))
+      }
+      // a release without the filter can repeat a failure, but not the removal of a key
+      const last = counting(/record|suspended|Persistent/.test(place) ? undefined : yield* oneOf([3, 9]), shape)
+      yield* log.setFaults({})
+      for (const node of members) {
+        yield* Effect.all([
+          load(3),
+          Effect.delay(restart(node, last), 300),
+          Effect.suspend(() => record(node))
+        ])
+      }
+      yield* Effect.all([Effect.sleep(45_000), load(6), Effect.sleep(2_000)])
+      expect(yield* problemsOf(members)).toEqual(members.map(() => undefined))
+      const states = yield* Effect.forEach(members, (node) => at(node).read(shape.unwrap))
+      expect(states).toEqual(members.map(() => states[0]))
+      expect([...history].filter(([, versions]) => versions.size > 1)).toEqual([])
+      const watched = new Map([...history.values()].map(([one]) => one.split(" ").map(Number)))
+      expect([...answers].filter(([id, result]) => (watched.get(id) ?? result) !== result)).toEqual([])
+      const hashes = [0, ...watched.values()]
+      // a watcher ends when a snapshot overtakes it
+      const isWhole = history.size === Math.max(...history.keys()) && hashes.includes(states[0].a)
+      if (isWhole) expect([...seen].filter((hash) => !hashes.includes(hash))).toEqual([])
+      expect(failed.filter((id) => watched.has(id))).toEqual([])
+      const restarts = yield* Effect.forEach(members, (node) => Effect.map(at(node).stats, (one) => one.restarts))
+      if (name === "a shared log") expect(restarts).toEqual(members.map(() => 0))
+      expect(answers.size).toBeGreaterThan(0)
+    })))
+  )
+}

@@ -87,8 +87,6 @@ for (const [name, ground] of Object.entries(grounds)) {
   const test = (rule: string, body, seeds = 1) =>
     it.sim(`on ${name}, ${rule}`, { seeds }, quiet(Effect.scoped(Effect.flatMap(ground, body))))
 
-  const follows = name === "a shared log"
-
   test("a command that the filter has failed stays failed after a kill", (next) =>
     Effect.gen(function*() {
       expect(yield* addAndDie(next(), narrow)).toBe(false)
@@ -102,26 +100,16 @@ for (const [name, ground] of Object.entries(grounds)) {
       ["a release without the filter", narrow, unfiltered, ["a"]]
     ]
   ) {
-    if (follows && after !== unfiltered) {
-      test(`${change} follows the recorded decisions after a kill`, (next) =>
-        Effect.gen(function*() {
-          yield* addAndDie(next(), before)
-          expect(yield* keysUnder(next(), after)).toEqual(keys)
-          expect(yield* keysUnder(next(), before)).toEqual(keys)
-        }))
-      continue
-    }
-    test(`${change} is refused after a kill, and starts after a clean stop of the earlier release`, (next) =>
+    test(`${change} follows the recorded decisions after a kill`, (next) =>
       Effect.gen(function*() {
         yield* addAndDie(next(), before)
-        expect(yield* refusalUnder(next(), after)).toContain(otherOutcome)
-        expect(yield* keysUnder(next(), before)).toEqual(keys)
         expect(yield* keysUnder(next(), after)).toEqual(keys)
+        expect(yield* keysUnder(next(), before)).toEqual(keys)
       }))
   }
 
   for (const [place, shape] of Object.entries(hidden)) {
-    const isRefused = !follows || place.includes("index signature")
+    const isRefused = place.includes("index signature")
     test(`a narrower filter ${place} ${isRefused ? "is refused" : "keeps the key"} after a kill`, (next) =>
       Effect.gen(function*() {
         expect(yield* addAndDie(next(), release(9, "Key", shape))).toBe(true)
@@ -165,9 +153,8 @@ for (const [name, ground] of Object.entries(grounds)) {
             }
             yield* Effect.zipRight(life.kill, Fiber.await(calls))
           }))
-        const isRefused = (yield* refusalUnder(next(), narrow)) !== undefined
+        expect(yield* refusalUnder(next(), narrow)).toBeUndefined()
         expect(yield* keysUnder(next(), wide)).toEqual(expect.arrayContaining([...seen]))
-        if (seen.has("long")) expect(isRefused).toBe(!follows)
       }),
     40
   )

@@ -1,4 +1,4 @@
-/** The replicas of a cluster vote on what a filter on keys has decided, so that a release with another filter stops alone. */
+/** The replicas of a cluster vote on what a filter on keys has decided, and a release with another filter gives way. */
 import { Cause, Clock, Context, Effect, Exit, Layer, Random, Schema, Stream } from "effect"
 import { FaultInjection, Network, NodeId, Pbft, ReplicatedStateMachine, Storage } from "synod"
 import { expect } from "vitest"
@@ -6,6 +6,9 @@ import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
 import { Box, hidden, keyOf, narrow, otherOutcome, plain, recordOf, release, unfiltered, wide } from "./keyFilters.js"
 import { algorithms, cluster, names } from "./upgrades.js"
+
+/** An outvoted node restarts once. */
+const restartsOf = ({ at }) => Effect.forEach(names, (node) => Effect.map(at(node).stats, ({ restarts }) => restarts))
 
 for (const algorithm of Object.keys(algorithms)) {
   const trio = Effect.gen(function*() {
@@ -25,16 +28,14 @@ for (const algorithm of Object.keys(algorithms)) {
 
   for (const caller of names) {
     it.sim(
-      `on ${algorithm}, one node with another filter stops alone, also if ${caller} takes the command, and can go back`,
+      `on ${algorithm}, one node with another filter follows the others, also if ${caller} takes the command`,
       { seeds: 2 },
       quiet(Effect.forEach([1, 2, 3, 4], (commands) =>
         Effect.scoped(Effect.gen(function*() {
-          const { at, restart } = yield* mixed(narrow, commands)
+          const { at } = yield* mixed(narrow, commands)
           expect(Exit.isSuccess(yield* Effect.exit(at(caller).propose("long")))).toBe(false)
-          const statuses = yield* Effect.delay(Effect.forEach(names, (node) => at(node).status), 5_000)
-          expect(statuses.map(({ problem }) => problem?.includes(otherOutcome))).toEqual([true, undefined, undefined])
+          expect(yield* Effect.delay(restartsOf({ at }), 5_000)).toEqual([1, 0, 0])
           expect(yield* at("b").propose("b")).toBe(1)
-          yield* restart("a", narrow)
           expect(yield* at("a").read(Object.keys)).toEqual(["a", "b"])
         }))))
     )
@@ -159,7 +160,7 @@ const onRaft = (name, body) =>
 
 onRaft(
   "replicas with compatible Schemas agree on what a filter has removed",
-  function*({ at, problems, restart, start }) {
+  function*({ at, restart, start }) {
     const { unwrap, wrap } = hidden["in a transformation"]
     const withFields = (fields) =>
       ReplicatedStateMachine.machine("keys", {
@@ -179,7 +180,7 @@ onRaft(
     yield* Effect.forEach(names, (node) => start(node, withFields({})))
     yield* Effect.zipRight(at("a").propose("a"), restart("c", withFields({ note: Schema.optional(Schema.String) })))
     yield* Effect.delay(at("c").propose("long"), 1_000)
-    expect(yield* Effect.delay(problems, 1_000)).toEqual([undefined, undefined, undefined])
+    expect(yield* Effect.delay(restartsOf({ at }), 4_000)).toEqual([0, 0, 0])
   }
 )
 
@@ -198,7 +199,9 @@ onRaft("a migration has an outcome too", function*({ at, problems, restart, star
   yield* Effect.forEach(names, (node) => start(node, unfiltered))
   yield* at("a").propose("long")
   yield* Effect.forEach(names, (node) => restart(node, migrating(node === "c" ? 3 : 9)))
-  expect((yield* Effect.delay(problems, 5_000)).join()).toContain(otherOutcome)
+  expect(yield* Effect.delay(restartsOf({ at }), 8_000)).toEqual([0, 0, 1])
+  expect(yield* problems).toEqual([undefined, undefined, undefined])
+  expect(yield* at("c").read((box) => box.open())).toEqual({ long: 1 })
 })
 
 /** The leader `c` executes the key "long", and is cut off before it can record that. The others have the narrow filter. */
@@ -322,7 +325,7 @@ onRaft("a replica that has loaded a snapshot agrees with those that share parts 
   yield* Effect.forEach(["add", "copy"], (command) => nodes.at("a").propose(command))
   yield* Effect.delay(nodes.restart("c", copying), 500)
   yield* Effect.delay(nodes.at("a").propose("copy"), 1_500)
-  expect(yield* Effect.delay(nodes.problems, 2_000)).toEqual([undefined, undefined, undefined])
+  expect(yield* Effect.delay(restartsOf(nodes), 4_000)).toEqual([0, 0, 0])
 })
 
 onRaft("filters that remove equally many keys, but other ones, have different outcomes", function*(nodes) {
@@ -337,11 +340,8 @@ onRaft("filters that remove equally many keys, but other ones, have different ou
     })
   yield* Effect.forEach(names, (node) => nodes.start(node, refusing(node === "c" ? "ps" : "qr")))
   yield* Effect.forEach(["a", "pqrs"], (keys) => nodes.at("a").propose(keys))
-  expect(yield* Effect.delay(nodes.problems, 2_000)).toEqual([
-    undefined,
-    undefined,
-    expect.stringContaining(otherOutcome)
-  ])
+  expect(yield* Effect.delay(restartsOf(nodes), 4_000)).toEqual([0, 0, 1])
+  expect(yield* nodes.at("c").read((box) => box.open())).toEqual({ p: 1, s: 1 })
 })
 
 for (const [kind, other] of [["two identifiers", "Other"], ["one identifier", "Key"]]) {
@@ -360,10 +360,7 @@ for (const [kind, other] of [["two identifiers", "Other"], ["one identifier", "K
       })
     yield* Effect.forEach(names, (node) => nodes.start(node, twice(node === "c" ? 9 : 3)))
     yield* Effect.forEach(["a", "long"], (key) => nodes.at("a").propose(key))
-    expect((yield* Effect.delay(nodes.problems, 2_000)).map((one) => one?.includes(otherOutcome))).toEqual([
-      undefined,
-      undefined,
-      true
-    ])
+    expect(yield* Effect.delay(restartsOf(nodes), 4_000)).toEqual([0, 0, 1])
+    expect(yield* nodes.at("c").read((box) => box.open())).toEqual({ x: {}, y: {} })
   })
 }

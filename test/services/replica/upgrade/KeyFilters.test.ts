@@ -53,15 +53,14 @@ it.sim(
 )
 
 it.sim(
-  "a replica stops if its filter has refused a key that the majority has stored",
+  "a replica gives way if its filter has refused a key that the majority has stored",
   { seeds: 1 },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { start } = yield* cluster("Raft", (yield* memory).ground)
     const [a, b, c] = yield* Effect.forEach(names, (node) => start(node, node === "c" ? narrow : wide))
     yield* a.propose("long")
     yield* Effect.sleep(15_000)
-    expect(yield* c.status).toMatchObject({ role: "stopped", problem: expect.stringContaining("in another way") })
-    expect(yield* keysAt(b)).toEqual(["long"])
+    expect(yield* Effect.forEach([b, c], keysAt)).toEqual([["long"], ["long"]])
   })))
 )
 

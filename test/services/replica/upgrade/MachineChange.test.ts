@@ -232,6 +232,11 @@ describe("MachineChange: a verdict", () => {
     assert.strictEqual(verdictOf(inClass(both), Struct(both)), "Stop")
     assert.strictEqual(verdictOf(Struct(both), inClass(both)), "Stop")
     assert.strictEqual(verdictOf(inClass(both), inClass({ ...both, c: optional(filtered!) })), "Rolling")
+    const filled = (value: Record<string, number>) =>
+      inClass({ ...both, c: optionalWith(filtered!, { default: () => value }) })
+    assert.deepStrictEqual([{}, { eu: 1 }].map((one) => verdictOf(inClass(both), filled(one))), ["Rolling", "Stop"])
+    const beside = (fields: Schema.Struct.Fields) => inClass({ a: Struct(fields, filtered!) })
+    assert.strictEqual(verdictOf(beside({}), beside({ named: optional(Int) })), "Stop")
     assert.strictEqual(verdictOf(Struct(both), Struct({ ...both, b: open! })), "Rolling")
   })
 

@@ -1,10 +1,10 @@
 /** A release may remove its filter on keys in a rolling deploy, and the replicas still decide each command alike. */
-import { Clock, Effect, Exit, Schema } from "effect"
+import { Cause, Clock, Effect, Exit, Fiber, Random, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { expect } from "vitest"
 import { isCheckedAt, sequenceAfter, voteAt } from "../../../../src/services/internal/replica/sequences.js"
 import { it } from "../../../simulated.js"
-import { hidden, narrow, otherOutcome, plain, release, unfiltered } from "./keyFilters.js"
+import { hidden, narrow, plain, release, unfiltered } from "./keyFilters.js"
 import { foundations, storyOn } from "./mixedClusters.js"
 import { names } from "./upgrades.js"
 
@@ -20,19 +20,36 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
       yield* startAll(() => narrow)
       yield* restart("c", unfiltered)
       expect(Exit.isSuccess(yield* Effect.exit(at(caller).propose("long")))).toBe(false)
-      expect(yield* stopped).toEqual({ c: expect.stringContaining(otherOutcome) })
-      yield* restart("c", narrow)
+      expect(yield* stopped).toEqual({})
       expect(yield* keysAt(names)).toEqual([names, names, names])
     })
   }
 
-  story("the last node with the filter is outvoted", function*({ at, keysAt, restart, startAll, stopped }) {
+  story("the last node with the filter is outvoted", function*({ at, keysAt, startAll, stopped }) {
     yield* startAll((node) => node === "a" ? narrow : unfiltered)
     yield* at("b").propose("long")
-    expect(Object.keys(yield* stopped)).toEqual(foundation === "a shared log" ? [] : ["a"])
-    yield* restart("a", unfiltered)
+    expect(yield* stopped).toEqual({})
     expect(yield* keysAt(names)).toEqual(names.map(() => [...names, "long"]))
   })
+
+  story("a deploy under a load of refused keys stops no node, and keeps each answer true", function*(nodes) {
+    const { at, keysAt, restart, startAll, stopped } = nodes
+    yield* startAll(() => narrow)
+    const answers = new Map()
+    const call = (key) =>
+      Effect.flatMap(Random.choice(names), (node) => Effect.exit(at(node).propose(key, { timeout: 500 }))).pipe(
+        Effect.tap((exit) => answers.set(key, Exit.isSuccess(exit) ? "executed" : Cause.squash(exit.cause)._tag))
+      )
+    const load = yield* Effect.fork(Effect.forever(Effect.delay(Effect.suspend(() => call(`key${answers.size}`)), 100)))
+    for (const node of names) yield* Effect.delay(restart(node, unfiltered), 1_500)
+    expect(yield* stopped).toEqual({})
+    yield* Effect.all([Fiber.interrupt(load), at("a").propose("last")])
+    const [keys, ...others] = yield* keysAt(names)
+    expect(others).toEqual([keys, keys])
+    const allowed = { executed: [true], OutcomeUnknown: [true, false], Unavailable: [false], ApplyFailed: [false] }
+    for (const [key, answer] of answers) expect(allowed[answer], `${key}: ${answer}`).toContain(keys.includes(key))
+    expect([...answers.values()]).toEqual(expect.arrayContaining(["executed", "ApplyFailed"]))
+  }, 3)
 
   story("the votes end with the deploy", function*({ at, restart, startAll }) {
     const entriesOf = (command) =>
@@ -112,8 +129,18 @@ storyOn("PBFT")("it does not execute such a command either if it has missed it",
   yield* nodes.restart("d", storing())
   expect(yield* nodes.at("d").read((state) => state)).toBe("d")
   yield* nodes.deploy(storing("e"))
+  expect(yield* nodes.at("d").read((state) => state)).toBe("d")
   yield* Effect.zipRight(Effect.sleep(2_000), nodes.at("a").propose("e"))
   expect([yield* nodes.stopped, yield* nodes.at("d").read((state) => state)]).toEqual([{}, "e"])
+})
+
+storyOn("PBFT")("a command that has failed under the narrower state fails in each replay", function*(nodes) {
+  yield* nodes.startAll(() => storing())
+  yield* Effect.zipRight(Effect.exit(nodes.at("a").propose("e")), Effect.sleep(500))
+  for (let start = 0; start < 2; start++) {
+    yield* nodes.restart("d", storing("e"))
+    expect(yield* nodes.at("d").read((state) => state)).toBe("d")
+  }
 })
 
 it("a sequence grows, and says what its client has asked for until no range is left", () => {

@@ -4,7 +4,7 @@ import { LogConsensus, MemoryLog, ReplicatedStateMachine, SharedLog } from "syno
 import { expect } from "vitest"
 import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
-import { hidden, keyOf, plain, release } from "./keyFilters.js"
+import { hidden, keyOf, plain, recordOf, release } from "./keyFilters.js"
 import { cluster, memory, names } from "./upgrades.js"
 
 const shapes = Object.entries({ "in a record": plain, ...hidden }).filter(([place]) => !place.includes("signature"))
@@ -56,6 +56,25 @@ for (const [place, shape] of shapes) {
     yield* Effect.exit(replica.propose("too long"))
     expect(Exit.isSuccess(yield* Effect.exit(replica.propose("b")))).toBe(true)
     expect(yield* replica.read(shape.unwrap)).toEqual({ a: 1, b: 1, long: 7 })
+  })
+}
+
+for (const order of [(members) => members, (members) => members.toReversed()]) {
+  const members = order([Schema.Struct({ total: Schema.Int }), recordOf(keyOf(3))])
+  story(`a field is no stored key because a union has tried it as one, after ${members[0]}`, function*() {
+    const { at, restart, start } = yield* cluster("Raft", (yield* memory).ground)
+    const machine = ReplicatedStateMachine.machine("keys", {
+      command: Schema.String,
+      result: Schema.Int,
+      state: Schema.Struct({ either: Schema.Union(...members), record: recordOf(keyOf(3)) }),
+      initial: { either: {}, record: {} },
+      apply: (before, field) => [{ ...before, [field]: { total: 1 } }, 1]
+    })
+    const isExecuted = (field) => Effect.map(Effect.exit(at("a").propose(field)), Exit.isSuccess)
+    yield* Effect.forEach(names, (node) => start(node, machine))
+    expect(yield* Effect.forEach(["record", "either"], isExecuted)).toEqual([false, true])
+    yield* Effect.forEach(names, (node) => Effect.delay(restart(node, machine), 500))
+    expect(yield* Effect.delay(isExecuted("record"), 1_000)).toBe(false)
   })
 }
 

@@ -19,7 +19,7 @@ import type { Capacity } from "../client/Capacity.js"
 import { Guard } from "../repair/Guard.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
 import { executorOf } from "../upgrade/executor.js"
-import { SchemaReader } from "../upgrade/schemaReader.js"
+import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { inParts } from "./messageParts.js"
@@ -77,6 +77,7 @@ export const pbft = <S, C, R>(
   const results = resultsCodec(machine.result)
   const message = messageCodec(command)
   const written = new SchemaReader(machine, { signers: { node, nodes, faults } })
+  const journaled = decodedBy(command, (batch: Batch<C>) => written.releases.note(batch))
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
   // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know
@@ -117,8 +118,8 @@ export const pbft = <S, C, R>(
       : { _tag: "Stop", advice: "begin a new cluster, because with f = 0 no replica may forget what it has signed" },
     codecs: {
       message: written.signed(sealedCodec(message)),
-      record: recordCodec(command),
-      durable: durableCodec(command)
+      record: recordCodec(journaled),
+      durable: durableCodec(journaled)
     },
     layout: written,
     recovered: (durable) => {

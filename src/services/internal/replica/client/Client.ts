@@ -493,6 +493,7 @@ export class Client<S, C, R> {
     }
     for (const flight of this.recording?.flights ?? []) if (flight.deadline <= now) this.expire(flight, now)
     if (this.recording !== undefined) this.showRecorded(this.recording)
+    this.recording?.restartIfDue()
     for (const operation of [...this.short.expire(now), ...this.long.expire(now)]) {
       // a leader that answers earlier commands is only too slow
       this.settle(

@@ -18,6 +18,19 @@ export interface Voting {
   readonly electorate: Electorate
   /** True while the release of a member may decide a command in another way than this one. */
   readonly isNeeded: () => boolean
+  /** Crashes the node, so that its supervisor starts it again from its journal. */
+  readonly restart: (cause: Error) => void
+}
+
+/**
+ * An overruled node replicates the log this long before it restarts. Its start then reads many decisions at once, and it stays
+ * within the default limit of restarts.
+ */
+const restartMillis = 1_500
+
+class OutvotedRestart extends Error {
+  readonly _tag = "OutvotedRestart"
+  override readonly stack = "" // no code is at fault
 }
 
 /** An executed batch whose callers wait. It has no results if they were overruled, or were never compared with a decision. */
@@ -32,16 +45,18 @@ export class Recording<S, C, R> {
   readonly recorder: Recorder<S>
   readonly voter: Voter
   private held: Array<Held<C, R>> = []
+  private restartAt = Infinity
 
   constructor(
     private readonly voting: Voting,
     state: () => Recorder<S>["shown"],
-    port: Omit<VoterPort, "applied">
+    private readonly port: Omit<VoterPort, "applied">
   ) {
     this.outcomes = voting.outcomes
     this.recorder = new Recorder(this.outcomes, state)
     this.voter = new Voter(this.outcomes, voting.electorate, { ...port, applied: () => state()?.applied })
     this.outcomes.onOverruled = (index) => {
+      this.restartAt = port.now() + restartMillis
       this.recorder.forgetFrom(index)
       for (const one of this.held) if (one.index >= index) one.results = undefined
     }
@@ -52,6 +67,14 @@ export class Recording<S, C, R> {
     if (!this.outcomes.port.hasKeyFilter && !this.voting.isNeeded()) return "skipped"
     this.outcomes.isInUse = true
     return "required"
+  }
+
+  /** Call it from time to time, and not within a step of the node. */
+  restartIfDue(): void {
+    if (!this.outcomes.needsRestart || this.port.now() < this.restartAt) return
+    this.restartAt = Infinity
+    const reason = "the other members have decided a batch in another way, so the node restarts to follow them"
+    this.voting.restart(new OutvotedRestart(reason))
   }
 
   get flights(): ReadonlyArray<Flight<C, R>> {

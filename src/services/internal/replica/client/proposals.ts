@@ -86,7 +86,9 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const beforeMigration = { ...machine, growth: undefined }
   const checks = (node: NodeId): boolean => {
     const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
-    return protocol === undefined ? now() - host.begun >= meetingMillis : protocol >= firstChecking
+    // an unchecked batch has no vote, and could lose stored keys
+    const isAssumed = layout.outcomes.port.hasKeyFilter || now() - host.begun >= meetingMillis
+    return protocol === undefined ? isAssumed : protocol >= firstChecking
   }
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
   layout.declarations = declarations
@@ -114,11 +116,12 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
           now,
           faults: outcomes.port.signers?.faults
         }),
-        isNeeded: () => declarations().some(([, declaration]) => needsVote(declaration))
+        isNeeded: () => declarations().some(([, declaration]) => needsVote(declaration)),
+        restart: host.crashNode
       },
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
-        return members.length > 0 && members.every(({ node }) => checks(node))
+        return (members.length > 0 || outcomes.port.hasKeyFilter) && members.every(({ node }) => checks(node))
       },
       foreign: () => {
         const declared = isCheckNeeded ? declarations() : []

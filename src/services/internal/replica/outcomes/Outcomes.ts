@@ -7,19 +7,19 @@
  *
  * ```
  * a replica:  execute the batch -> vote for its outcome -> wait for a quorum of votes -> show it to callers, readers and watchers
- * a start:    read the outcomes after the snapshot -> apply each batch again -> halt before the first one that differs
+ * a start:    read the outcomes after the snapshot -> apply each batch again -> follow each outcome that differs, or halt
  * ```
  * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
  *
  * The proposer of a batch says whether it needs a vote (`../sequences.ts`). So a release without the filter votes too, as long as
  * a member has the filter. If that member was away, it may meet a batch without a vote, and then accepts all its keys.
  *
- * The first outcome that gets a quorum of votes is the true one, and a replica with another one halts. The quorum is a majority,
- * so the nodes that halt are too few to stop the cluster. In PBFT it is f + 1, so that one of the votes is honest.
+ * The first outcome that gets a quorum of votes is the true one, and a replica with another one gives way. The quorum is a majority,
+ * so those replicas are too few to stop the cluster. In PBFT it is f + 1, so that one of the votes is honest.
  *
- * A shared log serves with any number of nodes, so there a single node may overrule a majority that is cut off. Its votes
- * therefore list the refused keys. An overruled replica executes the batch again, and follows the list where its own outcome differs. It halts
- * only if that does not give the recorded outcome either.
+ * Except in PBFT, votes list the refused keys. An overruled replica executes the batch again, and follows the list where its own
+ * outcome differs. It halts only if that does not give the recorded outcome either. A node with a journal restarts for that. On a
+ * shared log a single node may overrule a majority that is cut off, so there it only goes back a few entries.
  *
  * @internal
  */
@@ -34,14 +34,14 @@ import { Ballots, type Signers } from "./Ballots.js"
 import { type Decision, Tally } from "./Tally.js"
 import { mixed, Verdicts } from "./verdicts.js"
 
-/** A hash of the positions of the failed commands, and of the keys. A command whose result has no encoding was executed. */
-const digestOf = ({ results }: Results<unknown>, { classKeys = 0, lost }: Verdicts): number => {
-  let hash = lost === 0 ? 0 : mixed(1 << 30, lost)
-  if (classKeys !== 0) hash = mixed(mixed(hash, 1 << 29), classKeys)
-  for (const [i, one] of results.entries()) {
-    if (one instanceof Thrown && !(one instanceof Unreadable)) hash = mixed(hash, i + 1)
-  }
-  return hash
+/** The positions of the failed commands. A command whose result has no encoding was executed. */
+const failuresIn = ({ results }: Results<unknown>): ReadonlyArray<number> =>
+  [...results.keys()].filter((i) => results[i] instanceof Thrown && !(results[i] instanceof Unreadable))
+
+const digestOf = (failed: ReadonlyArray<number>, { classKeys = 0, lost }: Verdicts): number => {
+  const ofLost = lost === 0 ? 0 : mixed(1 << 30, lost)
+  const ofKeys = classKeys === 0 ? ofLost : mixed(mixed(ofLost, 1 << 29), classKeys)
+  return failed.reduce((hash, position) => mixed(hash, position + 1), ofKeys)
 }
 
 interface Executed {
@@ -50,7 +50,8 @@ interface Executed {
 
 const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
   const applied = verdicts.during(apply)
-  return { applied, digest: digestOf(applied.result, verdicts), refused: verdicts.refused }
+  const failed = failuresIn(applied.result)
+  return { applied, digest: digestOf(failed, verdicts), refused: verdicts.refusals(failed) }
 }
 
 /** Ends the step in which a node learns that it was overruled on the batch at `index`. A shared log catches it. */
@@ -64,8 +65,7 @@ interface Port {
   readonly machine: string
   /** True if the machine of this release has such a filter. */
   readonly hasKeyFilter: boolean
-  /** True if votes list the refused keys. An overruled node follows them if it has a filter. */
-  readonly isFollowing: boolean
+  readonly isOnSharedLog: boolean
   /** A release can follow only the votes of those with the same number (`choicesOf`). */
   readonly choices: number
   readonly signers: Signers | undefined
@@ -86,6 +86,10 @@ export interface Unrecorded extends BatchOutcome {
 export class Outcomes {
   /** True if the node has a filter, or has taken part in a vote. From then on, callers see only what is recorded. */
   isInUse: boolean
+  /** True if something catches `Overruled`, and lets the node execute the batch again. */
+  canRewind = false
+  /** Otherwise an overruled node must restart. This is the index of the batch, until it does. */
+  private restartFor: number | undefined
   /** The index of the last batch on which the node has voted. */
   lastVoted = 0
   /** In the order of the log. */
@@ -116,8 +120,8 @@ export class Outcomes {
     this.isInUse = port.hasKeyFilter
   }
 
-  get canFollow(): boolean {
-    return this.port.isFollowing && this.port.hasKeyFilter
+  get needsRestart(): boolean {
+    return this.restartFor !== undefined
   }
 
   /** True if this node votes on a batch with this request. */
@@ -177,8 +181,12 @@ export class Outcomes {
     this.first = Math.min(this.first, index)
   }
 
+  /** Call it when the node starts from its journal. */
   clear(): void {
     this.recorded.clear()
+    // it has gone on executing from the wrong state
+    if (this.restartFor !== undefined) this.onOverruled(this.restartFor)
+    this.restartFor = undefined
     this.unrecorded = []
   }
 
@@ -189,20 +197,20 @@ export class Outcomes {
   execute<A extends Executed>(index: number, vote: Vote, before: Versioned<unknown> | undefined, apply: () => A): A {
     const [recorded, isVoting] = [this.recorded.get(index), this.votesOn(vote)]
     if (recorded === undefined && !isVoting) return apply()
-    const own = outcomeOf(apply, new Verdicts(this.port.isFollowing ? "list" : "decide"))
+    const own = outcomeOf(apply, new Verdicts(this.port.signers === undefined ? "list" : "decide"))
     const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
     const followed = isRight ? own : this.follow(index, recorded![0]!, apply)
     const isHeld = isVoting && before !== undefined
     this.hasGuessed ||= !isHeld && recorded === undefined
     // the cause may be an earlier batch on which the node is about to be overruled, and `confirm` comes to that one first
-    if (followed === undefined && !(isHeld && this.canFollow)) this.refuse(index, recorded![0]!)
+    if (followed === undefined && !(isHeld && (this.canRewind || this.needsRestart))) this.refuse(index, recorded![0]!)
     const { applied, digest, refused } = followed ?? own
     if (isHeld) {
       // a node that has restarted or was overruled executes its batches again
       while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
       const missed = followed === undefined ? recorded![0]!.digest : undefined
       this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally(index) })
-      this.isOverruled = false
+      this.isOverruled = this.needsRestart
       this.isInUse = true
       this.lastVoted = index
     }
@@ -230,11 +238,11 @@ export class Outcomes {
 
   /** Executes a batch with the recorded refusals. Returns undefined if that does not give the recorded outcome. */
   private follow<A extends Executed>(index: number, { digest, refused, voter }: Decision, apply: () => A) {
-    if (refused === undefined || !this.canFollow) return undefined
+    if (refused === undefined || this.port.signers !== undefined) return undefined
     const followed = outcomeOf(apply, new Verdicts({ imposed: new Set(refused) }))
     if (followed.digest !== digest) return undefined
     if (!this.hasWarned) {
-      const cause = ", so a filter on the keys of a record has changed under its identifier"
+      const cause = ", so a filter on the keys of a record was removed, or has changed under its identifier"
       this.port.warn(
         `${differenceAt(index, voter)}${cause}. This node follows the recorded decisions. Give all nodes one release`
       )
@@ -243,28 +251,30 @@ export class Outcomes {
     return followed
   }
 
-  /** Takes the control entry at `position`. If it decides another outcome than this node has, it throws `Overruled` or `NodeHalted`. */
+  /** Takes the control entry at `position`. If it decides another outcome than this node has, the node is overruled, or halts. */
   confirm(entry: Batch<unknown>, position: number): void {
     const nodes = this.port.signers?.nodes
     const ballot = this.ballots.read(entry, position, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
     if (ballot === undefined || this.isOverruled) return
     this.onVote(ballot.voter, ballot.outcomes.size === 0)
     this.keepUnrecorded((batch) => {
+      if (this.isOverruled) return true
       batch.tally.add(ballot)
       const [decided] = batch.tally.decided
       if (decided !== undefined && decided.digest !== batch.digest) this.giveWay(batch, decided)
-      return decided === undefined
+      return decided === undefined || this.isOverruled
     })
   }
 
   private giveWay({ index, missed }: Unrecorded, decided: Decision): void {
-    if (missed === decided.digest || decided.refused === undefined || !this.canFollow) {
+    if (missed === decided.digest || decided.refused === undefined || this.port.signers !== undefined) {
       return this.refuse(index, decided)
     }
     this.record(index, [decided])
     this.isOverruled = true
     this.onOverruled(index)
-    throw new Overruled(index)
+    if (this.canRewind) throw new Overruled(index)
+    this.restartFor = index
   }
 
   keepUnrecorded(isKept: (batch: Unrecorded) => boolean): void {
@@ -275,8 +285,8 @@ export class Outcomes {
   }
 
   private refuse(index: number, { voter }: Decision): void {
-    const advice = ", so a filter on the keys of a record, a Schema around it, or `apply` has changed. Nothing was " +
-      `lost. Start this node with the release that ${voter} had then, and stop it cleanly`
+    const advice = `${cause} Start this node with the release that ${voter} had at that index. After a clean stop ` +
+      "of all nodes, they can start with the new release"
     // the next start has other outcomes in its log, and so may need another token
     this.halt(index, differenceAt(index, voter), advice, this.recorded.has(index))
   }
@@ -290,11 +300,13 @@ export class Outcomes {
       return onAccepted(index)
     }
     const accepting = showsToken
-      ? ` If that release cannot start, copy the data, and accept the other results by starting this node once with ${acceptance}=${token}`
+      ? ` If that release cannot start, copy the data, and accept the results of this release, which callers have not seen, by starting this node once with ${acceptance}=${token}`
       : ""
     throw new NodeHalted({ detail: `machine ${machine}: ${problem}${advice}.${accepting}` })
   }
 }
+
+const cause = ", so a filter on the keys of a record, a Schema around it, or `apply` has changed. Nothing was lost."
 
 const differenceAt = (index: number, voter: string): string =>
   `this release decides the commands at log index ${index} in another way than the nodes that have recorded them, such as ${voter}`

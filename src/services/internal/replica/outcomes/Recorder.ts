@@ -38,7 +38,7 @@ export class Recorder<S> {
 
   /** Drops the events from this index on, because the node will execute their batches again. */
   forgetFrom(index: number): void {
-    this.floor = this.shown
+    this.floor = this.shown ?? this.floor
     this.events = this.events.filter((event) => event.index < index)
   }
 

@@ -94,13 +94,13 @@ export class Voter {
   }
 
   get hasWork(): boolean {
-    return this.outcomes.unrecorded.length > 0 || this.hasMissedVote
+    return this.outcomes.unrecorded.length > 0 || this.outcomes.needsRestart || this.hasMissedVote
   }
 
-  /** Why the node takes no commands, if outcomes stay undecided. Nodes that can follow each other settle a tie themselves. */
+  /** Why the node takes no commands, if outcomes stay undecided. The nodes of a shared log settle a tie themselves. */
   get problem(): string | undefined {
     const first = this.outcomes.unrecorded[0]
-    if (first?.index !== this.oldest.index || this.outcomes.port.isFollowing) return undefined
+    if (first?.index !== this.oldest.index || this.outcomes.port.isOnSharedLog) return undefined
     const opponents = this.port.now() - this.oldest.since < disputeMillis ? [] : first.tally.opponentsOf(first.digest)
     if (opponents.length === 0) return undefined
     const names = opponents.join(", ")
@@ -113,8 +113,8 @@ export class Voter {
   advance(): void {
     const first = this.outcomes.unrecorded[0]
     if (first === undefined) return void (this.hasMissedVote && !this.isVoting && this.send([], 1))
-    const [{ isOverruled, port: { isFollowing } }, now] = [this.outcomes, this.port.now()]
-    if (isFollowing && (isOverruled || first.tally.opponentsOf(first.digest).length > 0)) this.disputedAt = now
+    const [{ isOverruled, port: { isOnSharedLog } }, now] = [this.outcomes, this.port.now()]
+    if (isOnSharedLog && (isOverruled || first.tally.opponentsOf(first.digest).length > 0)) this.disputedAt = now
     if (isOverruled) return
     if (this.oldest.index !== first.index) {
       this.oldest = { index: first.index, since: now, votedAt: now, rounds: 0, waits: 0 }
@@ -126,7 +126,7 @@ export class Voter {
   private vote({ digest, tally }: Unrecorded, isOverdue: boolean): void {
     const { electorate, electorate: { self: voter }, oldest, outcomes } = this
     const isDisputed = tally.opponentsOf(digest).length > 0
-    const isStuck = isDisputed && !outcomes.port.isFollowing
+    const isStuck = isDisputed && !outcomes.port.isOnSharedLog
     if (!isStuck && oldest.rounds >= maxRounds && this.port.now() - oldest.since >= maxRounds * patienceMillis) {
       electorate.noteSilence((node) => tally.voters.includes(node))
       oldest.rounds = 0
@@ -141,7 +141,7 @@ export class Voter {
     const ballot = fitting(oldestOnes, this.port.maxBytes - headBytes - 3 * voter.length)
     const batches = oldestOnes.slice(0, ballot.length)
     // a node of a shared log has applied its last vote when that is answered, whereas a follower may have to wait for it
-    const isCounted = isOverdue || outcomes.port.isFollowing
+    const isCounted = isOverdue || outcomes.port.isOnSharedLog
     const isDue = quorum !== undefined &&
       batches.some((one) => isCounted ? !one.tally.has(voter, one.digest, quorum) : !this.proposed.has(one))
     if (isDue) {

@@ -1,5 +1,5 @@
 /**
- * What the filters on keys decide while a batch runs. A shared log records the keys that they refuse, so that a release with
+ * What the filters on keys decide while a batch runs. The log records the keys that they refuse, so that a release with
  * other filters can execute the batch with the same verdicts (`Outcomes.ts`).
  *
  * @internal
@@ -16,6 +16,8 @@ const maxRefused = 8_192
 export const mixed = (hash: number, number: number): number =>
   Math.imul((Math.imul(hash, 0x9e3779b1) >>> 1) ^ hash ^ number, 16_777_619) >>> 0
 
+const failureAt = (position: number): number => mixed(1, -1 - position)
+
 /** A value as it is stored, and the measure of the keys that filters have removed from it (`Walk.lost`). */
 export interface Conformed<A> {
   readonly value: A
@@ -29,7 +31,7 @@ export interface Check<A> {
   readonly run: () => Conformed<A>
   /** Returns the refused keys that were stored before, and must stay. */
   readonly storedKeys?: () => ReadonlySet<number>
-  /** Called with the result if the filters of this release have checked all its new keys. */
+  /** Called with the result if the filters of this release alone have decided it. */
   readonly onFiltered?: (value: A) => void
 }
 
@@ -48,11 +50,19 @@ export class Verdicts {
   /** `mode` says whether the filters only decide, whether their refusals are listed too, or which refusals replace theirs. */
   constructor(private readonly mode: "decide" | "list" | { readonly imposed: ReadonlySet<number> }) {}
 
-  /** The refusals with which any release repeats this execution, or undefined if they are not known. */
-  get refused(): ReadonlyArray<number> | undefined {
+  /**
+   * The refusals with which any release repeats this execution, or undefined if they are not known. A release without the filter
+   * cannot find the refused keys, so they include the positions of the commands that have failed.
+   */
+  refusals(failed: ReadonlyArray<number>): ReadonlyArray<number> | undefined {
     const { listed, mode } = this
     if (typeof mode === "object") return [...mode.imposed]
-    return mode === "decide" || this.isAmbiguous || listed.size > maxRefused ? undefined : [...listed]
+    if (mode === "decide" || this.isAmbiguous || listed.size > maxRefused) return undefined
+    return listed.size === 0 ? [] : [...listed, ...failed.map(failureAt)]
+  }
+
+  mustFail(position: number): boolean {
+    return typeof this.mode === "object" && this.mode.imposed.has(failureAt(position))
   }
 
   /** True if a filter has removed a key, or a refusal was listed. */
@@ -67,10 +77,9 @@ export class Verdicts {
   judge<A>(check: Check<A>): A {
     const { mode } = this
     this.checks++
-    const { isLenient, lost, value } = typeof mode === "object"
+    const { lost, value } = typeof mode === "object"
       ? withReferee(imposing(mode.imposed, this.checks), check.run)
       : this.decide(check)
-    if (typeof mode !== "object" && isLenient !== true) check.onFiltered?.(value)
     this.lost += lost
     return value
   }
@@ -86,12 +95,17 @@ export class Verdicts {
   }
 
   /** Only a check in which a filter has refused something runs again under a referee, so other commands pay nothing. */
-  private decide<A>({ run, storedKeys }: Check<A>): Conformed<A> {
+  private decide<A>({ onFiltered, run, storedKeys }: Check<A>): Conformed<A> {
     const first = attempt(run)
-    if (isClean(first)) return resultOf(first)
+    const filtered = (): Conformed<A> => {
+      const conformed = resultOf(first)
+      if (conformed.isLenient !== true) onFiltered?.(conformed.value)
+      return conformed
+    }
+    if (isClean(first)) return filtered()
     // a filter that has become narrower must not delete the keys that were stored before, and still holds for new ones
     const stored = storedKeys?.() ?? new Set()
-    if (stored.size === 0 && this.mode !== "list") return resultOf(first)
+    if (stored.size === 0 && this.mode !== "list") return filtered()
     const [accepted, refused] = [new Set<number>(), new Set<number>()]
     const referee: Referee = ({ id, isAccepted }) => {
       let verdict = false
@@ -107,7 +121,7 @@ export class Verdicts {
       // if two filters of one name disagree, a list cannot say which record loses the key. A command fails in any case
       this.isAmbiguous ||= Either.isRight(second) && [...refused].some((id) => accepted.has(id))
     }
-    return resultOf(stored.size === 0 ? first : second)
+    return stored.size === 0 ? filtered() : resultOf(second)
   }
 }
 
@@ -147,6 +161,9 @@ export const judged = <A>(check: Check<A>): A => (running ?? new Verdicts("decid
 export const noteKeyChange = (change: KeyChange | undefined): void => {
   if (change !== undefined) (running ?? new Verdicts("decide")).noteKeyChange(change)
 }
+
+/** True if the running batch follows a decision in which the command at this position has failed. */
+export const mustFail = (position: number): boolean => running?.mustFail(position) === true
 
 /** True if the running batch records its outcome, so that a result from an earlier execution would be missing in it. */
 export const isJudging = (): boolean => running !== undefined

@@ -28,6 +28,10 @@ const statesIn = (text: string): ReadonlyArray<string> => {
   return [state, ...migrations.map(([, later]) => later)].filter((one) => one !== null)
 }
 
+/** True if the release of this text has certainly a filter on keys. */
+export const declaresKeyFilter = (text: string): boolean =>
+  statesIn(text).some((one) => hasDescribedKeyFilter(nodeOf(one)))
+
 /** False if the release of this text has certainly no filter on keys. */
 export const mayRecordOutcomes = (text: string): boolean => statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one)))
 

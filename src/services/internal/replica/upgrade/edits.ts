@@ -5,7 +5,7 @@
  */
 import * as Either from "effect/Either"
 import type { Description } from "../../../../codec/description/description.js"
-import { keyFiltersIn, uncomparedFilters } from "../../../../codec/description/ownFilters.js"
+import { uncomparedFilters } from "../../../../codec/description/ownFilters.js"
 import { placesIn } from "../../../../codec/description/places.js"
 import type { Described } from "../../../../codec/description/shape.js"
 import { bare } from "../../../../codec/description/typeNames.js"
@@ -176,22 +176,6 @@ export const uncoveredEdits = (
         `version.${isSigned ? ofPbft : ""}`
     }]
   })
-
-/** Replicas compare the keys of the filtered records within classes, so two releases that run together must have the same ones. */
-export const classKeyEdits = (before: Stored, after: Stored): ReadonlyArray<Difference> => {
-  const [old, next] = [keyFiltersIn(nodeOf(before)), keyFiltersIn(nodeOf(after))]
-  const hasMovedIn = next.inClasses > old.inClasses && next.elsewhere < old.elsewhere
-  return next.inClasses >= old.inClasses && !hasMovedIn ? [] : [{
-    path: "",
-    before: `${old.inClasses} filtered records in classes`,
-    after: `${next.inClasses} filtered records in classes`,
-    message:
-      `A record with a filter on its keys has ${
-        hasMovedIn ? "moved into a class" : "left its class or lost the filter"
-      }. ` +
-      "The constructor of a class drops the keys that the filter refuses, so the nodes of one release would stop."
-  }]
-}
 
 /** True if a record of one state has a filter of the application on its keys, and lacks it in the other. */
 export const removesKeyFilter = (before: Stored | null, after: Stored | null): boolean =>

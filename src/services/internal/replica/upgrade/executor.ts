@@ -29,6 +29,7 @@ interface Written<S, C, R> extends Layout {
   readonly initial: InitialState<Versioned<S>>
   readonly isSigned: boolean
   readonly readUnder: ReadUnder<Image<Versioned<S>, Results<R>>>
+  readonly asJournaled: (batch: Batch<C>, at: Versioned<S>) => Batch<C>
   readonly narrowerMembers: (version: number) => ReadonlyArray<Conform>
 }
 
@@ -84,10 +85,11 @@ export const executorOf = <S, C, R>(
       const before = beginning(machine, given, batch)
       // a shared log may have no snapshot
       if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
-      const execute = () => apply(before, batch, index, series, sequence)
+      const vote = voteAt(sequence ?? 0)
+      const checked = isSigned && batch.size > 0 && vote !== "required" ? written.asJournaled(batch, before) : batch
+      const execute = () => apply(before, checked, index, series, sequence)
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
-      const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
         const applied = outcomes.executeUnvoted(index ?? 0, batch.foreign?.lacksClassFilter === true, execute)
         if (isSigned) assertStorable(written, before, applied.state)

@@ -21,7 +21,7 @@ import { acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Image } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
-import { Advised, type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
+import { Advised, Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
@@ -43,6 +43,7 @@ import {
   withoutRemovals
 } from "./edits.js"
 import { InitialState } from "./InitialState.js"
+import { JournalReleases } from "./JournalReleases.js"
 import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
@@ -62,6 +63,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly initial: InitialState<Versioned<S>>
   readonly kept = new KeptStates()
   readonly cleanStop = new CleanStop()
+  readonly releases = new JournalReleases()
   readonly outcomes: Outcomes
   readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
@@ -96,7 +98,7 @@ export class SchemaReader<S, C, R> implements Layout {
     this.outcomes = new Outcomes({
       machine: machine.name,
       hasKeyFilter: isFiltered,
-      isFollowing: isOnSharedLog,
+      isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
       signers,
       tokenAt: (index) => this.replayToken(index),
@@ -250,6 +252,7 @@ export class SchemaReader<S, C, R> implements Layout {
   follows(text: string | undefined, known: ReadonlyArray<string> = text === undefined ? [] : [text]): void {
     this.learn(known)
     this.previous = text === this.text ? undefined : text
+    if (text !== undefined && this.isSigned) this.releases.follows(text)
     const other = text === undefined || !this.isSigned ? undefined : this.otherPart(text)
     if (other !== undefined) throw new CodecError({ reason: signed(other), offset: -1 })
   }
@@ -289,6 +292,13 @@ export class SchemaReader<S, C, R> implements Layout {
       const other = this.reader.statesUnder(declaration)?.at(version)
       return other?._tag === "Narrower" ? [other.check] : []
     })
+  }
+
+  /** Returns a signed batch with the narrowest Schema of the state under which this node has had it. */
+  asJournaled(batch: Batch<C>, at: Versioned<S>): Batch<C> {
+    const texts = this.releases.of(batch)
+    const foreign = texts.length === 0 ? undefined : this.reader.narrowest(texts.map((text) => [text, text]), at)
+    return foreign === undefined ? batch : new Batch(batch.size, batch.bytes, foreign.decode, foreign)
   }
 
   /** The codec of batches in the journal. */

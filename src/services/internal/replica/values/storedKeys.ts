@@ -10,7 +10,7 @@
 import * as Either from "effect/Either"
 import { conform } from "../../../../codec/conformance/conformance.js"
 import { type Referee, withReferee } from "../../../../codec/conformance/keyReferee.js"
-import { Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
+import { KeyCensus, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import type { Codec } from "../../../../network/Codec.js"
 
 /** The ids of `KeyQuestion`. */
@@ -24,37 +24,49 @@ export class StoredKeys<S> {
 
   /** Returns the refused keys that the earlier state has, as far as the check of `after` against `base` meets them. */
   find(after: S, base: S | typeof nothing, before: S): Keys {
-    const near = this.refusedIn(before, after)
-    const others = [...this.refusedIn(after, base)].filter((key) => !near.has(key))
+    const near = this.storedIn(before, after)
+    const others = [...this.askedIn(after, base)].filter((key) => !near.has(key))
     const bound = this.bounds.get(Object(before))
     if (others.length === 0 || (bound !== undefined && !others.some((key) => bound.keys.has(key)))) return near
     if (bound?.isExact === true) return bound.keys
-    const keys = this.refusedIn(before, nothing)
+    const keys = this.storedIn(before, nothing)
     this.bounds.set(Object(before), { keys, isExact: true })
     return keys
   }
 
-  /** Call it if the filters of this release have checked the step from one state to the other. */
+  /** Call it if the filters of this release have checked the step from one state to the other, and it has met no stored key. */
   passOn(before: S, after: S): void {
     const keys = this.bounds.get(Object(before))?.keys
     if (keys !== undefined && after !== before) this.bounds.set(Object(after), { keys, isExact: false })
   }
 
-  /** The refused keys in the parts of a value that it does not share with the other one, as far as a record can keep them. */
-  private refusedIn(value: S, other: S | typeof nothing): Keys {
+  /** The refused keys that records have, in the parts of a value that it does not share with the other one. */
+  private storedIn(value: S, other: S | typeof nothing): Keys {
+    const walk = new Walk("state").keepingKeys()
+    const census = walk.census = new KeyCensus()
+    census.classes = 1 // so that all records count
+    this.visit(value, other, walk)
+    return new Set(census.refused)
+  }
+
+  /** At least the refused keys about which a check asks. That includes valid ones, which a union tries with its other members. */
+  private askedIn(value: S, other: S | typeof nothing): Keys {
     const refused = new Set<number>()
     const keeping: Referee = ({ id, isAccepted, isAlwaysStorable }) => {
       if (!isAlwaysStorable) return isAccepted()
       if (!Either.getOrElse(Either.try(isAccepted), () => false)) refused.add(id)
       return true
     }
-    const walk = new Walk("state")
+    withReferee(keeping, () => this.visit(value, other, new Walk("state")))
+    return refused
+  }
+
+  private visit(value: S, other: S | typeof nothing, walk: Walk): void {
     walk.hidesEarlierKeys = true
     try {
-      withReferee(keeping, () => conform(this.codec, value, other, walk))
+      conform(this.codec, value, other, walk)
     } catch (error) {
       if (!(error instanceof Misfit)) throw error
     }
-    return refused
   }
 }
