@@ -12,6 +12,8 @@
  * | 5 | yes | skipped |
  * | 6 | yes | required |
  *
+ * In PBFT, the position within a range of kind 5 or 6 also names the Schema of the state (`upgrade/SchemaTags.ts`).
+ *
  * @internal
  */
 
@@ -31,10 +33,20 @@ export const isCheckedAt = (sequence: number): boolean => kindAt(sequence) >= fi
 
 export const voteAt = (sequence: number): Vote => votes[kindAt(sequence) % firstChecked] ?? "required"
 
-/** Returns the next sequence of a session. When no range is left, after 64 rounds of kinds, it keeps the stricter request. */
-export const sequenceAfter = (last: number, isChecked: boolean, vote: Vote = "unspecified"): number => {
-  const wanted = isChecked ? firstChecked + votes.indexOf(vote) : 0
-  const distance = (wanted - kindAt(last) + kinds) % kinds
-  const next = (Math.floor(last / range) + distance) * range
-  return distance === 0 || !Number.isSafeInteger(next) ? last + 1 : next
+/** A range has a part for each tag. The tag 0 stands for none. */
+export const maxSchemaTag = 4_095
+
+const tagRange = range / (maxSchemaTag + 1)
+
+export const schemaTagAt = (sequence: number): number =>
+  voteAt(sequence) === "unspecified" ? 0 : Math.floor(sequence % range / tagRange)
+
+/** Returns the next sequence of a session. When no range is left, after 64 rounds of kinds, it keeps the last request. */
+export const sequenceAfter = (last: number, isChecked: boolean, vote: Vote = "unspecified", tag = 0): number => {
+  const [next, round] = [last + 1, kinds * range]
+  const kind = isChecked ? firstChecked + votes.indexOf(vote) : 0
+  if (kindAt(next) === kind && (tag === 0 || schemaTagAt(next) === tag)) return next
+  const inThisRound = next - next % round + kind * range + tag * tagRange
+  const first = inThisRound >= next ? inThisRound : inThisRound + round
+  return Number.isSafeInteger(first) ? first : next
 }

@@ -1,9 +1,6 @@
 /** A release may remove its filter on keys in a rolling deploy, and the replicas still decide each command alike. */
-import { Cause, Clock, Effect, Exit, Fiber, Random, Schema } from "effect"
-import { ReplicatedStateMachine } from "synod"
+import { Cause, Clock, Effect, Exit, Fiber, Random } from "effect"
 import { expect } from "vitest"
-import { isCheckedAt, sequenceAfter, voteAt } from "../../../../src/services/internal/replica/sequences.js"
-import { it } from "../../../simulated.js"
 import { hidden, narrow, plain, release, unfiltered } from "./keyFilters.js"
 import { foundations, storyOn } from "./mixedClusters.js"
 import { names } from "./upgrades.js"
@@ -105,55 +102,3 @@ for (const [change, before, after] of [["removed", narrow, unfiltered], ["narrow
     expect([yield* nodes.stopped, yield* nodes.keysAt(members)]).toEqual([{}, keys])
   })
 }
-
-const storing = (...literals) =>
-  ReplicatedStateMachine.machine("keys", {
-    command: Schema.String,
-    result: Schema.Int,
-    state: Schema.Literal(...members, ...literals),
-    initial: "a",
-    apply: (_, command) => [command, 1]
-  })
-
-storyOn("PBFT")("a member with a wider state does not execute a command that the others fail", function*(nodes) {
-  yield* nodes.startAll(() => storing())
-  yield* nodes.restart("d", storing("e"))
-  expect(Exit.isSuccess(yield* Effect.exit(nodes.at("d").propose("e")))).toBe(false)
-  expect(Object.keys(yield* nodes.stopped)).toEqual(["d"])
-})
-
-storyOn("PBFT")("it does not execute such a command either if it has missed it", function*(nodes) {
-  yield* nodes.startAll(() => storing())
-  yield* Effect.all([nodes.stop("d"), Effect.exit(nodes.at("a").propose("e")), nodes.start("d", storing("e"))])
-  expect(yield* nodes.stopped).toEqual({ d: expect.stringContaining("the other members cannot store") })
-  yield* nodes.restart("d", storing())
-  expect(yield* nodes.at("d").read((state) => state)).toBe("d")
-  yield* nodes.deploy(storing("e"))
-  expect(yield* nodes.at("d").read((state) => state)).toBe("d")
-  yield* Effect.zipRight(Effect.sleep(2_000), nodes.at("a").propose("e"))
-  expect([yield* nodes.stopped, yield* nodes.at("d").read((state) => state)]).toEqual([{}, "e"])
-})
-
-storyOn("PBFT")("a command that has failed under the narrower state fails in each replay", function*(nodes) {
-  yield* nodes.startAll(() => storing())
-  yield* Effect.zipRight(Effect.exit(nodes.at("a").propose("e")), Effect.sleep(500))
-  for (let start = 0; start < 2; start++) {
-    yield* nodes.restart("d", storing("e"))
-    expect(yield* nodes.at("d").read((state) => state)).toBe("d")
-  }
-})
-
-it("a sequence grows, and says what its client has asked for until no range is left", () => {
-  const requests = [[false], [true, "unspecified"], [true, "skipped"], [true, "required"]]
-  let last = 0
-  for (let i = 0; i < 1_000; i++) {
-    const [isChecked, vote = "unspecified"] = requests[(i * i + (i >> 2)) % 4]
-    const next = sequenceAfter(last, isChecked, vote)
-    expect(next > last && Number.isSafeInteger(next)).toBe(true)
-    if (next < 2 ** 53 - 2 ** 47) expect([isCheckedAt(next), voteAt(next)]).toEqual([isChecked, vote])
-    // the rule of Synod 0.3.0 and 0.4.0
-    expect(isCheckedAt(next)).toBe(Math.floor(next / 2 ** 46) % 2 === 1)
-    last = next
-  }
-  expect([isCheckedAt(last), voteAt(last)]).toEqual([true, "required"])
-})

@@ -6,7 +6,11 @@ import { quiet } from "../../support.js"
 import { plain } from "./keyFilters.js"
 import { cluster, memory, names } from "./upgrades.js"
 
-const journaled = (algorithm) => Effect.flatMap(memory, ({ ground }) => cluster(algorithm, ground))
+const journaled = (algorithm) =>
+  Effect.flatMap(
+    memory,
+    ({ ground, newNetwork }) => Effect.map(cluster(algorithm, ground), (nodes) => ({ ...nodes, newNetwork }))
+  )
 
 const four = [...names, "d"]
 

@@ -19,7 +19,7 @@ import type { Capacity } from "../client/Capacity.js"
 import { Guard } from "../repair/Guard.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
 import { executorOf } from "../upgrade/executor.js"
-import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
+import { SchemaReader } from "../upgrade/schemaReader.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { inParts } from "./messageParts.js"
@@ -77,7 +77,6 @@ export const pbft = <S, C, R>(
   const results = resultsCodec(machine.result)
   const message = messageCodec(command)
   const written = new SchemaReader(machine, { signers: { node, nodes, faults } })
-  const journaled = decodedBy(command, (batch: Batch<C>) => written.releases.note(batch))
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
   // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know
@@ -118,8 +117,8 @@ export const pbft = <S, C, R>(
       : { _tag: "Stop", advice: "begin a new cluster, because with f = 0 no replica may forget what it has signed" },
     codecs: {
       message: written.signed(sealedCodec(message)),
-      record: recordCodec(journaled),
-      durable: durableCodec(journaled)
+      record: recordCodec(command),
+      durable: durableCodec(command)
     },
     layout: written,
     recovered: (durable) => {

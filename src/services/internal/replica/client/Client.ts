@@ -283,7 +283,8 @@ export class Client<S, C, R> {
     waiting.drop(taken)
     if (chosen.length === 0) return undefined
     const isChecked = this.port.isChecked?.() === true
-    this.sequence = sequenceAfter(this.sequence, isChecked, isChecked ? this.votes?.nextVote() : undefined)
+    const vote = isChecked ? this.votes?.nextVote() : undefined
+    this.sequence = sequenceAfter(this.sequence, isChecked, vote, vote && this.port.schemaTag?.())
     const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
     flight.reserved = reserved
     this.flights = [...this.flights, flight]

@@ -41,6 +41,8 @@ export interface Port<S, C, R> {
   readonly isRestarting?: () => boolean
   /** The mark of the next batch, if a member has a narrower Schema of the state. */
   readonly foreign?: () => Foreign<C> | undefined
+  /** In the place of that mark, if batches are signed (`../upgrade/SchemaTags.ts`). */
+  readonly schemaTag?: () => number
   /** Returns a copy of a result for its caller. */
   readonly copyOf?: (result: R) => R
 }

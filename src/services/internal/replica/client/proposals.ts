@@ -87,13 +87,13 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const checks = (node: NodeId): boolean => {
     const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
     // an unchecked batch has no vote, and could lose stored keys
-    const isAssumed = layout.outcomes.port.hasKeyFilter || now() - host.begun >= meetingMillis
+    const isAssumed = outcomes.port.hasKeyFilter || now() - host.begun >= meetingMillis
     return protocol === undefined ? isAssumed : protocol >= firstChecking
   }
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
-  layout.declarations = declarations
-  const { outcomes } = layout
-  const needsVote = needsVoteWith(layout.text, outcomes.port.signers !== undefined)
+  const { outcomes, schemaTags } = layout
+  if (schemaTags !== undefined) schemaTags.declarations = declarations
+  const needsVote = needsVoteWith(layout.text)
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
@@ -123,6 +123,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         const members = isCheckNeeded ? recentMembers() : []
         return (members.length > 0 || outcomes.port.hasKeyFilter) && members.every(({ node }) => checks(node))
       },
+      schemaTag: () => schemaTags?.next() ?? 0,
       foreign: () => {
         const declared = isCheckNeeded ? declarations() : []
         return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine

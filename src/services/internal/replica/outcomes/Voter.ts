@@ -105,8 +105,8 @@ export class Voter {
     if (opponents.length === 0) return undefined
     const names = opponents.join(", ")
     return `this node decides the commands at log index ${first.index} in another way than ${names}, so a filter on ` +
-      "the keys of a record or `apply` has changed. Neither side has a majority. Start the members that are down, or " +
-      "give all members one release"
+      "the keys of a record or `apply` has changed. No outcome has a majority yet. If that lasts, start the members " +
+      "that are down, or give all members one release"
   }
 
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */

@@ -33,8 +33,8 @@ export const classKeyEdits = (before: Described, after: Described): ReadonlyArra
   const edit = editOf(before, after)
   return edit === undefined ? [] : [{
     path: "",
-    before: "filtered records in classes",
-    after: "other ones",
+    before: "a record with a filter on its keys",
+    after: `a record that ${edit}`,
     message: `A record with a filter on its keys ${edit}. Replicas compare the keys of such records, so the nodes of ` +
       "one release would stop while both run."
   }]

@@ -35,16 +35,12 @@ export const declaresKeyFilter = (text: string): boolean =>
 /** False if the release of this text has certainly no filter on keys. */
 export const mayRecordOutcomes = (text: string): boolean => statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one)))
 
-/**
- * Returns a function that tells whether a member with a declaration may fail a command which this release executes, or the reverse.
- * That is so if the member has a filter on keys. In PBFT it holds for any other Schema of the state, because a signed batch cannot
- * name the Schema that checks it (`../upgrade/stateTypes.ts`).
- */
-export const needsVoteWith = (own: string, isSigned: boolean): (declaration: string) => boolean => {
+/** Returns a function that tells whether a member with a declaration has a filter on keys that this release lacks. */
+export const needsVoteWith = (own: string): (declaration: string) => boolean => {
   const known = new Map<string, boolean>()
   const isOther = (state: string) => !statesIn(own).some((one) => isSameDescription(one, state))
   const needsVote = (declaration: string) =>
-    statesIn(declaration).some((state) => isOther(state) && (isSigned || hasDescribedKeyFilter(nodeOf(state))))
+    statesIn(declaration).some((state) => isOther(state) && hasDescribedKeyFilter(nodeOf(state)))
   // commands are refused while a member has a declaration that cannot be read
   return (declaration) =>
     cached(known, declaration, () => Either.getOrElse(Either.try(() => needsVote(declaration)), () => false))

@@ -86,14 +86,25 @@ export class BatchReader<S, C, R> {
     at: Omit<Versioned<unknown>, "state"> | undefined
   ): Foreign<C> | undefined {
     const version = at?.version ?? 1
+    const found = this.narrowestTypes(declared, version)
+    if (at?.isAssumed !== true) return this.checkedBy(undefined, found)
+    const text = textOf({ ...parse(found?.text ?? this.known.text), minVersion: version })
+    return this.checkedUnder(text)
+  }
+
+  /** The narrowest of the declared Schemas of the state, if it is narrower than that of this node. */
+  narrowestTypes(declared: ReadonlyArray<readonly [unknown, string]>, version: number): StateTypes | undefined {
     let found: StateTypes | undefined
     for (const [, declaration] of declared) {
       const types = this.statesUnder(declaration)
       if (types?.at(version)?._tag !== "Narrower") continue
       if (found === undefined || this.isNarrower(types.text, found.text, version)) found = types
     }
-    if (at?.isAssumed !== true) return this.checkedBy(undefined, found)
-    const text = textOf({ ...parse(found?.text ?? this.known.text), minVersion: version })
+    return found
+  }
+
+  /** The mark for commands of this node whose states are checked against the Schemas of a text. */
+  checkedUnder(text: string): Foreign<C> | undefined {
     return this.checkedBy(undefined, this.statesUnder(text))
   }
 
@@ -107,7 +118,7 @@ export class BatchReader<S, C, R> {
   }
 
   /** The Schemas of the state in a text. `undefined` if they accept the same values as those of this node. */
-  statesUnder(text: string): StateTypes | undefined {
+  private statesUnder(text: string): StateTypes | undefined {
     return cached(this.states, text, () => {
       // a declaration may have been too long to be sent; `lossAt` then refuses the commands
       const theirs = Either.getOrUndefined(Either.try(() => parse(text)))

@@ -160,13 +160,15 @@ export const uncoveredEdits = (
   { isOnDisk, isSigned }: Setting
 ): ReadonlyArray<Difference> =>
   findingsBetween(before, after).filter(({ change }) => change === "widened").flatMap((one) => {
-    const why = isSigned
-      ? "Over Pbft"
-      : part === "result"
-      ? isOnDisk && "With a state on disk"
-      : losesKeyFilter(one, before) && "Without the filter on these keys"
-    if (why === false) return []
+    const why = isSigned ? "Over Pbft" : part === "result" && isOnDisk && "With a state on disk"
     const difference = differenceOf(one)
+    if (why === false) {
+      const advice = "Without the filter on these keys, the two releases disagree about each command with a key that " +
+        "it refuses, and the cluster may pause until a majority has decided. If such commands can come during the " +
+        "deploy, raise `version`, and let `apply` throw for those keys in the lower version."
+      const isUnfiltered = part === "state" && losesKeyFilter(one, before)
+      return isUnfiltered ? [{ ...difference, message: `${difference.message} ${advice}` }] : []
+    }
     const ofPbft = " A PBFT cluster never leaves its first version, so the command then always fails. To use the new " +
       "values, begin a new cluster."
     return [{

@@ -3,8 +3,6 @@
  *
  * @internal
  */
-import type { Conform } from "../../../../codec/conformance/Walk.js"
-import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
@@ -14,11 +12,11 @@ import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
-import { refusalBy } from "../values/check.js"
 import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout } from "./layout.js"
+import type { SchemaTags } from "./SchemaTags.js"
 import { applyOfStages } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
 
@@ -29,8 +27,7 @@ interface Written<S, C, R> extends Layout {
   readonly initial: InitialState<Versioned<S>>
   readonly isSigned: boolean
   readonly readUnder: ReadUnder<Image<Versioned<S>, Results<R>>>
-  readonly asJournaled: (batch: Batch<C>, at: Versioned<S>) => Batch<C>
-  readonly narrowerMembers: (version: number) => ReadonlyArray<Conform>
+  readonly schemaTags: SchemaTags<S, C, R> | undefined
 }
 
 interface Options {
@@ -53,21 +50,6 @@ const firstOf = <S, C, R>({ initial, isSigned, known, machine }: Written<S, C, R
   return first.version === 1 ? first : { ...first, isAssumed: true }
 }
 
-/**
- * A signed batch does not name the Schema that checks it. If it has no vote, it was proposed while all members had one Schema, which
- * may be the narrower one that they have now. They have then failed a command that this node executes. Up to f members may lie.
- */
-const assertStorable = <S, C, R>(written: Written<S, C, R>, before: Versioned<S>, after: Versioned<S>): void => {
-  const misfits = written.narrowerMembers(before.version)
-    .flatMap((check) => refusalBy(check, after.state, before.state) ?? [])
-  if (misfits.length <= (written.outcomes.port.signers?.faults ?? 0)) return
-  throw new NodeHalted({
-    detail:
-      `machine ${written.machine.name}: a command that this node has missed gives a state that the other members ` +
-      `cannot store (${misfits[0]?.message}). Start it with their release, let it catch up, and deploy again`
-  })
-}
-
 export const executorOf = <S, C, R>(
   written: Written<S, C, R>,
   { apart, images, size }: Options
@@ -85,15 +67,13 @@ export const executorOf = <S, C, R>(
       const before = beginning(machine, given, batch)
       // a shared log may have no snapshot
       if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
-      const vote = voteAt(sequence ?? 0)
-      const checked = isSigned && batch.size > 0 && vote !== "required" ? written.asJournaled(batch, before) : batch
-      const execute = () => apply(before, checked, index, series, sequence)
+      const marked = written.schemaTags?.resolve(batch, sequence ?? 0) ?? batch
+      const execute = () => apply(before, marked, index, series, sequence)
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
+      const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
-        const applied = outcomes.executeUnvoted(index ?? 0, batch.foreign?.lacksClassFilter === true, execute)
-        if (isSigned) assertStorable(written, before, applied.state)
-        return applied
+        return outcomes.executeUnvoted(index ?? 0, marked.foreign?.lacksClassFilter === true, execute)
       }
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
       return outcomes.execute(index ?? 0, vote, apart === undefined ? before : undefined, execute)

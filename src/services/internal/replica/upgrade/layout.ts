@@ -9,6 +9,7 @@ import { InitialState } from "./InitialState.js"
 import type { KeptStates } from "./KeptStates.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import type { SchemaHistory } from "./schemaHistory.js"
+import type { SchemaTags } from "./SchemaTags.js"
 
 /** What the journal of a node needs to know about the Schemas of its values. */
 export interface Layout extends SchemaHistory {
@@ -34,8 +35,8 @@ export interface Layout extends SchemaHistory {
     declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
     at: Omit<Versioned<unknown>, "state"> | undefined
   ) => Foreign<unknown> | undefined
-  /** Returns the members that have other Schemas, with their declarations. The client of the node sets it. */
-  declarations: () => ReadonlyArray<readonly [node: unknown, declaration: string]>
+  /** Set if batches are signed, and so have a tag in the place of a mark. */
+  readonly schemaTags: Pick<SchemaTags<unknown, unknown, unknown>, "declarations" | "next"> | undefined
   /** Reads an image from its pages. */
   readonly imageOf: (images: PagedImages, reference: Reference) => unknown
   /** Returns the image of another node, which declared this text, in the layout of this node. */

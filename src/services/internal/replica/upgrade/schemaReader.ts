@@ -11,7 +11,6 @@
 import * as Either from "effect/Either"
 import { hasKeyFilter } from "../../../../codec/conformance/keyLosses.js"
 import { choicesOf } from "../../../../codec/conformance/keyReferee.js"
-import type { Conform } from "../../../../codec/conformance/Walk.js"
 import { type Difference, isUnsafe } from "../../../../codec/translation/differences.js"
 import { isUndeclared } from "../../../../codec/translation/edits.js"
 import * as Sides from "../../../../edition/Sides.js"
@@ -21,7 +20,7 @@ import { acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Image } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
-import { Advised, Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
+import { Advised, type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
@@ -43,13 +42,13 @@ import {
   withoutRemovals
 } from "./edits.js"
 import { InitialState } from "./InitialState.js"
-import { JournalReleases } from "./JournalReleases.js"
 import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
+import { SchemaTags } from "./SchemaTags.js"
 import { versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
 
@@ -63,7 +62,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly initial: InitialState<Versioned<S>>
   readonly kept = new KeptStates()
   readonly cleanStop = new CleanStop()
-  readonly releases = new JournalReleases()
+  readonly schemaTags: SchemaTags<S, C, R> | undefined
   readonly outcomes: Outcomes
   readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
@@ -71,7 +70,6 @@ export class SchemaReader<S, C, R> implements Layout {
   private unsaved: Unsaved | undefined
   dropping: ReadonlyArray<Difference> = []
   isUntried = false
-  declarations: Layout["declarations"] = () => []
   /** The texts of a shared log in their order. One is there again if its release has returned after a removal. */
   private order: ReadonlyArray<string> = []
   /** The Schemas of the journal, as far as it is read. `undefined` for the Schemas of this node. */
@@ -93,6 +91,7 @@ export class SchemaReader<S, C, R> implements Layout {
     this.known = new KnownSchemas(machine)
     this.reader = new BatchReader(machine, this.known, () => this.previous)
     this.text = this.known.text
+    this.schemaTags = signers && new SchemaTags(this.known, this.reader, signers.faults)
     const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
     const isFiltered = machine.isInitialFixed !== true && states.some(hasKeyFilter)
     this.outcomes = new Outcomes({
@@ -252,7 +251,6 @@ export class SchemaReader<S, C, R> implements Layout {
   follows(text: string | undefined, known: ReadonlyArray<string> = text === undefined ? [] : [text]): void {
     this.learn(known)
     this.previous = text === this.text ? undefined : text
-    if (text !== undefined && this.isSigned) this.releases.follows(text)
     const other = text === undefined || !this.isSigned ? undefined : this.otherPart(text)
     if (other !== undefined) throw new CodecError({ reason: signed(other), offset: -1 })
   }
@@ -284,21 +282,6 @@ export class SchemaReader<S, C, R> implements Layout {
     at: Omit<Versioned<unknown>, "state"> | undefined
   ): Foreign<C> | undefined {
     return this.reader.narrowest(this.isSigned ? [] : declared, at)
-  }
-
-  /** The checks of the members whose state has a narrower Schema than this release in a version. */
-  narrowerMembers(version: number): ReadonlyArray<Conform> {
-    return this.declarations().flatMap(([, declaration]) => {
-      const other = this.reader.statesUnder(declaration)?.at(version)
-      return other?._tag === "Narrower" ? [other.check] : []
-    })
-  }
-
-  /** Returns a signed batch with the narrowest Schema of the state under which this node has had it. */
-  asJournaled(batch: Batch<C>, at: Versioned<S>): Batch<C> {
-    const texts = this.releases.of(batch)
-    const foreign = texts.length === 0 ? undefined : this.reader.narrowest(texts.map((text) => [text, text]), at)
-    return foreign === undefined ? batch : new Batch(batch.size, batch.bytes, foreign.decode, foreign)
   }
 
   /** The codec of batches in the journal. */

@@ -125,7 +125,7 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
 }
 
 /** Returns why a narrower Schema refuses a step from one state to another. */
-export const refusalBy = (narrower: Conform, after: unknown, before: unknown): Misfit | undefined => {
+const refusalBy = (narrower: Conform, after: unknown, before: unknown): Misfit | undefined => {
   const misfit = Object.is(after, before) ? undefined : misfitBy(narrower, after, before)
   // a state that had such a value before belongs to the wider Schema already
   return misfit !== undefined && misfitBy(narrower, before, after) === undefined ? misfit : undefined
