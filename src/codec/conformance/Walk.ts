@@ -12,6 +12,13 @@ export class KeyCensus {
   readonly refused: Array<number> = []
   /** The number of classes around the part that is visited. */
   classes = 0
+
+  /** `ranks` tells the functions of filters apart that have one name. */
+  constructor(private readonly ranks?: ReadonlyMap<unknown, number>) {}
+
+  add(id: number, filter: unknown): void {
+    this.sum += id * (1 + (this.ranks?.get(filter) ?? 0))
+  }
 }
 
 /**

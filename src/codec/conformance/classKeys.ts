@@ -9,6 +9,7 @@
  */
 import * as Option from "effect/Option"
 import * as AST from "effect/SchemaAST"
+import { ownFiltersOf } from "../schema/recordKeys.js"
 import type { Codec } from "../types.js"
 import { allPartsOf, answersOf, hasKeyFilterIn, schemasOf, weightOf } from "./keyLosses.js"
 import { type Conform, nothing } from "./Walk.js"
@@ -26,6 +27,29 @@ export const hasClassFilter = <A>(codec: Codec<A>): boolean => {
   return known.get(codec) === true
 }
 
+const ranks = new WeakMap<object, ReadonlyMap<unknown, number>>()
+
+/**
+ * Numbers the different functions of the filters that have one name, in the order of the Schema. Two releases could otherwise keep a
+ * key in different records and get the same sum.
+ */
+export const filterRanksOf = <A>(codec: Codec<A>): ReadonlyMap<unknown, number> => {
+  const known = ranks.get(codec)
+  if (known !== undefined) return known
+  const [found, counts] = [new Map<unknown, number>(), new Map<string, number>()]
+  const keys = [...allPartsOf(...schemasOf(codec))].flatMap((ast) =>
+    ast._tag === "TypeLiteral" ? ast.indexSignatures : []
+  )
+  for (const { ast: { filter }, name } of keys.flatMap(({ parameter }) => ownFiltersOf(parameter))) {
+    if (found.has(filter)) continue
+    const rank = counts.get(name) ?? 0
+    found.set(filter, rank)
+    counts.set(name, rank + 1)
+  }
+  ranks.set(codec, found)
+  return found
+}
+
 /**
  * Counts the keys of a value whose parts only the parser of Effect knows. The parser also asks filters about valid keys, while it
  * tries the members of a union. So a refusal counts only if `hasRefusedKey` says that the filters would remove something.
@@ -37,8 +61,11 @@ export const countingKeys = (ast: AST.AST, hasRefusedKey: (value: unknown) => bo
     if (answersIn === undefined || census === undefined || (census.classes === 0 && !hasClass)) return value
     const [answers, earlier] = [answersIn(value), before === nothing ? undefined : answersIn(before)]
     const refused: Array<number> = []
-    for (const [question, { isKept }] of answers) {
-      if (earlier?.has(question) !== true) census.sum += weightOf(question)
+    for (const [question, { accepting, isKept, refusing }] of answers) {
+      const known = earlier?.get(question)
+      for (const filter of new Set([...accepting, ...refusing])) {
+        if (!(known?.accepting.has(filter) || known?.refusing.has(filter))) census.add(weightOf(question), filter)
+      }
       if (isKept) refused.push(weightOf(question))
     }
     if (refused.length > 0 && hasRefusedKey(value)) { for (const id of refused) census.refused.push(id) }

@@ -19,6 +19,7 @@ import { type Combination, combinations, derivations, originalOf } from "../deri
 import type { Values } from "../pages/mapEntries.js"
 import { stored } from "../schema/schemaCodec.js"
 import type { Codec } from "../types.js"
+import { filterRanksOf } from "./classKeys.js"
 import { persistentMap } from "./collections.js"
 import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
@@ -137,7 +138,7 @@ export interface KeyChange {
 export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof nothing): KeyChange | undefined => {
   const count = (value: unknown, other: unknown): KeyCensus => {
     const walk = new Walk("state").keepingKeys()
-    const census = walk.census = new KeyCensus()
+    const census = walk.census = new KeyCensus(filterRanksOf(codec))
     if (value !== nothing && !Object.is(value, other)) censusOf(codec)(value, other, walk)
     return census
   }

@@ -66,7 +66,7 @@ export const keyIdOf = (filter: string, key: unknown): number => weightOf(`${fil
 /** What the filters of one name have said about one key. */
 interface Answers {
   readonly refusing: Set<unknown>
-  isAccepted: boolean
+  readonly accepting: Set<unknown>
   /** True if one of the application has refused it in a record that can keep it, because that has one index signature. */
   isKept: boolean
 }
@@ -80,10 +80,9 @@ export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string
     const name = "name" in rule ? rule.name : nameOf(key)
     return new AST.Refinement(watched(key.from, keepsKeys), (one, options, self) => {
       const [issue, question] = [key.filter(one, options, self), `${name} ${one}`]
-      const given = answers.get(question) ?? { refusing: new Set(), isAccepted: false, isKept: false }
+      const given = answers.get(question) ?? { refusing: new Set(), accepting: new Set(), isKept: false }
       answers.set(question, given)
-      if (Option.isSome(issue)) given.refusing.add(key.filter)
-      else given.isAccepted = true
+      ;(Option.isSome(issue) ? given.refusing : given.accepting).add(key.filter)
       given.isKept ||= Option.isSome(issue) && keepsKeys && isOwnFilter(rule)
       return issue
     }, key.annotations)
@@ -110,8 +109,8 @@ export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string
 /** Adds up the weights of the refused keys. If filters of one name disagree, the number of those that refuse counts too. */
 const weightOfRefusals = (answers: ReadonlyMap<string, Answers>): number => {
   let sum = 0
-  for (const [question, { isAccepted, refusing: { size } }] of answers) {
-    if (size > 0) sum += weightOf(question) * (isAccepted ? 1 + size : 1)
+  for (const [question, { accepting, refusing: { size } }] of answers) {
+    if (size > 0) sum += weightOf(question) * (accepting.size > 0 ? 1 + size : 1)
   }
   return sum
 }

@@ -15,7 +15,7 @@ import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { notA } from "../schema/hints.js"
 import { anything } from "../schema/leafCodec.js"
 import type { Compile, Node } from "../schema/node.js"
-import { ownFiltersOf, refusingFilters, storedKeysOf } from "../schema/recordKeys.js"
+import { ownFiltersOf, refuses, storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
@@ -220,15 +220,16 @@ const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined =
   if (ast._tag === "StringKeyword") return undefined
   const [isKey, isKept] = [Schemas.guardOf(ast), Schemas.guardOf(storedKeysOf(record))]
   const isValid = Option.liftThrowable(isKey)
-  const filters = ownFiltersOf(ast).join()
+  const filters = ownFiltersOf(ast)
   const reason = `the key is not a ${String(ast)}${breach}`
   return (key, _, walk) => {
     if (!(walk.keepsKeys ? isKept : isKey)(key)) walk.fail("the Schema of the record does not have this key")
     if (walk.keepsKeys && walk.isHeard && Option.getOrUndefined(isValid(key)) !== true) walk.warn(reason, key)
-    if (filters !== "" && walk.census?.classes) {
-      walk.census.sum += keyIdOf(filters, key)
-      if (Option.getOrUndefined(isValid(key)) !== true) {
-        for (const name of refusingFilters(ast, key)) walk.census.refused.push(keyIdOf(name, key))
+    if (walk.census?.classes) {
+      for (const filter of filters) {
+        const id = keyIdOf(filter.name, key)
+        walk.census.add(id, filter.ast.filter)
+        if (refuses(filter, key)) walk.census.refused.push(id)
       }
     }
     return key

@@ -55,21 +55,21 @@ export const keepingKeys = rewriting((ast) => {
   return new AST.TypeLiteral(ast.propertySignatures, [signature], ast.annotations)
 })
 
-/** The names of the application's filters on a key. */
-export const ownFiltersOf = (key: AST.AST): ReadonlyArray<string> => {
-  if (key._tag !== "Refinement") return []
-  const rule = ruleOf(key)
-  return [..."name" in rule && isOwnFilter(rule) ? [rule.name] : [], ...ownFiltersOf(key.from)]
+export interface OwnFilter {
+  readonly name: string
+  readonly ast: AST.Refinement
 }
 
-/** The names of those that refuse a key. A filter that throws refuses it. */
-export const refusingFilters = (ast: AST.AST, key: unknown): ReadonlyArray<string> => {
-  if (ast._tag !== "Refinement") return []
-  const rule = ruleOf(ast)
-  const issueOf = Option.liftThrowable(() => ast.filter(key, AST.defaultParseOption, ast))
-  const refuses = "name" in rule && isOwnFilter(rule) && !Option.exists(issueOf(), Option.isNone)
-  return [...refuses ? [rule.name] : [], ...refusingFilters(ast.from, key)]
+/** The application's filters on a key. */
+export const ownFiltersOf = (key: AST.AST): ReadonlyArray<OwnFilter> => {
+  if (key._tag !== "Refinement") return []
+  const rule = ruleOf(key)
+  return [..."name" in rule && isOwnFilter(rule) ? [{ name: rule.name, ast: key }] : [], ...ownFiltersOf(key.from)]
 }
+
+/** A filter that throws refuses the key. */
+export const refuses = ({ ast }: OwnFilter, key: unknown): boolean =>
+  !Option.exists(Option.liftThrowable(() => ast.filter(key, AST.defaultParseOption, ast))(), Option.isNone)
 
 export const isFiltered = (key: AST.AST): boolean => ownFiltersOf(key).length > 0
 

@@ -150,12 +150,30 @@ it.sim(
   })))
 )
 
-it("a key counts differently under each filter, so that two records cannot trade it unnoticed", () => {
-  const [x, y] = ["X", "Y"].map((name) => recordOf(keyOf(9, name)))
-  class Both extends Schema.Class<Both>("Both")({ x, y }) {}
-  const [inX, inY] = [new Both({ x: { long: 1 }, y: {} }), new Both({ x: {}, y: { long: 1 } })]
-  expect(keyChangeOf(Codec.fromSchema(Both), inX, inY).sum).not.toBe(0)
-})
+for (const [name, [schemaOf, wrap]] of Object.entries(places)) {
+  /** The measure of a class with these filters that has a key in one of its records. */
+  const sumOf = (keys, field) => {
+    const each = (f) => Object.fromEntries(Object.entries(keys).map(([one, key]) => [one, f(one, key)]))
+    class All extends Schema.Class<All>("All")(each((_, key) => recordOf(key))) {}
+    const schema = schemaOf(All)
+    const state = wrap(new All(each((one) => one === field ? { long: 1 } : {})))
+    return keyChangeOf(Schema.isSchema(schema) ? Codec.fromSchema(schema) : schema, state, nothing).sum
+  }
+
+  it(`two records of a class ${name} cannot trade a key unnoticed, also if their filters have one identifier`, () => {
+    for (const other of ["X", "Y"]) {
+      const sums = [["x", 9, 3], ["y", 3, 9]].map(([field, x, y]) =>
+        sumOf({ x: keyOf(x, "X"), y: keyOf(y, other) }, field)
+      )
+      expect(sums[0]).not.toBe(sums[1])
+    }
+  })
+
+  it(`records of a class ${name} that share their filter can be renamed, reordered and added`, () => {
+    const [one, other] = [keyOf(9), keyOf(9)]
+    expect(sumOf({ w: other, y: other, z: other }, "z")).toBe(sumOf({ x: one, y: one }, "x"))
+  })
+}
 
 const collections = {
   array: [Schema.Array, (all) => all],
