@@ -14,10 +14,12 @@ import type { Codec } from "../types.js"
 import { allPartsOf, answersOf, hasKeyFilterIn, schemasOf, weightOf } from "./keyLosses.js"
 import { type Conform, nothing } from "./Walk.js"
 
-const hasClassFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean =>
-  [...allPartsOf(...roots)].some((ast) =>
-    ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast)) && hasKeyFilterIn(ast)
+const classesIn = (...roots: ReadonlyArray<AST.AST>): ReadonlyArray<AST.AST> =>
+  [...allPartsOf(...roots)].filter((ast) =>
+    ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast))
   )
+
+const hasClassFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => hasKeyFilterIn(...classesIn(...roots))
 
 const known = new WeakMap<object, boolean>()
 
@@ -30,14 +32,14 @@ export const hasClassFilter = <A>(codec: Codec<A>): boolean => {
 const ranks = new WeakMap<object, ReadonlyMap<unknown, number>>()
 
 /**
- * Numbers the different functions of the filters that have one name, in the order of the Schema. Two releases could otherwise keep a
+ * Numbers the different functions of the filters within classes that have one name, in the order of the Schema. Two releases could otherwise keep a
  * key in different records and get the same sum.
  */
 export const filterRanksOf = <A>(codec: Codec<A>): ReadonlyMap<unknown, number> => {
   const known = ranks.get(codec)
   if (known !== undefined) return known
   const [found, counts] = [new Map<unknown, number>(), new Map<string, number>()]
-  const keys = [...allPartsOf(...schemasOf(codec))].flatMap((ast) =>
+  const keys = [...allPartsOf(...classesIn(...schemasOf(codec)))].flatMap((ast) =>
     ast._tag === "TypeLiteral" ? ast.indexSignatures : []
   )
   for (const { ast: { filter }, name } of keys.flatMap(({ parameter }) => ownFiltersOf(parameter))) {

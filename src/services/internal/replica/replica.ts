@@ -265,11 +265,11 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
   gate: DropGate<P>,
   client: { readonly stop: () => void; readonly reads: { readonly seen: number } }
 ): Effect.Effect<void> => {
-  const { lastVoted } = layout.outcomes
-  if (checkpointed !== undefined && lastVoted > 0) {
+  const { lastDisputable } = layout.outcomes
+  if (checkpointed !== undefined && lastDisputable > 0) {
     return reachCheckpoint(host.request, () => {
       const state = host.state()
-      return state === undefined || checkpointed(state) >= lastVoted
+      return state === undefined || checkpointed(state) >= lastDisputable
     })
   }
   return isBehind === undefined || gate.problem !== undefined ? Effect.void : leave({

@@ -8,7 +8,7 @@ import { foundations, storyOn } from "./mixedClusters.js"
 
 const [story, { members }] = [storyOn("PBFT"), foundations.PBFT]
 
-const [narrow, wide] = [[], ["e"]].map((literals) =>
+const withLiterals = (...literals) =>
   ReplicatedStateMachine.machine("letters", {
     command: Schema.String,
     result: Schema.Int,
@@ -16,7 +16,7 @@ const [narrow, wide] = [[], ["e"]].map((literals) =>
     initial: [],
     apply: (all, letter) => [[...all, letter], 1]
   })
-)
+const [narrow, wide] = [withLiterals(), withLiterals("e")]
 
 const isExecuted = (replica, letter) => Effect.map(Effect.exit(replica.propose(letter)), Exit.isSuccess)
 
@@ -56,6 +56,38 @@ story("a narrow member stops at a wider value that it has missed, and gets it wi
   yield* nodes.restart("d", wide)
   yield* expectEverywhere(nodes, "abcde")
 })
+
+story("a narrow member also stops if the others have gone on to a Schema that it does not know", function*(nodes) {
+  yield* nodes.startAll(() => narrow)
+  yield* Effect.all([Effect.forEach(members, nodes.stop), nodes.newNetwork])
+  yield* Effect.forEach(["a", "b", "c"], (node) => nodes.start(node, wide))
+  yield* Effect.delay(nodes.at("a").propose("e"), 12_000)
+  yield* Effect.forEach(["a", "b"], (node) => Effect.delay(nodes.restart(node, withLiterals("e", "f")), 500))
+  yield* nodes.start("d", narrow)
+  expect(Object.keys(yield* nodes.stopped)).toEqual(["d"])
+})
+
+story("the members can go back after a command that no Schema accepts", function*(nodes) {
+  yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
+  expect(yield* isExecuted(nodes.at("a"), "z")).toBe(false)
+  yield* nodes.deploy(narrow)
+  yield* expectEverywhere(nodes, "abcd")
+})
+
+story("a wider Schema that has the tag of the earlier one by chance is refused", function*(nodes) {
+  yield* nodes.startAll(() => narrow)
+  expect((yield* Effect.flip(nodes.restart("d", withLiterals("e1862")))).message).toContain("the same short hash")
+})
+
+for (const foundation of ["Raft", "PBFT"]) {
+  storyOn(foundation)("a wider value fails also before the upgraded member has met all others", function*(nodes) {
+    const all = foundations[foundation].members
+    yield* nodes.startAll(() => narrow)
+    yield* Effect.all([Effect.forEach(all, nodes.stop), nodes.newNetwork])
+    yield* Effect.forEach(all.slice(0, -1), (node) => nodes.start(node, node === "a" ? wide : narrow))
+    expect([yield* isExecuted(nodes.at("a"), "e"), yield* isExecuted(nodes.at("a"), "b")]).toEqual([false, true])
+  })
+}
 
 it("a sequence grows, and says what its client has asked for until no range is left", () => {
   const requests = [[false], [true], [true, "skipped"], [true, "required"], [true, "skipped", 9], [true, "skipped", 7]]

@@ -123,6 +123,7 @@ export const pbft = <S, C, R>(
     layout: written,
     recovered: (durable) => {
       if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
+      written.schemaTags?.assertDistinct()
       written.outcomes.clear()
       const note = written.outcomes.readAhead(0)
       for (const { batch } of durable.slots.flatMap(({ batches }) => batches)) {

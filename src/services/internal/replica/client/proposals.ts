@@ -60,7 +60,7 @@ export const ticking = (alarm: Alarm, client: { readonly isBusy: boolean; tick()
   return Effect.forever(Effect.zipRight(alarm.wait, Effect.zipRight(Effect.sleep(tickMillis), round)))
 }
 
-/** For this time after the start, a member that has not connected counts as one of Synod 0.2.0 or older. */
+/** For this time after the start, a member that has not connected may be one of Synod 0.2.0 or older. */
 const meetingMillis = 10_000
 
 /** The functions of its replica that the client uses, apart from the node. */
@@ -86,9 +86,9 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const beforeMigration = { ...machine, growth: undefined }
   const checks = (node: NodeId): boolean => {
     const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
-    // an unchecked batch has no vote, and could lose stored keys
-    const isAssumed = outcomes.port.hasKeyFilter || now() - host.begun >= meetingMillis
-    return protocol === undefined ? isAssumed : protocol >= firstChecking
+    if (protocol !== undefined) return protocol >= firstChecking
+    // an unchecked batch could lose stored keys, or give members with a narrower Schema a state that they cannot store
+    return now() - host.begun >= meetingMillis || outcomes.port.hasKeyFilter || layout.isMixed
   }
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
   const { outcomes, schemaTags } = layout

@@ -90,8 +90,8 @@ export class Outcomes {
   canRewind = false
   /** Otherwise an overruled node must restart. This is the index of the batch, until it does. */
   private restartFor: number | undefined
-  /** The index of the last batch on which the node has voted. */
-  lastVoted = 0
+  /** The index of the last batch that another release might refuse to replay: it had a vote, or a state without an encoding. */
+  lastDisputable = 0
   /** In the order of the log. */
   unrecorded: Array<Unrecorded> = []
   /** True from an overruling until the node executes again. Its unrecorded outcomes are then wrong, and only hide its state. */
@@ -212,7 +212,7 @@ export class Outcomes {
       this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally(index) })
       this.isOverruled = this.needsRestart
       this.isInUse = true
-      this.lastVoted = index
+      this.lastDisputable = index
     }
     return applied
   }

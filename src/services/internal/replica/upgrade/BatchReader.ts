@@ -108,6 +108,11 @@ export class BatchReader<S, C, R> {
     return this.checkedBy(undefined, this.statesUnder(text))
   }
 
+  /** The same for a Schema of which nothing is known. Such a batch is only executed, and never encoded. */
+  checkedUnderWider(): Foreign<C> {
+    return { mark: "", decode: commandsOf(this.machine.command), stateAt: () => ({ _tag: "Wider" }) }
+  }
+
   private isNarrower(one: string, other: string, version: number): boolean {
     const stateOf = (text: string) => partOf(parse(text), version)
     return one !== other && cached(

@@ -9,15 +9,16 @@
  */
 import * as Either from "effect/Either"
 import { weightOf } from "../../../../codec/conformance/keyLosses.js"
-import { Batch } from "../batch.js"
+import { CodecError } from "../../../../network/Codec.js"
+import { Batch, type Foreign } from "../batch.js"
 import { maxSchemaTag, schemaTagAt } from "../sequences.js"
 import { type BatchReader, cached } from "./BatchReader.js"
 import { parse } from "./descriptions.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
+import type { Tagging } from "./layout.js"
 
-export class SchemaTags<S, C, R> {
-  /** Returns the members that have other Schemas, with their declarations. The client of the node sets it. */
-  declarations: () => ReadonlyArray<readonly [node: unknown, declaration: string]> = () => []
+export class SchemaTags<S, C, R> implements Tagging {
+  declarations: Tagging["declarations"] = () => []
   private readonly tags = new Map<string, number>()
 
   constructor(
@@ -36,11 +37,29 @@ export class SchemaTags<S, C, R> {
   resolve(batch: Batch<C>, sequence: number): Batch<C> {
     const tag = schemaTagAt(sequence)
     if (batch.size === 0 || tag === 0 || tag === this.tagOf(this.known.text)) return batch
-    const declared = this.declarations().map(([, text]) => text).filter((text) => this.tagOf(text) === tag)
-    const text = this.ownTextOf(tag) ??
-      declared.find((one) => declared.filter((other) => other === one).length > this.faults)
-    const foreign = text === undefined ? undefined : this.reader.checkedUnder(text)
+    const foreign = this.foreignOf(tag)
     return foreign === undefined ? batch : new Batch(batch.size, batch.bytes, foreign.decode, foreign)
+  }
+
+  private foreignOf(tag: number): Foreign<C> | undefined {
+    const others = this.declarations().map(([, text]) => text).filter((text) =>
+      this.tagOf(text) !== this.tagOf(this.known.text)
+    )
+    const isBelieved = (text: string) => others.filter((other) => other === text).length > this.faults
+    const text = this.ownTextOf(tag) ?? others.find((one) => this.tagOf(one) === tag && isBelieved(one))
+    if (text !== undefined) return this.reader.checkedUnder(text)
+    // the Schema is unknown, and may accept what this one refuses
+    return others.length > this.faults ? this.reader.checkedUnderWider() : undefined
+  }
+
+  /** Throws `CodecError` if a narrower release of these data has the tag of this one, which happens to one edit in 4,095. */
+  assertDistinct(): void {
+    const twins = this.known.texts.filter((text) => this.tagOf(text) === this.tagOf(this.known.text))
+    if (this.reader.narrowestTypes(twins.map((text) => [text, text]), 1) === undefined) return
+    const reason =
+      "by chance, the Schema of the state has the same short hash as an earlier one, so the members could " +
+      "not tell them apart. Change it a little, for example by one more member at the end of a union"
+    throw new CodecError({ reason, offset: -1 })
   }
 
   private ownTextOf(tag: number): string | undefined {

@@ -12,6 +12,7 @@ import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
+import { hasFailedCheck } from "../values/check.js"
 import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
@@ -68,7 +69,11 @@ export const executorOf = <S, C, R>(
       // a shared log may have no snapshot
       if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
       const marked = written.schemaTags?.resolve(batch, sequence ?? 0) ?? batch
-      const execute = () => apply(before, marked, index, series, sequence)
+      const execute = () => {
+        const applied = apply(before, marked, index, series, sequence)
+        if (isSigned && applied.result.results.some(hasFailedCheck)) outcomes.lastDisputable = index ?? 0
+        return applied
+      }
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
       const vote = voteAt(sequence ?? 0)

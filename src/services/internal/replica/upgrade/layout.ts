@@ -9,7 +9,6 @@ import { InitialState } from "./InitialState.js"
 import type { KeptStates } from "./KeptStates.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import type { SchemaHistory } from "./schemaHistory.js"
-import type { SchemaTags } from "./SchemaTags.js"
 
 /** What the journal of a node needs to know about the Schemas of its values. */
 export interface Layout extends SchemaHistory {
@@ -36,7 +35,7 @@ export interface Layout extends SchemaHistory {
     at: Omit<Versioned<unknown>, "state"> | undefined
   ) => Foreign<unknown> | undefined
   /** Set if batches are signed, and so have a tag in the place of a mark. */
-  readonly schemaTags: Pick<SchemaTags<unknown, unknown, unknown>, "declarations" | "next"> | undefined
+  readonly schemaTags: Tagging | undefined
   /** Reads an image from its pages. */
   readonly imageOf: (images: PagedImages, reference: Reference) => unknown
   /** Returns the image of another node, which declared this text, in the layout of this node. */
@@ -67,6 +66,13 @@ export interface Layout extends SchemaHistory {
   readonly takeUnsaved: () => Unsaved | undefined
   /** Requests a snapshot if this node fills or removes parts of the commands that were written under a text. */
   readonly noteConversion: (text: string) => void
+}
+
+/** What the client of a node uses of `SchemaTags`. */
+export interface Tagging {
+  /** Returns the members that have other Schemas, with their declarations. The client sets it. */
+  declarations: () => ReadonlyArray<readonly [node: unknown, declaration: string]>
+  readonly next: () => number
 }
 
 /** Reads one command. */

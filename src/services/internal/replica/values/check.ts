@@ -14,7 +14,7 @@ import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conforman
 import { derivations, originalOf } from "../../../../codec/derivations.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import { type OtherState, withoutEncoding } from "../batch.js"
+import { type OtherState, Thrown, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
 import { Guards, mutations } from "./mutations.js"
@@ -151,7 +151,13 @@ const undecided = (machine: string, { message }: Misfit): Undecided =>
       `Schema of this node lacks (${message}); start this node with the Schemas of the others`
   })
 
+const unstorable = "the command produced a value that cannot be stored: "
+
+/** True for the result of a command that has failed its check. */
+export const hasFailedCheck = (result: unknown): boolean =>
+  result instanceof Thrown && result.detail.includes(unstorable)
+
 const explained = (error: unknown): unknown =>
   error instanceof Misfit
-    ? new TypeError(`the command produced a value that cannot be stored: ${error.message}`)
+    ? new TypeError(unstorable + error.message)
     : error
