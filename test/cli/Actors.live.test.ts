@@ -1,3 +1,4 @@
+import { Effect } from "effect"
 import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
 import { createServer } from "node:http"
@@ -5,7 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { ask } from "../durable-actors/bank.js"
-import { range, together } from "../durable-actors/stage.js"
+import { range } from "../durable-actors/stage.js"
 import { Account, Deposit, secretOf, served } from "../operations/served.js"
 import { call, refusal } from "./support.js"
 
@@ -60,7 +61,8 @@ describe("synod actors", () => {
   it("lists each actor once, through pages and cursors", async () => {
     const { actors, json, run } = await start()
     const ids = range(1_050).map(String).sort()
-    await run(together(ids, (id) => ask(Account, id, new Deposit({ amount: 1 }))))
+    // all at once, they would share one deadline, which a busy machine can miss
+    await run(Effect.forEach(ids, (id) => ask(Account, id, new Deposit({ amount: 1 })), { concurrency: 16 }))
     const { stderr, stdout } = await actors("list Account")
     expect(stdout.trim().split("\n")).toHaveLength(101)
     expect((await json(`list Account --all ${/--cursor \S+/.exec(stderr)}`)).map(({ id }) => id)).toEqual(
