@@ -13,8 +13,11 @@ export class KeyCensus {
   /** The number of classes around the part that is visited. */
   classes = 0
 
-  /** `ranks` tells the functions of filters apart that have one name. */
-  constructor(private readonly ranks?: ReadonlyMap<unknown, number>) {}
+  /**
+   * `ranks` tells the functions of filters apart that have one name. With `isPositional`, a refused key also counts if the other
+   * value has it at another index of an array, or with another value.
+   */
+  constructor(private readonly ranks?: ReadonlyMap<unknown, number>, readonly isPositional = false) {}
 
   add(id: number, filter: unknown): void {
     this.sum += id * (1 + (this.ranks?.get(filter) ?? 0))
@@ -61,7 +64,7 @@ export class Walk {
   keepsKeys = false
   /** True if filters must see no key of the earlier version, which a union would test in order to share its parts. */
   hidesEarlierKeys = false
-  /** Set if the walk only counts keys. It must then skip the same parts if the two values change places. */
+  /** Set if the walk only counts keys. For their sum, it must skip the same parts if the two values change places. */
   census: KeyCensus | undefined = undefined
   private readonly keys: Array<unknown> = []
 

@@ -5,10 +5,16 @@
  * Replicas share different objects between the parts of their states, and must still get the same number. So the measure is a sum
  * over the new state minus that over the old one. Whatever both share would cancel out, and need not be visited.
  *
+ * A stored key that a narrower filter refuses must stay in its place, with its value. A weaker rule, such as that the number of those
+ * keys must not fall, would let a copy of one instance hide what the constructor of another has dropped.
+ *
  * @internal
  */
+import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as AST from "effect/SchemaAST"
+import { Buffer } from "node:buffer"
+import { bytesOf } from "../bytes.js"
 import { ownFiltersOf } from "../schema/recordKeys.js"
 import type { Codec } from "../types.js"
 import { allPartsOf, answersOf, hasKeyFilterIn, schemasOf, weightOf } from "./keyLosses.js"
@@ -52,16 +58,29 @@ export const filterRanksOf = <A>(codec: Codec<A>): ReadonlyMap<unknown, number> 
   return found
 }
 
+type Equality = (one: unknown, other: unknown) => boolean
+
+/** Compares values by their encodings, because replicas share different objects, and an object may have private fields. */
+export const equalityOf = (makeCodec: () => Pick<Codec<unknown>, "encode">): Equality => {
+  let codec: ReturnType<typeof makeCodec> | undefined
+  const encoded = (value: unknown) => bytesOf((writer) => (codec ??= makeCodec()).encode(value, writer))
+  return (one, other) =>
+    Either.getOrElse(Either.try(() => Buffer.compare(encoded(one), encoded(other)) === 0), () => false)
+}
+
 /**
  * Counts the keys of a value whose parts only the parser of Effect knows. The parser also asks filters about valid keys, while it
  * tries the members of a union. So a refusal counts only if `hasRefusedKey` says that the filters would remove something.
  */
-export const countingKeys = (ast: AST.AST, hasRefusedKey: (value: unknown) => boolean): Conform => {
+export const countingKeys = (ast: AST.AST, hasRefusedKey: (value: unknown) => boolean, isEqual: Equality): Conform => {
   const [isFiltered, hasClass] = [hasKeyFilterIn(ast), hasClassFilterIn(ast)]
   const answersIn = isFiltered ? answersOf(ast) : undefined
   return (value, before, { census }) => {
     if (answersIn === undefined || census === undefined || (census.classes === 0 && !hasClass)) return value
-    const [answers, earlier] = [answersIn(value), before === nothing ? undefined : answersIn(before)]
+    const [answers, earlier] = [
+      answersIn(value),
+      before === nothing || census.isPositional ? undefined : answersIn(before)
+    ]
     const refused: Array<number> = []
     for (const [question, { accepting, isKept, refusing }] of answers) {
       const known = earlier?.get(question)
@@ -70,7 +89,8 @@ export const countingKeys = (ast: AST.AST, hasRefusedKey: (value: unknown) => bo
       }
       if (isKept) refused.push(weightOf(question))
     }
-    if (refused.length > 0 && hasRefusedKey(value)) { for (const id of refused) census.refused.push(id) }
+    if (refused.length === 0 || (census.isPositional && before !== nothing && isEqual(value, before))) return value
+    if (hasRefusedKey(value)) { for (const id of refused) census.refused.push(id) }
     return value
   }
 }

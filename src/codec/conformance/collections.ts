@@ -15,8 +15,7 @@ import { Branch, childrenOf, Collision, differing, Leaf, leafOf, loaded, UnreadL
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { keysOf } from "../../edition/HashNodes.js"
 import { changesOf } from "./hashTrees.js"
-import type { Conform, Walk } from "./Walk.js"
-import { nothing } from "./Walk.js"
+import { type Conform, type KeyCensus, nothing, type Walk } from "./Walk.js"
 
 /** Returns the objects of a list that the other one lacks. Of an object that both have several times, it returns the surplus. */
 const unsharedOf = (list: ReadonlyArray<unknown>, other: ReadonlyArray<unknown>): ReadonlyArray<unknown> => {
@@ -30,9 +29,40 @@ const unsharedOf = (list: ReadonlyArray<unknown>, other: ReadonlyArray<unknown>)
   })
 }
 
+/** For each conformer, the elements that are known to have no refused key. */
+const withoutRefusedKeys = new WeakMap<Conform, WeakSet<object>>()
+
+/** Compares the elements by their indexes. One that has only moved is visited once, so that a shift of the array stays cheap. */
+const countByIndex = (
+  item: Conform,
+  value: ReadonlyArray<unknown>,
+  earlier: ReadonlyArray<unknown>,
+  { refused }: KeyCensus,
+  walk: Walk
+): void => {
+  const clean = withoutRefusedKeys.get(item) ?? new WeakSet()
+  withoutRefusedKeys.set(item, clean)
+  const changed = new Set(unsharedOf(value, earlier))
+  const isClean = (one: object): boolean => {
+    if (clean.has(one)) return true
+    const count = refused.length
+    item(one, nothing, walk)
+    if (refused.splice(count).length === 0) clean.add(one)
+    return clean.has(one)
+  }
+  value.forEach((one, i) => {
+    if (!Predicate.isObject(one) || one === earlier[i] || (!changed.has(one) && isClean(one))) return
+    item(one, i < earlier.length ? earlier[i] : nothing, walk)
+  })
+}
+
 export const array = (item: Conform): Conform => (value, before, walk) => {
   if (!Array.isArray(value)) return walk.expect("an array", value)
   const earlier: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
+  if (walk.census?.isPositional === true) {
+    countByIndex(item, value, earlier, walk.census, walk)
+    return value
+  }
   if (walk.census !== undefined) {
     const gone = unsharedOf(earlier, value)
     unsharedOf(value, earlier).forEach((one, i) => item(one, i < gone.length ? gone[i] : nothing, walk))

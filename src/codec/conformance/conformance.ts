@@ -130,21 +130,21 @@ const censusOf = conformersBy(censusOfSchema)
 export interface KeyChange {
   /** The hashes of the added keys minus those of the removed ones. */
   readonly sum: number
-  /** True if the state had more keys that their filter refuses than it has now. */
+  /** True if a key that its filter refuses is no longer in its place, with its value. */
   readonly hasLostStoredKey: boolean
 }
 
 /** Returns `undefined` if one of the states has no encoding. */
 export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof nothing): KeyChange | undefined => {
-  const count = (value: unknown, other: unknown): KeyCensus => {
+  const count = (value: unknown, other: unknown, isPositional = false): KeyCensus => {
     const walk = new Walk("state").keepingKeys()
-    const census = walk.census = new KeyCensus(filterRanksOf(codec))
+    const census = walk.census = new KeyCensus(filterRanksOf(codec), isPositional)
     if (value !== nothing && !Object.is(value, other)) censusOf(codec)(value, other, walk)
     return census
   }
   try {
     const [added, removed] = [count(after, before), count(before, after)]
-    return { sum: added.sum - removed.sum, hasLostStoredKey: removed.refused.length > added.refused.length }
+    return { sum: added.sum - removed.sum, hasLostStoredKey: count(before, after, true).refused.length > 0 }
   } catch (error) {
     if (error instanceof Misfit) return undefined
     throw error

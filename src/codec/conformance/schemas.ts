@@ -21,12 +21,12 @@ import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
-import { countingKeys } from "./classKeys.js"
+import { countingKeys, equalityOf } from "./classKeys.js"
 import * as Collections from "./collections.js"
 import { countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
-import { struct } from "./structs.js"
+import { type Entries, struct } from "./structs.js"
 import { breach, type Conform, nothing, Walk } from "./Walk.js"
 
 export type OfCodec = (codec: Codec<unknown>) => Conform
@@ -45,7 +45,7 @@ export const conformerOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
   return direct(root)
 }
 
-/** The walk for `Walk.census`. It encodes nothing, and leaves out the parts that have no filter on keys. */
+/** The walk for `Walk.census`. It leaves out the parts that have no filter on keys. */
 export const censusOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
   const known = new Map<AST.AST, Conform>()
   const go: Part = (ast) => {
@@ -124,7 +124,7 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const hasLost = (value: unknown, left: unknown) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left)
   const hasRefusedKey = (value: unknown): boolean =>
     Either.getOrElse(Either.try(() => hasLost(value, dropping(value, nothing, new Walk("state")))), () => true)
-  const counting = lazily(() => countingKeys(ast, hasRefusedKey))
+  const counting = lazily(() => countingKeys(ast, hasRefusedKey, equalityOf(() => nodeOf(compiler(true)))))
   return countingLosses(
     ast,
     (value, before, walk) => (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk),
@@ -211,9 +211,18 @@ const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: b
   }))
   return struct(
     isParsed ? fields : fields.toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional)),
-    signature && { key: recordKey(ast, signature.parameter), conform: go(signature.type) },
+    signature && entriesOf(ast, signature, go),
     isClass
   )
+}
+
+const entriesOf = (record: AST.TypeLiteral, { parameter, type }: AST.IndexSignature, go: Part): Entries => {
+  const [filters, isEqual] = [ownFiltersOf(parameter), equalityOf(() => compiler(true)(type))]
+  return {
+    key: recordKey(record, parameter),
+    conform: go(type),
+    isOverwritten: (key, value, before) => filters.some((filter) => refuses(filter, key)) && !isEqual(value, before)
+  }
 }
 
 const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined => {

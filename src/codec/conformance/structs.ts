@@ -18,6 +18,8 @@ export interface Field {
 export interface Entries {
   /** Checks a new key. */
   readonly key?: Conform | undefined
+  /** True if a filter of the application refuses the key, and its two values differ. */
+  readonly isOverwritten?: (key: string, value: unknown, before: unknown) => boolean
   readonly conform: Conform
 }
 
@@ -67,7 +69,7 @@ const withEntries = (
   earlier: Fields | undefined,
   keys: ReadonlyArray<string>,
   names: ReadonlySet<string>,
-  { conform, key: checkKey }: Entries,
+  { conform, isOverwritten, key: checkKey }: Entries,
   given: Map<string, unknown> | undefined,
   walk: Walk
 ): Map<string, unknown> | undefined => {
@@ -76,7 +78,8 @@ const withEntries = (
     const one = value[key]
     const known = earlier !== undefined && Object.hasOwn(earlier, key) ? earlier[key] : nothing
     if (Object.is(one, known) || names.has(key)) continue
-    if (known === nothing && checkKey !== undefined) walk.part(key, checkKey, key, nothing)
+    const isNew = known === nothing || (walk.census?.isPositional === true && isOverwritten?.(key, one, known) === true)
+    if (isNew && checkKey !== undefined) walk.part(key, checkKey, key, nothing)
     const conformed = walk.part(key, conform, one, known)
     if (!Object.is(conformed, one)) (changes ??= new Map()).set(key, conformed)
   }

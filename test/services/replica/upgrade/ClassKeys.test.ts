@@ -208,12 +208,87 @@ for (const [name, [schemaOf, make]] of Object.entries(collections)) {
   )
 }
 
-it("a shift of a long array tests only the keys of the elements that come and go", () => {
+it("a further shift of a long array tests only the keys of the elements that come and go", () => {
   let tests = 0
   const key = Schema.String.pipe(Schema.filter(() => ++tests > 0, { identifier: "Key" }))
   class Holder extends Schema.Class<Holder>("Holder")({ record: recordOf(key) }) {}
   const all = Array.from({ length: 500 }, (_, i) => new Holder({ record: { [`k${i}`]: 1 } }))
+  const codec = Codec.fromSchema(Schema.Array(Holder))
+  keyChangeOf(codec, all.slice(1, -1), all.slice(0, -2))
   tests = 0
-  expect(keyChangeOf(Codec.fromSchema(Schema.Array(Holder)), all.slice(1), all.slice(0, -1)).sum).not.toBe(0)
+  expect(keyChangeOf(codec, all.slice(2), all.slice(1, -1)).sum).not.toBe(0)
   expect(tests).toBeLessThan(10)
 })
+
+const holders = {
+  array: collections.array,
+  Chunk: collections.Chunk,
+  record: collections.record,
+  HashMap: collections.HashMap,
+  "array of structs": [(one) => Schema.Array(Schema.Struct({ one })), (all) => all.map((one) => ({ one }))]
+}
+
+for (const [name, [schemaOf, make]] of Object.entries(holders)) {
+  it.sim(
+    `law: a step in each ${name} is refused exactly if a refused key leaves its place or value, whatever is shared`,
+    { seeds: 2 },
+    Effect.gen(function*() {
+      const Holder = classOf(3)
+      const codec = Codec.fromSchema(schemaOf(Holder))
+      const records = [{}, { a: 1 }, { long: 1 }, { long: 1 }, { a: 1, long: 1 }, { long: 2 }, { other: 1 }]
+      const stored = (record) => new Holder({ record }, { disableValidation: true })
+      const pool = records.map(stored)
+      const draw = Effect.flatMap(
+        Random.nextIntBetween(0, 4),
+        (length) => Effect.replicateEffect(Effect.map(Random.nextIntBetween(0, pool.length), (i) => pool[i]), length)
+      )
+      const verdicts = new Set()
+      for (let i = 0; i < 300; i++) {
+        const [after, before] = [yield* draw, yield* draw]
+        const isLost = before.some(({ record }, at) =>
+          Object.keys(record).some((key) => key.length >= 3 && after[at]?.record[key] !== record[key])
+        )
+        verdicts.add(isLost)
+        for (const next of [after, after.map(({ record }) => stored({ ...record }))]) {
+          expect(keyChangeOf(codec, make(next), make(before)).hasLostStoredKey).toBe(isLost)
+        }
+      }
+      expect(verdicts.size).toBe(2)
+    })
+  )
+}
+
+it("a transformation around classes with a refused key must keep its encoding", () => {
+  const Holder = classOf(3)
+  const [schemaOf, wrap] = places["in a transformation"]
+  const codec = Codec.fromSchema(schemaOf(Schema.Array(Holder)))
+  const [one, other] = [1, 1].map((long) => new Holder({ record: { long } }, { disableValidation: true }))
+  const isLost = (...after) => keyChangeOf(codec, wrap(after), wrap([one, other])).hasLostStoredKey
+  expect([isLost(other, one), isLost(new Holder(one), other, other)]).toEqual([false, true])
+})
+
+for (const copied of ["long", "other"]) {
+  storyOn("Raft")(
+    `a copy of an instance with the key ${copied} hides no key that a constructor drops`,
+    function*(nodes) {
+      const listOf = (limit) => {
+        const Holder = classOf(limit)
+        const [first, second] = ["long", copied].map((key) => new Holder({ record: { [key]: 1 } }))
+        return ReplicatedStateMachine.machine("keys", {
+          command: Schema.String,
+          result: Schema.Int,
+          state: Schema.Array(Holder),
+          initial: [],
+          apply: (all, command) => [command === "copy" ? [new Holder(all[0]), all[1], all[1]] : [first, second], 1]
+        })
+      }
+      yield* Effect.all([nodes.startAll(() => listOf(9)), Effect.forEach(names, nodes.stop)])
+      yield* Effect.forEach(names, (node) => nodes.start(node, listOf(3)))
+      const cause = yield* Effect.flip(Effect.sandbox(nodes.at("a").propose("copy")))
+      expect(Cause.squash(cause).message).toContain("would remove a stored key")
+      expect(yield* nodes.at("b").read((all) => all.map(({ record }) => record))).toEqual([{ long: 1 }, {
+        [copied]: 1
+      }])
+    }
+  )
+}

@@ -125,7 +125,8 @@ export class Verdicts {
   }
 }
 
-const lostStoredKey = "the command would remove a stored key that the filter of its record no longer accepts. The " +
+const lostStoredKey =
+  "the command would remove a stored key that the filter of its record no longer accepts, or move or change it. The " +
   "constructor of a class drops such keys silently, so this may be a loss. Go back to the earlier filter, or give the " +
   "new one another `identifier` and remove the keys in a `migration`"
 
