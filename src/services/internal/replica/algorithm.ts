@@ -86,6 +86,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly isBehind?: (state: P["state"]) => boolean
   /** Without `isBehind`: the last index that the latest checkpoint covers. */
   readonly checkpointed?: (state: P["state"]) => number
+  /** With `checkpointed`: the last index of a checkpoint, if this event says that it has replaced the state of the node. */
+  readonly replacedAt?: (event: P["event"]) => number | undefined
   /** Returns the log, whose entries the node applies in order. Only for an `OpenAlgorithm`. */
   readonly logOf?: (state: P["state"]) => Log<Entry<unknown>>
   /** Without `logOf`: whether the node has executed every command that it holds. */

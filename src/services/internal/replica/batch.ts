@@ -25,8 +25,13 @@ export interface Versioned<S> {
 /** Reads the commands of a batch. Throws `CodecError` if the bytes are not exactly those commands. */
 export type Decode<C> = (bytes: Uint8Array, size: number) => ReadonlyArray<C>
 
-/** How the Schema against which the states of a batch are checked differs from that of this node. */
-export type OtherState = { readonly _tag: "Narrower"; readonly check: Conform } | { readonly _tag: "Wider" }
+/**
+ * How the Schema against which the states of a batch are checked differs from that of this node. In PBFT the results are checked
+ * too, and may be the only part that is narrower.
+ */
+export type OtherState =
+  | { readonly _tag: "Narrower"; readonly check: Conform | undefined; readonly checkResult?: Conform | undefined }
+  | { readonly _tag: "Wider" }
 
 /** Values that another Schema wrote. */
 export interface Foreign<C> {
@@ -134,6 +139,9 @@ export const executable = <A>(machine: string, what: string, read: () => A): A =
 
 /** Replaces a result if `apply` threw. */
 export class Thrown {
+  /** If set, it is encoded instead of `detail` (`values/check.ts`). */
+  summary: string | undefined
+
   constructor(readonly detail: string) {}
 }
 
@@ -228,14 +236,14 @@ export const encodeResult = <R>(codec: Codec<R>, result: R, writer: Writer): voi
 }
 
 /** The start of the text that replaces a result without an encoding. */
-const unwritten = "the result has no encoding: "
+export const unwritten = "the result has no encoding: "
 
 export const withoutEncoding = (reason: string, value: unknown): Unreadable => new Unreadable(unwritten + reason, value)
 
 const writeResult = <R>(codec: Codec<R>, one: R | Thrown, writer: Writer): void => {
   const start = writer.length
   writer.boolean(one instanceof Thrown)
-  if (one instanceof Thrown) return writer.string(one.detail)
+  if (one instanceof Thrown) return writer.string(one.summary ?? one.detail)
   try {
     codec.encode(one, writer)
   } catch (error) {

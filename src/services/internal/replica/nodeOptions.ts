@@ -110,6 +110,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       const { recording } = parts.client
       if (!isApplied(event)) {
         if (isInstalled(event)) recording?.installed(event.index)
+        const replaced = algorithm.replacedAt?.(event)
+        if (replaced !== undefined) recording?.replaced(replaced)
         keeper.heard(event)
         repair?.heard(event)
         onEvent?.(event)

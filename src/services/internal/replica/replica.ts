@@ -99,7 +99,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         divergence: divergence?.divergence,
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
-      () => troublesOf(repair, keeper, gate.problem ?? client.recording?.voter.problem),
+      () => troublesOf(repair, keeper, gate.problem ?? client.recording?.problem),
       readiness,
       yield* RemovalNotice,
       (waiting) => founding?.waiting(waiting) ?? waiting

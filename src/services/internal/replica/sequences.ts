@@ -41,12 +41,15 @@ const tagRange = range / (maxSchemaTag + 1)
 export const schemaTagAt = (sequence: number): number =>
   voteAt(sequence) === "unspecified" ? 0 : Math.floor(sequence % range / tagRange)
 
-/** Returns the next sequence of a session. When no range is left, after 64 rounds of kinds, it keeps the last request. */
-export const sequenceAfter = (last: number, isChecked: boolean, vote: Vote = "unspecified", tag = 0): number => {
+/**
+ * Returns the next sequence of a session. Without a `tag`, the position within its range means nothing. When no range is left, after
+ * 64 rounds of kinds, it keeps the last request.
+ */
+export const sequenceAfter = (last: number, isChecked: boolean, vote: Vote = "unspecified", tag?: number): number => {
   const [next, round] = [last + 1, kinds * range]
   const kind = isChecked ? firstChecked + votes.indexOf(vote) : 0
-  if (kindAt(next) === kind && (tag === 0 || schemaTagAt(next) === tag)) return next
-  const inThisRound = next - next % round + kind * range + tag * tagRange
+  if (kindAt(next) === kind && (tag === undefined || schemaTagAt(next) === tag)) return next
+  const inThisRound = next - next % round + kind * range + (tag ?? 0) * tagRange
   const first = inThisRound >= next ? inThisRound : inThisRound + round
   return Number.isSafeInteger(first) ? first : next
 }

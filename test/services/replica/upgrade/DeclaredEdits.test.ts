@@ -21,7 +21,7 @@ import { inSoak } from "../../../scale.js"
 import { foundation } from "../../foundations.js"
 import { going } from "../../support.js"
 
-const { Array: List, Int, Literal, String, Struct, optional, optionalWith } = Schema
+const { Array: List, Int, String, Struct, optional, optionalWith } = Schema
 
 type Edits = Pick<ReplicatedStateMachine.Definition<never, never, never, never, never, never>, "removed" | "renamed">
 
@@ -513,17 +513,6 @@ it.scoped("a node that cannot keep its state aside does not start, and keeps its
       yield* run(withCredit, (replica) => set(replica, { credit: 500 }))
       assert.include((yield* Effect.flip(run(hotfix, stateOf))).message, "the disk is full")
       assert.deepStrictEqual(yield* run(withCredit, stateOf), { items: 0, credit: 500 })
-    })
-  ))
-
-it.scoped("a wider type over PBFT is named in a warning at the start", () =>
-  logging((warnings) =>
-    Effect.gen(function*() {
-      const { start } = yield* foundation("PBFT", ["a"])
-      yield* set(yield* start("a", cart({ is: Literal("open", "paid") }, { is: "open" })), { is: "paid" })
-      const replica = yield* start("a", cart({ is: Literal("open", "paid", "gift") }, { is: "open" }))
-      assert.deepStrictEqual(yield* stateOf(replica), { items: 0, is: "paid" })
-      assert.match(warnings.join(), /state: is was .*"gift".* Over Pbft.*raise `version`/)
     })
   ))
 

@@ -197,14 +197,12 @@ describe("MachineChange: a verdict", () => {
     assert.strictEqual(warned(machine(), machine({ command, version: 2 })), "")
   })
 
-  it("over Pbft names a wider type, and refuses another layout", () => {
+  it("over Pbft names a wider result, and refuses another layout", () => {
     const [before, state] = [machine({ state: Literal("a", "b") }), Literal("a", "b", "c")]
-    assert.strictEqual(warned(before, machine({ state })), "")
-    assert.match(
-      warned(before, machine({ state }), { algorithm: "Pbft" }),
-      /^state: .*Over Pbft.*raise `version`.*never leaves its first version.*new cluster/
-    )
-    assert.strictEqual(warned(before, machine({ state, version: 2 }), { algorithm: "Pbft" }), "")
+    assert.strictEqual(warned(before, machine({ state }), { algorithm: "Pbft" }), "")
+    const [narrow, wide] = [Literal("a", "b"), state].map((result) => machine({ result }))
+    assert.strictEqual(warned(narrow!, wide!), "")
+    assert.match(warned(narrow!, wide!, { algorithm: "Pbft" }), /^result: .*Over Pbft.*only for new commands/)
     const moved = machine({ state: Literal("c", "a", "b") })
     assert.strictEqual(MachineChange.check(before, moved, { algorithm: "Pbft" })._tag, "Unsafe")
   })
@@ -217,7 +215,8 @@ describe("MachineChange: a verdict", () => {
         result: shape(result),
         apply: () => 0
       })
-    assert.match(warned(onDisk(Int), onDisk(Schema.NullOr(Int))), /^result: .*state on disk.*raise `version`/)
+    assert.match(warned(onDisk(Int), onDisk(Schema.NullOr(Int))), /^result: .*state on disk.*Raise `version`/)
+    assert.match(warned(onDisk(Schema.Number), onDisk(Int)), /^result: .*refuses to start/)
     assert.strictEqual(warned(machine(), machine({ result: Schema.NullOr(Int) })), "")
   })
 

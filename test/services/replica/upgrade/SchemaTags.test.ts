@@ -1,5 +1,5 @@
 /** After a type of the state was widened, all PBFT members still check each batch against one Schema. */
-import { Effect, Exit, Schema } from "effect"
+import { Cause, Effect, Exit, Fiber, Random, Schema, Stream } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { expect } from "vitest"
 import { isCheckedAt, schemaTagAt, sequenceAfter, voteAt } from "../../../../src/services/internal/replica/sequences.js"
@@ -76,8 +76,133 @@ story("the members can go back after a command that no Schema accepts", function
 
 story("a wider Schema that has the tag of the earlier one by chance is refused", function*(nodes) {
   yield* nodes.startAll(() => narrow)
-  expect((yield* Effect.flip(nodes.restart("d", withLiterals("e1862")))).message).toContain("the same short hash")
+  expect((yield* Effect.flip(nodes.restart("d", withLiterals("e6656")))).message).toContain("the same short hash")
 })
+
+const proposeMany = (replica, command) => Effect.replicateEffect(replica.propose(command), 100)
+
+story("two members of each release reach their checkpoints after commands that have failed", function*(nodes) {
+  yield* nodes.startAll(() => narrow)
+  yield* Effect.forEach(["a", "b"], (node) => Effect.zipRight(nodes.restart(node, wide), Effect.sleep(1_000)))
+  const failure = yield* Effect.flip(Effect.sandbox(nodes.at("a").propose("e")))
+  expect(Cause.squash(failure).message).toContain("state[4]: expected")
+  expect(yield* isExecuted(nodes.at("d"), "z")).toBe(false)
+  yield* proposeMany(nodes.at("c"), "a")
+  yield* expectEverywhere(nodes, `abcd${"a".repeat(100)}`)
+})
+
+story("a wider result is unreadable at all members until each has the wider Schema", function*(nodes) {
+  const echo = (...literals) =>
+    ReplicatedStateMachine.machine("echo", {
+      command: Schema.String,
+      result: Schema.Literal(...members, ...literals),
+      state: Schema.Int,
+      initial: 0,
+      apply: (count, letter) => [count + 1, letter]
+    })
+  yield* nodes.startAll(() => echo())
+  yield* Effect.forEach(["a", "b"], (node) => Effect.zipRight(nodes.restart(node, echo("e")), Effect.sleep(1_000)))
+  const failure = yield* Effect.flip(Effect.sandbox(nodes.at("a").propose("e")))
+  expect(Cause.squash(failure)._tag).toBe("ResultUnreadable")
+  yield* Effect.zipRight(proposeMany(nodes.at("c"), "a"), nodes.deploy(echo("e")))
+  expect([yield* nodes.at("a").propose("e"), yield* nodes.at("d").read((count) => count)]).toEqual(["e", 106])
+})
+
+for (const [letter, letters] of [["e", "abcda"], ["b", "abcdba"]]) {
+  story(`a blank member shows the state of the others after "${letter}" under a tag it never had`, function*(nodes) {
+    yield* nodes.startAll(() => narrow)
+    yield* Effect.forEach(["a", "b", "c"], (node) => Effect.delay(nodes.restart(node, wide), 500))
+    yield* Effect.zipRight(Effect.delay(isExecuted(nodes.at("a"), letter), 1_000), nodes.at("a").propose("a"))
+    yield* Effect.all([nodes.kill("d"), nodes.wipe("d"), nodes.start("d", wide)])
+    const watched = yield* Effect.fork(Stream.runCollect(Stream.takeUntil(
+      Stream.catchAll(nodes.at("d").watch({ from: 5 }), () => Stream.empty),
+      ({ command }) => command === "a"
+    )))
+    expect(yield* nodes.at("d").read((all) => all.join(""), { timeout: 20_000 })).toBe(letters)
+    yield* expectEverywhere(nodes, letters)
+    yield* nodes.at("d").propose("a")
+    expect(Array.from(yield* Fiber.join(watched), ({ command }) => command)).not.toContain("e")
+  })
+}
+
+story("a blank member with a wider Schema proposes under that of the others", function*(nodes) {
+  yield* nodes.startAll(() => narrow)
+  yield* Effect.all([nodes.stop("d"), nodes.wipe("d"), nodes.start("d", wide), Effect.sleep(3_000)])
+  expect([yield* isExecuted(nodes.at("d"), "e"), yield* isExecuted(nodes.at("d"), "a")]).toEqual([false, true])
+  yield* expectEverywhere(nodes, "abcda")
+})
+
+story("a failure outlasts a kill of the members that have only believed its tag", function*(nodes) {
+  yield* nodes.startAll(() => narrow)
+  for (const node of ["c", "d"]) {
+    yield* Effect.all([nodes.stop(node), nodes.wipe(node), nodes.start(node, wide), Effect.sleep(3_000)])
+  }
+  expect(yield* isExecuted(nodes.at("a"), "e")).toBe(false)
+  yield* Effect.all([Effect.forEach(members, nodes.kill), nodes.wipe("b"), nodes.newNetwork])
+  yield* Effect.forEach(members, (node) => nodes.start(node, wide))
+  yield* expectEverywhere(nodes, "abcd")
+})
+
+story("a wider Schema does not start on commands that a cluster with Synod 0.4.0 has left", function*(nodes) {
+  nodes.earlier.add("d")
+  yield* nodes.startAll(() => narrow)
+  expect(yield* isExecuted(nodes.at("a"), "e")).toBe(false)
+  yield* Effect.forEach(members, nodes.kill)
+  for (let attempt = 0; attempt < 2; attempt++) {
+    expect((yield* Effect.flip(nodes.start("a", wide))).message).toContain("First give all members this version")
+    yield* nodes.stop("a")
+  }
+  nodes.earlier.clear()
+  yield* Effect.forEach(members, (node) => nodes.start(node, narrow))
+  yield* Effect.zipRight(Effect.sleep(3_000), nodes.deploy(wide))
+  yield* nodes.at("a").propose("e")
+  yield* expectEverywhere(nodes, "abcde")
+})
+
+story("a wider member that catches up on a failed command without a tag does not execute it", function*(nodes) {
+  yield* Effect.zipRight(nodes.startAll(() => narrow), Effect.suspend(() => nodes.stop("d")))
+  nodes.earlier.add("c")
+  expect(yield* Effect.delay(isExecuted(nodes.at("a"), "e"), 500)).toBe(false)
+  yield* nodes.start("d", wide)
+  yield* expectEverywhere(nodes, "abcd")
+})
+
+story("law: through kills, lost folders and deploys, each read has exactly the executed commands", function*(nodes) {
+  const pick = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => all[i])
+  const [releases, running] = [[narrow, wide, withLiterals("e", "f")], new Map(members.map((node) => [node, 0]))]
+  const options = { timeout: 30_000 }
+  let letters = "abcd"
+  const upgrade = (node, by) => releases[running.set(node, Math.min(2, running.get(node) + by)).get(node)]
+  function* proposeBeside(node) {
+    const [at, letter] = [yield* pick(members.filter((one) => one !== node)), yield* pick([..."aef"])]
+    const exit = yield* Effect.exit(nodes.at(at).propose(letter, options))
+    yield* Effect.sleep(300)
+    // a member that has lost its folder may not know the narrowest Schema, and the last member with that one then stops
+    for (const other of members.filter((one) => one !== node)) {
+      const { problem } = yield* nodes.at(other).status
+      if (problem?.includes("proposed under a wider Schema")) yield* nodes.restart(other, upgrade(other, 2))
+    }
+    const outcome = Exit.isSuccess(exit) ? "Executed" : Cause.squash(exit.cause)._tag
+    expect(["Executed", "ApplyFailed", "OutcomeUnknown"]).toContain(outcome)
+    const isUnknown = outcome === "OutcomeUnknown"
+    const count = isUnknown ? yield* nodes.at(at).read((all) => all.length, options) : 0
+    if (outcome === "Executed" || count > letters.length) letters += letter
+  }
+  yield* nodes.startAll(() => narrow)
+  for (let step = 0; step < 8; step++) {
+    const [node, end] = [yield* pick(members), yield* pick(["stop", "kill", "kill", "wipe"])]
+    yield* proposeBeside(node)
+    yield* end === "stop" ? nodes.stop(node) : nodes.kill(node)
+    if (end === "wipe") yield* nodes.wipe(node)
+    yield* proposeBeside(node)
+    yield* nodes.start(node, upgrade(node, yield* pick([0, 1, 1, 2])))
+    for (const at of [node, yield* pick(members)]) {
+      expect(yield* nodes.at(at).read((all) => all.join(""), options)).toBe(letters)
+    }
+  }
+  yield* proposeMany(nodes.at("a"), "a")
+  yield* expectEverywhere(nodes, letters + "a".repeat(100))
+}, 2)
 
 for (const foundation of ["Raft", "PBFT"]) {
   storyOn(foundation)("a wider value fails also before the upgraded member has met all others", function*(nodes) {

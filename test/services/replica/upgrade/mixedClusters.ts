@@ -1,16 +1,62 @@
 /** Stories about a cluster whose nodes have different releases, on each foundation. */
-import { Effect, Layer } from "effect"
-import { LogConsensus, MemoryLog, Pbft, SharedLog } from "synod"
+import { Context, Effect, Layer } from "effect"
+import { LogConsensus, MemoryLog, Network, Pbft, SharedLog, Storage } from "synod"
+import { StorageClosed } from "synod/storage/StorageError"
 import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
 import { plain } from "./keyFilters.js"
 import { cluster, memory, names } from "./upgrades.js"
 
+/** After `life.isKilled`, the node stores nothing more. */
+const mortal = (storage, node, life) => ({
+  ...storage,
+  open: (options) =>
+    life.isKilled ? Effect.never : Effect.map(storage.open(options), (journal) => ({
+      ...journal,
+      unsafeAppend: (frame, onDurable) => {
+        if (!life.isKilled) return journal.unsafeAppend(frame, onDurable)
+        onDurable(new StorageClosed({ node }))
+        return 0
+      }
+    }))
+})
+
+/** After `life.isKilled`, the node sends nothing more. It takes the nodes in `earlier` for ones of Synod 0.4.0. */
+const linked = (network, life, earlier) => ({
+  stats: network.stats,
+  join: (options) =>
+    Effect.map(network.join(options), (endpoint) => ({
+      ...endpoint,
+      send: (to, message) => life.isKilled || endpoint.send(to, message),
+      peer: (node) =>
+        earlier.has(node) && endpoint.peer(node) ? { ...endpoint.peer(node), protocol: 6 } : endpoint.peer(node)
+    }))
+})
+
 const journaled = (algorithm) =>
-  Effect.flatMap(
-    memory,
-    ({ ground, newNetwork }) => Effect.map(cluster(algorithm, ground), (nodes) => ({ ...nodes, newNetwork }))
-  )
+  Effect.gen(function*() {
+    const { ground, newNetwork } = yield* memory
+    const [lives, disks, earlier] = [new Map(), new Map(), new Set()]
+    const nodes = yield* cluster(algorithm, (node) => {
+      const life = { isKilled: false }
+      lives.set(node, life)
+      return Layer.map(ground(), (context) =>
+        context.pipe(
+          Context.add(Storage.Storage, mortal(Context.get(disks.get(node) ?? context, Storage.Storage), node, life)),
+          Context.add(Network.Network, linked(Context.get(context, Network.Network), life, earlier))
+        ))
+    })
+    const scope = yield* Effect.scope
+    return {
+      ...nodes,
+      earlier,
+      newNetwork,
+      kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node))),
+      /** The next start of the node has an empty data folder. */
+      wipe: (node) =>
+        Effect.map(Layer.buildWithScope(Layer.fresh(Storage.layerMemory), scope), (disk) => disks.set(node, disk))
+    }
+  })
 
 const four = [...names, "d"]
 

@@ -11,7 +11,7 @@ import { kindOf } from "../../../../protocols/pbft/Digests.js"
 import { lastIndexOf } from "../../../../protocols/pbft/Executing.js"
 import { isMoot } from "../../../../protocols/pbft/Ordering.js"
 import * as Protocol from "../../../../protocols/pbft/Pbft.js"
-import type { Evidence, Message, Pbft } from "../../../../protocols/pbft/Types.js"
+import type { Evidence, Message, Order, Pbft } from "../../../../protocols/pbft/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm } from "../algorithm.js"
 import { type Batch, batchCodec, type Results, resultsCodec, type Versioned } from "../batch.js"
@@ -20,6 +20,7 @@ import { Guard } from "../repair/Guard.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
 import { executorOf } from "../upgrade/executor.js"
 import { SchemaReader } from "../upgrade/schemaReader.js"
+import { isUntagged } from "../upgrade/SchemaTags.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { inParts } from "./messageParts.js"
@@ -67,6 +68,18 @@ export const withLongMessages = (network: NetworkService, { nodes, snapshotEvery
   })
 }
 
+/** Takes the orders after the last checkpoint. Throws `CodecError` if this release must not execute them again. */
+const prepareReplay = <S, C, R>(written: SchemaReader<S, C, R>, orders: ReadonlyArray<Order<Batch<C>>>): void => {
+  const { outcomes, previous, schemaTags } = written
+  const commands = orders.flatMap(({ operation, origin }) =>
+    operation._tag === "Command" ? { ...operation, origin } : []
+  )
+  schemaTags?.assertStartable(previous, commands.some(({ command, sequence }) => isUntagged(command, sequence)))
+  outcomes.clear()
+  const note = outcomes.readAhead(0)
+  for (const { command, origin } of commands) note(command, 0, origin)
+}
+
 export const pbft = <S, C, R>(
   { cluster, faults, keys, loadedStateBytes, node, nodes, pagedImageBytes, patience, snapshotEvery }: PbftSettings,
   machine: Machine<S, C, R>,
@@ -76,7 +89,13 @@ export const pbft = <S, C, R>(
   const command = batchCodec(machine.command)
   const results = resultsCodec(machine.result)
   const message = messageCodec(command)
-  const written = new SchemaReader(machine, { signers: { node, nodes, faults } })
+  const checkpointAfter = (index: number): number => {
+    const sequence = Math.floor(index / (config.maxBatch * nodes.length))
+    return lastIndexOf(config, Math.ceil(sequence / snapshotEvery) * snapshotEvery)
+  }
+  const written: SchemaReader<S, C, R> = new SchemaReader(machine, {
+    signers: { node, nodes, faults, checkpointAfter }
+  })
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
   // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know
@@ -123,17 +142,11 @@ export const pbft = <S, C, R>(
     layout: written,
     recovered: (durable) => {
       if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
-      written.schemaTags?.assertDistinct()
-      written.outcomes.clear()
-      const note = written.outcomes.readAhead(0)
-      for (const { batch } of durable.slots.flatMap(({ batches }) => batches)) {
-        for (const { operation, origin } of batch) {
-          if (operation._tag === "Command") note(operation.command, 0, origin)
-        }
-      }
+      prepareReplay(written, durable.slots.flatMap(({ batches }) => batches).flatMap(({ batch }) => batch))
       return durable
     },
     checkpointed: ({ durable }) => lastIndexOf(config, durable.checkpoint.sequence),
+    replacedAt: (event) => event._tag === "StateInstalled" ? lastIndexOf(config, event.sequence) : undefined,
     hasExecutedAll: ({ durable: { checkpoint, slots }, executed }) =>
       executed >= checkpoint.sequence &&
       slots.slice(executed - checkpoint.sequence).every(({ batches }) => batches.length === 0),
@@ -153,6 +166,7 @@ export const pbft = <S, C, R>(
     }),
     onEvent: (event) => {
       if (event._tag === "Evidence") onEvidence(event.evidence)
+      if (event._tag === "CheckpointStable") written.outcomes.guesses.settle(lastIndexOf(config, event.sequence))
     }
   }
 }

@@ -106,8 +106,13 @@ export class Client<S, C, R> {
     private readonly options: ClientOptions
   ) {
     const { now, state, voting } = port
-    this.votes = voting &&
-      new Recording(voting, state, { maxBytes: options.maxBatchBytes, now, send: (entry) => this.send(entry) })
+    this.votes = voting && new Recording(voting, state, {
+      maxBytes: options.maxBatchBytes,
+      now,
+      send: (entry) => this.send(entry),
+      read: (onAnswer) =>
+        void (this.isStopped || port.request({ _tag: "Read" }, (reply) => reply?._tag === "Readable" && onAnswer()))
+    })
     this.reads = new Reads(port, options, () => this.recording === undefined ? state() : this.recording.recorder.shown)
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
@@ -127,7 +132,7 @@ export class Client<S, C, R> {
   /** True while it needs calls of `tick`. */
   get isBusy(): boolean {
     const { recording } = this
-    return this.size > 0 || (!this.isStopped && recording?.voter.hasWork === true) ||
+    return this.size > 0 || (!this.isStopped && recording?.hasWork === true) ||
       recording?.outcomes.isAwaited === true
   }
 
@@ -144,11 +149,9 @@ export class Client<S, C, R> {
   }
 
   private showRecorded(recording: Recording<S, C, R>): void {
-    const { recorder, voter } = recording
-    const applied = recorder.shown?.applied ?? -1
+    const applied = recording.recorder.shown?.applied ?? -1
     const ready = recording.takeThrough(applied)
-    recorder.advance()
-    voter.advance()
+    recording.advance()
     for (const { flight, index, results } of ready) {
       // the reply has the results of the leader, and only those of this node were compared with the record
       const own = this.keptFor(flight)?.result ?? results
@@ -156,14 +159,14 @@ export class Client<S, C, R> {
       else this.answer(flight, index, own)
     }
     this.reads.advanced(applied)
-    if (voter.hasWork) this.port.busy()
+    if (recording.hasWork) this.port.busy()
     if (this.short.length + this.long.length > 0) this.flushSoon() // they may have waited for a decision
   }
 
   propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
     if (this.isStopped) return onDone(unavailable("Stopped"))
     if (this.pending >= this.options.maxPending) return onDone(unavailable("Overloaded"))
-    const detail = this.recording?.voter.problem
+    const detail = this.recording?.problem
     if (detail !== undefined) return onDone(Exit.fail(new Unavailable({ reason: "Overloaded", detail })))
     this.counters.proposals++
     let proposal: Proposal<C>

@@ -10,6 +10,7 @@ import type { Outcomes } from "../outcomes/Outcomes.js"
 import { Recorder } from "../outcomes/Recorder.js"
 import { type Port as VoterPort, Voter } from "../outcomes/Voter.js"
 import type { Vote } from "../sequences.js"
+import { CheckpointDrive, type Port as DrivePort } from "./CheckpointDrive.js"
 import type { Flight } from "./Flight.js"
 
 /** What the replica provides for votes. */
@@ -44,22 +45,41 @@ export class Recording<S, C, R> {
   readonly outcomes: Outcomes
   readonly recorder: Recorder<S>
   readonly voter: Voter
+  private readonly drive: CheckpointDrive
   private held: Array<Held<C, R>> = []
   private restartAt = Infinity
 
   constructor(
     private readonly voting: Voting,
     state: () => Recorder<S>["shown"],
-    private readonly port: Omit<VoterPort, "applied">
+    private readonly port: Omit<VoterPort & DrivePort, "applied">
   ) {
     this.outcomes = voting.outcomes
     this.recorder = new Recorder(this.outcomes, state)
-    this.voter = new Voter(this.outcomes, voting.electorate, { ...port, applied: () => state()?.applied })
+    const whole = { ...port, applied: () => state()?.applied }
+    this.voter = new Voter(this.outcomes, voting.electorate, whole)
+    this.drive = new CheckpointDrive(this.outcomes.guesses, whole)
     this.outcomes.onOverruled = (index) => {
       this.restartAt = port.now() + restartMillis
       this.recorder.forgetFrom(index)
       for (const one of this.held) if (one.index >= index) one.results = undefined
     }
+  }
+
+  get hasWork(): boolean {
+    return this.voter.hasWork || this.drive.hasWork
+  }
+
+  /** Why the node takes no commands. */
+  get problem(): string | undefined {
+    return this.voter.problem ?? this.drive.problem
+  }
+
+  /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
+  advance(): void {
+    this.recorder.advance()
+    this.voter.advance()
+    this.drive.advance()
   }
 
   /** Returns what the next batch asks of the replicas. */
@@ -94,6 +114,12 @@ export class Recording<S, C, R> {
   installed(index: number): void {
     this.recorder.skipTo(index)
     for (const one of this.held) if (one.index <= index) one.results = undefined
+  }
+
+  /** A checkpoint of PBFT has replaced the state at this index. The node may have executed further, from a wrong state. */
+  replaced(index: number): void {
+    this.recorder.replaceAt(index)
+    for (const one of this.held) one.results = undefined
   }
 
   /** Removes the batches up to an index, and returns them. Batches for which nobody waits any more are dropped. */

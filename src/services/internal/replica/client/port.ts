@@ -42,7 +42,7 @@ export interface Port<S, C, R> {
   /** The mark of the next batch, if a member has a narrower Schema of the state. */
   readonly foreign?: () => Foreign<C> | undefined
   /** In the place of that mark, if batches are signed (`../upgrade/SchemaTags.ts`). */
-  readonly schemaTag?: () => number
+  readonly schemaTag?: (() => number) | undefined
   /** Returns a copy of a result for its caller. */
   readonly copyOf?: (result: R) => R
 }

@@ -11,7 +11,7 @@ import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
 import { type Foreign, maxBatchCommands, type Results } from "../batch.js"
 import type { Host } from "../host.js"
-import { Electorate } from "../outcomes/Electorate.js"
+import { Electorate, firstVoting } from "../outcomes/Electorate.js"
 import { needsVoteWith } from "../outcomes/voting.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
@@ -93,6 +93,8 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
   const { outcomes, schemaTags } = layout
   if (schemaTags !== undefined) schemaTags.declarations = declarations
+  const ignoresTags = ({ node }: { readonly node: NodeId }) =>
+    (host.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting
   const needsVote = needsVoteWith(layout.text)
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
@@ -123,7 +125,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         const members = isCheckNeeded ? recentMembers() : []
         return (members.length > 0 || outcomes.port.hasKeyFilter) && members.every(({ node }) => checks(node))
       },
-      schemaTag: () => schemaTags?.next() ?? 0,
+      schemaTag: schemaTags && (() => recentMembers().some(ignoresTags) ? 0 : schemaTags.next()),
       foreign: () => {
         const declared = isCheckNeeded ? declarations() : []
         return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine

@@ -32,6 +32,8 @@ export interface Signers {
   readonly node: string
   readonly nodes: ReadonlyArray<string>
   readonly faults: number
+  /** Returns the last index of the first checkpoint that covers an index. */
+  readonly checkpointAfter: (index: number) => number
 }
 
 /** The index of the first batch on which two ballots differ. */

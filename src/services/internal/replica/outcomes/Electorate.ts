@@ -8,7 +8,7 @@ import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
 
 /** The first version of the network protocol whose replicas vote. */
-const firstVoting = 7
+export const firstVoting = 7
 
 /** A silent member is not waited for during this time. A shared log stops listing a killed node sooner. */
 const silenceMillis = 40_000

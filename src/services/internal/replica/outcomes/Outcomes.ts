@@ -31,6 +31,7 @@ import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "..
 import type { BatchOutcome } from "../controlEntries.js"
 import type { Vote } from "../sequences.js"
 import { Ballots, type Signers } from "./Ballots.js"
+import { Guesses } from "./Guesses.js"
 import { type Decision, Tally } from "./Tally.js"
 import { mixed, Verdicts } from "./verdicts.js"
 
@@ -90,10 +91,11 @@ export class Outcomes {
   canRewind = false
   /** Otherwise an overruled node must restart. This is the index of the batch, until it does. */
   private restartFor: number | undefined
-  /** The index of the last batch that another release might refuse to replay: it had a vote, or a state without an encoding. */
+  /** The index of the last batch that another release might refuse to replay: it had a vote, a state without an encoding, or no tag. */
   lastDisputable = 0
   /** In the order of the log. */
   unrecorded: Array<Unrecorded> = []
+  readonly guesses: Guesses
   /** True from an overruling until the node executes again. Its unrecorded outcomes are then wrong, and only hide its state. */
   isOverruled = false
   /** True if a batch was executed apart from the replica although its outcome is undecided. */
@@ -117,7 +119,19 @@ export class Outcomes {
 
   constructor(readonly port: Port) {
     this.ballots = new Ballots(port.signers, port.choices)
+    this.guesses = new Guesses(port.signers?.checkpointAfter ?? ((index) => index))
     this.isInUse = port.hasKeyFilter
+  }
+
+  /** The first batch whose effects no caller may see yet. */
+  get firstHidden(): Pick<Unrecorded, "before" | "index"> | undefined {
+    const [unrecorded, guess] = [this.unrecorded[0], this.guesses.first]
+    return guess !== undefined && guess.index < (unrecorded?.index ?? Infinity) ? guess : unrecorded
+  }
+
+  noteGuess(index: number, before: Versioned<unknown>): void {
+    this.guesses.add(index, before)
+    this.isInUse = true
   }
 
   get needsRestart(): boolean {
@@ -188,6 +202,7 @@ export class Outcomes {
     if (this.restartFor !== undefined) this.onOverruled(this.restartFor)
     this.restartFor = undefined
     this.unrecorded = []
+    this.guesses.forgetFrom(0)
   }
 
   /**
@@ -300,7 +315,8 @@ export class Outcomes {
       return onAccepted(index)
     }
     const accepting = showsToken
-      ? ` If that release cannot start, copy the data, and accept the results of this release, which callers have not seen, by starting this node once with ${acceptance}=${token}`
+      ? " If that release cannot start, you can keep the results of this one. That can erase commands that were " +
+        `acknowledged, and execute others that had failed. Copy the data, and start this node once with ${acceptance}=${token}`
       : ""
     throw new NodeHalted({ detail: `machine ${machine}: ${problem}${advice}.${accepting}` })
   }

@@ -21,7 +21,7 @@ export class Recorder<S> {
 
   /** The latest state that callers may see. */
   get shown(): Executed<S> | undefined {
-    const [state, first] = [this.state(), this.outcomes.unrecorded[0]]
+    const [state, first] = [this.state(), this.outcomes.firstHidden]
     const recorded = state === undefined || first === undefined || first.index > state.applied
       ? state
       : { applied: first.index - 1, machine: first.before as Versioned<S> } // a state of this machine
@@ -47,6 +47,12 @@ export class Recorder<S> {
     const first = this.outcomes.unrecorded[0]?.index ?? Infinity
     this.events = this.events.filter((event) => event.index < first || event.index > index)
     this.outcomes.keepUnrecorded((one) => one.index > index)
+  }
+
+  /** The same for a checkpoint of PBFT. It may also replace a state that was wrong, and the node then executes later batches again. */
+  replaceAt(index: number): void {
+    this.events = []
+    this.skipTo(index)
   }
 
   /** Shows the events that are recorded now. */

@@ -19,7 +19,7 @@ import type { Loss } from "./layout.js"
 import { fillerOf, isConverted, isSameMeaning, lossOf, readerOf, resultReaderOf } from "./otherSchema.js"
 import { commandReaderOf } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
-import { compareStates, markWith, splitMark, type StateTypes } from "./stateTypes.js"
+import { compareStates, markWith, splitMark, type StateTypes, withResults } from "./stateTypes.js"
 
 /** How a machine reads values of other Schemas. */
 interface Reading<C, R> {
@@ -50,11 +50,15 @@ export class BatchReader<S, C, R> {
   private readonly states = new Map<string, StateTypes | undefined>()
   private readonly narrowings = new Map<string, boolean>()
 
-  /** `previous` returns the Schemas of the journal, as far as it is read, unless they are those of this node. */
+  /**
+   * `previous` returns the Schemas of the journal, as far as it is read, unless they are those of this node. If `isSigned`, the
+   * replicas must agree on their results too, so these count as a part of the state.
+   */
   constructor(
     private readonly machine: Machine<S, C, R>,
     private readonly known: KnownSchemas<S, C, R>,
-    private readonly previous: () => string | undefined
+    private readonly previous: () => string | undefined,
+    private readonly isSigned: boolean
   ) {}
 
   /** Call it when the history has changed. */
@@ -113,13 +117,17 @@ export class BatchReader<S, C, R> {
     return { mark: "", decode: commandsOf(this.machine.command), stateAt: () => ({ _tag: "Wider" }) }
   }
 
+  /** True if a check against the Schemas of this text has the same outcome as one against those of this node. */
+  isEquivalent(text: string): boolean {
+    return this.statesUnder(text) === undefined && !this.isNarrower(this.known.text, text, 1)
+  }
+
   private isNarrower(one: string, other: string, version: number): boolean {
-    const stateOf = (text: string) => partOf(parse(text), version)
-    return one !== other && cached(
-      this.narrowings,
-      `${version} ${one} ${other}`,
-      () => compareStates(stateOf(one), stateOf(other))?._tag === "Narrower"
-    )
+    return one !== other && cached(this.narrowings, `${version} ${one} ${other}`, () => {
+      const [a, b] = [parse(one), parse(other)]
+      const state = compareStates(partOf(a, version), partOf(b, version))
+      return withResults(state, this.isSigned ? compareStates(a.result, b.result) : undefined)?._tag === "Narrower"
+    })
   }
 
   /** The Schemas of the state in a text. `undefined` if they accept the same values as those of this node. */
@@ -129,13 +137,15 @@ export class BatchReader<S, C, R> {
       const theirs = Either.getOrUndefined(Either.try(() => parse(text)))
       if (theirs === undefined) return undefined
       const versions = [1, ...[...theirs.migrations, ...this.known.own.migrations].map(([version]) => version)]
+      const result = this.isSigned ? theirs.result : null
+      const ofResults = result === this.known.own.result ? undefined : compareStates(result, this.machine.result)
       const stages = versions.toSorted((a, b) => a - b).map((version) => {
         const description = partOf(theirs, version)
         const isOwn = description === partOf(this.known.own, version)
         const { state } = machineAt(this.machine, version)
         return {
           version,
-          other: isOwn ? undefined : compareStates(description, state),
+          other: withResults(isOwn ? undefined : compareStates(description, state), ofResults),
           isUnfiltered: !isOwn && hasClassFilter(state) &&
             removesKeyFilter(partOf(this.known.own, version), description)
         }
@@ -148,7 +158,7 @@ export class BatchReader<S, C, R> {
         {
           minVersion,
           lacksClassFilter,
-          text: textOf({ ...theirs, command: null, result: null }),
+          text: textOf({ ...theirs, command: null, result }),
           at: (inForce) => stages.findLast(({ version }) => version <= inForce)?.other
         }
     })

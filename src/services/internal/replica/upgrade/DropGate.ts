@@ -7,11 +7,11 @@
  * start again with a release that has the field.
  *
  * A node whose data never had the field looks like any member that is not upgraded yet. But if its release is new to it, and
- * has something that the member with the field lacks, the two come from different branches. It then stops too.
+ * has something that the member with the field lacks, the two come from different branches. It then stops too. So does a node
+ * without data whose results on disk differ from those of a member (`DiskResults.ts`).
  *
  * @internal
  */
-import type { Difference } from "../../../../codec/translation/differences.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
@@ -26,7 +26,7 @@ export class DropGate<P extends Vocabulary> {
 
   constructor(
     private readonly node: NodeId,
-    private readonly layout: Pick<Layout, "dropping" | "isUntried" | "lostFrom" | "lostToBranch">,
+    private readonly layout: Pick<Layout, "diskResults" | "dropping" | "isUntried" | "lostFrom" | "lostToBranch">,
     private readonly host: Pick<Host<P>, "crashNode" | "links" | "members" | "protocolState">
   ) {}
 
@@ -37,12 +37,12 @@ export class DropGate<P extends Vocabulary> {
     if (this.host.protocolState() === undefined) return true
     const lost = this.lostAt(from) ?? []
     if (lost.length === 0) return this.awaited().length > 0
-    if (this.host.members().some(({ node }) => node === from)) this.halt(from, lost)
+    if (this.host.members().some(({ node }) => node === from)) this.halt(stillInUse(from, lost))
     return true
   }
 
-  private halt(member: NodeId, lost: ReadonlyArray<Difference>): void {
-    const halted = new NodeHalted({ detail: stillInUse(member, lost) })
+  private halt(detail: string): void {
+    const halted = new NodeHalted({ detail })
     halted.stack = "" // no code is at fault
     this.host.crashNode(halted)
   }
@@ -54,9 +54,9 @@ export class DropGate<P extends Vocabulary> {
     let agreeing = 1
     for (const node of members.length === 0 ? [from] : members.filter((one) => one !== this.node)) {
       const declaration = this.host.links()?.peer?.(node)?.declaration
-      const lost = declaration === undefined ? [] : this.layout.lostToBranch(schemasIn(declaration))
-      if (lost.length > 0) {
-        this.halt(node, lost)
+      const conflict = declaration === undefined ? undefined : this.conflictWith(node, declaration)
+      if (conflict !== undefined) {
+        this.halt(conflict)
         return true
       }
       if (declaration !== undefined || node === from) agreeing++
@@ -64,6 +64,11 @@ export class DropGate<P extends Vocabulary> {
     const hasDeclarations = this.host.links()?.peer !== undefined
     this.isAdmitted = members.length > 0 && (2 * agreeing > members.length || !hasDeclarations)
     return false
+  }
+
+  private conflictWith(node: NodeId, declaration: string): string | undefined {
+    const lost = this.layout.lostToBranch(schemasIn(declaration))
+    return lost.length > 0 ? stillInUse(node, lost) : this.layout.diskResults.refusalAt(node, declaration)
   }
 
   /** Why the node takes no part yet. */

@@ -143,46 +143,52 @@ export const mergeRefusal = (found: ReadonlyArray<Finding>): string | undefined 
 /** Why some states would be refused. */
 export const refusalsIn = (found: ReadonlyArray<Finding>): ReadonlyArray<Difference> => advised(found, isUnsafe)
 
-/** Where the replicas cannot agree by themselves on the Schema against which a value is checked. */
+/** The places where one Schema accepts a value that the other refuses. */
+export const changedValues = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
+  findingsBetween(before, after).filter(({ change }) => ["widened", "narrowed", "removed"].includes(change))
+    .map(differenceOf)
+
+/** Where a machine runs. */
 export interface Setting {
   readonly isSigned: boolean
   readonly isOnDisk: boolean
 }
 
-/**
- * The edits after which replicas of two releases may disagree whether a command has failed. `apply` needs a new version
- * if it returns the new values.
- */
+const removedKeyFilters = (before: Stored, after: Stored): ReadonlyArray<Finding> =>
+  findingsBetween(before, after).filter((one) => one.change === "widened" && losesKeyFilter(one, before))
+
+const withoutKeyFilter = "Without the filter on these keys, the two releases disagree about each command with a key " +
+  "that it refuses"
+
+const advice = {
+  keys: `${withoutKeyFilter}, and the cluster may pause until a majority has decided. If such commands can come ` +
+    "during the deploy, raise `version`, and let `apply` throw for those keys in the lower version.",
+  signedKeys: `${withoutKeyFilter}. Over Pbft, a member that is outvoted stops, so send no such key during the deploy.`,
+  signedResult: "Over Pbft, all members must give equal results, so return the new values only for new commands.",
+  diskResult:
+    "With a state on disk, an invalid result undoes its command, so a node refuses to start with this edit. " +
+    "Raise `version`, and while the lower one is in force, let `apply` throw where the earlier release has failed."
+}
+
+/** The edits that put a condition on `apply`, because replicas of two releases might otherwise disagree about a command. */
 export const uncoveredEdits = (
   part: "result" | "state",
   before: Stored,
   after: Stored,
   { isOnDisk, isSigned }: Setting
-): ReadonlyArray<Difference> =>
-  findingsBetween(before, after).filter(({ change }) => change === "widened").flatMap((one) => {
-    const why = isSigned ? "Over Pbft" : part === "result" && isOnDisk && "With a state on disk"
-    const difference = differenceOf(one)
-    if (why === false) {
-      const advice = "Without the filter on these keys, the two releases disagree about each command with a key that " +
-        "it refuses, and the cluster may pause until a majority has decided. If such commands can come during the " +
-        "deploy, raise `version`, and let `apply` throw for those keys in the lower version."
-      const isUnfiltered = part === "state" && losesKeyFilter(one, before)
-      return isUnfiltered ? [{ ...difference, message: `${difference.message} ${advice}` }] : []
-    }
-    const ofPbft = " A PBFT cluster never leaves its first version, so the command then always fails. To use the new " +
-      "values, begin a new cluster."
-    return [{
-      ...difference,
-      message: `${difference.message} ${why}, a replica of the earlier release fails a command that gives such a ` +
-        "value, and the others execute it. If `apply` can return one, raise `version`, and throw for it in the lower " +
-        `version.${isSigned ? ofPbft : ""}`
-    }]
-  })
+): ReadonlyArray<Difference> => {
+  const adding = (text: string) => (one: Difference) => ({ ...one, message: `${one.message} ${text}` })
+  if (part === "state") {
+    return removedKeyFilters(before, after).map(differenceOf).map(adding(isSigned ? advice.signedKeys : advice.keys))
+  }
+  if (isOnDisk) return changedValues(before, after).map(adding(advice.diskResult))
+  const widened = isSigned ? findingsBetween(before, after).filter(({ change }) => change === "widened") : []
+  return widened.map(differenceOf).map(adding(advice.signedResult))
+}
 
 /** True if a record of one state has a filter of the application on its keys, and lacks it in the other. */
 export const removesKeyFilter = (before: Stored | null, after: Stored | null): boolean =>
-  before !== null && after !== null &&
-  findingsBetween(before, after).some((one) => one.change === "widened" && losesKeyFilter(one, before))
+  before !== null && after !== null && removedKeyFilters(before, after).length > 0
 
 /** Whether the keys of a record lose a filter that a replica cannot test by its description. */
 const losesKeyFilter = ({ after, before, path }: Finding, written: Stored): boolean =>

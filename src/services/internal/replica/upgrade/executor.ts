@@ -17,7 +17,7 @@ import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout } from "./layout.js"
-import type { SchemaTags } from "./SchemaTags.js"
+import { isUntagged, type SchemaTags } from "./SchemaTags.js"
 import { applyOfStages } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
 
@@ -55,30 +55,46 @@ export const executorOf = <S, C, R>(
   written: Written<S, C, R>,
   { apart, images, size }: Options
 ): StateMachine<Versioned<S>, Batch<C>, Results<R>> => {
-  const { initial, isSigned, known, machine } = written
+  const { initial, isSigned, known, machine, schemaTags } = written
   // signed images are equal at all replicas: they have one layout, and no history
   const readUnder: typeof written.readUnder = isSigned ? (_, decode) => decode(imageCodec(machine)) : written.readUnder
   const paging = images && { images, readUnder }
   const own = batched(machine, size, isSigned || images === undefined ? undefined : written, paging)
   const apply = machine.migration ? applyOfStages(machine, own, (stage) => batched(stage, size)) : own.apply
   const [{ minVersion }, outcomes] = [known.own, apart ?? written.outcomes]
+  const applyTagged = (
+    tags: SchemaTags<S, C, R>,
+    before: Versioned<S>,
+    batch: Batch<C>,
+    index: number,
+    series: object | undefined,
+    sequence: number
+  ) => {
+    outcomes.guesses.forgetFrom(index)
+    const { applied, isGuess } = tags.execute(batch, sequence, (marked, keepsBefore) => {
+      if (keepsBefore) own.keep?.() // readers may get `before` until the next checkpoint
+      return apply(before, marked, index, keepsBefore ? {} : series, sequence)
+    })
+    if (isGuess) outcomes.noteGuess(index, before)
+    if (isUntagged(batch, sequence) || applied.result.results.some(hasFailedCheck)) outcomes.lastDisputable = index
+    return applied
+  }
   return {
     ...own,
     apply: (given, batch, index, series, sequence) => {
       const before = beginning(machine, given, batch)
       // a shared log may have no snapshot
       if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
-      const marked = written.schemaTags?.resolve(batch, sequence ?? 0) ?? batch
-      const execute = () => {
-        const applied = apply(before, marked, index, series, sequence)
-        if (isSigned && applied.result.results.some(hasFailedCheck)) outcomes.lastDisputable = index ?? 0
-        return applied
-      }
+      const execute = () =>
+        schemaTags === undefined
+          ? apply(before, batch, index, series, sequence)
+          : applyTagged(schemaTags, before, batch, index ?? 0, series, sequence ?? 0)
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
       const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
-        return outcomes.executeUnvoted(index ?? 0, marked.foreign?.lacksClassFilter === true, execute)
+        const foreign = schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign
+        return outcomes.executeUnvoted(index ?? 0, foreign?.lacksClassFilter === true, execute)
       }
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
       return outcomes.execute(index ?? 0, vote, apart === undefined ? before : undefined, execute)

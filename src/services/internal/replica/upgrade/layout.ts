@@ -36,6 +36,7 @@ export interface Layout extends SchemaHistory {
   ) => Foreign<unknown> | undefined
   /** Set if batches are signed, and so have a tag in the place of a mark. */
   readonly schemaTags: Tagging | undefined
+  readonly diskResults: { readonly refusalAt: (member: string, declaration: string) => string | undefined }
   /** Reads an image from its pages. */
   readonly imageOf: (images: PagedImages, reference: Reference) => unknown
   /** Returns the image of another node, which declared this text, in the layout of this node. */

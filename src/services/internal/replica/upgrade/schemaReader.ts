@@ -30,6 +30,7 @@ import { type Decode, isReference, type PagedImages, type Reference } from "../s
 import { BatchReader, cached } from "./BatchReader.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
+import { DiskResults } from "./DiskResults.js"
 import {
   findingsBetween,
   isRenaming,
@@ -63,6 +64,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly kept = new KeptStates()
   readonly cleanStop = new CleanStop()
   readonly schemaTags: SchemaTags<S, C, R> | undefined
+  readonly diskResults: DiskResults<S, C, R>
   readonly outcomes: Outcomes
   readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
@@ -89,9 +91,11 @@ export class SchemaReader<S, C, R> implements Layout {
   ) {
     this.isSigned = signers !== undefined
     this.known = new KnownSchemas(machine)
-    this.reader = new BatchReader(machine, this.known, () => this.previous)
+    this.reader = new BatchReader(machine, this.known, () => this.previous, this.isSigned)
     this.text = this.known.text
-    this.schemaTags = signers && new SchemaTags(this.known, this.reader, signers.faults)
+    const isTagged = signers !== undefined && machine.isInitialFixed !== true
+    this.schemaTags = isTagged ? new SchemaTags(this.known, this.reader, signers.faults) : undefined
+    this.diskResults = new DiskResults(machine, this.known)
     const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
     const isFiltered = machine.isInitialFixed !== true && states.some(hasKeyFilter)
     this.outcomes = new Outcomes({
@@ -311,6 +315,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly recovered = <D extends Logged>(durable: D): D => {
     const { initial } = this
     const { log, snapshot } = durable
+    this.diskResults.assertStartable(durable, this.previous)
     // Synod 0.1.0 recorded no Schemas, and has only version 1
     if (log.last > 0 && this.known.history.length === 0) this.known.assertMigrations(1)
     if (log.last > 0 && snapshot === undefined) {
@@ -513,6 +518,7 @@ export class SchemaReader<S, C, R> implements Layout {
             `its ${other} has another layout; signatures cover the bytes, so all replicas need the same one`
           throw new CodecError({ reason, offset: -1 })
         }
+        this.schemaTags?.hear(declaration)
         return codec.decode
       }
     }

@@ -41,10 +41,10 @@ export const keepingOf = (
 
 /**
  * Returns the warnings about edits that need a new version and have none. A release whose `apply` returns no new value is
- * correct without one, so it starts.
+ * correct without one, so it starts. `DiskResults` has judged the results of a state on disk.
  */
 export const unversionedEdits = <S, C, R>(
-  { disk, version = 1 }: Machine<S, C, R>,
+  { version = 1 }: Machine<S, C, R>,
   { previous, text }: Pick<Layout, "previous" | "text">,
   inForce: number | undefined,
   isSigned: boolean
@@ -55,7 +55,7 @@ export const unversionedEdits = <S, C, R>(
   return parts.flatMap(([part, before, after]) =>
     before === null || after === null || before === after
       ? []
-      : uncoveredEdits(part, before, after, { isSigned, isOnDisk: disk !== undefined })
+      : uncoveredEdits(part, before, after, { isSigned, isOnDisk: false })
         .map(({ message }) => `${part}: ${message}`)
   )
 }

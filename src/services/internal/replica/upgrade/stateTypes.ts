@@ -44,6 +44,12 @@ export const compareStates = <S>(theirs: string | null, own: Codec<S> | string |
   return check !== undefined ? { _tag: "Narrower", check } : checkOf(own, theirs) && { _tag: "Wider" }
 }
 
+/** Adds the comparison of the results to that of the states. */
+export const withResults = (state: OtherState | undefined, result: OtherState | undefined): OtherState | undefined =>
+  state?._tag === "Wider" || result?._tag !== "Narrower"
+    ? state
+    : { _tag: "Narrower", check: state?.check, checkResult: result.check }
+
 /** A last field in the description of the commands. Version 0.2.0 ignores it. */
 const field = `"synod/state":`
 

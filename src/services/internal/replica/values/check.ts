@@ -14,7 +14,7 @@ import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conforman
 import { derivations, originalOf } from "../../../../codec/derivations.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import { type OtherState, Thrown, withoutEncoding } from "../batch.js"
+import { type OtherState, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
 import { Guards, mutations } from "./mutations.js"
@@ -52,7 +52,7 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   // the value of a codec that was written by hand may have caches
   const isData = derivations.has(originalOf(state))
   if (isData && mutations.areRefused) guards.next()?.(machine.initial)
-  const stored = storedKeysOf(state)
+  const [stored, narrower] = [storedKeysOf(state), other?._tag === "Narrower" ? other : undefined]
   const countsKeys = stored !== null && hasClassFilter(state)
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
     const conformed = stored === null ? ownStateOf(after, before, revision).value : judged({
@@ -60,7 +60,7 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
       storedKeys: () => stored.find(after, revision === 1 ? nothing : before, before),
       onFiltered: (value) => stored.passOn(before, value)
     })
-    const misfit = other?._tag === "Narrower" ? refusalBy(other.check, conformed, before) : undefined
+    const misfit = narrower?.check && refusalBy(narrower.check, conformed, before)
     if (misfit !== undefined) throw explained(misfit)
     if (countsKeys) noteKeyChange(keyChangeOf(state, conformed, before))
     return conformed
@@ -103,7 +103,9 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
     misfitIn(state, before, revision === 1 ? nothing : after, false) !== undefined
   const resultOf = (one: R): R => {
     try {
-      return conform(result, one, nothing, new Walk("result"))
+      const conformed = conform(result, one, nothing, new Walk("result"))
+      narrower?.checkResult?.(conformed, nothing, new Walk("result"))
+      return conformed
     } catch (error) {
       if (!(error instanceof Misfit)) throw error
       // A release may widen the results and return new ones, so the state must not depend on their Schema.
@@ -154,8 +156,19 @@ const undecided = (machine: string, { message }: Misfit): Undecided =>
 const unstorable = "the command produced a value that cannot be stored: "
 
 /** True for the result of a command that has failed its check. */
-export const hasFailedCheck = (result: unknown): boolean =>
+export const hasFailedCheck = (result: unknown): result is Thrown =>
   result instanceof Thrown && result.detail.includes(unstorable)
+
+/**
+ * Gives the failed checks among these results one encoding in all releases. Their details name the Schema of this node, and PBFT
+ * members that sign different results reach no checkpoint. The callers of this node still get the details.
+ */
+export const summarizeFailures = (results: ReadonlyArray<unknown>): void => {
+  for (const one of results) {
+    if (one instanceof Unreadable) one.summary = `${unwritten}the Schema of the result refuses it`
+    else if (hasFailedCheck(one)) one.summary = `${unstorable}the Schema of the state refuses it`
+  }
+}
 
 const explained = (error: unknown): unknown =>
   error instanceof Misfit
