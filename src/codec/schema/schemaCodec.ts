@@ -21,6 +21,7 @@ import { type Field, recordOf } from "./recordCodec.js"
 import { storedKeysOf } from "./recordKeys.js"
 import { containerOf, isLacking, propertiesOf, unfolded } from "./sides.js"
 import { compileEffectType, throughSchema } from "./throughSchema.js"
+import { instanceMakerOf } from "./typeSide.js"
 import { compileUnion } from "./unionCodec.js"
 
 const compilers = new WeakMap<Described, Compile>()
@@ -354,12 +355,11 @@ const compileTypeSide = (ast: AST.Declaration, go: Compile): Node | undefined =>
   const surrogate = AST.getSurrogateAnnotation(ast)
   if (Option.isNone(surrogate)) return undefined
   const fields = go(surrogate.value) // incomplete if the class contains itself
-  const make = ast.encodeUnknown(...ast.typeParameters)
+  const make = instanceMakerOf(ast, surrogate.value)
   return {
     encode: (value, writer) => fields.encode(value, writer),
     decode: (reader) => {
-      const properties = fields.decode(reader)
-      const made = make(properties, AST.defaultParseOption, ast)
+      const made = make(fields.decode(reader))
       return Either.isEither(made) && Either.isRight(made) ? Sides.right(made) : reader.fail(notA(ast))
     },
     isEmpty: fields.isEmpty,

@@ -1,0 +1,42 @@
+/**
+ * Creates the instance of a class that appears only by its Type side, as a class within a class does.
+ *
+ * @internal
+ */
+import * as Either from "effect/Either"
+import * as AST from "effect/SchemaAST"
+import * as Sides from "../../edition/Sides.js"
+import { partsOf } from "./defaults.js"
+
+/** A recursive Schema may make new parts without end. */
+const maxParts = 10_000
+
+const hasRecord = (root: AST.AST): boolean => {
+  const parts = new Set([root])
+  for (const ast of parts) {
+    if (parts.size > maxParts || (ast._tag === "TypeLiteral" && ast.indexSignatures.length > 0)) return true
+    for (const part of partsOf(ast)) parts.add(part)
+  }
+  return false
+}
+
+/**
+ * Returns a function that gives an `Either` with the instance that has these fields. Effect parses the fields again on the way,
+ * and silently drops the keys of a record that a filter refuses. So the instance gets the given values back.
+ */
+export const instanceMakerOf = (ast: AST.Declaration, fields: AST.AST): (properties: unknown) => unknown => {
+  const make = ast.encodeUnknown(...ast.typeParameters)
+  let mayDropKeys: boolean | undefined // a class that contains itself is incomplete now
+  return (properties) => {
+    const made: unknown = make(properties, AST.defaultParseOption, ast)
+    if (!(mayDropKeys ??= hasRecord(fields)) || !Either.isEither(made) || Either.isLeft(made)) return made
+    const instance: object = Object(Sides.right(made))
+    const writable: object = Object.isFrozen(instance)
+      ? Object.assign(Object.create(Object.getPrototypeOf(instance)), instance)
+      : instance
+    for (const [name, value] of Object.entries(Object(properties))) {
+      if (typeof value === "object" && Object.hasOwn(writable, name)) Reflect.set(writable, name, value)
+    }
+    return Either.right(writable === instance ? instance : Object.freeze(writable))
+  }
+}
