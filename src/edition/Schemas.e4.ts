@@ -11,6 +11,9 @@ export type { Parse } from "./effect/SchemaAST.js"
 export { astOf } from "./schema/lowering.js"
 export { decoderOf, encoderOf, guardOf } from "./schema/parser.js"
 
+export const isValidationError = (error: unknown): boolean =>
+  Schema.isSchemaError(error) || (error instanceof Error && SchemaIssue.isIssue(error.cause))
+
 export const untyped = (schema: Schema.Constraint): Schema.Codec<unknown, unknown> =>
   schema as Schema.Codec<unknown, unknown>
 

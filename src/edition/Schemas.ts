@@ -10,6 +10,9 @@ export type Parse = (value: unknown, options?: AST.ParseOptions) => Either.Eithe
 /** The tree from which the codec of a Schema is derived. */
 export const astOf = (schema: { readonly ast: AST.AST }): AST.AST => schema.ast
 
+/** True for what the constructor of a class, or `make` of a Schema, throws for an invalid value. */
+export const isValidationError = (error: unknown): boolean => ParseResult.isParseError(error)
+
 export const guardOf = (ast: AST.AST): (value: unknown) => boolean => ParseResult.is(Schema.make(ast))
 
 export const decoderOf = (ast: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ast))

@@ -49,6 +49,7 @@ import {
   nodeOf,
   refusalsIn,
   removedIn,
+  resultEdits,
   uncoveredEdits,
   undeclaredIn
 } from "./internal/replica/upgrade/edits.js"
@@ -317,11 +318,11 @@ const inPart = (part: Part, list: ReadonlyArray<SchemaChange.Difference>): Diffe
   list.map((one) => ({ ...one, part, message: `${part}: ${one.message}` }))
 
 const warningsOf = (old: Description, next: Description, isSigned: boolean): Differences => {
-  const setting = { isSigned, isOnDisk: next.isOnDisk === true }
-  const unversioned = next.version > old.version ? [] : [
+  const hasNewVersion = next.version > old.version
+  const unversioned = hasNewVersion && !isSigned ? [] : [
     ...inPart("command", newDefaults(old, next)),
     ...(["result", "state"] as const).flatMap((part) =>
-      inPart(part, uncoveredEdits(part, old[part], next[part], setting))
+      inPart(part, uncoveredEdits(part, old[part], next[part], isSigned))
     )
   ]
   const inEdition = (one: Description, part: Part) => ({ description: one[part], effect: one.effect })
@@ -329,9 +330,20 @@ const warningsOf = (old: Description, next: Description, isSigned: boolean): Dif
     ...inPart("state", undeclaredIn(findingsBetween(old.state, stageFor(old, next).state))),
     ...inPart("state", spentRemovals(old, stageFor(old, next))),
     ...unversioned,
+    ...next.isOnDisk === true
+      ? inPart("result", resultEdits(old.result, stageFor(old, next).result, hasNewVersion))
+      : [],
+    ...hasNewVersion && isSigned ? [unusedVersion(old, next)] : [],
     ...parts.flatMap((part) => inPart(part, editionDifferences(inEdition(old, part), inEdition(next, part))))
   ]
 }
+
+const unusedVersion = (old: Description, next: Description): Difference => ({
+  path: "version",
+  before: String(old.version),
+  after: String(next.version),
+  message: "Over Pbft, a higher `version` never comes into force. To change what `apply` does, stop all nodes cleanly."
+})
 
 /** A line of `removed` that an earlier release had does not mean the field that has taken the name since. */
 const spentRemovals = ({ earlier = [], state }: Description, next: Description) => {

@@ -19,7 +19,7 @@ import { type Combination, combinations, derivations, originalOf } from "../deri
 import type { Values } from "../pages/mapEntries.js"
 import { stored } from "../schema/schemaCodec.js"
 import type { Codec } from "../types.js"
-import { filterRanksOf } from "./classKeys.js"
+import { filterRanksOf, hasClassFilter } from "./classKeys.js"
 import { persistentMap } from "./collections.js"
 import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
@@ -126,10 +126,10 @@ const conformerOf = conformersBy(conformerOfSchema)
 const refereedOf = conformersBy((ast, ofCodec) => conformerOfSchema(refereed(ast), ofCodec))
 const censusOf = conformersBy(censusOfSchema)
 
-/** What a command has done to the keys of the filtered records within classes (`classKeys.ts`). */
+/** What a command has done to the keys of the filtered records (`classKeys.ts`). */
 export interface KeyChange {
-  /** The hashes of the added keys minus those of the removed ones. */
-  readonly sum: number
+  /** The hashes of the keys that the records within classes have gained, minus the lost ones. Undefined if there is no such record. */
+  readonly sum: number | undefined
   /** True if a key that its filter refuses is no longer in its place, with its value. */
   readonly hasLostStoredKey: boolean
 }
@@ -139,12 +139,13 @@ export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof not
   const count = (value: unknown, other: unknown, isPositional = false): KeyCensus => {
     const walk = new Walk("state").keepingKeys()
     const census = walk.census = new KeyCensus(filterRanksOf(codec), isPositional)
+    census.classes = Number(isPositional) // `make` of any Schema drops keys too, so all records count
     if (value !== nothing && !Object.is(value, other)) censusOf(codec)(value, other, walk)
     return census
   }
   try {
-    const [added, removed] = [count(after, before), count(before, after)]
-    return { sum: added.sum - removed.sum, hasLostStoredKey: count(before, after, true).refused.length > 0 }
+    const sum = hasClassFilter(codec) ? count(after, before).sum - count(before, after).sum : undefined
+    return { sum, hasLostStoredKey: count(before, after, true).refused.length > 0 }
   } catch (error) {
     if (error instanceof Misfit) return undefined
     throw error

@@ -19,6 +19,7 @@ import { ownFiltersOf, refuses, storedKeysOf } from "../schema/recordKeys.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
 import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
+import { instanceMakerOf } from "../schema/typeSide.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import { countingKeys, equalityOf } from "./classKeys.js"
@@ -312,10 +313,7 @@ const declaration = (ast: AST.Declaration, context: Context): Conform => {
       return date
   }
   const surrogate = Option.getOrUndefined(AST.getSurrogateAnnotation(ast))
-  if (surrogate !== undefined) {
-    const make = ast.encodeUnknown(...ast.typeParameters)
-    return instance(ast, surrogate, context, (fields) => make(fields, AST.defaultParseOption, ast))
-  }
+  if (surrogate !== undefined) return instance(ast, surrogate, context, instanceMakerOf(ast, surrogate))
   const schema = schemaOf(ast)
   return schema === undefined ? whole(ast) : context.go(schema)
 }
@@ -387,7 +385,25 @@ const transformation = (ast: AST.Transformation, context: Context): Conform => {
   if (isParsed) return whole(ast, (compile) => throughSchema(ast, compile))
   if (to._tag !== "Declaration") return isDefect(ast) ? whole(ast) : go(structOf(ast) ?? to)
   const container = containerOf(ast)
-  return container._tag === "Declaration" && isKnown(container) ? go(container) : whole(ast)
+  return container._tag === "Declaration" && isKnown(container) ? go(container) : unwrapping(ast, go)
+}
+
+/** A positional census looks into the value that a transformation encodes, so that only its refused keys must stay. */
+const unwrapping = (ast: AST.Transformation, go: Part): Conform => {
+  const [{ transformation }, opaque, inner] = [ast, whole(ast), lazily(() => go(ast.from))]
+  if (!AST.isFinalTransformation(transformation) || hasKeyFilterIn(ast.to)) return opaque
+  const unwrapped = (value: unknown): unknown => {
+    const encoded: unknown = Either.getOrUndefined(
+      Either.try(() => transformation.encode(value, AST.defaultParseOption, ast, value))
+    )
+    return Either.isEither(encoded) && Either.isRight(encoded) ? Sides.right(encoded) : nothing
+  }
+  return (value, before, walk) => {
+    const content = walk.census?.isPositional === true ? unwrapped(value) : nothing
+    if (content === nothing) return opaque(value, before, walk)
+    inner(content, before === nothing ? nothing : unwrapped(before), walk)
+    return value
+  }
 }
 
 /** A transformation of the user may make other elements of those that it decodes. */

@@ -27,6 +27,12 @@ export const mayHaveKeyFilter = (root: Described): boolean =>
 export const isFilteredRecord = ({ entries }: Struct<Described>): boolean =>
   entries !== undefined && bare(follow(entries.key)).rules.some(isOwnFilter)
 
+export const hasClass = (root: Described): boolean =>
+  placesIn(root).some(({ node }) => {
+    const { shape } = bare(node).base
+    return shape.kind === "struct" && shape.class !== undefined
+  })
+
 export interface Sums {
   readonly inClasses: number
   readonly elsewhere: number

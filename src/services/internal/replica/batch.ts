@@ -25,13 +25,25 @@ export interface Versioned<S> {
 /** Reads the commands of a batch. Throws `CodecError` if the bytes are not exactly those commands. */
 export type Decode<C> = (bytes: Uint8Array, size: number) => ReadonlyArray<C>
 
-/**
- * How the Schema against which the states of a batch are checked differs from that of this node. In PBFT the results are checked
- * too, and may be the only part that is narrower.
- */
-export type OtherState =
-  | { readonly _tag: "Narrower"; readonly check: Conform | undefined; readonly checkResult?: Conform | undefined }
-  | { readonly _tag: "Wider" }
+/** How a Schema of another release differs from that of this node, apart from its filters. */
+export type OtherState = { readonly _tag: "Narrower"; readonly check: Conform } | { readonly _tag: "Wider" }
+
+/** How the Schemas under which a batch was proposed differ from those of this node (`upgrade/stateTypes.ts`). */
+export interface OtherTypes {
+  readonly state?: OtherState | undefined
+  /** Only in PBFT, whose members must agree on their results too. */
+  readonly result?: OtherState | undefined
+  /** Set if the constructors of Schemas, which `apply` may call, accept other values there. */
+  readonly constructors?: OtherConstructors | undefined
+}
+
+export interface OtherConstructors {
+  /** Each throws `Misfit` for a value that only the constructors of this node accept. */
+  readonly checkState: Conform | undefined
+  readonly checkResult: Conform | undefined
+  /** True if those of the other release accept a value that these refuse. */
+  readonly areLooser: boolean
+}
 
 /** Values that another Schema wrote. */
 export interface Foreign<C> {
@@ -42,8 +54,8 @@ export interface Foreign<C> {
   /** Whether this node gives defaults to its commands. */
   readonly isConverted?: boolean
   readonly decode: Decode<C>
-  /** The Schema of the state in a version (`upgrade/stateTypes.ts`), if it differs. */
-  readonly stateAt?: (version: number) => OtherState | undefined
+  /** Its Schemas in a version, if they differ. */
+  readonly typesAt?: (version: number) => OtherTypes | undefined
   /** The `minVersion` of the release that wrote them, if it may differ. */
   readonly minVersion?: number
   /** True if that release has removed a filter on keys which this one has, and the state has such a filter within a class. */
@@ -144,6 +156,9 @@ export class Thrown {
 
   constructor(readonly detail: string) {}
 }
+
+/** Replaces a result if a Schema has refused a value, in the check of the state or in a constructor that `apply` has called. */
+export class Invalid extends Thrown {}
 
 /** Replaces a result that the Schema of this node cannot represent. The command was executed. */
 export class Unreadable extends Thrown {

@@ -4,17 +4,27 @@
  * @internal
  */
 import { PageLost } from "../../../core/Pages.js"
+import { isValidationError } from "../../../edition/Schemas.js"
 import { type Codec, combine, Reader, type Writer } from "../../../network/Codec.js"
 import { NodeHalted } from "../../../node/NodeError.js"
 import type { Kept, Session, Sessions } from "../../../protocols/replication/Sessions.js"
 import type { Image, StateMachine } from "../../../protocols/replication/Types.js"
 import { StorageCorrupt, StorageFailed } from "../../../storage/StorageError.js"
 import type { Machine } from "../../ReplicatedStateMachine.js"
-import { type Batch, executable, Results, resultsCodec, Thrown, type Versioned } from "./batch.js"
+import {
+  type Batch,
+  executable,
+  Invalid,
+  type OtherTypes,
+  Results,
+  resultsCodec,
+  Thrown,
+  type Versioned
+} from "./batch.js"
 import { caught } from "./caught.js"
 import { type Control, controlOf } from "./controlEntries.js"
-import { mustFail } from "./outcomes/verdicts.js"
-import { isCheckedAt } from "./sequences.js"
+import { mustFail, noteInvalidValue } from "./outcomes/verdicts.js"
+import { isCheckedAt, voteAt } from "./sequences.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
 import { storedState } from "./snapshot/storedState.js"
@@ -23,7 +33,7 @@ import { migrated } from "./upgrade/migration.js"
 import { type SchemaHistory, schemaHistoryCodec } from "./upgrade/schemaHistory.js"
 import { imagesOfStages } from "./upgrade/stagedCodecs.js"
 import { machineAt } from "./upgrade/stages.js"
-import { checking, Undecided } from "./values/check.js"
+import { checking, Undecided, Unstorable } from "./values/check.js"
 
 /**
  * The answer to a mark. The first reader can take the state at its position. Afterwards it keeps no state in memory.
@@ -82,7 +92,7 @@ const oneByOne = <S, C, R>(
   const results = commands.map((command, i): R | Thrown => {
     try {
       const [next, result] = apply(state, command, version, revision + executed + 1)
-      if (mustFail(i)) return new Thrown("the filter on keys of another release has refused the command")
+      if (mustFail(i)) return new Thrown("a filter of another release has refused the command")
       state = next
       executed++
       return result
@@ -90,8 +100,9 @@ const oneByOne = <S, C, R>(
       if (error instanceof PageLost) throw incomplete(name, error)
       if (error instanceof StorageFailed || error instanceof StorageCorrupt) throw error // a state on disk
       if (error instanceof Undecided) throw error
+      if (isValidationError(error)) noteInvalidValue()
       caught.report(error, "`apply` of a machine")
-      return new Thrown(textOf(error))
+      return new (error instanceof Unstorable || isValidationError(error) ? Invalid : Thrown)(textOf(error))
     }
   })
   return { state, executed, results }
@@ -224,6 +235,20 @@ const imageOfStage = <S, C, R>(machine: Machine<S, C, R>, schemaHistory: SchemaH
     (head, state, sessions) => ({ state: { state, ...head }, sessions })
   )
 
+/** The Schemas under which a batch is checked, if they differ from those of this node. */
+const typesOf = <S, C, R>(
+  { version: highest = 1 }: Machine<S, C, R>,
+  { foreign }: Batch<C>,
+  version: number,
+  sequence: number
+): OtherTypes | undefined => {
+  const types = foreign?.typesAt?.(version)
+  // a vote decides the batch, or `apply` has promised to behave as the earlier release does
+  return types !== undefined && (voteAt(sequence) === "required" || version < highest)
+    ? { ...types, constructors: undefined }
+    : types
+}
+
 /** Images that may be in pages: the location of the pages, and how to read them under the Schemas that wrote them. */
 export interface Paging<S, R> {
   readonly images: PagedImages
@@ -272,7 +297,7 @@ export const batched = <S, C, R>(
         return { state: { ...before, revision: before.revision + result.executed }, result }
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
-      const other = batch.foreign?.stateAt?.(before.version)
+      const other = typesOf(machine, batch, before.version, sequence)
       const rules = !isCheckedAt(sequence) ? machine : other === undefined ? checked : checking(machine, other)
       const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
         oneByOne(rules, before, commands)

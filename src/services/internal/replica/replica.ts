@@ -266,6 +266,7 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
   client: { readonly stop: () => void; readonly reads: { readonly seen: number } }
 ): Effect.Effect<void> => {
   const { lastDisputable } = layout.outcomes
+  if (layout.schemaTags?.hasEarlierSynod() === true) layout.cleanStop.endBesideEarlierSynod()
   if (checkpointed !== undefined && lastDisputable > 0) {
     return reachCheckpoint(host.request, () => {
       const state = host.state()

@@ -132,7 +132,8 @@ const maxMissedReads = 4
 
 /**
  * The stop of a PBFT member, which cannot take a snapshot alone. The members sign a checkpoint after a fixed number of requests, so
- * it fills the rest with reads. Its next start then repeats no batch whose outcome another release might not reproduce.
+ * it fills the rest with reads. Its next start then repeats none of the commands before the stop, which another release might decide
+ * otherwise.
  */
 export const reachCheckpoint = (ask: Ask, isReached: () => boolean): Effect.Effect<void> =>
   Effect.gen(function*() {
@@ -141,7 +142,12 @@ export const reachCheckpoint = (ask: Ask, isReached: () => boolean): Effect.Effe
     const isDue = () => !isOver && !isReached()
     for (let missed = 0; missed < maxMissedReads && isDue();) missed = (yield* catchUp(ask)) ? 0 : missed + 1
     clearTimeout(timer)
+    if (!isReached()) yield* Effect.logWarning(missedCheckpoint)
   })
+
+const missedCheckpoint =
+  "this PBFT member stops without a checkpoint, because too few members have answered. It will " +
+  "execute its last commands again, so start it with the same release"
 
 /** The functions of its node that a stop uses. */
 interface Shutdown {

@@ -55,7 +55,7 @@ export class Lookahead<S, C, R> {
   /** The node continues from the snapshot at this position, or from the beginning. */
   onLoad(from: number): void {
     const { outcomes, written } = this
-    if (!written.mayDrop || !written.texts.some(mayRecordOutcomes)) return
+    if (!written.mayDrop || !(written.texts.some(mayRecordOutcomes) || written.knowsOtherConstructors)) return
     const empty = {
       seen: new Set<string>(),
       pages: [],

@@ -53,7 +53,8 @@ export const sharedLog = <S, C, R>(
     sizeOf: ({ bytes, foreign }) => bytes.length + (foreign?.mark.length ?? 0)
   })
   const [plain, { outcomes }] = [SharedLog.protocol(config), written]
-  outcomes.canRewind = outcomes.port.hasKeyFilter || (written.mayDrop && written.texts.some(declaresKeyFilter))
+  outcomes.canRewind = outcomes.port.hasKeyFilter || written.knowsOtherConstructors ||
+    (written.mayDrop && written.texts.some(declaresKeyFilter))
   return {
     name: "shared log",
     protocol: halting(outcomes.canRewind ? rewinding(config, plain, outcomes) : plain),

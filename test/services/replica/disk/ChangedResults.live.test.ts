@@ -46,25 +46,56 @@ const story = (name, nodes, body) =>
 
 const statusWhen = (replica, until) => Effect.repeat(Effect.delay(replica.status, 20), { until })
 
-for (const [edit, before, after] of [["wider", whole, fractional], ["narrower", fractional, whole]]) {
-  story(`a ${edit} result is refused at each start, and the earlier release still opens`, ["a"], function*(start) {
+const withHalf = (fields) => ({
+  ...adding(Schema.Struct(fields)),
+  apply: (...given) => ({ sum: whole.apply(...given) })
+})
+const [sum, sumAndHalf] = [
+  withHalf({ sum: Schema.Int }),
+  withHalf({ sum: Schema.Int, half: Schema.optional(Schema.Int) })
+]
+
+const edits = [
+  ["a wider result", whole, fractional, "Raise `version`"],
+  ["a new field", sum, sumAndHalf, "Raise `version`"],
+  ["a removed field", sumAndHalf, sum, "Raise `version`"],
+  ["a narrower result with a new version", fractional, adding(Schema.Int, 2), "Declare a `migration`"],
+  ["another type", whole, adding(Schema.String), "Declare a `migration`"]
+]
+
+for (const [edit, before, after, advice] of edits) {
+  story(`${edit} is refused at each start, and the earlier release still opens`, ["a"], function*(start) {
     yield* (yield* start("a", before)).propose(2)
     for (let attempt = 0; attempt < 2; attempt++) {
-      expect((yield* Effect.flip(start("a", after))).message).toContain("Raise `version`")
+      expect((yield* Effect.flip(start("a", after))).message).toContain(advice)
     }
-    expect(yield* (yield* start("a", before)).propose(1)).toBe(3)
+    expect(yield* (yield* start("a", before)).read((map) => map.get("sum"))).toBe("2")
   })
 }
 
-story("a new version admits a wider result once, and not the next one", ["a"], function*(start) {
+story("a migration admits a narrower result", ["a"], function*(start) {
+  yield* (yield* start("a", fractional)).propose(2)
+  const migration = { from: fractional, state: () => {}, result: Math.round }
+  expect(yield* (yield* start("a", { ...whole, version: 2, migration })).propose(1)).toBe(3)
+})
+
+story("a node goes back before the switch, and then needs the version again", ["a", "b", "c"], function*(start) {
+  const [a] = yield* Effect.forEach(["a", "b", "c"], (node) => start(node, whole))
+  yield* a.propose(2)
+  for (const release of [whole, adding(Schema.Number, 2), whole]) yield* (yield* start("c", release)).propose(1)
+  expect((yield* Effect.flip(start("c", fractional))).message).toContain("Raise `version`")
+})
+
+story("a new version admits a wider result, and no further edit within that version", ["a"], function*(start) {
   yield* (yield* start("a", whole)).propose(2)
   const replica = yield* start("a", adding(Schema.Number, 2))
   yield* statusWhen(replica, ({ version }) => version === 2)
   expect(yield* replica.propose(0.5)).toBe(2.5)
+  expect((yield* Effect.flip(start("a", adding(Schema.Int, 2)))).message).toContain("Declare a `migration`")
   expect((yield* Effect.flip(start("a", adding(Schema.NullOr(Schema.Number), 2)))).message).toContain("Raise `version`")
 })
 
-story("the token admits one edit, and the node can go back without it", ["a"], function*(start) {
+story("the token admits one edit in both directions", ["a"], function*(start) {
   onTestFinished(() => void vi.unstubAllEnvs())
   yield* (yield* start("a", whole)).propose(2)
   vi.stubEnv(
@@ -73,7 +104,6 @@ story("the token admits one edit, and the node can go back without it", ["a"], f
   )
   expect(yield* (yield* start("a", fractional)).propose(1)).toBe(3)
   expect((yield* Effect.flip(start("a", adding(Schema.NullOr(Schema.Number))))).message).toContain("Raise `version`")
-  vi.unstubAllEnvs()
   expect(yield* (yield* start("a", whole)).propose(1)).toBe(4)
 })
 
@@ -84,5 +114,7 @@ story("a member without data joins with a wider result only under a new version"
   const blank = yield* start("c", fractional, { isBlank: true })
   const { problem } = yield* statusWhen(blank, ({ problem }) => problem?.includes("result"))
   expect(problem).toContain("Raise `version`")
-  expect(yield* (yield* start("c", adding(Schema.Number, 2))).read((map) => map.get("sum"))).toBe("2")
+  for (const release of [whole, adding(Schema.Number, 2)]) {
+    expect(yield* (yield* start("c", release)).read((map) => map.get("sum"))).toBe("2")
+  }
 })

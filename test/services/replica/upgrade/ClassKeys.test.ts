@@ -20,6 +20,11 @@ const classOf = (limit, fields = {}) => {
 const places = {
   "as the state": [(one) => one, (one) => one, (one) => one],
   "in an array": [Schema.Array, (one) => [one], ([one]) => one],
+  "in a class": [
+    (inner) => Schema.Class("Outer")({ inner }),
+    (inner) => ({ inner }),
+    ({ inner }) => inner
+  ],
   "in a HashMap": [
     (value) => Schema.HashMap({ key: Schema.String, value }),
     (one) => HashMap.make(["only", one]),
@@ -258,7 +263,7 @@ for (const [name, [schemaOf, make]] of Object.entries(holders)) {
   )
 }
 
-it("a transformation around classes with a refused key must keep its encoding", () => {
+it("a transformation around classes with a refused key must keep that key in its place", () => {
   const Holder = classOf(3)
   const [schemaOf, wrap] = places["in a transformation"]
   const codec = Codec.fromSchema(schemaOf(Schema.Array(Holder)))

@@ -99,11 +99,10 @@ for (const [place, shape] of shapes) {
     yield* start("a", release(9, "Key", shape))
     yield* Effect.forEach(["a", "long"], (key) => at("a").propose(key))
     yield* restart("a", release(3, "Key", shape))
-    // in a class, a new value of the key might belong to another instance, and hide what a constructor has dropped
-    const mayChange = place !== "in a class"
-    expect(Exit.isSuccess(yield* Effect.exit(at("a").propose("long")))).toBe(mayChange)
+    // a new value of the key might belong to another record, and hide what a constructor has dropped
+    expect(Exit.isSuccess(yield* Effect.exit(at("a").propose("long")))).toBe(false)
     yield* Effect.zipRight(at("a").propose("b"), Effect.exit(at("a").propose("much too long")))
-    expect(yield* at("a").read(shape.unwrap)).toEqual({ a: 1, b: 1, long: mayChange ? 2 : 1 })
+    expect(yield* at("a").read(shape.unwrap)).toEqual({ a: 1, b: 1, long: 1 })
     yield* restart("a", release(3, "Key", shape))
     expect(yield* keysAt(["a"], shape)).toEqual([["a", "b", "long"]])
   })

@@ -1,7 +1,7 @@
 /** After a type of the state was widened, all PBFT members still check each batch against one Schema. */
 import { Cause, Effect, Exit, Fiber, Random, Schema, Stream } from "effect"
 import { ReplicatedStateMachine } from "synod"
-import { expect } from "vitest"
+import { expect, onTestFinished, vi } from "vitest"
 import { isCheckedAt, schemaTagAt, sequenceAfter, voteAt } from "../../../../src/services/internal/replica/sequences.js"
 import { it } from "../../../simulated.js"
 import { foundations, storyOn } from "./mixedClusters.js"
@@ -26,16 +26,18 @@ function* expectEverywhere({ at, stopped }, letters) {
   expect(states).toEqual(members.map(() => letters))
 }
 
-story("a wider value fails at all members until each has the wider Schema", function*(nodes) {
+story("a wider value fails at all members while more than f have the earlier Schema", function*(nodes) {
   yield* nodes.startAll(() => narrow)
   const answers = []
   for (const node of members) {
     yield* Effect.zipRight(nodes.restart(node, wide), Effect.sleep(1_000))
     answers.push(yield* isExecuted(nodes.at(node), "e"))
+    // the last member with the earlier Schema cannot store the value
+    expect(Object.keys(yield* nodes.stopped)).toEqual(node === "c" ? ["d"] : [])
   }
-  expect(answers).toEqual([false, false, false, true])
+  expect(answers).toEqual([false, false, true, true])
   yield* nodes.deploy(wide)
-  yield* expectEverywhere(nodes, "abcde")
+  yield* expectEverywhere(nodes, "abcdee")
 })
 
 story("a command that has failed while a member was down fails there too", function*(nodes) {
@@ -67,6 +69,19 @@ story("a narrow member also stops if the others have gone on to a Schema that it
   expect(Object.keys(yield* nodes.stopped)).toEqual(["d"])
 })
 
+story("a member that cannot read a checkpoint says so, whether it is its own or that of the others", function*(nodes) {
+  yield* Effect.all([
+    nodes.startAll(() => narrow),
+    nodes.deploy(wide),
+    Effect.suspend(() => nodes.at("a").propose("e"))
+  ])
+  expect((yield* Effect.flip(nodes.restart("d", narrow))).message).toContain("the Schemas of this node lack")
+  yield* Effect.all([nodes.stop("d"), nodes.wipe("d"), nodes.start("d", narrow)])
+  expect(yield* nodes.stopped).toEqual({ d: expect.stringContaining("the checkpoint has a value") })
+  // one member that has declared the earlier Schema restricts nobody
+  expect(yield* isExecuted(nodes.at("b"), "e")).toBe(true)
+})
+
 story("the members can go back after a command that no Schema accepts", function*(nodes) {
   yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
   expect(yield* isExecuted(nodes.at("a"), "z")).toBe(false)
@@ -91,7 +106,26 @@ story("two members of each release reach their checkpoints after commands that h
   yield* expectEverywhere(nodes, `abcd${"a".repeat(100)}`)
 })
 
-story("a wider result is unreadable at all members until each has the wider Schema", function*(nodes) {
+story("members whose errors have other words reach their checkpoints", function*(nodes) {
+  const worded = (words) => ({
+    ...narrow,
+    apply: (all, letter) => {
+      if (letter === "none") throw new Error(words)
+      return narrow.apply(all, letter)
+    }
+  })
+  yield* nodes.startAll((node) => worded(node < "c" ? "no funds" : "too few funds"))
+  expect(Cause.squash(yield* Effect.flip(Effect.sandbox(nodes.at("d").propose("none")))).message).toContain("too few")
+  yield* proposeMany(nodes.at("c"), "a")
+})
+
+story("a clean stop of all members leaves no command to another `apply`", function*(nodes) {
+  yield* Effect.all([nodes.startAll(() => narrow), Effect.forEach(members, nodes.stop)])
+  yield* Effect.forEach(members, (node) => nodes.start(node, { ...narrow, apply: (all) => [[...all, "a"], 1] }))
+  yield* expectEverywhere(nodes, "abcd")
+})
+
+story("a wider result is unreadable at all members while more than f have the earlier Schema", function*(nodes) {
   const echo = (...literals) =>
     ReplicatedStateMachine.machine("echo", {
       command: Schema.String,
@@ -106,13 +140,18 @@ story("a wider result is unreadable at all members until each has the wider Sche
   expect(Cause.squash(failure)._tag).toBe("ResultUnreadable")
   yield* Effect.zipRight(proposeMany(nodes.at("c"), "a"), nodes.deploy(echo("e")))
   expect([yield* nodes.at("a").propose("e"), yield* nodes.at("d").read((count) => count)]).toEqual(["e", 106])
+  yield* nodes.kill("d")
+  const refusal = yield* Effect.match(nodes.start("d", echo()), { onFailure: String, onSuccess: () => undefined })
+  expect(refusal ?? (yield* nodes.stopped).d).toContain("proposed under a wider Schema")
 })
 
 for (const [letter, letters] of [["e", "abcda"], ["b", "abcdba"]]) {
   story(`a blank member shows the state of the others after "${letter}" under a tag it never had`, function*(nodes) {
     yield* nodes.startAll(() => narrow)
-    yield* Effect.forEach(["a", "b", "c"], (node) => Effect.delay(nodes.restart(node, wide), 500))
-    yield* Effect.zipRight(Effect.delay(isExecuted(nodes.at("a"), letter), 1_000), nodes.at("a").propose("a"))
+    yield* Effect.zipRight(isExecuted(nodes.at("a"), letter), nodes.at("a").propose("a"))
+    for (const node of ["a", "b", "c"]) {
+      yield* Effect.all([nodes.kill(node), nodes.start(node, wide), Effect.sleep(500)])
+    }
     yield* Effect.all([nodes.kill("d"), nodes.wipe("d"), nodes.start("d", wide)])
     const watched = yield* Effect.fork(Stream.runCollect(Stream.takeUntil(
       Stream.catchAll(nodes.at("d").watch({ from: 5 }), () => Stream.empty),
@@ -143,6 +182,19 @@ story("a failure outlasts a kill of the members that have only believed its tag"
   yield* expectEverywhere(nodes, "abcd")
 })
 
+story("a failure in a deploy costs a vote, and no checkpoint", function*(nodes) {
+  yield* Effect.all([nodes.startAll(() => narrow), Effect.suspend(() => nodes.restart("a", wide)), Effect.sleep(1_000)])
+  const commitIndex = Effect.map(nodes.at("b").status, (status) => status.commitIndex)
+  const [first, , second, , third] = yield* Effect.all([
+    commitIndex,
+    nodes.at("b").propose("a"),
+    commitIndex,
+    isExecuted(nodes.at("b"), "e"),
+    commitIndex
+  ])
+  expect(third - second).toBeLessThan(10 * (second - first))
+})
+
 story("a wider Schema does not start on commands that a cluster with Synod 0.4.0 has left", function*(nodes) {
   nodes.earlier.add("d")
   yield* nodes.startAll(() => narrow)
@@ -158,6 +210,20 @@ story("a wider Schema does not start on commands that a cluster with Synod 0.4.0
   yield* nodes.at("a").propose("e")
   yield* expectEverywhere(nodes, "abcde")
 })
+
+story(
+  "a wider Schema does not start after a clean stop beside Synod 0.4.0, unless an operator insists",
+  function*(nodes) {
+    onTestFinished(() => void vi.unstubAllEnvs())
+    nodes.earlier.add("d")
+    yield* nodes.startAll(() => narrow)
+    const { message } = yield* Effect.flip(nodes.restart("a", wide))
+    expect(message).toContain("First give all members this version")
+    vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=(\S+)/.exec(message)[1])
+    yield* nodes.restart("a", wide)
+    yield* expectEverywhere(nodes, "abcd")
+  }
+)
 
 story("a wider member that catches up on a failed command without a tag does not execute it", function*(nodes) {
   yield* Effect.zipRight(nodes.startAll(() => narrow), Effect.suspend(() => nodes.stop("d")))
@@ -177,7 +243,7 @@ story("law: through kills, lost folders and deploys, each read has exactly the e
     const [at, letter] = [yield* pick(members.filter((one) => one !== node)), yield* pick([..."aef"])]
     const exit = yield* Effect.exit(nodes.at(at).propose(letter, options))
     yield* Effect.sleep(300)
-    // a member that has lost its folder may not know the narrowest Schema, and the last member with that one then stops
+    // the last member with a narrower Schema stops at a wider value
     for (const other of members.filter((one) => one !== node)) {
       const { problem } = yield* nodes.at(other).status
       if (problem?.includes("proposed under a wider Schema")) yield* nodes.restart(other, upgrade(other, 2))

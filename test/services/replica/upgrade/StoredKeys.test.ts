@@ -1,4 +1,4 @@
-/** A key that a wider filter has admitted stays wherever a command puts it, and the narrower filter holds for all others. */
+/** A key that a wider filter has admitted stays in its place and can be copied, and the narrower filter holds for all others. */
 import { Effect, Exit, Layer, Schema } from "effect"
 import { LogConsensus, MemoryLog, ReplicatedStateMachine, SharedLog } from "synod"
 import { expect } from "vitest"
@@ -22,7 +22,7 @@ const listOf = (key, { schemaOf, unwrap, wrap }) =>
       const edits = {
         fill: () => [{ a: 1, long: 7 }, { a: 2 }, { a: 3 }].map(wrap),
         swap: () => [second, first, ...rest],
-        copy: () => [...all, second],
+        copy: () => [...all, first],
         clear: () => [wrap({ a: 0 })]
       }
       return [edits[command]?.() ?? [wrap({ ...unwrap(first), [command]: 1 }), ...all.slice(1)], 1]
@@ -37,11 +37,16 @@ for (const [place, shape] of shapes) {
     yield* Effect.forEach(names, (node) => start(node, wide))
     yield* Effect.all([at("a").propose("fill"), Effect.sleep(500), Effect.forEach(names, stop)])
     yield* Effect.forEach(names, (node) => start(node, narrow))
-    yield* Effect.forEach(["swap", "copy"], (command) => at("a").propose(command))
+    for (const command of ["swap", "clear"]) {
+      expect(Exit.isSuccess(yield* Effect.exit(at("a").propose(command)))).toBe(false)
+    }
+    yield* at("a").propose("copy")
     yield* Effect.all([Effect.delay(restart("c", narrow), 500), Effect.delay(at("a").propose("copy"), 1_000)])
-    expect(yield* states).toEqual(names.map(() => [undefined, 7, undefined, 7, 7]))
+    expect(yield* states).toEqual(names.map(() => [7, undefined, undefined, 7, 7]))
     // once the state has lost the key, it is a new one for all, also for a node that has never seen it
-    yield* Effect.all([at("a").propose("clear"), Effect.delay(restart("c", narrow), 500), Effect.sleep(1_000)])
+    yield* Effect.all([Effect.forEach(names, stop), Effect.forEach(names, (node) => start(node, wide))])
+    yield* Effect.all([at("a").propose("clear"), Effect.sleep(500), Effect.forEach(names, stop)])
+    yield* Effect.forEach(names, (node) => start(node, narrow))
     yield* Effect.exit(at("a").propose("long"))
     expect(yield* states).toEqual(names.map(() => [undefined]))
   })
@@ -77,6 +82,25 @@ for (const order of [(members) => members, (members) => members.toReversed()]) {
     expect(yield* Effect.delay(isExecuted("record"), 1_000)).toBe(false)
   })
 }
+
+story("`make` of a struct cannot drop a stored key", function*() {
+  const { restart, start } = yield* cluster("Raft", (yield* memory).ground, { nodes: ["a"] })
+  const making = (limit) => {
+    const state = Schema.Struct({ record: recordOf(keyOf(limit)) })
+    const apply = ({ record }, key) => [state.make({ record: { ...record, [key]: 1 } }), 1]
+    return ReplicatedStateMachine.machine("keys", {
+      command: Schema.String,
+      result: Schema.Int,
+      state,
+      initial: { record: {} },
+      apply
+    })
+  }
+  yield* (yield* start("a", making(9))).propose("long")
+  const replica = yield* restart("a", making(3))
+  expect(Exit.isSuccess(yield* Effect.exit(replica.propose("b")))).toBe(false)
+  expect(yield* replica.read(({ record }) => record)).toEqual({ long: 1 })
+})
 
 story("only the first refused command visits the whole state", function*() {
   let tests = 0

@@ -70,11 +70,12 @@ export const withLongMessages = (network: NetworkService, { nodes, snapshotEvery
 
 /** Takes the orders after the last checkpoint. Throws `CodecError` if this release must not execute them again. */
 const prepareReplay = <S, C, R>(written: SchemaReader<S, C, R>, orders: ReadonlyArray<Order<Batch<C>>>): void => {
-  const { outcomes, previous, schemaTags } = written
+  const { cleanStop, machine, outcomes, previous, schemaTags } = written
   const commands = orders.flatMap(({ operation, origin }) =>
     operation._tag === "Command" ? { ...operation, origin } : []
   )
-  schemaTags?.assertStartable(previous, commands.some(({ command, sequence }) => isUntagged(command, sequence)))
+  const hasUntagged = commands.some(({ command, sequence }) => isUntagged(command, sequence))
+  schemaTags?.assertStartable(machine.name, previous, hasUntagged || cleanStop.earlier?.hadEarlierSynod === true)
   outcomes.clear()
   const note = outcomes.readAhead(0)
   for (const { command, origin } of commands) note(command, 0, origin)

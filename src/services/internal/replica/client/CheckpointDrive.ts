@@ -35,10 +35,9 @@ export class CheckpointDrive {
     if (first === undefined || waiting?.guess !== first || this.port.now() - waiting.since < patienceMillis) {
       return undefined
     }
-    return `some members may not know the Schemas under which the commands at log index ${first.index} were ` +
-      "proposed, so this node serves again when a checkpoint has confirmed or replaced its state. That needs 2f + 1 " +
-      "members with equal states. If the wait lasts, start the members that are down, and give the earlier release to " +
-      "those that have never run it"
+    return `this node does not know the Schemas under which the commands at log index ${first.index} were proposed, ` +
+      "so it serves again when a checkpoint has confirmed or replaced its state. That needs 2f + 1 members with equal " +
+      "states. If the wait lasts, start the members that are down, or start this node with the release before its own"
   }
 
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */

@@ -92,10 +92,12 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   }
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
   const { outcomes, schemaTags } = layout
-  if (schemaTags !== undefined) schemaTags.declarations = declarations
-  const ignoresTags = ({ node }: { readonly node: NodeId }) =>
-    (host.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting
-  const needsVote = needsVoteWith(layout.text)
+  const hasEarlierSynod = () =>
+    recentMembers().some(({ node }) => (host.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting)
+  if (schemaTags !== undefined) Object.assign(schemaTags, { declarations, hasEarlierSynod })
+  const hasOtherKeyFilter = needsVoteWith(layout.text)
+  const needsVote = (declaration: string) =>
+    hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, host.state()?.machine.version ?? 1)
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
@@ -125,7 +127,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         const members = isCheckNeeded ? recentMembers() : []
         return (members.length > 0 || outcomes.port.hasKeyFilter) && members.every(({ node }) => checks(node))
       },
-      schemaTag: schemaTags && (() => recentMembers().some(ignoresTags) ? 0 : schemaTags.next()),
+      schemaTag: schemaTags && (() => schemaTags.next()),
       foreign: () => {
         const declared = isCheckNeeded ? declarations() : []
         return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine

@@ -1,7 +1,7 @@
 /**
- * The batches whose outcome a PBFT member may have to guess, because it does not know the Schemas that decide them
- * (`../upgrade/SchemaTags.ts`). States may differ from there on. So callers, readers and watchers see nothing of such a batch until
- * the next checkpoint, which either has the digest of this node's state, or replaces it.
+ * The batches that a PBFT member has executed without knowing the Schemas that decide them (`../upgrade/SchemaTags.ts`). Its state
+ * may differ from that of the others from there on. So callers, readers and watchers see nothing of it until the next checkpoint,
+ * which either has the digest of this state, or replaces it.
  *
  * @internal
  */

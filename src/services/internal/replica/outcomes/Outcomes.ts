@@ -33,7 +33,7 @@ import type { Vote } from "../sequences.js"
 import { Ballots, type Signers } from "./Ballots.js"
 import { Guesses } from "./Guesses.js"
 import { type Decision, Tally } from "./Tally.js"
-import { mixed, Verdicts } from "./verdicts.js"
+import { failureList, mixed, Verdicts } from "./verdicts.js"
 
 /** The positions of the failed commands. A command whose result has no encoding was executed. */
 const failuresIn = ({ results }: Results<unknown>): ReadonlyArray<number> =>
@@ -47,12 +47,20 @@ const digestOf = (failed: ReadonlyArray<number>, { classKeys = 0, lost }: Verdic
 
 interface Executed {
   readonly result: Results<unknown>
+  /** In PBFT, an execution may ask for a vote that the proposer has not (`../upgrade/SchemaTags.ts`). */
+  readonly needsVote?: boolean | undefined
+  /** In PBFT, true if a checkpoint will confirm the execution before anybody sees it. It may then follow the vote of a liar. */
+  readonly isGuess?: boolean
 }
 
 const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
   const applied = verdicts.during(apply)
   const failed = failuresIn(applied.result)
-  return { applied, digest: digestOf(failed, verdicts), refused: verdicts.refusals(failed) }
+  return {
+    applied,
+    digest: digestOf(failed, verdicts),
+    refused: applied.needsVote === true ? failureList(failed) : verdicts.refusals(failed)
+  }
 }
 
 /** Ends the step in which a node learns that it was overruled on the batch at `index`. A shared log catches it. */
@@ -91,7 +99,7 @@ export class Outcomes {
   canRewind = false
   /** Otherwise an overruled node must restart. This is the index of the batch, until it does. */
   private restartFor: number | undefined
-  /** The index of the last batch that another release might refuse to replay: it had a vote, a state without an encoding, or no tag. */
+  /** In PBFT, the index of the last batch with commands of the application. Another release might decide them otherwise. */
   lastDisputable = 0
   /** In the order of the log. */
   unrecorded: Array<Unrecorded> = []
@@ -211,11 +219,12 @@ export class Outcomes {
    */
   execute<A extends Executed>(index: number, vote: Vote, before: Versioned<unknown> | undefined, apply: () => A): A {
     const [recorded, isVoting] = [this.recorded.get(index), this.votesOn(vote)]
-    if (recorded === undefined && !isVoting) return apply()
+    if (recorded === undefined && !isVoting && this.port.signers === undefined) return apply()
     const own = outcomeOf(apply, new Verdicts(this.port.signers === undefined ? "list" : "decide"))
     const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
-    const followed = isRight ? own : this.follow(index, recorded![0]!, apply)
-    const isHeld = isVoting && before !== undefined
+    const mayFollow = this.port.signers === undefined || own.applied.isGuess === true
+    const followed = isRight ? own : mayFollow ? this.follow(index, recorded![0]!, apply) : undefined
+    const isHeld = (isVoting || own.applied.needsVote === true) && before !== undefined
     this.hasGuessed ||= !isHeld && recorded === undefined
     // the cause may be an earlier batch on which the node is about to be overruled, and `confirm` comes to that one first
     if (followed === undefined && !(isHeld && (this.canRewind || this.needsRestart))) this.refuse(index, recorded![0]!)
@@ -227,7 +236,6 @@ export class Outcomes {
       this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally(index) })
       this.isOverruled = this.needsRestart
       this.isInUse = true
-      this.lastDisputable = index
     }
     return applied
   }
@@ -253,11 +261,11 @@ export class Outcomes {
 
   /** Executes a batch with the recorded refusals. Returns undefined if that does not give the recorded outcome. */
   private follow<A extends Executed>(index: number, { digest, refused, voter }: Decision, apply: () => A) {
-    if (refused === undefined || this.port.signers !== undefined) return undefined
+    if (refused === undefined) return undefined
     const followed = outcomeOf(apply, new Verdicts({ imposed: new Set(refused) }))
     if (followed.digest !== digest) return undefined
-    if (!this.hasWarned) {
-      const cause = ", so a filter on the keys of a record was removed, or has changed under its identifier"
+    if (!this.hasWarned && this.port.signers === undefined) {
+      const cause = ", so a filter of the Schemas was widened or removed, or has changed under its identifier"
       this.port.warn(
         `${differenceAt(index, voter)}${cause}. This node follows the recorded decisions. Give all nodes one release`
       )
@@ -322,7 +330,7 @@ export class Outcomes {
   }
 }
 
-const cause = ", so a filter on the keys of a record, a Schema around it, or `apply` has changed. Nothing was lost."
+const cause = ", so a filter, a Schema around it, or `apply` has changed. Nothing was lost."
 
 const differenceAt = (index: number, voter: string): string =>
   `this release decides the commands at log index ${index} in another way than the nodes that have recorded them, such as ${voter}`

@@ -104,8 +104,8 @@ export class Voter {
     const opponents = this.port.now() - this.oldest.since < disputeMillis ? [] : first.tally.opponentsOf(first.digest)
     if (opponents.length === 0) return undefined
     const names = opponents.join(", ")
-    return `this node decides the commands at log index ${first.index} in another way than ${names}, so a filter on ` +
-      "the keys of a record or `apply` has changed. No outcome has a majority yet. If that lasts, start the members " +
+    return `this node decides the commands at log index ${first.index} in another way than ${names}, so a filter ` +
+      "of the Schemas or `apply` has changed. No outcome has a majority yet. If that lasts, start the members " +
       "that are down, or give all members one release"
   }
 

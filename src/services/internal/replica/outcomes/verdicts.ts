@@ -18,6 +18,9 @@ export const mixed = (hash: number, number: number): number =>
 
 const failureAt = (position: number): number => mixed(1, -1 - position)
 
+/** The refusals that make the commands at these positions fail. */
+export const failureList = (failed: ReadonlyArray<number>): ReadonlyArray<number> => failed.map(failureAt)
+
 /** A value as it is stored, and the measure of the keys that filters have removed from it (`Walk.lost`). */
 export interface Conformed<A> {
   readonly value: A
@@ -46,6 +49,8 @@ export class Verdicts {
   private checks = 0
   private readonly listed = new Set<number>()
   private isAmbiguous = false
+  /** True if a constructor has refused a value in `apply`. One of another release may accept it. */
+  hasInvalidValue = false
 
   /** `mode` says whether the filters only decide, whether their refusals are listed too, or which refusals replace theirs. */
   constructor(private readonly mode: "decide" | "list" | { readonly imposed: ReadonlySet<number> }) {}
@@ -58,7 +63,7 @@ export class Verdicts {
     const { listed, mode } = this
     if (typeof mode === "object") return [...mode.imposed]
     if (mode === "decide" || this.isAmbiguous || listed.size > maxRefused) return undefined
-    return listed.size === 0 ? [] : [...listed, ...failed.map(failureAt)]
+    return listed.size === 0 && !this.hasInvalidValue ? [] : [...listed, ...failureList(failed)]
   }
 
   mustFail(position: number): boolean {
@@ -91,7 +96,7 @@ export class Verdicts {
       this.listed.add(id)
       throw new TypeError(lostStoredKey)
     }
-    this.classKeys = sum === 0 ? this.classKeys ?? 0 : mixed(this.classKeys ?? 0, sum)
+    if (sum !== undefined) this.classKeys = sum === 0 ? this.classKeys ?? 0 : mixed(this.classKeys ?? 0, sum)
   }
 
   /** Only a check in which a filter has refused something runs again under a referee, so other commands pay nothing. */
@@ -127,7 +132,7 @@ export class Verdicts {
 
 const lostStoredKey =
   "the command would remove a stored key that the filter of its record no longer accepts, or move or change it. The " +
-  "constructor of a class drops such keys silently, so this may be a loss. Go back to the earlier filter, or give the " +
+  "constructors of Schemas drop such keys silently, so this may be a loss. Go back to the earlier filter, or give the " +
   "new one another `identifier` and remove the keys in a `migration`"
 
 type Attempt<A> = Either.Either<Conformed<A>, unknown>
@@ -161,6 +166,10 @@ export const judged = <A>(check: Check<A>): A => (running ?? new Verdicts("decid
 /** Makes a change to the keys within classes a part of the running batch. Throws if the command must fail. */
 export const noteKeyChange = (change: KeyChange | undefined): void => {
   if (change !== undefined) (running ?? new Verdicts("decide")).noteKeyChange(change)
+}
+
+export const noteInvalidValue = (): void => {
+  if (running !== undefined) running.hasInvalidValue = true
 }
 
 /** True if the running batch follows a decision in which the command at this position has failed. */

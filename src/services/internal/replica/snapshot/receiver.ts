@@ -10,7 +10,7 @@ import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
-import { Reader } from "../../../../network/Codec.js"
+import { CodecError, Reader } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { renewed } from "../../../../protocols/replication/Images.js"
@@ -26,6 +26,7 @@ import type { Limits } from "../limits.js"
 import type { Machine } from "../machine.js"
 import { stillInUse } from "../upgrade/edits.js"
 import type { Layout } from "../upgrade/layout.js"
+import { unreadableCheckpoint } from "../upgrade/SchemaTags.js"
 import { type PagedImages, readReference, type Reference, sizeOf } from "./pagedImages.js"
 import * as Exchange from "./pageExchange.js"
 import * as Restorer from "./restore.js"
@@ -142,6 +143,8 @@ export const make = <S, C, R>(
     const { disk } = machine
     disk?.connect(links, limits.resultBytes)
     const failure = new TransferFailure(warn, now)
+    /** The PBFT members whose states this node could not decode. One of more than f is honest. */
+    const unreadable = new Set<NodeId>()
     const restorer = yield* Restorer.make<Versioned<S>, Results<R>>({
       restore: restorerOf(machine, layout, images, exchange, digests, { links, save, warn }),
       // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
@@ -149,6 +152,7 @@ export const make = <S, C, R>(
       kept: (restored) => {
         size.begin(restored.size)
         failure.end()
+        unreadable.clear()
         const cleaned = disk?.installed(restored.image.state.state) ?? Effect.void
         fork(Effect.catchAll(Effect.zipRight(images.kept(restored), cleaned), (error) =>
           Effect.sync(() => {
@@ -157,8 +161,12 @@ export const make = <S, C, R>(
       },
       isLoss: (error) =>
         error instanceof PageLost || error instanceof OtherStore || (digests !== undefined && !isOfStorage(error)),
-      lost: ({ data, from }, error) =>
-        failure.failed(from, sizeOrLength(data), error instanceof Error ? error.message : String(error)),
+      lost: ({ data, from }, error) => {
+        failure.failed(from, sizeOrLength(data), error instanceof Error ? error.message : String(error))
+        if (error instanceof CodecError && unreadable.add(from).size > (members().length - 1) / 3) {
+          crash(new NodeHalted({ detail: `machine ${machine.name}: ${unreadableCheckpoint(error)}` }))
+        }
+      },
       fail: crash,
       now
     })

@@ -19,7 +19,7 @@ import type { Loss } from "./layout.js"
 import { fillerOf, isConverted, isSameMeaning, lossOf, readerOf, resultReaderOf } from "./otherSchema.js"
 import { commandReaderOf } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
-import { compareStates, markWith, splitMark, type StateTypes, withResults } from "./stateTypes.js"
+import { compareConstructors, compareStates, isNarrower, markWith, splitMark, type StateTypes } from "./stateTypes.js"
 
 /** How a machine reads values of other Schemas. */
 interface Reading<C, R> {
@@ -31,6 +31,8 @@ interface Reading<C, R> {
 
 /** The prefix for the mark of a Schema that is older than that of the node that wrote the mark. */
 const older = "-"
+
+const wider = { _tag: "Wider" } as const
 
 /** Maximum number of remembered Schemas. Each was in use at some time of a rolling upgrade. */
 const maxKnown = 64
@@ -52,7 +54,7 @@ export class BatchReader<S, C, R> {
 
   /**
    * `previous` returns the Schemas of the journal, as far as it is read, unless they are those of this node. If `isSigned`, the
-   * replicas must agree on their results too, so these count as a part of the state.
+   * replicas must agree on their results too, so these are checked like the states.
    */
   constructor(
     private readonly machine: Machine<S, C, R>,
@@ -101,7 +103,7 @@ export class BatchReader<S, C, R> {
     let found: StateTypes | undefined
     for (const [, declaration] of declared) {
       const types = this.statesUnder(declaration)
-      if (types?.at(version)?._tag !== "Narrower") continue
+      if (types === undefined || !isNarrower(types.at(version))) continue
       if (found === undefined || this.isNarrower(types.text, found.text, version)) found = types
     }
     return found
@@ -114,19 +116,25 @@ export class BatchReader<S, C, R> {
 
   /** The same for a Schema of which nothing is known. Such a batch is only executed, and never encoded. */
   checkedUnderWider(): Foreign<C> {
-    return { mark: "", decode: commandsOf(this.machine.command), stateAt: () => ({ _tag: "Wider" }) }
+    return { mark: "", decode: commandsOf(this.machine.command), typesAt: () => ({ state: wider, result: wider }) }
   }
 
   /** True if a check against the Schemas of this text has the same outcome as one against those of this node. */
   isEquivalent(text: string): boolean {
-    return this.statesUnder(text) === undefined && !this.isNarrower(this.known.text, text, 1)
+    const types = this.statesUnder(text)
+    return types?.lacksClassFilter !== true && (types?.at(1)?.state ?? types?.at(1)?.result) === undefined
+  }
+
+  /** True if the constructors of a member with this declaration may decide a command in another way. */
+  hasOtherConstructors(declaration: string, version: number): boolean {
+    return this.statesUnder(declaration)?.at(version)?.constructors !== undefined
   }
 
   private isNarrower(one: string, other: string, version: number): boolean {
     return one !== other && cached(this.narrowings, `${version} ${one} ${other}`, () => {
       const [a, b] = [parse(one), parse(other)]
       const state = compareStates(partOf(a, version), partOf(b, version))
-      return withResults(state, this.isSigned ? compareStates(a.result, b.result) : undefined)?._tag === "Narrower"
+      return isNarrower({ state, result: this.isSigned ? compareStates(a.result, b.result) : undefined })
     })
   }
 
@@ -137,20 +145,32 @@ export class BatchReader<S, C, R> {
       const theirs = Either.getOrUndefined(Either.try(() => parse(text)))
       if (theirs === undefined) return undefined
       const versions = [1, ...[...theirs.migrations, ...this.known.own.migrations].map(([version]) => version)]
-      const result = this.isSigned ? theirs.result : null
-      const ofResults = result === this.known.own.result ? undefined : compareStates(result, this.machine.result)
+      const isInMemory = this.machine.isInitialFixed !== true
+      const result = isInMemory && theirs.result !== this.known.own.result ? theirs.result : null
+      const ofResults = this.isSigned ? compareStates(result, this.machine.result) : undefined
+      const firstWithResult = theirs.migrations.at(-1)?.[0] ?? 1
       const stages = versions.toSorted((a, b) => a - b).map((version) => {
         const description = partOf(theirs, version)
         const isOwn = description === partOf(this.known.own, version)
-        const { state } = machineAt(this.machine, version)
+        const { result: ownResult, state } = machineAt(this.machine, version)
+        const others = {
+          state: isOwn || !isInMemory ? null : description,
+          result: version < firstWithResult ? null : result
+        }
+        const types = {
+          state: isOwn ? undefined : compareStates(description, state),
+          result: ofResults,
+          constructors: compareConstructors(others, { state, result: ownResult })
+        }
         return {
           version,
-          other: withResults(isOwn ? undefined : compareStates(description, state), ofResults),
+          other: (types.state ?? types.result ?? types.constructors) === undefined ? undefined : types,
           isUnfiltered: !isOwn && hasClassFilter(state) &&
             removesKeyFilter(partOf(this.known.own, version), description)
         }
       })
       const { minVersion } = theirs
+      const hasResultCheck = stages.some(({ other }) => other?.constructors !== undefined)
       const lacksClassFilter = stages.some(({ isUnfiltered }) => isUnfiltered)
       const isSame = minVersion === this.known.own.minVersion && stages.every(({ other }) => other === undefined)
       return isSame && !lacksClassFilter ?
@@ -158,7 +178,11 @@ export class BatchReader<S, C, R> {
         {
           minVersion,
           lacksClassFilter,
-          text: textOf({ ...theirs, command: null, result }),
+          text: textOf({
+            ...theirs,
+            command: null,
+            result: isInMemory && (this.isSigned || hasResultCheck) ? theirs.result : null
+          }),
           at: (inForce) => stages.findLast(({ version }) => version <= inForce)?.other
         }
     })
@@ -170,7 +194,7 @@ export class BatchReader<S, C, R> {
       decode: commandsOf(this.machine.command),
       ...commands,
       mark: markWith(commands?.mark ?? this.known.own.command, types.text),
-      stateAt: types.at,
+      typesAt: types.at,
       minVersion: types.minVersion,
       lacksClassFilter: types.lacksClassFilter
     }

@@ -13,19 +13,34 @@ import type * as Scope from "effect/Scope"
 import { cut } from "../../../../node/internal/Fragments.js"
 import type { Journal } from "../../../../storage/Storage.js"
 
-const pattern = /^stopped cleanly after (\d+)$/
-const longestRecord = 64
+const pattern = /^stopped cleanly after (\d+) in version (\d+)( beside an earlier Synod)?$/
+const longestRecord = 96
+
+export interface Stop {
+  /** The highest version of the machine in the release that has stopped. */
+  readonly version: number
+  /** True if a PBFT member was known to ignore the tags of Schemas (`SchemaTags.ts`). */
+  readonly hadEarlierSynod: boolean
+}
 
 export class CleanStop {
+  /** Set if the last run of this node has recorded its stop. */
+  earlier: Stop | undefined
   /** The last index of the recovered log whose effects a caller of this node may have seen. */
   private seenEarlier = Infinity
-  private seen: number | undefined
+  private record: string | undefined
+
+  constructor(private readonly version: number) {}
 
   /** Reads the record of the last stop, and writes that of the next one before the journal closes. */
   open(journal: Journal): Effect.Effect<void, never, Scope.Scope> {
     return Effect.suspend(() => {
       const text = new TextDecoder().decode(journal.recovered.frames.at(-1)?.[1]?.subarray(0, longestRecord))
-      this.seenEarlier = Number(pattern.exec(text)?.[1] ?? Infinity)
+      const [, seen, version, beside] = pattern.exec(text) ?? []
+      this.seenEarlier = Number(seen ?? Infinity)
+      this.earlier = seen === undefined
+        ? undefined
+        : { version: Number(version), hadEarlierSynod: beside !== undefined }
       return Effect.addFinalizer(() => Effect.sync(() => this.write(journal)))
     })
   }
@@ -37,13 +52,18 @@ export class CleanStop {
 
   /** The node answers no further call, and its callers have seen nothing beyond this index since its start. */
   end(index: number): void {
-    this.seen = Math.max(index, this.seenEarlier)
+    this.record = `stopped cleanly after ${Math.max(index, this.seenEarlier)} in version ${this.version}`
+  }
+
+  /** The stop of a PBFT member, whose starts do not ask what callers have seen. */
+  endBesideEarlierSynod(): void {
+    this.record = `stopped cleanly after 0 in version ${this.version} beside an earlier Synod`
   }
 
   /** If the record is lost, the next start only takes the stop for a kill. */
   private write(journal: Journal): void {
-    if (this.seen === undefined) return
-    const bytes = new TextEncoder().encode(`stopped cleanly after ${this.seen}.`)
+    if (this.record === undefined) return
+    const bytes = new TextEncoder().encode(`${this.record}.`)
     journal.unsafeAppend(cut(bytes, 0, bytes.length - 1), () => {})
   }
 }

@@ -7,8 +7,8 @@
  * start again with a release that has the field.
  *
  * A node whose data never had the field looks like any member that is not upgraded yet. But if its release is new to it, and
- * has something that the member with the field lacks, the two come from different branches. It then stops too. So does a node
- * without data whose results on disk differ from those of a member (`DiskResults.ts`).
+ * has something that the member with the field lacks, the two come from different branches. It then stops too. So does any
+ * starting node whose results on disk differ from those of a member (`DiskResults.ts`).
  *
  * @internal
  */
@@ -33,7 +33,7 @@ export class DropGate<P extends Vocabulary> {
   /** Whether the node must ignore a message of this sender. */
   refuses(from: NodeId): boolean {
     if (from === this.node) return false
-    if (this.layout.dropping.length === 0) return !this.isAdmitted && this.layout.isUntried && this.meetsBranch(from)
+    if (this.layout.dropping.length === 0) return !this.isAdmitted && this.meetsBranch(from)
     if (this.host.protocolState() === undefined) return true
     const lost = this.lostAt(from) ?? []
     if (lost.length === 0) return this.awaited().length > 0
@@ -67,7 +67,7 @@ export class DropGate<P extends Vocabulary> {
   }
 
   private conflictWith(node: NodeId, declaration: string): string | undefined {
-    const lost = this.layout.lostToBranch(schemasIn(declaration))
+    const lost = this.layout.isUntried ? this.layout.lostToBranch(schemasIn(declaration)) : []
     return lost.length > 0 ? stillInUse(node, lost) : this.layout.diskResults.refusalAt(node, declaration)
   }
 

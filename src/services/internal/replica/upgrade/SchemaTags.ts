@@ -15,9 +15,10 @@
 import * as Either from "effect/Either"
 import { weightOf } from "../../../../codec/conformance/keyLosses.js"
 import { CodecError } from "../../../../network/Codec.js"
-import { Batch, type Foreign, type Results } from "../batch.js"
+import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
+import { Batch, type Foreign, Invalid, type Results } from "../batch.js"
 import { isCheckedAt, maxSchemaTag, schemaTagAt } from "../sequences.js"
-import { hasFailedCheck, summarizeFailures } from "../values/check.js"
+import { summarizeFailures } from "../values/check.js"
 import { type BatchReader, cached } from "./BatchReader.js"
 import { parse } from "./descriptions.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
@@ -32,15 +33,24 @@ type Run<C, A> = (batch: Batch<C>, keepsBefore: boolean) => A
 
 interface Executed<A> {
   readonly applied: A
-  /** True if some member may have to guess the outcome, so that callers must wait for the next checkpoint. */
+  /** True if the others may have another outcome, so that callers must wait for the next checkpoint. */
   readonly isGuess: boolean
+  /**
+   * True if a command has failed in a deploy. Members that only believe the tag would have to guess after a kill, and could together
+   * execute the command. So the log must record the outcome.
+   */
+  readonly needsVote?: boolean
 }
+
+const hasFailure = ({ result }: { readonly result: Results<unknown> }): boolean =>
+  result.results.some((one) => one instanceof Invalid)
 
 const under = <C>(batch: Batch<C>, foreign: Foreign<C> | undefined): Batch<C> =>
   foreign === undefined ? batch : new Batch(batch.size, batch.bytes, foreign.decode, foreign)
 
 export class SchemaTags<S, C, R> implements Tagging {
   declarations: Tagging["declarations"] = () => []
+  hasEarlierSynod = (): boolean => false
   private readonly tags = new Map<string, number>()
   /** What any member has declared since this node started, by tag. */
   private readonly heard = new Map<string, string>()
@@ -55,16 +65,21 @@ export class SchemaTags<S, C, R> implements Tagging {
     cached(this.heard, String(this.tagOf(declaration)), () => declaration)
   }
 
-  /** The tag for the next batch of this node: that of the narrowest member, and among equals one that the others know. */
+  /**
+   * The tag for the next batch of this node: that of the narrowest Schemas that more than f members have, so that even a member
+   * without data knows them. Among equivalent ones it prefers the oldest, which the most members have run.
+   */
   next(): number {
+    if (this.hasEarlierSynod()) return 0
     const [own, declared] = [this.tagOf(this.known.text), this.declared]
-    const usable = declared.filter((text) => this.tagOf(text) !== own && this.textOf(this.tagOf(text)) !== undefined)
-    if (usable.length === 0) return own
+    const common = declared.filter((text) => this.tagOf(text) !== own && this.isBelieved(text))
+    if (common.length === 0) return own
+    const isRare = declared.filter((text) => this.tagOf(text) === own).length < this.faults
     const positionOf = (tag: number) => this.known.texts.findIndex((text) => this.tagOf(text) === tag)
-    const isBetterKnown = (tag: number) =>
-      positionOf(tag) < 0 ? declared.every((text) => this.tagOf(text) !== own) : positionOf(tag) < positionOf(own)
-    const chosen = this.narrowestOf(usable) ??
-      usable.find((text) => isBetterKnown(this.tagOf(text)) && this.reader.isEquivalent(text))
+    const isOlder = (text: string) =>
+      positionOf(this.tagOf(text)) >= 0 && positionOf(this.tagOf(text)) < positionOf(own)
+    const chosen = this.narrowestOf(common) ??
+      common.find((text) => isRare || (isOlder(text) && this.reader.isEquivalent(text)))
     return chosen === undefined ? own : this.tagOf(chosen)
   }
 
@@ -84,8 +99,7 @@ export class SchemaTags<S, C, R> implements Tagging {
     const [isKnown, isInDeploy] = [tag === own || this.textOf(tag) !== undefined, tag !== own || others > 0]
     const applied = run(under(batch, isKnown ? this.foreignAt(sequence) : this.guess(tag, others)), isInDeploy)
     summarizeFailures(applied.result.results)
-    // members that only believe the tag would guess after a kill, and could together execute a command that has failed
-    return { applied, isGuess: !isKnown || (isInDeploy && applied.result.results.some(hasFailedCheck)) }
+    return { applied, isGuess: !isKnown, needsVote: isKnown && isInDeploy && hasFailure(applied) }
   }
 
   /** The likeliest Schemas of an unknown tag. `others` is the number of members that have other Schemas than this one. */
@@ -98,53 +112,54 @@ export class SchemaTags<S, C, R> implements Tagging {
 
   /** The outcome is certain if no release that this node knows of would fail a check. */
   private executeUntagged<A extends { readonly result: Results<R> }>(batch: Batch<C>, run: Run<C, A>): Executed<A> {
-    const others = [...this.known.texts, ...this.declared].filter((text) => this.hasOtherState(text))
+    const others = [...this.known.texts, ...this.declared].filter((text) => this.hasOtherTypes(text))
     if (others.length === 0) return { applied: run(batch, false), isGuess: false }
     const narrowest = this.narrowestOf(others)
     const strict = run(under(batch, narrowest === undefined ? undefined : this.reader.checkedUnder(narrowest)), true)
-    const isGuess = strict.result.results.some(hasFailedCheck)
-    const isStrict = narrowest === undefined || (isGuess && this.isBelieved(this.tagOf(narrowest)))
+    const isGuess = hasFailure(strict)
+    const isStrict = narrowest === undefined ||
+      (isGuess && this.declared.some((text) => this.tagOf(text) === this.tagOf(narrowest) && this.isBelieved(text)))
     return { applied: isStrict ? strict : run(batch, true), isGuess }
   }
 
   /**
    * Throws `CodecError` if this release must not start on these data. `previous` is the release that has written them, and
-   * `hasUntagged` says that it has left commands without a tag after the last checkpoint.
+   * `hasUntagged` says that it has left commands without a tag after the last checkpoint, or has stopped while more could come.
    */
-  assertStartable(previous: string | undefined, hasUntagged: boolean): void {
+  assertStartable(machine: string, previous: string | undefined, hasUntagged: boolean): void {
     const refuse = (reason: string): never => {
       throw new CodecError({ reason, offset: -1 })
     }
     const twins = this.known.texts.filter((text) => this.tagOf(text) === this.tagOf(this.known.text))
     if (this.narrowestOf(twins) !== undefined) refuse(sameTag)
-    if (hasUntagged && previous !== undefined && this.hasOtherState(previous)) refuse(untaggedReplay)
+    if (!hasUntagged || previous === undefined || !this.hasOtherTypes(previous)) return
+    const token = `${encodeURIComponent(machine)}@untagged-${this.tagOf(previous)}-${this.tagOf(this.known.text)}`
+    if (!acceptedTokens().includes(token)) refuse(`${untaggedReplay} ${acceptance}=${token}`)
   }
 
   private get declared(): ReadonlyArray<string> {
     return this.declarations().map(([, text]) => text)
   }
 
-  private hasOtherState(text: string): boolean {
-    const other = this.reader.checkedUnder(text)?.stateAt?.(1)
-    return other !== undefined && (other._tag === "Wider" || other.check !== undefined)
+  private hasOtherTypes(text: string): boolean {
+    return this.reader.checkedUnder(text)?.typesAt?.(1) !== undefined
   }
 
   private narrowestOf(texts: ReadonlyArray<string>): string | undefined {
     return this.reader.narrowestTypes(texts.map((text) => [text, text]), 1)?.text
   }
 
-  private isBelieved(tag: number): boolean {
-    return this.declared.filter((text) => this.tagOf(text) === tag).length > this.faults
+  /** True if more than f members declare these Schemas. A liar can declare others that have the same tag. */
+  private isBelieved(text: string): boolean {
+    const tag = this.tagOf(text)
+    const isAlike = (other: string) => other === text || (this.tagOf(other) === tag && typesIn(other) === typesIn(text))
+    return tag !== 0 && this.declared.filter(isAlike).length > this.faults
   }
 
-  /** A release with this tag that the node has run, or that more than f members declare. */
+  /** A release with this tag that the node has run, or believes. */
   private textOf(tag: number): string | undefined {
     const hasTag = (text: string) => this.tagOf(text) === tag
-    const { declared } = this
-    // a liar can declare other Schemas that have the tag of honest members
-    const isVouched = (text: string) =>
-      declared.filter((other) => hasTag(other) && typesIn(other) === typesIn(text)).length > this.faults
-    return this.known.texts.findLast(hasTag) ?? declared.find((text) => tag !== 0 && hasTag(text) && isVouched(text))
+    return this.known.texts.findLast(hasTag) ?? this.declared.find((text) => hasTag(text) && this.isBelieved(text))
   }
 
   /** A declaration that was too long to be sent has no tag. */
@@ -159,12 +174,17 @@ const typesIn = (text: string): string => {
   return `${state} ${result}`
 }
 
+export const unreadableCheckpoint = ({ reason }: CodecError): string =>
+  `the checkpoint has a value that the Schemas of this node lack (${reason}), so a command was proposed under a wider ` +
+  "Schema of the state or the result. Nothing was lost. Start this node with the Schemas of the others"
+
 /** It happens to one edit in 4,095. */
 const sameTag = "by chance, the Schemas of the state and the result have the same short hash as earlier ones, so the " +
-  "members could not tell them apart. Change one a little, for example by one more member at the end of a union"
+  "members could not tell them apart. Add one more member at the end of a union, such as a literal that you never use"
 
 const untaggedReplay =
-  "the Schema of the state accepts other values than before, and this node must execute commands " +
-  "again that were proposed while a member had Synod 0.4.0 or earlier. Those do not say which Schema has checked " +
-  "them, so one that has failed might now succeed, or the reverse. Nothing was changed. First give all members this " +
-  "version of Synod with the earlier Schemas. Then deploy the new Schemas node by node, with clean stops"
+  "the Schemas accept other values than before, and a member has had Synod 0.4.0 or earlier until " +
+  "recently. Commands from that time do not say which Schemas have checked them, so one that has failed might now " +
+  "succeed, or the reverse. Nothing was changed. First give all members this version of Synod with the earlier Schemas. " +
+  "Then deploy the new Schemas node by node, with clean stops. Only if the cluster has stalled between two releases, " +
+  "give all members one of them, and accept that risk with"

@@ -143,15 +143,22 @@ export const mergeRefusal = (found: ReadonlyArray<Finding>): string | undefined 
 /** Why some states would be refused. */
 export const refusalsIn = (found: ReadonlyArray<Finding>): ReadonlyArray<Difference> => advised(found, isUnsafe)
 
-/** The places where one Schema accepts a value that the other refuses. */
-export const changedValues = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
-  findingsBetween(before, after).filter(({ change }) => ["widened", "narrowed", "removed"].includes(change))
-    .map(differenceOf)
+const widenings: ReadonlyArray<Finding["change"]> = ["widened", "absent", "filled", "skipped"]
 
-/** Where a machine runs. */
-export interface Setting {
-  readonly isSigned: boolean
-  readonly isOnDisk: boolean
+/** The edits of a result on disk that could make two releases undo different commands (`DiskResults.ts`). */
+export const resultEdits = (before: Stored, after: Stored, hasNewVersion: boolean): ReadonlyArray<Difference> => {
+  const found = findingsBetween(before, after)
+  const others = found.filter(({ change }) => !widenings.includes(change))
+  const advice = others.length > 0
+    ? "Declare a `migration` from the earlier machine, with a higher `version`."
+    : "Raise `version`, and while the lower one is in force, let `apply` behave as the earlier release does, and throw " +
+      "where that has returned an invalid result."
+  return (others.length > 0 || hasNewVersion ? others : found).map(differenceOf).map((one) => ({
+    ...one,
+    message:
+      `${one.message} With a state on disk, an invalid result undoes its command, so the two releases could get ` +
+      `different states, and a node refuses to start. ${advice}`
+  }))
 }
 
 const removedKeyFilters = (before: Stored, after: Stored): ReadonlyArray<Finding> =>
@@ -164,10 +171,7 @@ const advice = {
   keys: `${withoutKeyFilter}, and the cluster may pause until a majority has decided. If such commands can come ` +
     "during the deploy, raise `version`, and let `apply` throw for those keys in the lower version.",
   signedKeys: `${withoutKeyFilter}. Over Pbft, a member that is outvoted stops, so send no such key during the deploy.`,
-  signedResult: "Over Pbft, all members must give equal results, so return the new values only for new commands.",
-  diskResult:
-    "With a state on disk, an invalid result undoes its command, so a node refuses to start with this edit. " +
-    "Raise `version`, and while the lower one is in force, let `apply` throw where the earlier release has failed."
+  signedResult: "Over Pbft, all members must give equal results, so return the new values only for new commands."
 }
 
 /** The edits that put a condition on `apply`, because replicas of two releases might otherwise disagree about a command. */
@@ -175,13 +179,12 @@ export const uncoveredEdits = (
   part: "result" | "state",
   before: Stored,
   after: Stored,
-  { isOnDisk, isSigned }: Setting
+  isSigned: boolean
 ): ReadonlyArray<Difference> => {
   const adding = (text: string) => (one: Difference) => ({ ...one, message: `${one.message} ${text}` })
   if (part === "state") {
     return removedKeyFilters(before, after).map(differenceOf).map(adding(isSigned ? advice.signedKeys : advice.keys))
   }
-  if (isOnDisk) return changedValues(before, after).map(adding(advice.diskResult))
   const widened = isSigned ? findingsBetween(before, after).filter(({ change }) => change === "widened") : []
   return widened.map(differenceOf).map(adding(advice.signedResult))
 }

@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import { CodecError } from "../../../../network/Codec.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
@@ -12,12 +13,11 @@ import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
-import { hasFailedCheck } from "../values/check.js"
 import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout } from "./layout.js"
-import { isUntagged, type SchemaTags } from "./SchemaTags.js"
+import { type SchemaTags, unreadableCheckpoint } from "./SchemaTags.js"
 import { applyOfStages } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
 
@@ -51,6 +51,14 @@ const firstOf = <S, C, R>({ initial, isSigned, known, machine }: Written<S, C, R
   return first.version === 1 ? first : { ...first, isAssumed: true }
 }
 
+const ofCheckpoint = <A>(decode: () => A): A => {
+  try {
+    return decode()
+  } catch (error) {
+    throw error instanceof CodecError ? new CodecError({ reason: unreadableCheckpoint(error), offset: -1 }) : error
+  }
+}
+
 export const executorOf = <S, C, R>(
   written: Written<S, C, R>,
   { apart, images, size }: Options
@@ -71,13 +79,13 @@ export const executorOf = <S, C, R>(
     sequence: number
   ) => {
     outcomes.guesses.forgetFrom(index)
-    const { applied, isGuess } = tags.execute(batch, sequence, (marked, keepsBefore) => {
+    const { applied, isGuess, needsVote } = tags.execute(batch, sequence, (marked, keepsBefore) => {
       if (keepsBefore) own.keep?.() // readers may get `before` until the next checkpoint
       return apply(before, marked, index, keepsBefore ? {} : series, sequence)
     })
     if (isGuess) outcomes.noteGuess(index, before)
-    if (isUntagged(batch, sequence) || applied.result.results.some(hasFailedCheck)) outcomes.lastDisputable = index
-    return applied
+    if (batch.size > 0) outcomes.lastDisputable = index
+    return isGuess || needsVote === true ? { ...applied, isGuess, needsVote } : applied
   }
   return {
     ...own,
@@ -94,13 +102,14 @@ export const executorOf = <S, C, R>(
       const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
         const foreign = schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign
-        return outcomes.executeUnvoted(index ?? 0, foreign?.lacksClassFilter === true, execute)
+        const unvoted = () => outcomes.executeUnvoted(index ?? 0, foreign?.lacksClassFilter === true, execute)
+        return schemaTags === undefined ? unvoted() : outcomes.execute(index ?? 0, vote, before, unvoted)
       }
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
       return outcomes.execute(index ?? 0, vote, apart === undefined ? before : undefined, execute)
     },
     decode: (bytes) => {
-      const image = own.decode(bytes)
+      const image = isSigned && known.hasOthers ? ofCheckpoint(() => own.decode(bytes)) : own.decode(bytes)
       known.assertMigrations(image.state.version)
       return image
     },

@@ -34,6 +34,8 @@ export interface Layout extends SchemaHistory {
     declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
     at: Omit<Versioned<unknown>, "state"> | undefined
   ) => Foreign<unknown> | undefined
+  /** True if the constructors of a member with this declaration may decide a command in another way (`stateTypes.ts`). */
+  readonly hasOtherConstructors: (declaration: string, version: number) => boolean
   /** Set if batches are signed, and so have a tag in the place of a mark. */
   readonly schemaTags: Tagging | undefined
   readonly diskResults: { readonly refusalAt: (member: string, declaration: string) => string | undefined }
@@ -73,6 +75,8 @@ export interface Layout extends SchemaHistory {
 export interface Tagging {
   /** Returns the members that have other Schemas, with their declarations. The client sets it. */
   declarations: () => ReadonlyArray<readonly [node: unknown, declaration: string]>
+  /** True while a member is known to have a version of Synod that ignores tags. The client sets it. */
+  hasEarlierSynod: () => boolean
   readonly next: () => number
 }
 

@@ -62,7 +62,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
   readonly initial: InitialState<Versioned<S>>
   readonly kept = new KeptStates()
-  readonly cleanStop = new CleanStop()
+  readonly cleanStop: CleanStop
   readonly schemaTags: SchemaTags<S, C, R> | undefined
   readonly diskResults: DiskResults<S, C, R>
   readonly outcomes: Outcomes
@@ -90,6 +90,7 @@ export class SchemaReader<S, C, R> implements Layout {
     { isOnSharedLog = false, signers }: { readonly isOnSharedLog?: boolean; readonly signers?: Signers } = {}
   ) {
     this.isSigned = signers !== undefined
+    this.cleanStop = new CleanStop(machine.version ?? 1)
     this.known = new KnownSchemas(machine)
     this.reader = new BatchReader(machine, this.known, () => this.previous, this.isSigned)
     this.text = this.known.text
@@ -281,6 +282,15 @@ export class SchemaReader<S, C, R> implements Layout {
     return this.reader.lossAt(declaration)
   }
 
+  hasOtherConstructors(declaration: string, version: number): boolean {
+    return this.reader.hasOtherConstructors(declaration, version)
+  }
+
+  /** True if an earlier or later release of these data has such constructors, so that the log may have votes. */
+  get knowsOtherConstructors(): boolean {
+    return this.texts.some((text) => this.hasOtherConstructors(text, this.machine.version ?? 1))
+  }
+
   narrowest(
     declared: ReadonlyArray<readonly [unknown, string]>,
     at: Omit<Versioned<unknown>, "state"> | undefined
@@ -315,7 +325,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly recovered = <D extends Logged>(durable: D): D => {
     const { initial } = this
     const { log, snapshot } = durable
-    this.diskResults.assertStartable(durable, this.previous)
+    this.diskResults.assertStartable(durable, this.previous, this.cleanStop.earlier?.version)
     // Synod 0.1.0 recorded no Schemas, and has only version 1
     if (log.last > 0 && this.known.history.length === 0) this.known.assertMigrations(1)
     if (log.last > 0 && snapshot === undefined) {

@@ -41,7 +41,7 @@ export const keepingOf = (
 
 /**
  * Returns the warnings about edits that need a new version and have none. A release whose `apply` returns no new value is
- * correct without one, so it starts. `DiskResults` has judged the results of a state on disk.
+ * correct without one, so it starts.
  */
 export const unversionedEdits = <S, C, R>(
   { version = 1 }: Machine<S, C, R>,
@@ -55,7 +55,7 @@ export const unversionedEdits = <S, C, R>(
   return parts.flatMap(([part, before, after]) =>
     before === null || after === null || before === after
       ? []
-      : uncoveredEdits(part, before, after, { isSigned, isOnDisk: false })
+      : uncoveredEdits(part, before, after, isSigned)
         .map(({ message }) => `${part}: ${message}`)
   )
 }

@@ -7,14 +7,14 @@
  *
  * @internal
  */
-import { hasClassFilter } from "../../../../codec/conformance/classKeys.js"
 import { conform, isChecked, keyChangeOf, misfitIn } from "../../../../codec/conformance/conformance.js"
 import { hasKeyFilter, maySkipKeys } from "../../../../codec/conformance/keyLosses.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../codec/derivations.js"
+import { isValidationError } from "../../../../edition/Schemas.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import { type OtherState, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
+import { type OtherTypes, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
 import { Guards, mutations } from "./mutations.js"
@@ -42,27 +42,28 @@ type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 
 /**
  * Returns functions that give the states and results as they are after encoding and decoding. They throw for a state that
- * has no encoding. `other` is set if the batch has another Schema of the state.
+ * has no encoding. `other` is set if the batch has other Schemas.
  */
-export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState): Applying<S, C, R> => {
-  const { apply, applyAll, name, result, state } = machine
+export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherTypes): Applying<S, C, R> => {
+  const { apply, applyAll, name, state } = machine
   const warn = warningOf(machine)
   const guards = guardsOf.get(machine) ?? new Guards(warn)
   guardsOf.set(machine, guards)
   // the value of a codec that was written by hand may have caches
   const isData = derivations.has(originalOf(state))
   if (isData && mutations.areRefused) guards.next()?.(machine.initial)
-  const [stored, narrower] = [storedKeysOf(state), other?._tag === "Narrower" ? other : undefined]
-  const countsKeys = stored !== null && hasClassFilter(state)
+  const stored = storedKeysOf(state)
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
     const conformed = stored === null ? ownStateOf(after, before, revision).value : judged({
       run: () => ownStateOf(after, before, revision),
       storedKeys: () => stored.find(after, revision === 1 ? nothing : before, before),
       onFiltered: (value) => stored.passOn(before, value)
     })
-    const misfit = narrower?.check && refusalBy(narrower.check, conformed, before)
+    const misfit = other?.state?._tag === "Narrower" ? refusalBy(other.state.check, conformed, before) : undefined
     if (misfit !== undefined) throw explained(misfit)
-    if (countsKeys) noteKeyChange(keyChangeOf(state, conformed, before))
+    const checkState = other?.constructors?.checkState
+    assertDecided(name, checkState && refusalBy(checkState, conformed, before))
+    if (stored !== null) noteKeyChange(keyChangeOf(state, conformed, before))
     return conformed
   }
   const ownStateOf = (after: S, before: S, revision: number | undefined): Conformed<S> => {
@@ -80,7 +81,7 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
       if (error instanceof Misfit && isRepair(after, before, revision)) {
         return { value: after, lost: 0, isLenient: true }
       }
-      throw error instanceof Misfit && other?._tag === "Wider" ? undecided(name, error) : explained(error)
+      throw error instanceof Misfit && other?.state?._tag === "Wider" ? undecided(name, error) : explained(error)
     }
   }
   /** Some refused keys were stored before. `judged` then tells them from the new ones, and this result stands only if it cannot. */
@@ -101,28 +102,38 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
   }
   const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
     misfitIn(state, before, revision === 1 ? nothing : after, false) !== undefined
-  const resultOf = (one: R): R => {
-    try {
-      const conformed = conform(result, one, nothing, new Walk("result"))
-      narrower?.checkResult?.(conformed, nothing, new Walk("result"))
-      return conformed
-    } catch (error) {
-      if (!(error instanceof Misfit)) throw error
-      // A release may widen the results and return new ones, so the state must not depend on their Schema.
-      return withoutEncoding(error.message, one) as R // `Results` has a `Thrown` in the place of any result
-    }
-  }
+  const resultOf = resultCheckOf(machine, other)
+  const isLooser = other?.state?._tag === "Wider" || other?.constructors?.areLooser === true
   return {
     name,
     apply: (before, command, version, revision) => {
-      const [after, one] = apply(before, command, version, revision)
-      return [stateOf(after, before, revision), resultOf(one)]
+      try {
+        const [after, one] = apply(before, command, version, revision)
+        return [stateOf(after, before, revision), resultOf(one)]
+      } catch (error) {
+        throw isLooser && error instanceof Error && isValidationError(error) ? undecided(name, error) : error
+      }
     },
     applyAll: applyAll && ((before, commands, version, revision, series) => {
       // a draft of the series would change `before`, which is compared, and which remains if the check fails
       const [after, all] = applyAll(before, commands, version, revision, isChecked(state) ? {} : series)
       return [stateOf(after, before, revision), all.map(resultOf)]
     })
+  }
+}
+
+const resultCheckOf = <S, C, R>({ name, result }: Machine<S, C, R>, other: OtherTypes | undefined) => (one: R): R => {
+  try {
+    const conformed = conform(result, one, nothing, new Walk("result"))
+    const checkResult = other?.constructors?.checkResult
+    assertDecided(name, checkResult && misfitBy(checkResult, conformed, nothing, "result"))
+    if (other?.result?._tag === "Narrower") other.result.check(conformed, nothing, new Walk("result"))
+    return conformed
+  } catch (error) {
+    if (!(error instanceof Misfit)) throw error
+    if (other?.result?._tag === "Wider") throw undecided(name, error)
+    // A release may widen the results and return new ones, so the state must not depend on their Schema.
+    return withoutEncoding(error.message, one) as R // `Results` has a `Thrown` in the place of any result
   }
 }
 
@@ -133,9 +144,9 @@ const refusalBy = (narrower: Conform, after: unknown, before: unknown): Misfit |
   return misfit !== undefined && misfitBy(narrower, before, after) === undefined ? misfit : undefined
 }
 
-const misfitBy = (check: Conform, value: unknown, before: unknown): Misfit | undefined => {
+const misfitBy = (check: Conform, value: unknown, before: unknown, root = "state"): Misfit | undefined => {
   try {
-    check(value, before, new Walk("state"))
+    check(value, before, new Walk(root))
     return undefined
   } catch (error) {
     if (error instanceof Misfit) return error
@@ -146,31 +157,38 @@ const misfitBy = (check: Conform, value: unknown, before: unknown): Misfit | und
 /** This node cannot know whether the other replicas have executed a command. */
 export class Undecided extends NodeHalted {}
 
-const undecided = (machine: string, { message }: Misfit): Undecided =>
+const undecided = (machine: string, { message }: Error): Undecided =>
   new Undecided({
-    detail:
-      `machine ${machine}: a command that was proposed under a wider Schema of the state gives a value that the ` +
-      `Schema of this node lacks (${message}); start this node with the Schemas of the others`
+    detail: `machine ${machine}: a command that was proposed under a wider Schema gives a value that the Schemas of ` +
+      `this node lack (${message}); start this node with the Schemas of the others`
   })
 
-const unstorable = "the command produced a value that cannot be stored: "
+/** Throws if a constructor of the release that has proposed a command would have refused one of its values. */
+const assertDecided = (machine: string, misfit: Misfit | undefined): void => {
+  if (misfit === undefined) return
+  throw new Undecided({
+    detail: `machine ${machine}: a command that was proposed under an earlier Schema gives a value that only the new ` +
+      `one accepts (${misfit.message}). It has failed there if \`apply\` calls the constructor of that Schema, and ` +
+      "this node cannot know that. Nothing was lost. Start it with the earlier release, and let it catch up. Then " +
+      "raise `version`, or stop all nodes cleanly before you start the new release"
+  })
+}
 
-/** True for the result of a command that has failed its check. */
-export const hasFailedCheck = (result: unknown): result is Thrown =>
-  result instanceof Thrown && result.detail.includes(unstorable)
+/** A command has produced a state that fails its check. */
+export class Unstorable extends TypeError {}
 
 /**
- * Gives the failed checks among these results one encoding in all releases. Their details name the Schema of this node, and PBFT
+ * Gives the failures among these results one encoding in all releases. Their details may name a Schema or a variable, and PBFT
  * members that sign different results reach no checkpoint. The callers of this node still get the details.
  */
 export const summarizeFailures = (results: ReadonlyArray<unknown>): void => {
   for (const one of results) {
-    if (one instanceof Unreadable) one.summary = `${unwritten}the Schema of the result refuses it`
-    else if (hasFailedCheck(one)) one.summary = `${unstorable}the Schema of the state refuses it`
+    if (!(one instanceof Thrown)) continue
+    one.summary = `${one instanceof Unreadable ? unwritten : ""}only the members that have executed it know the details`
   }
 }
 
 const explained = (error: unknown): unknown =>
   error instanceof Misfit
-    ? new TypeError(unstorable + error.message)
+    ? new Unstorable(`the command produced a value that cannot be stored: ${error.message}`)
     : error
