@@ -25,6 +25,9 @@ import { describe, isSameDescription } from "./otherSchema.js"
 import { machineAt } from "./stages.js"
 
 export class DiskResults<S, C, R> {
+  /** The version that was in force in the data from which the node has started. */
+  private inForce = 1
+
   constructor(private readonly machine: Machine<S, C, R>, private readonly known: KnownSchemas<S, C, R>) {}
 
   /**
@@ -32,18 +35,20 @@ export class DiskResults<S, C, R> {
    * version of that release, if it has stopped cleanly.
    */
   assertStartable(durable: Logged, previous: string | undefined, stoppedIn: number | undefined): void {
-    if (this.machine.disk === undefined || previous === undefined || durable.log.last === 0) return
-    const inForce = this.versionOf(durable)
+    if (this.machine.disk === undefined || durable.log.last === 0) return
+    const inForce = this.inForce = this.versionOf(durable)
+    if (previous === undefined) return
     // the node goes back from a release whose version has never come into force
     if ((stoppedIn ?? 0) > inForce && this.hasRunBefore) return
     const reason = this.refusalOf(previous, "the earlier release", inForce, this.hasRunBefore)
     if (reason !== undefined) throw new CodecError({ reason, offset: -1 })
   }
 
-  /** Why a node that starts must not join a member with this declaration. One with a higher version has judged this node. */
+  /** Why a node that starts must not join a member with this declaration. One with a higher version judges this node, and one below the version in force stops by itself. */
   refusalAt(member: string, declaration: string): string | undefined {
     const version = versionIn(declaration)
-    if (this.machine.disk === undefined || version > (this.machine.version ?? 1)) return undefined
+    const [lowest, highest] = [Math.max(this.inForce, this.known.own.minVersion), this.machine.version ?? 1]
+    if (this.machine.disk === undefined || version < lowest || version > highest) return undefined
     return this.refusalOf(schemasIn(declaration), `the release of ${member}`, version, true)
   }
 
