@@ -51,7 +51,8 @@ import {
   removedIn,
   resultEdits,
   uncoveredEdits,
-  undeclaredIn
+  undeclaredIn,
+  widenedClasses
 } from "./internal/replica/upgrade/edits.js"
 import { keptByReplica, type KeptState } from "./internal/replica/upgrade/KeptStates.js"
 import type { Replica } from "./ReplicatedStateMachine.js"
@@ -135,7 +136,7 @@ export interface Difference extends SchemaChange.Difference {
  * `rollback` (since 0.5.0) is present if you can go back only under conditions. Each difference names one.
  *
  * `conditions` (since 0.5.0) names each filter of your own. Its code cannot be compared, so the verdict holds only if it
- * accepts the same values in both releases.
+ * accepts the same values in both releases. It also names each wider type in a state or result that has a class.
  *
  * @since 0.2.0
  * @category models
@@ -276,9 +277,11 @@ export const check = <S, C, R, S2, C2, R2>(
   const mixed = changes.flatMap((change) => change.mixed)
   const rollback = conditionsOfRollback(old, next)
   // they are no warnings, because tests fail on those, and a filter that has not changed would fail them forever
-  const conditions = parts.flatMap((part) =>
-    inPart(part, filtersBetween(old[part], (part === "state" ? stageFor(old, next) : next)[part]))
-  )
+  const conditions = parts.flatMap((part) => {
+    const [before, after] = [old[part], (part === "state" ? stageFor(old, next) : next)[part]]
+    const isUnversioned = part !== "command" && (isSigned || next.version === old.version)
+    return inPart(part, [...filtersBetween(before, after), ...isUnversioned ? widenedClasses(before, after) : []])
+  })
   const notes = { ...warned, ...rollback.length > 0 && { rollback }, ...conditions.length > 0 && { conditions } }
   if (mixed.length > 0) return { _tag: "Stop", differences: mixed, ...notes }
   return { _tag: "Rolling", later: changes.flatMap((change) => change.later), ...notes }

@@ -3,7 +3,7 @@
  * so only the places where that codec accepts more are tested, and only if they have changed.
  *
  * Filters do not count, as in `conformance.ts`, except on the keys of records. Neither do fields that only one of the
- * Schemas has. `withFilters` tests the filters too.
+ * Schemas has.
  *
  * @internal
  */
@@ -17,42 +17,16 @@ import { hasField } from "../schema/fields.js"
 import { keyTestOf } from "../schema/recordKeys.js"
 import { changedPart } from "./changedPart.js"
 import * as Collections from "./collections.js"
-import { filterTestOf } from "./filterEdits.js"
 import { type Conform, Misfit, nothing, Walk } from "./Walk.js"
 
 /**
  * Returns a function that throws `Misfit` for a value of `own` which `narrow` does not accept. `undefined` if there is
  * no such value. Every value of `narrow` must be one of `own`.
  */
-export const narrowing = (narrow: Described, own: Described): Conform | undefined =>
-  testOf(narrow, own, () => undefined)
-
-/** The same with the filters that only `narrow` has. `undefined` if it has none. */
-export const withFilters = (narrow: Described, own: Described): Conform | undefined => {
-  let hasFilter = false
-  const run = testOf(narrow, own, (one, other) => {
-    const test = filterTestOf(one, other)
-    hasFilter ||= test !== undefined
-    return test
-  })
-  return hasFilter ? run : undefined
-}
-
-const testOf = (narrow: Described, own: Described, filterOf: typeof filterTestOf): Conform | undefined => {
+export const narrowing = (narrow: Described, own: Described): Conform | undefined => {
   const known = new Map<Described, Map<Described, Test>>()
   const all: Array<Test> = []
-  const go: Go = (one, other, derive) => {
-    const [inner, passes] = [ofBases(one, other, derive), derive === undefined ? filterOf(one, other) : undefined]
-    if (passes === undefined) return inner
-    const test = new Test()
-    all.push(test)
-    test.body = {
-      mayFail: () => true,
-      run: (value, before, walk) => passes(value) ? inner.run(value, before, walk) : refuse(say(one), walk)
-    }
-    return test
-  }
-  const ofBases: Go = (one, other, derive = ofUnions) => {
+  const go: Go = (one, other, derive = ofUnions) => {
     const [from, to] = [baseOf(one), baseOf(other)]
     const tests = known.get(from) ?? new Map<Described, Test>()
     known.set(from, tests)

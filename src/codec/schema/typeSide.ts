@@ -31,12 +31,14 @@ export const instanceMakerOf = (ast: AST.Declaration, fields: AST.AST): (propert
     const made: unknown = make(properties, AST.defaultParseOption, ast)
     if (!(mayDropKeys ??= hasRecord(fields)) || !Either.isEither(made) || Either.isLeft(made)) return made
     const instance: object = Object(Sides.right(made))
-    const writable: object = Object.isFrozen(instance)
-      ? Object.assign(Object.create(Object.getPrototypeOf(instance)), instance)
-      : instance
-    for (const [name, value] of Object.entries(Object(properties))) {
-      if (typeof value === "object" && Object.hasOwn(writable, name)) Reflect.set(writable, name, value)
+    if (Object.isFrozen(instance)) {
+      // the first option is that of Effect 3, and the second that of Effect 4
+      const options = { disableValidation: true, disableChecks: true }
+      return Either.right(Reflect.construct(instance.constructor, [properties, options]))
     }
-    return Either.right(writable === instance ? instance : Object.freeze(writable))
+    for (const [name, value] of Object.entries(Object(properties))) {
+      if (typeof value === "object" && Object.hasOwn(instance, name)) Reflect.set(instance, name, value)
+    }
+    return made
   }
 }

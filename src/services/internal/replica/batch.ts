@@ -38,10 +38,9 @@ export interface OtherTypes {
 }
 
 export interface OtherConstructors {
-  /** Each throws `Misfit` for a value that only the constructors of this node accept. */
-  readonly checkState: Conform | undefined
-  readonly checkResult: Conform | undefined
-  /** True if those of the other release accept a value that these refuse. */
+  /** True if those of the other release refuse a value that these accept. */
+  readonly areStricter: boolean
+  /** True if they accept a value that these refuse. */
   readonly areLooser: boolean
 }
 
@@ -159,6 +158,9 @@ export class Thrown {
 
 /** Replaces a result if a Schema has refused a value, in the check of the state or in a constructor that `apply` has called. */
 export class Invalid extends Thrown {}
+
+/** The case of the constructor. */
+export class Unconstructible extends Invalid {}
 
 /** Replaces a result that the Schema of this node cannot represent. The command was executed. */
 export class Unreadable extends Thrown {

@@ -15,16 +15,16 @@ import {
   type Batch,
   executable,
   Invalid,
-  type OtherTypes,
   Results,
   resultsCodec,
   Thrown,
+  Unconstructible,
   type Versioned
 } from "./batch.js"
 import { caught } from "./caught.js"
 import { type Control, controlOf } from "./controlEntries.js"
 import { mustFail, noteInvalidValue } from "./outcomes/verdicts.js"
-import { isCheckedAt, voteAt } from "./sequences.js"
+import { isCheckedAt } from "./sequences.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
 import { storedState } from "./snapshot/storedState.js"
@@ -100,9 +100,10 @@ const oneByOne = <S, C, R>(
       if (error instanceof PageLost) throw incomplete(name, error)
       if (error instanceof StorageFailed || error instanceof StorageCorrupt) throw error // a state on disk
       if (error instanceof Undecided) throw error
-      if (isValidationError(error)) noteInvalidValue()
       caught.report(error, "`apply` of a machine")
-      return new (error instanceof Unstorable || isValidationError(error) ? Invalid : Thrown)(textOf(error))
+      if (!isValidationError(error)) return new (error instanceof Unstorable ? Invalid : Thrown)(textOf(error))
+      noteInvalidValue()
+      return new Unconstructible(textOf(error))
     }
   })
   return { state, executed, results }
@@ -235,20 +236,6 @@ const imageOfStage = <S, C, R>(machine: Machine<S, C, R>, schemaHistory: SchemaH
     (head, state, sessions) => ({ state: { state, ...head }, sessions })
   )
 
-/** The Schemas under which a batch is checked, if they differ from those of this node. */
-const typesOf = <S, C, R>(
-  { version: highest = 1 }: Machine<S, C, R>,
-  { foreign }: Batch<C>,
-  version: number,
-  sequence: number
-): OtherTypes | undefined => {
-  const types = foreign?.typesAt?.(version)
-  // a vote decides the batch, or `apply` has promised to behave as the earlier release does
-  return types !== undefined && (voteAt(sequence) === "required" || version < highest)
-    ? { ...types, constructors: undefined }
-    : types
-}
-
 /** Images that may be in pages: the location of the pages, and how to read them under the Schemas that wrote them. */
 export interface Paging<S, R> {
   readonly images: PagedImages
@@ -297,7 +284,7 @@ export const batched = <S, C, R>(
         return { state: { ...before, revision: before.revision + result.executed }, result }
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
-      const other = typesOf(machine, batch, before.version, sequence)
+      const other = batch.foreign?.typesAt?.(before.version)
       const rules = !isCheckedAt(sequence) ? machine : other === undefined ? checked : checking(machine, other)
       const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
         oneByOne(rules, before, commands)

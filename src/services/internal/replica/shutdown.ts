@@ -146,8 +146,8 @@ export const reachCheckpoint = (ask: Ask, isReached: () => boolean): Effect.Effe
   })
 
 const missedCheckpoint =
-  "this PBFT member stops without a checkpoint, because too few members have answered. It will " +
-  "execute its last commands again, so start it with the same release"
+  "this PBFT member stops without a checkpoint, because the others have not answered in time. Its next " +
+  "start executes its last commands again, so that release must have the same `apply`"
 
 /** The functions of its node that a stop uses. */
 interface Shutdown {

@@ -3,8 +3,8 @@ import { Cause, Chunk, Effect, Exit, HashMap, Option, Random, Schema } from "eff
 import { Codec, ReplicatedStateMachine } from "synod"
 import { PersistentMap } from "synod/core/PersistentMap"
 import { expect } from "vitest"
-import { keyChangeOf } from "../../../../src/codec/conformance/conformance.js"
-import { nothing } from "../../../../src/codec/conformance/Walk.js"
+import { conform, keyChangeOf } from "../../../../src/codec/conformance/conformance.js"
+import { nothing, Walk } from "../../../../src/codec/conformance/Walk.js"
 import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
 import { Box, keyOf, otherOutcome, recordOf } from "./keyFilters.js"
@@ -297,3 +297,20 @@ for (const copied of ["long", "other"]) {
     }
   )
 }
+
+it("a frozen class within a class keeps its private fields and its stored keys", () => {
+  class Inner extends classOf(3) {
+    #size = Object.keys(this.record).length
+    constructor(...given) {
+      super(...given)
+      Object.freeze(this)
+    }
+    size() {
+      return this.#size
+    }
+  }
+  class Outer extends Schema.Class<Outer>("Outer")({ inner: Inner }) {}
+  const codec = Codec.fromSchema(Outer)
+  const { inner } = conform(codec, { inner: { record: { a: 1, long: 1 } } }, nothing, new Walk("state").keepingKeys())
+  expect([inner.record, inner.size()]).toEqual([{ a: 1, long: 1 }, 2])
+})

@@ -1,7 +1,8 @@
 /** The constructor of a class validates its fields inside `apply`, so an edit of the Schema decides which commands fail. */
-import { Effect, Exit, HashMap, Option, Schema } from "effect"
+import { Cause, Effect, Exit, Fiber, HashMap, Option, Random, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { expect } from "vitest"
+import { otherOutcome } from "./keyFilters.js"
 import { foundations, storyOn } from "./mixedClusters.js"
 
 /** The Schema around one instance, and how to put it in and take it out. */
@@ -78,8 +79,10 @@ for (const foundation of ["Raft", "PBFT"]) {
       yield* nodes.startAll(() => narrow)
       expect(yield* isExecuted(nodes.at("a"), 50)).toBe(false)
       yield* Effect.delay(nodes.kill("c"), 500)
-      expect(yield* refusalOf(nodes, "c", wide)).toContain("only the new one accepts")
-      yield* Effect.all([nodes.restart("c", narrow), Effect.sleep(1_000), nodes.deploy(wide)])
+      const refusal = yield* refusalOf(nodes, "c", wide)
+      // a PBFT member does not follow
+      expect(refusal).toEqual(foundation === "PBFT" ? expect.stringContaining(otherOutcome) : undefined)
+      if (refusal) yield* Effect.all([nodes.restart("c", narrow), Effect.sleep(1_000), nodes.deploy(wide)])
       expect(yield* valuesAt(nodes, members, place)).toEqual(members.map(() => 1))
     })
   }
@@ -103,19 +106,94 @@ storyOn("Raft")("a new version takes a wider range through a kill", function*(no
   expect([yield* nodes.stopped, yield* valuesAt(nodes, members)]).toEqual([{}, [1, 1, 1]])
 })
 
-storyOn("Raft")("a wider class of results does not execute a command that has failed before a kill", function*(nodes) {
-  const answering = (limit) => {
-    class Answer extends Schema.Class<Answer>("Answer")({ value: upTo(limit) }) {}
-    const apply = (count, command) => [count + 1, new Answer({ value: command.length })]
-    return ReplicatedStateMachine.machine("count", {
-      command: Schema.String,
-      result: Answer,
-      state: Schema.Int,
-      initial: 0,
-      apply
+/** Each counts the commands for which `validate` does not throw. */
+const counting = (fields, validate) =>
+  ReplicatedStateMachine.machine("count", {
+    command: Schema.String,
+    initial: { count: 0 },
+    ...fields,
+    apply: ({ count }, command) => [{ count: count + 1 }, validate(command)]
+  })
+const Count = Schema.Struct({ count: Schema.Int })
+const Short = Schema.String.pipe(Schema.filter((text) => text.length < 3, { identifier: "Short" }))
+
+const uses = {
+  "the result": (text) => {
+    const result = Schema.Struct({ text })
+    return counting({ state: Count, result }, (command) => result.make({ text: command }))
+  },
+  "a value that is not stored": (text) => {
+    const state = Schema.Struct({ count: Schema.Int, text: Schema.optional(text) })
+    return counting({ state, result: Schema.Int }, (command) => state.make({ count: 0, text: command }).count)
+  }
+}
+
+for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
+  for (const [name, use] of Object.entries(uses)) {
+    storyOn(foundation)(`a node without the filter of ${name} follows a failure that it has missed`, function*(nodes) {
+      const countAt = (node) => nodes.at(node).read(({ count }) => count, { timeout: 20_000 })
+      yield* Effect.zipRight(nodes.startAll(() => use(Short)), Effect.suspend(() => nodes.stop("c")))
+      const answers = yield* Effect.forEach(["x", "long", "y"], (command) => isExecuted(nodes.at("a"), command))
+      yield* nodes.start("c", use(Schema.String))
+      expect([answers, yield* countAt("c"), yield* nodes.stopped]).toEqual([[true, false, true], 5, {}])
+      yield* nodes.deploy(use(Schema.String))
+      expect([yield* isExecuted(nodes.at("a"), "long"), yield* countAt("b")]).toEqual([true, 6])
     })
   }
-  yield* nodes.startAll(() => answering(1))
-  yield* Effect.zipRight(isExecuted(nodes.at("a"), "long"), Effect.delay(nodes.kill("c"), 500))
-  expect(yield* refusalOf(nodes, "c", answering(9))).toContain("only the new one accepts")
-})
+}
+
+storyOn("Raft")(
+  "a failure that both releases share does not keep a node from going back after a kill",
+  function*(nodes) {
+    const [narrow, wide] = edits.range.map((value) => release(value))
+    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
+    yield* Effect.zipRight(Effect.delay(isExecuted(nodes.at("a"), 500), 11_000), Effect.delay(nodes.kill("c"), 500))
+    expect([yield* refusalOf(nodes, "c", narrow), yield* valuesAt(nodes, ["c"])]).toEqual([undefined, [1]])
+  }
+)
+
+/** The commands are numbers that occur once. The state has those whose last digit its constructor has accepted. */
+const collecting = (limit) => {
+  class Entry extends Schema.Class<Entry>("Entry")({ id: Schema.Int, digit: upTo(limit) }) {}
+  return ReplicatedStateMachine.machine("entries", {
+    command: Schema.Int,
+    result: Schema.Int,
+    state: Schema.Array(Entry),
+    initial: [],
+    apply: (all, id) => [[...all, new Entry({ id, digit: id % 10 })], all.length]
+  })
+}
+
+for (const [foundation, { members }] of Object.entries(foundations)) {
+  for (const limit of foundation === "PBFT" ? [5] : [5, 7]) {
+    const edit = limit === 5 ? "no edit" : "a wider range"
+    storyOn(foundation)(
+      `law: through restarts with ${edit}, the state has what succeeded and nothing that failed`,
+      function*(nodes) {
+        const pick = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => all[i])
+        const [first, next, executed, failed] = [collecting(5), collecting(limit), new Map(), []]
+        let last = 0
+        const call = Effect.gen(function*() {
+          const [node, id] = [yield* pick(members), ++last]
+          const exit = yield* Effect.exit(nodes.at(node).propose(id))
+          if (Exit.isSuccess(exit)) executed.set(id, exit.value)
+          else if (Cause.squash(exit.cause)._tag !== "OutcomeUnknown") failed.push(id)
+        })
+        yield* Effect.forEach(members, (node) => nodes.start(node, first))
+        const load = yield* Effect.fork(Effect.forever(Effect.delay(Effect.fork(call), 70)))
+        for (const node of [yield* pick(members), ...members]) {
+          yield* Effect.delay(yield* pick([nodes.stop(node), (nodes.kill ?? nodes.stop)(node)]), 700)
+          yield* Effect.delay(nodes.start(node, next), 200)
+        }
+        yield* Effect.all([Effect.sleep(1_000), Fiber.interrupt(load)])
+        expect(yield* nodes.stopped).toEqual({})
+        const read = (node) => nodes.at(node).read((all) => all.map(({ id }) => id), { timeout: 20_000 })
+        const [ids, ...others] = yield* Effect.forEach(members, read)
+        expect(others).toEqual(others.map(() => ids))
+        expect([...executed].filter(([id, position]) => ids[position] !== id)).toEqual([])
+        expect(failed.filter((id) => ids.includes(id))).toEqual([])
+        expect(Math.min(executed.size, failed.length)).toBeGreaterThan(5)
+      }
+    )
+  }
+}

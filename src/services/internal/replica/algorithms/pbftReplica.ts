@@ -4,7 +4,7 @@
  * @internal
  */
 import type { NodeId } from "../../../../core/NodeId.js"
-import { encodeSync } from "../../../../network/Codec.js"
+import { type Codec, CodecError, encodeSync } from "../../../../network/Codec.js"
 import type { NetworkService } from "../../../../network/Network.js"
 import * as Config from "../../../../protocols/pbft/Config.js"
 import { kindOf } from "../../../../protocols/pbft/Digests.js"
@@ -68,6 +68,21 @@ export const withLongMessages = (network: NetworkService, { nodes, snapshotEvery
   })
 }
 
+/** The journal keeps commands for a while after their checkpoint, so a release that lacks one cannot start on it. */
+const advised = <S, C, R>(batches: Codec<Batch<C>>, written: SchemaReader<S, C, R>): Codec<Batch<C>> => ({
+  ...batches,
+  decode: (reader) => {
+    try {
+      return batches.decode(reader)
+    } catch (error) {
+      if (!(error instanceof CodecError) || written.previous === undefined) throw error
+      const reason = `the Schema of this release cannot read a command in the journal (${error.reason}). Start this ` +
+        "node with the release that it had before"
+      throw new CodecError({ reason, offset: -1 })
+    }
+  }
+})
+
 /** Takes the orders after the last checkpoint. Throws `CodecError` if this release must not execute them again. */
 const prepareReplay = <S, C, R>(written: SchemaReader<S, C, R>, orders: ReadonlyArray<Order<Batch<C>>>): void => {
   const { cleanStop, machine, outcomes, previous, schemaTags } = written
@@ -97,6 +112,7 @@ export const pbft = <S, C, R>(
   const written: SchemaReader<S, C, R> = new SchemaReader(machine, {
     signers: { node, nodes, faults, checkpointAfter }
   })
+  const journaled = advised(command, written)
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
   // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know
@@ -137,8 +153,8 @@ export const pbft = <S, C, R>(
       : { _tag: "Stop", advice: "begin a new cluster, because with f = 0 no replica may forget what it has signed" },
     codecs: {
       message: written.signed(sealedCodec(message)),
-      record: recordCodec(command),
-      durable: durableCodec(command)
+      record: recordCodec(journaled),
+      durable: durableCodec(journaled)
     },
     layout: written,
     recovered: (durable) => {

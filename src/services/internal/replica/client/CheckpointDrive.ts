@@ -37,7 +37,7 @@ export class CheckpointDrive {
     }
     return `this node does not know the Schemas under which the commands at log index ${first.index} were proposed, ` +
       "so it serves again when a checkpoint has confirmed or replaced its state. That needs 2f + 1 members with equal " +
-      "states. If the wait lasts, start the members that are down, or start this node with the release before its own"
+      "states. If the wait lasts, start the members that are down, or start this node with the release that proposed them"
   }
 
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */

@@ -31,6 +31,7 @@ import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "..
 import type { BatchOutcome } from "../controlEntries.js"
 import type { Vote } from "../sequences.js"
 import { Ballots, type Signers } from "./Ballots.js"
+import type { Voters } from "./constructors.js"
 import { Guesses } from "./Guesses.js"
 import { type Decision, Tally } from "./Tally.js"
 import { failureList, mixed, Verdicts } from "./verdicts.js"
@@ -47,8 +48,8 @@ const digestOf = (failed: ReadonlyArray<number>, { classKeys = 0, lost }: Verdic
 
 interface Executed {
   readonly result: Results<unknown>
-  /** In PBFT, an execution may ask for a vote that the proposer has not (`../upgrade/SchemaTags.ts`). */
-  readonly needsVote?: boolean | undefined
+  /** An execution may ask for a vote that the proposer has not (`constructors.ts`, `../upgrade/SchemaTags.ts`). */
+  readonly voters?: Voters | undefined
   /** In PBFT, true if a checkpoint will confirm the execution before anybody sees it. It may then follow the vote of a liar. */
   readonly isGuess?: boolean
 }
@@ -59,7 +60,7 @@ const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
   return {
     applied,
     digest: digestOf(failed, verdicts),
-    refused: applied.needsVote === true ? failureList(failed) : verdicts.refusals(failed)
+    refused: applied.voters !== undefined ? failureList(failed) : verdicts.refusals(failed)
   }
 }
 
@@ -90,6 +91,9 @@ export interface Unrecorded extends BatchOutcome {
   readonly tally: Tally
   /** The recorded digest, if the node has tried to follow it and has failed. */
   readonly missed: number | undefined
+  /** True if no other member is expected to vote on it. */
+  readonly isAlone: boolean
+  readonly mayFollow: boolean
 }
 
 export class Outcomes {
@@ -151,6 +155,10 @@ export class Outcomes {
     return vote === "required" || (vote === "unspecified" && this.port.hasKeyFilter)
   }
 
+  isRecorded(index: number): boolean {
+    return this.recorded.has(index)
+  }
+
   get isAwaited(): boolean {
     return this.waiters.size > 0
   }
@@ -209,6 +217,7 @@ export class Outcomes {
     // it has gone on executing from the wrong state
     if (this.restartFor !== undefined) this.onOverruled(this.restartFor)
     this.restartFor = undefined
+    this.isOverruled = false // a snapshot may have replaced the batch, and the node then never executes it again
     this.unrecorded = []
     this.guesses.forgetFrom(0)
   }
@@ -219,12 +228,13 @@ export class Outcomes {
    */
   execute<A extends Executed>(index: number, vote: Vote, before: Versioned<unknown> | undefined, apply: () => A): A {
     const [recorded, isVoting] = [this.recorded.get(index), this.votesOn(vote)]
-    if (recorded === undefined && !isVoting && this.port.signers === undefined) return apply()
-    const own = outcomeOf(apply, new Verdicts(this.port.signers === undefined ? "list" : "decide"))
+    const plain = recorded === undefined && !isVoting ? apply() : undefined
+    if (plain !== undefined && plain.voters === undefined) return plain
+    const own = outcomeOf(() => plain ?? apply(), new Verdicts(this.port.signers === undefined ? "list" : "decide"))
     const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
     const mayFollow = this.port.signers === undefined || own.applied.isGuess === true
     const followed = isRight ? own : mayFollow ? this.follow(index, recorded![0]!, apply) : undefined
-    const isHeld = (isVoting || own.applied.needsVote === true) && before !== undefined
+    const isHeld = (isVoting || own.applied.voters !== undefined) && before !== undefined
     this.hasGuessed ||= !isHeld && recorded === undefined
     // the cause may be an earlier batch on which the node is about to be overruled, and `confirm` comes to that one first
     if (followed === undefined && !(isHeld && (this.canRewind || this.needsRestart))) this.refuse(index, recorded![0]!)
@@ -233,7 +243,8 @@ export class Outcomes {
       // a node that has restarted or was overruled executes its batches again
       while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
       const missed = followed === undefined ? recorded![0]!.digest : undefined
-      this.unrecorded.push({ index, digest, refused, before, missed, tally: new Tally(index) })
+      const isAlone = !isVoting && own.applied.voters === "alone"
+      this.unrecorded.push({ index, digest, refused, before, missed, isAlone, mayFollow, tally: new Tally(index) })
       this.isOverruled = this.needsRestart
       this.isInUse = true
     }
@@ -289,8 +300,8 @@ export class Outcomes {
     })
   }
 
-  private giveWay({ index, missed }: Unrecorded, decided: Decision): void {
-    if (missed === decided.digest || decided.refused === undefined || this.port.signers !== undefined) {
+  private giveWay({ index, mayFollow, missed }: Unrecorded, decided: Decision): void {
+    if (missed === decided.digest || decided.refused === undefined || !mayFollow) {
       return this.refuse(index, decided)
     }
     this.record(index, [decided])

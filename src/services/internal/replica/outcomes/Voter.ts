@@ -112,7 +112,9 @@ export class Voter {
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
   advance(): void {
     const first = this.outcomes.unrecorded[0]
-    if (first === undefined) return void (this.hasMissedVote && !this.isVoting && this.send([], 1))
+    // an overruled node does not read its own entries, and would send them without end
+    const mustShowUp = this.hasMissedVote && !this.isVoting && !this.outcomes.isOverruled
+    if (first === undefined) return void (mustShowUp && this.send([], 1))
     const [{ isOverruled, port: { isOnSharedLog } }, now] = [this.outcomes, this.port.now()]
     if (isOnSharedLog && (isOverruled || first.tally.opponentsOf(first.digest).length > 0)) this.disputedAt = now
     if (isOverruled) return
@@ -123,7 +125,7 @@ export class Voter {
     else this.vote(first, now - this.oldest.votedAt >= patienceMillis)
   }
 
-  private vote({ digest, tally }: Unrecorded, isOverdue: boolean): void {
+  private vote({ digest, isAlone, tally }: Unrecorded, isOverdue: boolean): void {
     const { electorate, electorate: { self: voter }, oldest, outcomes } = this
     const isDisputed = tally.opponentsOf(digest).length > 0
     const isStuck = isDisputed && !outcomes.port.isOnSharedLog
@@ -135,9 +137,14 @@ export class Voter {
     // the first voter by name wins a tie, so that one release decides all ties. The next ones follow if it has died
     const rank = isDisputed && !isStuck ? tally.leaders.indexOf(voter) : -1
     const winsTie = rank >= 0 && (oldest.waits > rank || (rank === 0 && electorate.isComplete(tally.voters)))
-    const quorum = winsTie ? 1 : electorate.quorum
+    const decidesAlone = isAlone && !isDisputed
+    const quorum = winsTie || decidesAlone ? 1 : electorate.quorum
     // in a dispute, the votes of each side on later batches would only void those of the other
     const oldestOnes = outcomes.unrecorded.slice(0, isDisputed && !winsTie ? 1 : maxOutcomesInEntry)
+    const shared = decidesAlone
+      ? oldestOnes.findIndex((one) => !one.isAlone || one.tally.opponentsOf(one.digest).length > 0)
+      : -1
+    if (shared >= 0) oldestOnes.length = shared
     const ballot = fitting(oldestOnes, this.port.maxBytes - headBytes - 3 * voter.length)
     const batches = oldestOnes.slice(0, ballot.length)
     // a node of a shared log has applied its last vote when that is answered, whereas a follower may have to wait for it

@@ -39,7 +39,7 @@ export class DiskResults<S, C, R> {
     const inForce = this.inForce = this.versionOf(durable)
     if (previous === undefined) return
     // the node goes back from a release whose version has never come into force
-    if ((stoppedIn ?? 0) > inForce && this.hasRunBefore) return
+    if ((stoppedIn ?? 0) > inForce && (this.hasRunBefore || this.known.history.length === 1)) return
     const reason = this.refusalOf(previous, "the earlier release", inForce, this.hasRunBefore)
     if (reason !== undefined) throw new CodecError({ reason, offset: -1 })
   }

@@ -5,7 +5,7 @@
  */
 import * as Either from "effect/Either"
 import type { Description } from "../../../../codec/description/description.js"
-import { uncomparedFilters } from "../../../../codec/description/ownFilters.js"
+import { hasClass, uncomparedFilters } from "../../../../codec/description/ownFilters.js"
 import { placesIn } from "../../../../codec/description/places.js"
 import type { Described } from "../../../../codec/description/shape.js"
 import { bare } from "../../../../codec/description/typeNames.js"
@@ -43,11 +43,22 @@ const sideOf = <A>(side: Codec<A> | Stored): EditedSide =>
 /** The shape that a description stands for. */
 export const nodeOf = (description: Stored): Described => sideOf(description).node
 
-const relationOf = <A>(before: Stored, after: Codec<A> | Stored) =>
+const relationOf = <A>(before: Codec<A> | Stored, after: Codec<A> | Stored) =>
   relateSides(sideOf(before), sideOf(after), { isDry: true })
 
 export const findingsBetween = <A>(before: Stored, after: Codec<A> | Stored): ReadonlyArray<Finding> =>
   findingsOf(relationOf(before, after))
+
+export const widenedIn = <A>(before: Codec<A> | Stored, after: Codec<A> | Stored): ReadonlyArray<Finding> =>
+  findingsOf(relationOf(before, after)).filter(({ change }) => change === "widened")
+
+/** The wider types of a Schema that has a class. `apply` then calls constructors, and may depend on what they refuse. */
+export const widenedClasses = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
+  (hasClass(nodeOf(before)) ? widenedIn(before, after) : []).map(differenceOf).map((one) => ({
+    ...one,
+    message: `${one.message} If \`apply\` catches the error of a constructor, or tests such a value with the Schema, ` +
+      "this edit changes `apply`, and needs a higher `version`."
+  }))
 
 export const filtersBetween = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
   uncomparedFilters(sideOf(before).node, sideOf(after).node).map((one) => ({
@@ -185,7 +196,7 @@ export const uncoveredEdits = (
   if (part === "state") {
     return removedKeyFilters(before, after).map(differenceOf).map(adding(isSigned ? advice.signedKeys : advice.keys))
   }
-  const widened = isSigned ? findingsBetween(before, after).filter(({ change }) => change === "widened") : []
+  const widened = isSigned ? widenedIn(before, after) : []
   return widened.map(differenceOf).map(adding(advice.signedResult))
 }
 

@@ -3,11 +3,13 @@
  *
  * @internal
  */
+import { isChecked } from "../../../../codec/conformance/conformance.js"
 import { CodecError } from "../../../../network/Codec.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
+import { type Voters, votersFor } from "../outcomes/constructors.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
 import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
@@ -70,6 +72,8 @@ export const executorOf = <S, C, R>(
   const own = batched(machine, size, isSigned || images === undefined ? undefined : written, paging)
   const apply = machine.migration ? applyOfStages(machine, own, (stage) => batched(stage, size)) : own.apply
   const [{ minVersion }, outcomes] = [known.own, apart ?? written.outcomes]
+  // `apply` may change a state without a check in place, and readers could then not get the earlier one
+  const mayAskForVotes = apart === undefined && isChecked(machine.state)
   const applyTagged = (
     tags: SchemaTags<S, C, R>,
     before: Versioned<S>,
@@ -85,7 +89,9 @@ export const executorOf = <S, C, R>(
     })
     if (isGuess) outcomes.noteGuess(index, before)
     if (batch.size > 0) outcomes.lastDisputable = index
-    return isGuess || needsVote === true ? { ...applied, isGuess, needsVote } : applied
+    return isGuess || needsVote === true
+      ? { ...applied, isGuess, voters: needsVote ? "quorum" as const : undefined }
+      : applied
   }
   return {
     ...own,
@@ -93,7 +99,7 @@ export const executorOf = <S, C, R>(
       const before = beginning(machine, given, batch)
       // a shared log may have no snapshot
       if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
-      const execute = () =>
+      const execute = (): ReturnType<typeof apply> & { readonly voters?: Voters | undefined } =>
         schemaTags === undefined
           ? apply(before, batch, index, series, sequence)
           : applyTagged(schemaTags, before, batch, index ?? 0, series, sequence ?? 0)
@@ -101,9 +107,14 @@ export const executorOf = <S, C, R>(
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
       const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
-        const foreign = schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign
-        const unvoted = () => outcomes.executeUnvoted(index ?? 0, foreign?.lacksClassFilter === true, execute)
-        return schemaTags === undefined ? unvoted() : outcomes.execute(index ?? 0, vote, before, unvoted)
+        const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
+        return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
+          const applied = outcomes.executeUnvoted(at, foreign?.lacksClassFilter === true, execute)
+          if (!mayAskForVotes) return applied
+          const constructors = foreign?.typesAt?.(before.version)?.constructors
+          const voters = votersFor(machine.name, applied.result, constructors, outcomes.isRecorded(at))
+          return voters === undefined ? applied : { ...applied, voters: applied.voters ?? voters }
+        })
       }
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
       return outcomes.execute(index ?? 0, vote, apart === undefined ? before : undefined, execute)

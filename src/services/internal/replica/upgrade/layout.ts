@@ -34,7 +34,7 @@ export interface Layout extends SchemaHistory {
     declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
     at: Omit<Versioned<unknown>, "state"> | undefined
   ) => Foreign<unknown> | undefined
-  /** True if the constructors of a member with this declaration may decide a command in another way (`stateTypes.ts`). */
+  /** True if the constructors of a member with this declaration may decide a command in another way (`../outcomes/constructors.ts`). */
   readonly hasOtherConstructors: (declaration: string, version: number) => boolean
   /** Set if batches are signed, and so have a tag in the place of a mark. */
   readonly schemaTags: Tagging | undefined

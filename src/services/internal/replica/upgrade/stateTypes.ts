@@ -10,20 +10,16 @@
  * | narrower than its own | also fails a command whose state only its own Schema accepts |
  * | wider than its own | stops if a state fails its own check, because the others may have accepted it |
  *
- * A value that breaks a filter can be stored, so filters are no part of that check. But they decide a command if `apply` calls the
- * constructor of a class, and no replica can see whether it does. So the members vote on each batch while their filters differ. A
- * replica stops at a batch without a vote if it was proposed under other filters, and those might have decided it otherwise.
- *
  * @internal
  */
 import * as Either from "effect/Either"
-import { narrowing, withFilters } from "../../../../codec/conformance/narrowing.js"
-import { hasClass } from "../../../../codec/description/ownFilters.js"
+import { narrowing } from "../../../../codec/conformance/narrowing.js"
 import { editedSideOf, readEdited } from "../../../../codec/translation/declared.js"
 import { withEdits } from "../../../../codec/translation/edits.js"
 import type { Codec } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { OtherConstructors, OtherState, OtherTypes } from "../batch.js"
+import { widenedIn } from "./edits.js"
 import { describe, isSameDescription } from "./otherSchema.js"
 
 /** The Schema of the state in each version, as another release has it. */
@@ -44,34 +40,30 @@ const nodeOf = <A>(side: Side<A>) => {
   return withEdits(node, edits)
 }
 
-/** Returns the check that `derive` makes, if every value of `narrow` is one of `wide`. */
-const checkOf = <A>(narrow: Side<A>, wide: Side<A>, derive: typeof narrowing) =>
-  SchemaChange.check(narrow, wide)._tag === "Safe" ? derive(nodeOf(narrow), nodeOf(wide)) : undefined
+/** Returns the check of `narrow`, if every value of `narrow` is one of `wide`. */
+const checkOf = <A>(narrow: Side<A>, wide: Side<A>) =>
+  SchemaChange.check(narrow, wide)._tag === "Safe" ? narrowing(nodeOf(narrow), nodeOf(wide)) : undefined
 
 /** Compares a description with a codec or another description. `undefined` unless one of them is narrower. */
 export const compareStates = <S>(theirs: string | null, own: Side<S> | null): OtherState | undefined => {
   if (theirs === null || own === null || (typeof own !== "string" && !SchemaChange.isDescribed(own))) return undefined
-  const check = checkOf(theirs, own, narrowing)
-  return check !== undefined ? { _tag: "Narrower", check } : checkOf(own, theirs, narrowing) && { _tag: "Wider" }
+  const check = checkOf(theirs, own)
+  return check !== undefined ? { _tag: "Narrower", check } : checkOf(own, theirs) && { _tag: "Wider" }
 }
 
-/** A result without an encoding fails no command, so its Schema counts only if it has a class, and then with all its types. */
-const ofResults: typeof narrowing = (narrow, wide) =>
-  hasClass(narrow) ? withFilters(narrow, wide) ?? narrowing(narrow, wide) : undefined
+const isWidened = <A>(narrow: Side<A>, wide: Side<A>): boolean =>
+  SchemaChange.check(narrow, wide)._tag === "Safe" && widenedIn(narrow, wide).length > 0
 
-/** Compares the descriptions of another release with the codecs of a machine. */
+/** Compares the descriptions of another release with the codecs of a machine. Filters count too (`../outcomes/constructors.ts`). */
 export const compareConstructors = <S, R>(
   theirs: { readonly state: string | null; readonly result: string | null },
   own: { readonly state: Codec<S>; readonly result: Codec<R> }
 ): OtherConstructors | undefined => {
-  const bothWays = <A>(text: string | null, codec: Codec<A>, derive: typeof narrowing) =>
-    text === null || isSameDescription(text, describe(codec))
-      ? []
-      : [checkOf(text, codec, derive), checkOf(codec, text, derive)]
-  const [checkState, looserState] = bothWays(theirs.state, own.state, withFilters)
-  const [checkResult, looserResult] = bothWays(theirs.result, own.result, ofResults)
-  const areLooser = (looserState ?? looserResult) !== undefined
-  return areLooser || (checkState ?? checkResult) !== undefined ? { checkState, checkResult, areLooser } : undefined
+  const bothWays = <A>(text: string | null, codec: Codec<A>) =>
+    text === null || isSameDescription(text, describe(codec)) ? [] : [isWidened(text, codec), isWidened(codec, text)]
+  const parts = [bothWays(theirs.state, own.state), bothWays(theirs.result, own.result)]
+  const [areStricter, areLooser] = [parts.some(([is]) => is), parts.some(([, is]) => is)]
+  return areStricter || areLooser ? { areStricter, areLooser } : undefined
 }
 
 /** True if a batch must be checked against these Schemas while a member has them. */

@@ -11,7 +11,6 @@ import { conform, isChecked, keyChangeOf, misfitIn } from "../../../../codec/con
 import { hasKeyFilter, maySkipKeys } from "../../../../codec/conformance/keyLosses.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../codec/derivations.js"
-import { isValidationError } from "../../../../edition/Schemas.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type OtherTypes, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
@@ -61,8 +60,6 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherTypes)
     })
     const misfit = other?.state?._tag === "Narrower" ? refusalBy(other.state.check, conformed, before) : undefined
     if (misfit !== undefined) throw explained(misfit)
-    const checkState = other?.constructors?.checkState
-    assertDecided(name, checkState && refusalBy(checkState, conformed, before))
     if (stored !== null) noteKeyChange(keyChangeOf(state, conformed, before))
     return conformed
   }
@@ -103,16 +100,11 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherTypes)
   const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
     misfitIn(state, before, revision === 1 ? nothing : after, false) !== undefined
   const resultOf = resultCheckOf(machine, other)
-  const isLooser = other?.state?._tag === "Wider" || other?.constructors?.areLooser === true
   return {
     name,
     apply: (before, command, version, revision) => {
-      try {
-        const [after, one] = apply(before, command, version, revision)
-        return [stateOf(after, before, revision), resultOf(one)]
-      } catch (error) {
-        throw isLooser && error instanceof Error && isValidationError(error) ? undecided(name, error) : error
-      }
+      const [after, one] = apply(before, command, version, revision)
+      return [stateOf(after, before, revision), resultOf(one)]
     },
     applyAll: applyAll && ((before, commands, version, revision, series) => {
       // a draft of the series would change `before`, which is compared, and which remains if the check fails
@@ -125,8 +117,6 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherTypes)
 const resultCheckOf = <S, C, R>({ name, result }: Machine<S, C, R>, other: OtherTypes | undefined) => (one: R): R => {
   try {
     const conformed = conform(result, one, nothing, new Walk("result"))
-    const checkResult = other?.constructors?.checkResult
-    assertDecided(name, checkResult && misfitBy(checkResult, conformed, nothing, "result"))
     if (other?.result?._tag === "Narrower") other.result.check(conformed, nothing, new Walk("result"))
     return conformed
   } catch (error) {
@@ -144,9 +134,9 @@ const refusalBy = (narrower: Conform, after: unknown, before: unknown): Misfit |
   return misfit !== undefined && misfitBy(narrower, before, after) === undefined ? misfit : undefined
 }
 
-const misfitBy = (check: Conform, value: unknown, before: unknown, root = "state"): Misfit | undefined => {
+const misfitBy = (check: Conform, value: unknown, before: unknown): Misfit | undefined => {
   try {
-    check(value, before, new Walk(root))
+    check(value, before, new Walk("state"))
     return undefined
   } catch (error) {
     if (error instanceof Misfit) return error
@@ -157,22 +147,11 @@ const misfitBy = (check: Conform, value: unknown, before: unknown, root = "state
 /** This node cannot know whether the other replicas have executed a command. */
 export class Undecided extends NodeHalted {}
 
-const undecided = (machine: string, { message }: Error): Undecided =>
+export const undecided = (machine: string, { message }: { readonly message: string }): Undecided =>
   new Undecided({
     detail: `machine ${machine}: a command that was proposed under a wider Schema gives a value that the Schemas of ` +
       `this node lack (${message}); start this node with the Schemas of the others`
   })
-
-/** Throws if a constructor of the release that has proposed a command would have refused one of its values. */
-const assertDecided = (machine: string, misfit: Misfit | undefined): void => {
-  if (misfit === undefined) return
-  throw new Undecided({
-    detail: `machine ${machine}: a command that was proposed under an earlier Schema gives a value that only the new ` +
-      `one accepts (${misfit.message}). It has failed there if \`apply\` calls the constructor of that Schema, and ` +
-      "this node cannot know that. Nothing was lost. Start it with the earlier release, and let it catch up. Then " +
-      "raise `version`, or stop all nodes cleanly before you start the new release"
-  })
-}
 
 /** A command has produced a state that fails its check. */
 export class Unstorable extends TypeError {}
