@@ -241,7 +241,7 @@ for (const [name, [schemaOf, make]] of Object.entries(holders)) {
       const Holder = classOf(3)
       const codec = Codec.fromSchema(schemaOf(Holder))
       const records = [{}, { a: 1 }, { long: 1 }, { long: 1 }, { a: 1, long: 1 }, { long: 2 }, { other: 1 }]
-      const stored = (record) => new Holder({ record }, { disableValidation: true })
+      const stored = (record) => new Holder({ record }, { disableValidation: true, disableChecks: true })
       const pool = records.map(stored)
       const draw = Effect.flatMap(
         Random.nextIntBetween(0, 4),
@@ -267,7 +267,9 @@ it("a transformation around classes with a refused key must keep that key in its
   const Holder = classOf(3)
   const [schemaOf, wrap] = places["in a transformation"]
   const codec = Codec.fromSchema(schemaOf(Schema.Array(Holder)))
-  const [one, other] = [1, 1].map((long) => new Holder({ record: { long } }, { disableValidation: true }))
+  const [one, other] = [1, 1].map((long) =>
+    new Holder({ record: { long } }, { disableValidation: true, disableChecks: true })
+  )
   const isLost = (...after) => keyChangeOf(codec, wrap(after), wrap([one, other])).hasLostStoredKey
   expect([isLost(other, one), isLost(new Holder(one), other, other)]).toEqual([false, true])
 })

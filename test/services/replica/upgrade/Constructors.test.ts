@@ -197,3 +197,34 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     )
   }
 }
+
+for (const foundation of ["Raft", "Multi-Paxos"]) {
+  const [story, { members }] = [storyOn(foundation), foundations[foundation]]
+  const [narrow, wide] = edits.range.map((value) => release(value))
+  const followersIn = (nodes) =>
+    Effect.map(nodes.at("a").status, ({ leader }) => [leader, ...members.filter((node) => node !== leader)])
+
+  story("a follower reports a failure only when the log has recorded it", function*(nodes) {
+    nodes.link.delay = () => 5
+    yield* nodes.startAll(() => narrow)
+    const [, follower] = yield* followersIn(nodes)
+    expect(yield* isExecuted(nodes.at(follower), 50)).toBe(false)
+    yield* Effect.all([Effect.forEach(members, nodes.kill), Effect.forEach(members, (node) => nodes.start(node, wide))])
+    expect(yield* valuesAt(nodes, members)).toEqual([1, 1, 1])
+  })
+
+  story("an upgraded leader does not decide alone on a batch that was proposed before it started", function*(nodes) {
+    yield* nodes.startAll(() => narrow)
+    const [leader, proposer, upgraded] = yield* followersIn(nodes)
+    nodes.link.delay = (from, to) => from === proposer || to === proposer ? Infinity : 5
+    const call = yield* Effect.fork(isExecuted(nodes.at(proposer), 50))
+    yield* Effect.all([Effect.delay(nodes.kill(upgraded), 10), nodes.start(upgraded, wide), Effect.sleep(1_000)])
+    yield* Effect.zipRight(nodes.at(leader).transferLeadership({ to: upgraded }), Effect.sleep(200))
+    nodes.link.delay = () => 5
+    expect([yield* Fiber.join(call), yield* nodes.stopped, yield* valuesAt(nodes, members)]).toEqual([false, {}, [
+      1,
+      1,
+      1
+    ]])
+  })
+}

@@ -1,5 +1,5 @@
 /** Stories about a cluster whose nodes have different releases, on each foundation. */
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Runtime } from "effect"
 import { LogConsensus, MemoryLog, Network, Pbft, SharedLog, Storage } from "synod"
 import { StorageClosed } from "synod/storage/StorageError"
 import { it } from "../../../simulated.js"
@@ -22,12 +22,16 @@ const mortal = (storage, node, life) => ({
 })
 
 /** After `life.isKilled`, the node sends nothing more. It takes the nodes in `earlier` for ones of Synod 0.4.0. */
-const linked = (network, life, earlier) => ({
+const linked = (network, life, earlier, link) => ({
   stats: network.stats,
   join: (options) =>
     Effect.map(network.join(options), (endpoint) => ({
       ...endpoint,
-      send: (to, message) => life.isKilled || endpoint.send(to, message),
+      send: (to, message) => {
+        const millis = life.isKilled ? Infinity : link.delay(options.node, to)
+        if (millis === 0) endpoint.send(to, message)
+        else if (millis < Infinity) link.after(millis, () => life.isKilled || endpoint.send(to, message))
+      },
       peer: (node) =>
         earlier.has(node) && endpoint.peer(node) ? { ...endpoint.peer(node), protocol: 6 } : endpoint.peer(node)
     }))
@@ -37,19 +41,25 @@ const journaled = (algorithm) =>
   Effect.gen(function*() {
     const { ground, newNetwork } = yield* memory
     const [lives, disks, earlier] = [new Map(), new Map(), new Set()]
+    const [scope, runtime] = [yield* Effect.scope, yield* Effect.runtime()]
+    /** A story may set `delay`, which returns the milliseconds of a message. */
+    const link = {
+      delay: () => 0,
+      after: (millis, send) => Runtime.runFork(runtime)(Effect.delay(Effect.sync(send), millis))
+    }
     const nodes = yield* cluster(algorithm, (node) => {
       const life = { isKilled: false }
       lives.set(node, life)
       return Layer.map(ground(), (context) =>
         context.pipe(
           Context.add(Storage.Storage, mortal(Context.get(disks.get(node) ?? context, Storage.Storage), node, life)),
-          Context.add(Network.Network, linked(Context.get(context, Network.Network), life, earlier))
+          Context.add(Network.Network, linked(Context.get(context, Network.Network), life, earlier, link))
         ))
     })
-    const scope = yield* Effect.scope
     return {
       ...nodes,
       earlier,
+      link,
       newNetwork,
       kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node))),
       /** The next start of the node has an empty data folder. */

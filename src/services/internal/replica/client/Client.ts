@@ -71,7 +71,7 @@ const tooLarge = (bytes: number, { bytes: limit, option }: Limit): Unavailable =
 export class Client<S, C, R> {
   readonly counters = { proposals: 0, entries: 0, retries: 0, largestCommandBytes: 0 }
   readonly reads: Reads<S, C, R>
-  /** Use `recording`, which is undefined until the node has taken part in a vote. */
+  /** Use `recording`, which is undefined while the node takes part in no vote. */
   private readonly votes: Recording<S, C, R> | undefined
   private isStopped = false
   private session: number | undefined
@@ -126,7 +126,7 @@ export class Client<S, C, R> {
 
   /** Set if callers may see only the batches whose outcomes the log has recorded. */
   get recording(): Recording<S, C, R> | undefined {
-    return this.votes?.outcomes.isInUse === true ? this.votes : undefined
+    return this.votes?.isActive === true ? this.votes : undefined
   }
 
   /** True while it needs calls of `tick`. */
@@ -404,7 +404,7 @@ export class Client<S, C, R> {
     this.end(flight)
     this.appliedAt = this.port.now()
     this.patience.answered(this.appliedAt - flight.begun)
-    const { recording } = this
+    const recording = this.recording ?? (this.votes?.mayBeVoted(results) === true ? this.votes : undefined)
     if (recording === undefined) return this.answer(flight, index, results)
     flight.open = 1 // the commands were executed, so no deadline may say `Unavailable`
     if (flight.batch.size > 0) recording.hold(flight, index, results)

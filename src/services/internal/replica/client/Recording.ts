@@ -4,7 +4,7 @@
  *
  * @internal
  */
-import type { Results } from "../batch.js"
+import { type Results, Thrown } from "../batch.js"
 import type { Electorate } from "../outcomes/Electorate.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
 import { Recorder } from "../outcomes/Recorder.js"
@@ -52,11 +52,11 @@ export class Recording<S, C, R> {
   constructor(
     private readonly voting: Voting,
     state: () => Recorder<S>["shown"],
-    private readonly port: Omit<VoterPort & DrivePort, "applied">
+    private readonly port: Omit<VoterPort & DrivePort, "applied" | "hasOtherRelease">
   ) {
     this.outcomes = voting.outcomes
     this.recorder = new Recorder(this.outcomes, state)
-    const whole = { ...port, applied: () => state()?.applied }
+    const whole = { ...port, hasOtherRelease: voting.isNeeded, applied: () => state()?.applied }
     this.voter = new Voter(this.outcomes, voting.electorate, whole)
     this.drive = new CheckpointDrive(this.outcomes.guesses, whole)
     this.outcomes.onOverruled = (index) => {
@@ -64,6 +64,18 @@ export class Recording<S, C, R> {
       this.recorder.forgetFrom(index)
       for (const one of this.held) if (one.index >= index) one.results = undefined
     }
+  }
+
+  /** False while nothing is hidden or held, and no proposer asks for votes. Callers then get their answers without delay. */
+  get isActive(): boolean {
+    const { outcomes } = this
+    return outcomes.isInUse || outcomes.firstHidden !== undefined || outcomes.needsRestart || this.held.length > 0 ||
+      this.recorder.isHolding
+  }
+
+  /** True if the replicas may vote on a batch with this reply of the leader, which can come before this node has executed it. */
+  mayBeVoted({ results }: Results<R>): boolean {
+    return results.some((one) => one instanceof Thrown) || this.voting.isNeeded()
   }
 
   get hasWork(): boolean {

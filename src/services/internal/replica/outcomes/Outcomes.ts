@@ -97,7 +97,7 @@ export interface Unrecorded extends BatchOutcome {
 }
 
 export class Outcomes {
-  /** True if the node has a filter, or has taken part in a vote. From then on, callers see only what is recorded. */
+  /** True if the node has a filter, or has taken part in a vote that a proposer asked for. From then on, callers see only what is recorded. */
   isInUse: boolean
   /** True if something catches `Overruled`, and lets the node execute the batch again. */
   canRewind = false
@@ -139,11 +139,6 @@ export class Outcomes {
   get firstHidden(): Pick<Unrecorded, "before" | "index"> | undefined {
     const [unrecorded, guess] = [this.unrecorded[0], this.guesses.first]
     return guess !== undefined && guess.index < (unrecorded?.index ?? Infinity) ? guess : unrecorded
-  }
-
-  noteGuess(index: number, before: Versioned<unknown>): void {
-    this.guesses.add(index, before)
-    this.isInUse = true
   }
 
   get needsRestart(): boolean {
@@ -246,7 +241,7 @@ export class Outcomes {
       const isAlone = !isVoting && own.applied.voters === "alone"
       this.unrecorded.push({ index, digest, refused, before, missed, isAlone, mayFollow, tally: new Tally(index) })
       this.isOverruled = this.needsRestart
-      this.isInUse = true
+      this.isInUse ||= isVoting
     }
     return applied
   }

@@ -31,6 +31,10 @@ export class Recorder<S> {
     return recorded
   }
 
+  get isHolding(): boolean {
+    return this.events.length > 0 || this.floor !== undefined
+  }
+
   /** Calls `show` as soon as the batches up to this index are recorded. */
   hold(index: number, show: () => void): void {
     this.events.push({ index, show })

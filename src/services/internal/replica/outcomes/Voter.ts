@@ -22,6 +22,8 @@ const maxRounds = 15
 /** After this time, members that disagree are no longer expected to be outvoted soon. */
 const disputeMillis = 1_000
 
+const hearingRounds = 3
+
 /** With this many undecided batches, a node lets further commands wait. */
 const maxUnrecorded = 1_024
 
@@ -37,6 +39,8 @@ export interface Port {
   /** The last index that the node has executed. */
   readonly applied: () => number | undefined
   readonly now: () => number
+  /** True while the release of a member may decide a command in another way than this one. */
+  readonly hasOtherRelease: () => boolean
   /** Proposes a control entry. Returns undefined if that is not possible now. */
   readonly send: (entry: Batch<never>) => { readonly isDone: boolean } | undefined
 }
@@ -58,6 +62,8 @@ export class Voter {
    * the number of waits that have ended.
    */
   private oldest = { index: 0, since: 0, votedAt: 0, rounds: 0, waits: 0 }
+  /** The wait before this node decides the batches up to `through` alone, and its own entries in that time. */
+  private hearing = { through: 0, since: 0, entries: 0 }
   private sentAt = -Infinity
   private disputedAt = -Infinity
   /** When others have voted while this node was away. They may count it as silent until the log has an entry of it. */
@@ -71,6 +77,7 @@ export class Voter {
     outcomes.onVote = (voter, isEmpty) => {
       if (voter === electorate.self) {
         this.oldest.rounds++
+        this.hearing.entries++
         if (this.isVoting) this.missedAt = -Infinity
         return
       }
@@ -125,7 +132,7 @@ export class Voter {
     else this.vote(first, now - this.oldest.votedAt >= patienceMillis)
   }
 
-  private vote({ digest, isAlone, tally }: Unrecorded, isOverdue: boolean): void {
+  private vote({ digest, index, isAlone, tally }: Unrecorded, isOverdue: boolean): void {
     const { electorate, electorate: { self: voter }, oldest, outcomes } = this
     const isDisputed = tally.opponentsOf(digest).length > 0
     const isStuck = isDisputed && !outcomes.port.isOnSharedLog
@@ -137,12 +144,14 @@ export class Voter {
     // the first voter by name wins a tie, so that one release decides all ties. The next ones follow if it has died
     const rank = isDisputed && !isStuck ? tally.leaders.indexOf(voter) : -1
     const winsTie = rank >= 0 && (oldest.waits > rank || (rank === 0 && electorate.isComplete(tally.voters)))
-    const decidesAlone = isAlone && !isDisputed
+    const decidesAlone = isAlone && !isDisputed && this.hasHeardOthers(index)
     const quorum = winsTie || decidesAlone ? 1 : electorate.quorum
     // in a dispute, the votes of each side on later batches would only void those of the other
     const oldestOnes = outcomes.unrecorded.slice(0, isDisputed && !winsTie ? 1 : maxOutcomesInEntry)
     const shared = decidesAlone
-      ? oldestOnes.findIndex((one) => !one.isAlone || one.tally.opponentsOf(one.digest).length > 0)
+      ? oldestOnes.findIndex((one) =>
+        !one.isAlone || one.index > this.hearing.through || one.tally.opponentsOf(one.digest).length > 0
+      )
       : -1
     if (shared >= 0) oldestOnes.length = shared
     const ballot = fitting(oldestOnes, this.port.maxBytes - headBytes - 3 * voter.length)
@@ -154,6 +163,17 @@ export class Voter {
     if (isDue) {
       if (this.send(ballot, quorum)) batches.forEach((one) => this.proposed.add(one))
     } else if (isOverdue && !isStuck) this.send([], 1) // it shows that the log works, and that the others could have voted
+  }
+
+  /**
+   * A batch without a vote may be new, because its proposer has not known of this release yet. If it has failed at the others,
+   * their votes are under way, and must come before one that decides alone.
+   */
+  private hasHeardOthers(index: number): boolean {
+    const [now, last] = [this.port.now(), this.outcomes.unrecorded.at(-1)?.index ?? index]
+    if (index > this.hearing.through) this.hearing = { through: last, since: now, entries: 0 }
+    const { entries, since } = this.hearing
+    return !this.port.hasOtherRelease() || (now - since >= disputeMillis && entries >= hearingRounds)
   }
 
   private send(outcomes: ReadonlyArray<BatchOutcome>, quorum: number): boolean {

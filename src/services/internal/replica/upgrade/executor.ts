@@ -87,7 +87,7 @@ export const executorOf = <S, C, R>(
       if (keepsBefore) own.keep?.() // readers may get `before` until the next checkpoint
       return apply(before, marked, index, keepsBefore ? {} : series, sequence)
     })
-    if (isGuess) outcomes.noteGuess(index, before)
+    if (isGuess) outcomes.guesses.add(index, before)
     if (batch.size > 0) outcomes.lastDisputable = index
     return isGuess || needsVote === true
       ? { ...applied, isGuess, voters: needsVote ? "quorum" as const : undefined }
