@@ -204,14 +204,18 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   const followersIn = (nodes) =>
     Effect.map(nodes.at("a").status, ({ leader }) => [leader, ...members.filter((node) => node !== leader)])
 
-  story("a follower reports a failure only when the log has recorded it", function*(nodes) {
-    nodes.link.delay = () => 5
-    yield* nodes.startAll(() => narrow)
-    const [, follower] = yield* followersIn(nodes)
-    expect(yield* isExecuted(nodes.at(follower), 50)).toBe(false)
-    yield* Effect.all([Effect.forEach(members, nodes.kill), Effect.forEach(members, (node) => nodes.start(node, wide))])
-    expect(yield* valuesAt(nodes, members)).toEqual([1, 1, 1])
-  })
+  for (const node of members) {
+    story(`${node} reports a failure only when the log has recorded it`, function*(nodes) {
+      nodes.link.delay = () => 5
+      yield* nodes.startAll(() => narrow)
+      expect(yield* isExecuted(nodes.at(node), 50)).toBe(false)
+      nodes.link.delay = () => Infinity
+      yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
+      nodes.link.delay = () => 5
+      yield* Effect.forEach(members, (one) => nodes.start(one, wide))
+      expect(yield* valuesAt(nodes, members)).toEqual([1, 1, 1])
+    })
+  }
 
   story("an upgraded leader does not decide alone on a batch that was proposed before it started", function*(nodes) {
     yield* nodes.startAll(() => narrow)
