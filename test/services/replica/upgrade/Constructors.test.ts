@@ -232,3 +232,15 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     ]])
   })
 }
+
+storyOn("Raft")(
+  "a node whose filter has narrowed under its identifier erases no command at the others",
+  function*(nodes) {
+    const below = (limit) =>
+      release(Schema.Number.pipe(Schema.filter((value) => value < limit, { identifier: "Small" })))
+    yield* nodes.startAll((node) => below(node === "c" ? 9 : 99))
+    expect(yield* isExecuted(nodes.at("a"), 50)).toBe(true)
+    yield* Effect.all([Effect.sleep(4_000), nodes.kill("b"), nodes.start("b", below(99))])
+    expect(yield* valuesAt(nodes, ["a", "b"])).toEqual([50, 50])
+  }
+)

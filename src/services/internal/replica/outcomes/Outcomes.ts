@@ -223,8 +223,9 @@ export class Outcomes {
    */
   execute<A extends Executed>(index: number, vote: Vote, before: Versioned<unknown> | undefined, apply: () => A): A {
     const [recorded, isVoting] = [this.recorded.get(index), this.votesOn(vote)]
-    const plain = recorded === undefined && !isVoting ? apply() : undefined
-    if (plain !== undefined && plain.voters === undefined) return plain
+    const plain = vote === "skipped" || (recorded === undefined && !isVoting) ? apply() : undefined
+    // without a reason of its own a node ignores the record, because one faulty node may have decided it while nobody else voted
+    if (plain !== undefined && plain.voters === undefined && plain.isGuess !== true) return plain
     const own = outcomeOf(() => plain ?? apply(), new Verdicts(this.port.signers === undefined ? "list" : "decide"))
     const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
     const mayFollow = this.port.signers === undefined || own.applied.isGuess === true

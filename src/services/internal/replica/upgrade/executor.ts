@@ -73,7 +73,7 @@ export const executorOf = <S, C, R>(
   const apply = machine.migration ? applyOfStages(machine, own, (stage) => batched(stage, size)) : own.apply
   const [{ minVersion }, outcomes] = [known.own, apart ?? written.outcomes]
   // `apply` may change a state without a check in place, and readers could then not get the earlier one
-  const mayAskForVotes = apart === undefined && isChecked(machine.state)
+  const mayAskForVotes = isChecked(machine.state)
   const applyTagged = (
     tags: SchemaTags<S, C, R>,
     before: Versioned<S>,
@@ -110,7 +110,8 @@ export const executorOf = <S, C, R>(
         const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
         return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
           const applied = outcomes.executeUnvoted(at, foreign?.lacksClassFilter === true, execute)
-          if (!mayAskForVotes) return applied
+          // an execution apart from the replica casts no vote, and only follows a record
+          if (!mayAskForVotes || (apart !== undefined && !outcomes.isRecorded(at))) return applied
           const constructors = foreign?.typesAt?.(before.version)?.constructors
           const voters = votersFor(machine.name, applied.result, constructors, outcomes.isRecorded(at))
           return voters === undefined ? applied : { ...applied, voters: applied.voters ?? voters }
