@@ -82,8 +82,8 @@ export interface Options extends ReplicaOptions {
    */
   readonly faults?: number | undefined
   /**
-   * How long a command may wait before its node asks for another primary. Doubles with each primary that fails.
-   * Defaults to 1 second.
+   * How long a command may wait before its node asks for another primary. Doubles with each primary that fails, and
+   * returns when commands are quick again. Defaults to 1 second.
    */
   readonly patience?: Duration.DurationInput | undefined
 }

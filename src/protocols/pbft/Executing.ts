@@ -19,6 +19,7 @@ import { replyDigest } from "./Certificates.js"
 import { signCheckpoint } from "./Checkpoints.js"
 import type { Config } from "./Config.js"
 import { slotAt } from "./Durable.js"
+import { noteProgress } from "./internal/backoff.js"
 import type { Draft, Out } from "./Node.js"
 import { copy, keepPatience, knownBatch, oldest, persist, proposalAt, votesAt } from "./Node.js"
 import type { Batch, Order, State, Waiting } from "./Types.js"
@@ -136,7 +137,8 @@ export const execute = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>,
   if (draft.executed === first) return
   // it executes what an earlier view ordered, which says nothing about the next view; less patience than the others
   // would take it to later views than theirs
-  if (draft.durable.leaving === undefined && oldest(draft.waiting) !== before) draft.failures = 0
+  const isProgress = before === undefined || oldest(draft.waiting) !== before
+  if (draft.durable.leaving === undefined && isProgress) noteProgress(config, draft)
   keepPatience(config, draft, before, out)
   if (draft.queue.length > 0) out.setTimer("propose", 0)
 }

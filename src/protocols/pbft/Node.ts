@@ -68,6 +68,7 @@ export const copy = <S, C, R>(state: State<S, C, R>): Draft<S, C, R> => ({
   arrived: state.arrived,
   lent: state.lent,
   failures: state.failures,
+  backoff: state.backoff,
   told: state.told
 })
 

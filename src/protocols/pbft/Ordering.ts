@@ -301,6 +301,8 @@ export const onPrepare = <S, C, R>(
 export const isMoot = <S, C, R>({ durable, executed, self, waiting }: State<S, C, R>, message: Message<C>): boolean =>
   message._tag === "Commit"
     ? message.sequence <= executed || message.view !== durable.view
+    : message._tag === "Executed"
+    ? message.sequence <= executed
     : message._tag === "Reply" && !waiting.some(({ order }) => order.id === message.id && order.origin === self)
 
 /**

@@ -38,6 +38,7 @@ import { onCheckpoint, onSnapshotMade } from "./Checkpoints.js"
 import type { Config } from "./Config.js"
 import { emptyDurable } from "./Durable.js"
 import { lastIndexOf, onExecute, onReply, resume } from "./Executing.js"
+import { noBackoff } from "./internal/backoff.js"
 import type { Draft, Out } from "./Node.js"
 import { count, leads, proposalAt } from "./Node.js"
 import { onCommit, onDurable, onOrder, onPrepare, onPrePrepare, onPropose, onRequest } from "./Ordering.js"
@@ -108,6 +109,7 @@ const start = <S, C, R>(
     arrived: undefined,
     lent: [],
     failures: 0,
+    backoff: noBackoff,
     told: -1
   }
   out.setTimer("status", config.statusInterval)

@@ -10,6 +10,7 @@ import { adopt } from "./Checkpoints.js"
 import type { Config } from "./Config.js"
 import { slotAt } from "./Durable.js"
 import { committedAt, execute, fetchMissing } from "./Executing.js"
+import { countTimer } from "./internal/backoff.js"
 import type { Draft, Out } from "./Node.js"
 import { broadcast, copy, count, keepPatience, knownBatch, oldest, persist, proposalAt, sayWhere } from "./Node.js"
 import { prepareAll } from "./Ordering.js"
@@ -55,9 +56,10 @@ export const onStatusTimer = <S, C, R>(
 ): State<S, C, R> => {
   out.setTimer("status", config.statusInterval)
   const { durable, executed, self } = state
+  const draft = copy(state)
+  if (!countTimer(config, draft, oldest(state.waiting) !== undefined)) return draft
   const isAsking = executed === state.told
   sayWhere(config, state, isAsking, out)
-  const draft = copy(state)
   draft.told = executed
   ageLoans(draft)
   if (durable.leaving !== undefined) broadcast(config, draft, { _tag: "ViewChange", change: durable.leaving }, out)

@@ -333,6 +333,23 @@ export interface Transfer {
 }
 
 /**
+ * What a replica measures after a failed view, in status timers.
+ *
+ * @since 0.5.0
+ * @category models
+ */
+export interface Backoff {
+  /** The time of the oldest waiting order. For the first one of a view, it includes the view change. */
+  readonly waited: number
+  /** The time without any execution. */
+  readonly stalled: number
+  /** The number of doublings of the patience that earlier waits have needed. */
+  readonly kept: number
+  /** The time since a wait has needed all of them. */
+  readonly calm: number
+}
+
+/**
  * The state of a replica.
  *
  * Invariants: checkpoint <= executed <= checkpoint + window. `durable` is the fold of all written records, which the
@@ -376,8 +393,9 @@ export interface State<S, C, R> {
   readonly lent: ReadonlyArray<
     { readonly node: NodeId; readonly sequence: number; readonly data: Uint8Array; readonly idle: number }
   >
-  /** The number of views that failed since the last progress. Each doubles the patience with the next one. */
+  /** How often the patience is doubled. Each view that fails adds one, and progress removes those that it has not needed. */
   readonly failures: number
+  readonly backoff: Backoff
   /** The value of `executed` when the status timer last fired. */
   readonly told: number
 }

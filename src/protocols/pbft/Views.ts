@@ -20,6 +20,7 @@ import {
 import { adopt } from "./Checkpoints.js"
 import type { Config } from "./Config.js"
 import { fetchMissing } from "./Executing.js"
+import { restartWait } from "./internal/backoff.js"
 import type { Draft, Out } from "./Node.js"
 import { accuse, armProgress, broadcast, copy, forgetVotes, oldest, persist, sayWhere } from "./Node.js"
 import { isUnderWay, prepareAll, submit } from "./Ordering.js"
@@ -84,6 +85,7 @@ const leave = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, view: nu
   draft.queue = []
   draft.isDoubting = false
   draft.failures++
+  restartWait(draft)
   out.cancelTimer("propose")
   out.cancelTimer("progress")
   broadcast(config, draft, { _tag: "ViewChange", change }, out)
@@ -103,7 +105,10 @@ const note = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, change: V
   // the wait for the next primary starts only when it could begin, so that no replica runs ahead of the others
   const isReady = (changes: ReadonlyArray<ViewChange>) =>
     rules.mayBegin(quorum, changes.filter((one) => one.view >= view))
-  if (isReady(draft.changes) && !isReady(before)) armProgress(config, draft, out)
+  if (isReady(draft.changes) && !isReady(before)) {
+    restartWait(draft)
+    armProgress(config, draft, out)
+  }
   const here = draft.changes.filter((one) => one.view === view)
   if (primaryOf(config, view) === draft.self && rules.mayBegin(quorum, here)) begin(config, draft, here, out)
 }

@@ -26,7 +26,13 @@ const proposal = (rules: Rules, sequence: number, view = 0) => {
 const change = (rules: Rules, signer: number, claims: Partial<ViewChange>): ViewChange => {
   const config = configs(rules)[signer]!
   const content = { checkpoint: genesis, prepared: [], ...claims }
-  const signature = Certificates.sign(config, "ViewChange", 1, 0, Certificates.changeDigest(config, content))
+  const signature = Certificates.sign(
+    config,
+    "ViewChange",
+    claims.view ?? 1,
+    0,
+    Certificates.changeDigest(config, content)
+  )
   return { view: 1, signer: nodes[signer]!, signature, ...content }
 }
 
@@ -242,6 +248,26 @@ describe("patience with a view", () => {
     }
     for (const from of nodes.slice(1, 3)) cluster.say(from, 3, { _tag: "Executed", sequence: 1, digest })
     expect(cluster.at(3)).toMatchObject({ executed: 1, failures: 1, durable: { leaving: { view: 1 } } })
+  })
+
+  it("also spaces the repeated messages, more with each view that has failed", () => {
+    const sendingTimers = (view: number) => {
+      const cluster = new Cluster(nodes)
+      for (let next = 1; next <= view; next++) {
+        for (const signer of [1, 2]) {
+          cluster.say(nodes[signer]!, 3, { _tag: "ViewChange", change: change(published, signer, { view: next }) })
+        }
+      }
+      return Array.from({ length: 17 }, (_, i) => i).filter(() => {
+        let hasSent = false
+        cluster.fire(3, "status")
+        cluster.settle((_from, _to, { message }) => (hasSent ||= message._tag === "Status", false))
+        return hasSent
+      })
+    }
+    expect(sendingTimers(0)).toHaveLength(17)
+    expect(sendingTimers(2)).toEqual([0, 1, 2, 4, 8, 12, 16])
+    expect(sendingTimers(6)).toEqual([0, 1, 2, 4, 8, 16])
   })
 
   it("ends immediately if f + 1 replicas know that the primary started the view with a lie", () => {

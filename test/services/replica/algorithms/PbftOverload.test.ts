@@ -1,0 +1,54 @@
+/** A slow cluster must not keep itself busy with view changes. */
+import { Clock, Effect, Schema } from "effect"
+import { ReplicatedStateMachine } from "synod"
+import { expect } from "vitest"
+import { foundations, storyOn } from "../upgrade/mixedClusters.js"
+
+const [story, { members }] = [storyOn("PBFT"), foundations.PBFT]
+
+const counter = ReplicatedStateMachine.machine("count", {
+  command: Schema.String,
+  result: Schema.Int,
+  state: Schema.Int,
+  initial: 0,
+  apply: (count) => [count + 1, count + 1]
+})
+
+const viewOf = (nodes) => Effect.map(nodes.at("d").status, ({ term }) => term)
+
+/** Calls at two members that do not lead, so that enough of them wait for the primary. */
+const call = (nodes) =>
+  Effect.flatMap(nodes.at("d").status, ({ leader }) =>
+    Effect.forEach(
+      members.filter((node) => node !== leader).slice(0, 2),
+      (node) => nodes.at(node).propose("one", { timeout: 120_000 }),
+      { concurrency: 2 }
+    ))
+
+/** Returns the milliseconds in which the others replace a primary that is cut off. */
+const replacePrimary = (nodes) =>
+  Effect.gen(function*() {
+    const [{ leader }, begun] = [yield* nodes.at("d").status, yield* Clock.currentTimeMillis]
+    nodes.link.delay = (from, to) => from === leader || to === leader ? Infinity : 0
+    yield* call(nodes)
+    nodes.link.delay = () => 0
+    return (yield* Clock.currentTimeMillis) - begun
+  })
+
+story("a cluster whose commands take longer than its patience keeps one primary, and recovers", function*(nodes) {
+  yield* nodes.startAll(() => counter)
+  nodes.link.delay = () => 700
+  yield* Effect.repeatN(call(nodes), 4)
+  const view = yield* viewOf(nodes)
+  yield* Effect.repeatN(call(nodes), 10)
+  expect([view > 0, yield* viewOf(nodes)]).toEqual([true, view])
+  nodes.link.delay = () => 0
+  yield* Effect.sleep(60_000)
+  expect(yield* replacePrimary(nodes)).toBeLessThan(2_000) // virtual time
+})
+
+story("a quick view change leaves no longer patience behind", function*(nodes) {
+  yield* nodes.startAll(() => counter)
+  const times = yield* Effect.forEach([1, 2], () => Effect.delay(replacePrimary(nodes), 1_000))
+  expect(Math.max(...times)).toBeLessThan(2_000) // virtual time
+})
