@@ -52,6 +52,7 @@ import type { Contact } from "./internal/shared-log/link.js"
 import { Lookahead } from "./internal/shared-log/Lookahead.js"
 import { keepName } from "./internal/shared-log/name.js"
 import { logNetwork } from "./internal/shared-log/network.js"
+import type { Greeting } from "./internal/shared-log/notes.js"
 import { findRunning } from "./internal/shared-log/peers.js"
 import { programsOf } from "./internal/shared-log/programs.js"
 import { Receipts } from "./internal/shared-log/Receipts.js"
@@ -220,16 +221,25 @@ const start = <S, C, R>(
     )
   })
 
-/** Refuses the start while another node has a field of the state that this release would drop without declaring it. */
+/**
+ * Refuses the start while another node has a field of the state that this release would drop without declaring it, or has classes
+ * that accept other values.
+ */
 const assertUnused = <S, C, R>(notes: Log, { node, timeout }: Settings, written: SchemaReader<S, C, R>) => {
-  const lostAt = (declaration: string) => written.lostSince(schemasIn(declaration))
-  if (written.texts.every((text) => lostAt(text).length === 0)) return Effect.void
-  return persistently(findRunning(notes, node, (declaration) => lostAt(declaration).length > 0), timeout).pipe(
+  const { classGuard, texts } = written
+  if (texts.every((text) => written.lostSince(text).length === 0 && !classGuard.differsFrom(text))) return Effect.void
+  const refusalAt = ({ declaration, from }: Greeting) => {
+    const lost = written.lostSince(schemasIn(declaration))
+    return lost.length > 0 ? stillInUse(from, lost) : classGuard.refusalAt(from, declaration)
+  }
+  const suspects = new Set<string>()
+  const isSuspect = (greeting: Greeting) => refusalAt(greeting) !== undefined && Boolean(suspects.add(greeting.from))
+  return persistently(findRunning(notes, node, isSuspect), timeout).pipe(
     Effect.mapError((cause) => new RecoveryFailed({ node, detail: cause.message, isHalted: true, cause })),
     Effect.flatMap((other) =>
       other === undefined
-        ? Effect.void
-        : new RecoveryFailed({ node, detail: stillInUse(other.from, lostAt(other.declaration)), isHalted: true })
+        ? Effect.sync(() => classGuard.noteGone(suspects))
+        : new RecoveryFailed({ node, detail: refusalAt(other)!, isHalted: true })
     )
   )
 }

@@ -42,6 +42,7 @@ import type { Codec } from "../network/Codec.js"
 import * as SchemaChange from "../network/SchemaChange.js"
 import type { OpenError } from "../storage/StorageError.js"
 import { classKeyEdits } from "./internal/replica/outcomes/classEdits.js"
+import { classAdvice, classEditsBetween } from "./internal/replica/upgrade/ClassGuard.js"
 import {
   filtersBetween,
   findingsBetween,
@@ -52,7 +53,7 @@ import {
   resultEdits,
   uncoveredEdits,
   undeclaredIn,
-  widenedClasses
+  widenedTypes
 } from "./internal/replica/upgrade/edits.js"
 import { keptByReplica, type KeptState } from "./internal/replica/upgrade/KeptStates.js"
 import type { Replica } from "./ReplicatedStateMachine.js"
@@ -136,7 +137,7 @@ export interface Difference extends SchemaChange.Difference {
  * `rollback` (since 0.5.0) is present if you can go back only under conditions. Each difference names one.
  *
  * `conditions` (since 0.5.0) names each filter of your own. Its code cannot be compared, so the verdict holds only if it
- * accepts the same values in both releases. It also names each wider type in a state or result that has a class.
+ * accepts the same values in both releases. Without a new version, it also names each wider type in the state or the result.
  *
  * @since 0.2.0
  * @category models
@@ -274,13 +275,13 @@ export const check = <S, C, R, S2, C2, R2>(
       : [...changes.flatMap((change) => change.unsafe), ...goingBack(old, next)].map(withWayOut)
   ]
   if (unsafe.length > 0) return { _tag: "Unsafe", differences: unsafe, ...warned }
-  const mixed = changes.flatMap((change) => change.mixed)
+  const mixed = [...changes.flatMap((change) => change.mixed), ...otherConstructors(old, next, isSigned)]
   const rollback = conditionsOfRollback(old, next)
   // they are no warnings, because tests fail on those, and a filter that has not changed would fail them forever
   const conditions = parts.flatMap((part) => {
     const [before, after] = [old[part], (part === "state" ? stageFor(old, next) : next)[part]]
     const isUnversioned = part !== "command" && (isSigned || next.version === old.version)
-    return inPart(part, [...filtersBetween(before, after), ...isUnversioned ? widenedClasses(before, after) : []])
+    return inPart(part, [...filtersBetween(before, after), ...isUnversioned ? widenedTypes(before, after) : []])
   })
   const notes = { ...warned, ...rollback.length > 0 && { rollback }, ...conditions.length > 0 && { conditions } }
   if (mixed.length > 0) return { _tag: "Stop", differences: mixed, ...notes }
@@ -339,6 +340,21 @@ const warningsOf = (old: Description, next: Description, isSigned: boolean): Dif
     ...hasNewVersion && isSigned ? [unusedVersion(old, next)] : [],
     ...parts.flatMap((part) => inPart(part, editionDifferences(inEdition(old, part), inEdition(next, part))))
   ]
+}
+
+/** Nodes whose classes accept different values refuse to run together in one version. */
+const otherConstructors = (old: Description, next: Description, isSigned: boolean): Differences => {
+  if (next.isOnDisk === true || (next.version > old.version && !isSigned)) return []
+  const found = (["state", "result"] as const).map((part) => [part, classEditsBetween(old[part], next[part])] as const)
+  const all = found.flatMap(([, edits]) => edits)
+  return found.flatMap(([part, edits]) =>
+    inPart(
+      part,
+      edits.map(({ after, before, message, path }) => (
+        { path, before, after, message: `${message} ${classAdvice(next.name, all, isSigned)}` }
+      ))
+    )
+  )
 }
 
 const unusedVersion = (old: Description, next: Description): Difference => ({

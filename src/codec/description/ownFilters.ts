@@ -27,10 +27,11 @@ export const mayHaveKeyFilter = (root: Described): boolean =>
 export const isFilteredRecord = ({ entries }: Struct<Described>): boolean =>
   entries !== undefined && bare(follow(entries.key)).rules.some(isOwnFilter)
 
-export const hasClass = (root: Described): boolean =>
+/** True if the constructor of a class runs such a filter. */
+export const hasOwnFilterInClass = (root: Described): boolean =>
   placesIn(root).some(({ node }) => {
-    const { shape } = bare(node).base
-    return shape.kind === "struct" && shape.class !== undefined
+    const { base, base: { shape } } = bare(node)
+    return shape.kind === "struct" && shape.class !== undefined && ownFiltersIn(base).length > 0
   })
 
 export interface Sums {

@@ -32,6 +32,8 @@ export interface Finding {
 }
 
 export class Relation {
+  /** The written part, and the part that reads it. */
+  sides: readonly [written: Described, read: Described] | undefined = undefined
   run: Run = () => {
     throw new Error("a translation was used while it was being derived")
   }
@@ -122,7 +124,7 @@ export const findingsOf = (root: Relation, onlyInEach = false): ReadonlyArray<Fi
   return found
 }
 
-const join = (path: string, at: string): string => {
+export const join = (path: string, at: string): string => {
   if (at === "") return path
   if (path === "") return at.startsWith("(") ? at.slice(1, -1) : at
   return at.startsWith("(") || at.startsWith("[") ? path + at : `${path}.${at}`

@@ -33,6 +33,7 @@ export const relate = (written: Described, read: Described, terms: Terms): Relat
     const before = those.get(to)
     if (before !== undefined) return before
     const relation = new Relation()
+    relation.sides = [from, to]
     those.set(to, relation)
     relateNodes(relation, from, to, go, terms)
     return relation

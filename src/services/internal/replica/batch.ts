@@ -6,6 +6,7 @@
  * @internal
  */
 import type { Conform } from "../../../codec/conformance/Walk.js"
+import type { ClassEdit } from "../../../codec/translation/classChecks.js"
 import { type Codec, CodecError, Reader, type Writer } from "../../../network/Codec.js"
 import { NodeHalted } from "../../../node/NodeError.js"
 import type { Limits } from "./limits.js"
@@ -42,6 +43,8 @@ export interface OtherConstructors {
   readonly areStricter: boolean
   /** True if they accept a value that these refuse. */
   readonly areLooser: boolean
+  /** The differences that the constructor of a class has for well-typed values (`upgrade/ClassGuard.ts`). */
+  readonly classEdits: ReadonlyArray<ClassEdit>
 }
 
 /** Values that another Schema wrote. */

@@ -69,7 +69,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     // the members of an algorithm that checks itself send no reports, but declare and send pages
     ...(divergence === undefined && {
       codecs: { ...codecs, message: withPages(withReports(codecs.message, 1, hasPages)) },
-      aside: (from, message) => message instanceof Report || keeper.received(from, message)
+      aside: (from, message) => gate.refuses(from) || message instanceof Report || keeper.received(from, message)
     }),
     ...(divergence !== undefined && {
       codecs: {

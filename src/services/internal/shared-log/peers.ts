@@ -211,8 +211,8 @@ class Peers {
   )
 
   /** Reads the notes, and writes none. Ends when no node that is wanted is present, or one of them greets again. */
-  awaitSign(isWanted: (declaration: string) => boolean): Effect.Effect<Greeting | undefined, LogCompacted | LogError> {
-    const wanted = () => this.present.filter(({ greeting }) => isWanted(greeting.declaration))
+  awaitSign(isWanted: (greeting: Greeting) => boolean): Effect.Effect<Greeting | undefined, LogCompacted | LogError> {
+    const wanted = () => this.present.filter(({ greeting }) => isWanted(greeting))
     return Effect.gen(this, function*() {
       yield* Effect.zipRight(this.load, this.catchUp)
       const first = new Set(wanted())
@@ -234,13 +234,13 @@ class Peers {
 }
 
 /**
- * Returns the greeting of another node that runs with a wanted declaration. A node that was killed has said no farewell,
+ * Returns the greeting of another node that runs and is wanted. A node that was killed has said no farewell,
  * so this waits for its next greeting, or until it counts as gone.
  */
 export const findRunning = (
   log: Log,
   node: NodeId,
-  isWanted: (declaration: string) => boolean
+  isWanted: (greeting: Greeting) => boolean
 ): Effect.Effect<Greeting | undefined, LogCompacted | LogError> =>
   Effect.gen(function*() {
     const port = { node, speech: { protocol: 0, declaration: "" }, onMail: () => {}, onLeader: () => {} }

@@ -2,14 +2,16 @@
 import { Cause, Chunk, Effect, Exit, HashMap, Option, Random, Schema } from "effect"
 import { Codec, ReplicatedStateMachine } from "synod"
 import { PersistentMap } from "synod/core/PersistentMap"
-import { expect } from "vitest"
+import { afterEach, expect, vi } from "vitest"
 import { conform, keyChangeOf } from "../../../../src/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../../../src/codec/conformance/Walk.js"
 import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
 import { Box, keyOf, otherOutcome, recordOf } from "./keyFilters.js"
-import { storyOn } from "./mixedClusters.js"
+import { acceptClasses, storyOn } from "./mixedClusters.js"
 import { cluster, memory, names } from "./upgrades.js"
+
+afterEach(() => void vi.unstubAllEnvs())
 
 const classOf = (limit, fields = {}) => {
   const key = limit === undefined ? Schema.String : keyOf(limit)
@@ -98,6 +100,7 @@ for (const foundation of ["Raft", "a shared log"]) {
       yield* Effect.all([nodes.startAll(() => release(3)), Effect.forEach(names, nodes.stop)])
       yield* Effect.forEach(names, (node) => nodes.start(node, release(undefined)))
       yield* Effect.zipRight(nodes.stop("c"), Effect.delay(nodes.at("a").propose("long"), 1_000))
+      acceptClasses(release(3), release(undefined))
       const refusal = yield* Effect.match(nodes.start("c", release(3)), {
         onFailure: String,
         onSuccess: () => undefined

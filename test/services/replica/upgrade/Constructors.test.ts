@@ -1,9 +1,9 @@
 /** The constructor of a class validates its fields inside `apply`, so an edit of the Schema decides which commands fail. */
 import { Cause, Effect, Exit, Fiber, HashMap, Option, Random, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
-import { expect } from "vitest"
+import { afterEach, beforeEach, expect, vi } from "vitest"
 import { otherOutcome } from "./keyFilters.js"
-import { foundations, storyOn } from "./mixedClusters.js"
+import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
 /** The Schema around one instance, and how to put it in and take it out. */
 const places = {
@@ -39,12 +39,9 @@ const isExecuted = (replica, command) =>
 const valuesAt = ({ at }, some, [, , unwrap] = places["as the state"]) =>
   Effect.forEach(some, (node) => at(node).read((state) => unwrap(state).value, { timeout: 20_000 }))
 
-/** Returns why the node does not start, or stops. */
-const refusalOf = (nodes, node, machine) =>
-  Effect.matchEffect(nodes.start(node, machine), {
-    onFailure: (error) => Effect.succeed(String(error)),
-    onSuccess: () => Effect.map(nodes.stopped, (all) => all[node])
-  })
+// `ClassGuard.test.ts` has the deploys without the operator's token
+beforeEach(() => acceptClasses(...edits.range.map((value) => release(value))))
+afterEach(() => void vi.unstubAllEnvs())
 
 for (const [foundation, { members }] of Object.entries(foundations)) {
   const story = storyOn(foundation)
@@ -172,6 +169,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       function*(nodes) {
         const pick = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => all[i])
         const [first, next, executed, failed] = [collecting(5), collecting(limit), new Map(), []]
+        acceptClasses(first, next)
         let last = 0
         const call = Effect.gen(function*() {
           const [node, id] = [yield* pick(members), ++last]
@@ -182,7 +180,10 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
         yield* Effect.forEach(members, (node) => nodes.start(node, first))
         const load = yield* Effect.fork(Effect.forever(Effect.delay(Effect.fork(call), 70)))
         for (const node of [yield* pick(members), ...members]) {
-          yield* Effect.delay(yield* pick([nodes.stop(node), (nodes.kill ?? nodes.stop)(node)]), 700)
+          yield* Effect.delay(
+            yield* pick([nodes.stop(node), foundation === "a shared log" ? nodes.stop(node) : nodes.kill(node)]),
+            700
+          )
           yield* Effect.delay(nodes.start(node, next), 200)
         }
         yield* Effect.all([Effect.sleep(1_000), Fiber.interrupt(load)])
@@ -233,14 +234,41 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   })
 }
 
+const Small = (limit) => Schema.Number.pipe(Schema.filter((value) => value < limit, { identifier: "Small" }))
+
 storyOn("Raft")(
-  "a node whose filter has narrowed under its identifier erases no command at the others",
+  "a node whose `make` has narrowed under its identifier erases no command at the others",
   function*(nodes) {
-    const below = (limit) =>
-      release(Schema.Number.pipe(Schema.filter((value) => value < limit, { identifier: "Small" })))
-    yield* nodes.startAll((node) => below(node === "c" ? 9 : 99))
-    expect(yield* isExecuted(nodes.at("a"), 50)).toBe(true)
+    const below = (limit) => {
+      const state = Schema.Struct({ count: Schema.Int, size: Schema.optional(Small(limit)) })
+      return counting({ state, result: Schema.Int }, (command) => state.make({ count: 0, size: command.length }).count)
+    }
+    yield* nodes.startAll((node) => below(node === "c" ? 2 : 99))
+    expect(yield* isExecuted(nodes.at("a"), "long")).toBe(true)
     yield* Effect.all([Effect.sleep(4_000), nodes.kill("b"), nodes.start("b", below(99))])
-    expect(yield* valuesAt(nodes, ["a", "b"])).toEqual([50, 50])
+    expect(yield* Effect.forEach(["a", "b"], (node) => nodes.at(node).read(({ count }) => count))).toEqual([4, 4])
   }
 )
+
+for (const [foundation, { members }] of Object.entries(foundations)) {
+  const [story, wide, narrow] = [storyOn(foundation), release(Small(99)), release(Small(9))]
+
+  story("a filter of a class that narrows under its identifier erases no command after a kill", function*(nodes) {
+    yield* nodes.startAll(() => wide)
+    expect(yield* isExecuted(nodes.at("a"), 50)).toBe(true)
+    yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
+    const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, narrow), { concurrency: 4 })
+    expect(refusals.filter((one) => one?.includes(otherOutcome)).length).toBeGreaterThan(1)
+    yield* Effect.zipRight(
+      Effect.forEach(members, nodes.kill),
+      Effect.forEach(members, (one) => nodes.start(one, wide))
+    )
+    expect(yield* valuesAt(nodes, members)).toEqual(members.map(() => 50))
+  })
+
+  story("such a filter at most nodes fails the command at the caller too", function*(nodes) {
+    yield* nodes.startAll((node) => node === "a" ? wide : narrow)
+    expect(yield* isExecuted(nodes.at("a"), 50)).toBe(false)
+    expect(yield* valuesAt(nodes, members.slice(1))).toEqual(members.slice(1).map(() => 1))
+  })
+}

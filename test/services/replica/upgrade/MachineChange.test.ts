@@ -207,15 +207,14 @@ describe("MachineChange: a verdict", () => {
     assert.strictEqual(MachineChange.check(before, moved, { algorithm: "Pbft" })._tag, "Unsafe")
   })
 
-  it("names the condition of a wider type in a class, unless the version is new", () => {
+  it("names the condition of a wider type, unless the version is new", () => {
     const conditionsOf = (wrap: (fields: Schema.Struct.Fields) => unknown, version: number) => {
       const [before, after] = [Int, Schema.Number].map((total) => wrap({ total }) as Any)
       const verdict = MachineChange.check(machine({ state: before! }), machine({ state: after!, version }))
       return verdict._tag === "Rolling" ? verdict.conditions?.map(({ message }) => message).join() : verdict._tag
     }
-    const inClass = (fields: Schema.Struct.Fields) => Schema.Class<never>("Holder")(fields)
-    assert.match(conditionsOf(inClass, 1)!, /^state: total .*catches the error of a constructor/)
-    assert.deepStrictEqual([conditionsOf(inClass, 2), conditionsOf(Struct, 1)], [undefined, undefined])
+    assert.match(conditionsOf(Struct, 1)!, /^state: total .*tests values with this Schema/)
+    assert.isUndefined(conditionsOf(Struct, 2))
   })
 
   it("names a wider result of a state on disk", () => {

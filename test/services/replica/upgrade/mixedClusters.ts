@@ -1,7 +1,9 @@
 /** Stories about a cluster whose nodes have different releases, on each foundation. */
 import { Context, Effect, Layer, Runtime } from "effect"
-import { LogConsensus, MemoryLog, Network, Pbft, SharedLog, Storage } from "synod"
+import { LogConsensus, MachineChange, MemoryLog, Network, Pbft, SharedLog, Storage } from "synod"
+import { LogUnavailable } from "synod/services/SharedLogError"
 import { StorageClosed } from "synod/storage/StorageError"
+import { vi } from "vitest"
 import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
 import { plain } from "./keyFilters.js"
@@ -32,6 +34,7 @@ const linked = (network, life, earlier, link) => ({
         if (millis === 0) endpoint.send(to, message)
         else if (millis < Infinity) link.after(millis, () => life.isKilled || endpoint.send(to, message))
       },
+      reachable: (to) => link.delay(options.node, to) < Infinity && endpoint.reachable(to),
       peer: (node) =>
         earlier.has(node) && endpoint.peer(node) ? { ...endpoint.peer(node), protocol: 6 } : endpoint.peer(node)
     }))
@@ -84,11 +87,28 @@ const signed = () => {
   })
 }
 
+/** After `life.isKilled`, the node writes nothing more. */
+const mortalLog = (service, life) => {
+  const alive = (write) => (...given) => Effect.suspend(() => life.isKilled ? Effect.fail(killed) : write(...given))
+  const mortalOf = (log) => ({
+    ...log,
+    append: alive(log.append),
+    compact: alive(log.compact),
+    snapshot: { ...log.snapshot, save: alive(log.snapshot.save) }
+  })
+  return { ...service, open: (name) => Effect.map(service.open(name), mortalOf) }
+}
+const killed = new LogUnavailable({ engine: "memory", detail: "killed" })
+
 const logged = () => {
-  const log = MemoryLog.make()
-  return cluster(
-    ({ node }) => LogConsensus.layer({ node, cluster: "keys" }),
-    (node) => Layer.succeed(SharedLog.SharedLog, log.connect(node))
+  const [log, lives] = [MemoryLog.make(), new Map()]
+  const serviceOf = (node) => mortalLog(log.connect(node), lives.set(node, { isKilled: false }).get(node))
+  return Effect.map(
+    cluster(
+      ({ node }) => LogConsensus.layer({ node, cluster: "keys" }),
+      (node) => Layer.sync(SharedLog.SharedLog, () => serviceOf(node))
+    ),
+    (nodes) => ({ ...nodes, kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node))) })
   )
 }
 
@@ -98,6 +118,19 @@ export const foundations = {
   "a shared log": { members: names, make: logged },
   PBFT: { members: four, make: signed }
 }
+
+/** Sets the token with which an operator allows two releases with different classes to run together. */
+export const acceptClasses = (before, after) => {
+  const verdict = JSON.stringify(MachineChange.check(before, after))
+  vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=([\w@-]+)/.exec(verdict)?.[1])
+}
+
+/** Returns why the node does not start, or stops. */
+export const refusalOf = (nodes, node, machine) =>
+  Effect.matchEffect(nodes.start(node, machine), {
+    onFailure: (error) => Effect.succeed(String(error)),
+    onSuccess: () => Effect.map(nodes.stopped, (all) => all[node])
+  })
 
 export const storyOn = (foundation) => (name, body, seeds = 1) => {
   const { make, members } = foundations[foundation]

@@ -79,7 +79,7 @@ export const cluster = <S = Account, C = Command, R = Account>(
   Effect.map(Effect.scope, (scope) => {
     const scopes = new Map<string, Scope.CloseableScope>()
     const replicas = new Map<string, ReplicatedStateMachine.Replica<S, C, R>>()
-    const stop = (node: string) => Scope.close(scopes.get(node)!, Exit.void)
+    const stop = (node: string) => Effect.suspend(() => Scope.close(scopes.get(node)!, Exit.void))
     const start = (node: string, machine: ReplicatedStateMachine.Machine<S, C, R>) =>
       Effect.gen(function*() {
         const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)

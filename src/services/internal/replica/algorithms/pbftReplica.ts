@@ -85,12 +85,13 @@ const advised = <S, C, R>(batches: Codec<Batch<C>>, written: SchemaReader<S, C, 
 
 /** Takes the orders after the last checkpoint. Throws `CodecError` if this release must not execute them again. */
 const prepareReplay = <S, C, R>(written: SchemaReader<S, C, R>, orders: ReadonlyArray<Order<Batch<C>>>): void => {
-  const { cleanStop, machine, outcomes, previous, schemaTags } = written
+  const { classGuard, cleanStop, machine, outcomes, previous, schemaTags } = written
   const commands = orders.flatMap(({ operation, origin }) =>
     operation._tag === "Command" ? { ...operation, origin } : []
   )
   const hasUntagged = commands.some(({ command, sequence }) => isUntagged(command, sequence))
   schemaTags?.assertStartable(machine.name, previous, hasUntagged || cleanStop.earlier?.hadEarlierSynod === true)
+  if (previous !== undefined && commands.some(({ command }) => command.size > 0)) classGuard.assertReplayable(previous)
   outcomes.clear()
   const note = outcomes.readAhead(0)
   for (const { command, origin } of commands) note(command, 0, origin)

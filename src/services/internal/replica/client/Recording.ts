@@ -96,7 +96,7 @@ export class Recording<S, C, R> {
 
   /** Returns what the next batch asks of the replicas. */
   nextVote(): Vote {
-    if (!this.outcomes.port.hasKeyFilter && !this.voting.isNeeded()) return "skipped"
+    if (!this.outcomes.port.votesAlways && !this.voting.isNeeded()) return "skipped"
     this.outcomes.isInUse = true
     return "required"
   }

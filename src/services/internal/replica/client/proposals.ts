@@ -88,9 +88,11 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
     const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
     if (protocol !== undefined) return protocol >= firstChecking
     // an unchecked batch could lose stored keys, or give members with a narrower Schema a state that they cannot store
-    return now() - host.begun >= meetingMillis || outcomes.port.hasKeyFilter || layout.isMixed
+    return now() - host.begun >= meetingMillis || outcomes.port.votesAlways || layout.isMixed
   }
-  const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+  const declarations = () =>
+    declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+      .filter(([member, declaration]) => !layout.classGuard.shuns(member, declaration))
   const { outcomes, schemaTags } = layout
   const hasEarlierSynod = () =>
     recentMembers().some(({ node }) => (host.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting)
@@ -125,7 +127,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       },
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
-        return (members.length > 0 || outcomes.port.hasKeyFilter) && members.every(({ node }) => checks(node))
+        return (members.length > 0 || outcomes.port.votesAlways) && members.every(({ node }) => checks(node))
       },
       schemaTag: schemaTags && (() => schemaTags.next()),
       foreign: () => {

@@ -75,6 +75,8 @@ interface Port {
   readonly machine: string
   /** True if the machine of this release has such a filter. */
   readonly hasKeyFilter: boolean
+  /** True if it has one, or if a class has any filter of the application, which its constructor runs in `apply`. */
+  readonly votesAlways: boolean
   readonly isOnSharedLog: boolean
   /** A release can follow only the votes of those with the same number (`choicesOf`). */
   readonly choices: number
@@ -132,7 +134,7 @@ export class Outcomes {
   constructor(readonly port: Port) {
     this.ballots = new Ballots(port.signers, port.choices)
     this.guesses = new Guesses(port.signers?.checkpointAfter ?? ((index) => index))
-    this.isInUse = port.hasKeyFilter
+    this.isInUse = port.votesAlways
   }
 
   /** The first batch whose effects no caller may see yet. */

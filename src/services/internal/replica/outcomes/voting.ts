@@ -4,11 +4,15 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import { hasDescribedKeyFilter, mayHaveKeyFilter } from "../../../../codec/description/ownFilters.js"
+import {
+  hasDescribedKeyFilter,
+  hasOwnFilterInClass,
+  mayHaveKeyFilter
+} from "../../../../codec/description/ownFilters.js"
 import type { Batch } from "../batch.js"
 import { controlOf } from "../controlEntries.js"
 import { isCheckedAt } from "../sequences.js"
-import { cached } from "../upgrade/BatchReader.js"
+import { cached } from "../upgrade/cached.js"
 import { parse } from "../upgrade/descriptions.js"
 import { nodeOf } from "../upgrade/edits.js"
 import { isSameDescription } from "../upgrade/otherSchema.js"
@@ -32,8 +36,13 @@ const statesIn = (text: string): ReadonlyArray<string> => {
 export const declaresKeyFilter = (text: string): boolean =>
   statesIn(text).some((one) => hasDescribedKeyFilter(nodeOf(one)))
 
-/** False if the release of this text has certainly no filter on keys. */
-export const mayRecordOutcomes = (text: string): boolean => statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one)))
+/** True if a class in the state or the result of this text has a filter of the application. */
+export const declaresClassFilter = (text: string): boolean =>
+  [...statesIn(text), parse(text).result].some((one) => one !== null && hasOwnFilterInClass(nodeOf(one)))
+
+/** False if the release of this text has certainly no filter for which it votes. */
+export const mayRecordOutcomes = (text: string): boolean =>
+  statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one))) || declaresClassFilter(text)
 
 /** Returns a function that tells whether a member with a declaration has a filter on keys that this release lacks. */
 export const needsVoteWith = (own: string): (declaration: string) => boolean => {

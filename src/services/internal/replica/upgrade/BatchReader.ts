@@ -11,7 +11,8 @@ import { hasClassFilter } from "../../../../codec/conformance/classKeys.js"
 import { type Codec, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
-import { type Batch, batchCodec, commandsOf, type Foreign, type Versioned } from "../batch.js"
+import { type Batch, batchCodec, commandsOf, type Foreign, type OtherConstructors, type Versioned } from "../batch.js"
+import { cached, maxKnown } from "./cached.js"
 import { parse, partOf, textOf } from "./descriptions.js"
 import { removesKeyFilter } from "./edits.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
@@ -33,17 +34,6 @@ interface Reading<C, R> {
 const older = "-"
 
 const wider = { _tag: "Wider" } as const
-
-/** Maximum number of remembered Schemas. Each was in use at some time of a rolling upgrade. */
-const maxKnown = 64
-
-export const cached = <A>(known: Map<string, A>, key: string, make: () => A): A => {
-  if (known.has(key)) return known.get(key) as A // it has the key
-  if (known.size >= maxKnown) known.clear()
-  const made = make()
-  known.set(key, made)
-  return made
-}
 
 export class BatchReader<S, C, R> {
   private readonly readings = new Map<string, Reading<C, R>>()
@@ -125,9 +115,9 @@ export class BatchReader<S, C, R> {
     return types?.lacksClassFilter !== true && (types?.at(1)?.state ?? types?.at(1)?.result) === undefined
   }
 
-  /** True if the constructors of a member with this declaration may decide a command in another way. */
-  hasOtherConstructors(declaration: string, version: number): boolean {
-    return this.statesUnder(declaration)?.at(version)?.constructors !== undefined
+  /** Set if the constructors of a member with this declaration may decide a command in another way. */
+  constructorsUnder(declaration: string, version: number): OtherConstructors | undefined {
+    return this.statesUnder(declaration)?.at(version)?.constructors
   }
 
   private isNarrower(one: string, other: string, version: number): boolean {

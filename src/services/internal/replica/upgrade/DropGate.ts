@@ -8,7 +8,7 @@
  *
  * A node whose data never had the field looks like any member that is not upgraded yet. But if its release is new to it, and
  * has something that the member with the field lacks, the two come from different branches. It then stops too. So does any
- * starting node whose results on disk differ from those of a member (`DiskResults.ts`).
+ * starting node whose results on disk differ from those of a member (`DiskResults.ts`), or whose classes do (`ClassGuard.ts`).
  *
  * @internal
  */
@@ -26,13 +26,17 @@ export class DropGate<P extends Vocabulary> {
 
   constructor(
     private readonly node: NodeId,
-    private readonly layout: Pick<Layout, "diskResults" | "dropping" | "isUntried" | "lostFrom" | "lostToBranch">,
+    private readonly layout: Pick<
+      Layout,
+      "classGuard" | "diskResults" | "dropping" | "isUntried" | "lostFrom" | "lostToBranch" | "outcomes"
+    >,
     private readonly host: Pick<Host<P>, "crashNode" | "links" | "members" | "protocolState">
   ) {}
 
   /** Whether the node must ignore a message of this sender. */
   refuses(from: NodeId): boolean {
     if (from === this.node) return false
+    if (this.isAdmitted && this.layout.classGuard.shuns(from, this.declarationOf(from))) return true
     if (this.layout.dropping.length === 0) return !this.isAdmitted && this.meetsBranch(from)
     if (this.host.protocolState() === undefined) return true
     const lost = this.lostAt(from) ?? []
@@ -47,28 +51,39 @@ export class DropGate<P extends Vocabulary> {
     this.host.crashNode(halted)
   }
 
-  /** Stops the node if a connected member comes from another branch. A node that joins knows only the sender. */
+  /**
+   * Stops the node if a connected member comes from another branch. One that was refused itself has left its declaration behind, and
+   * is not connected. A node that joins knows only the sender.
+   */
   private meetsBranch(from: NodeId): boolean {
     if (this.host.protocolState() === undefined) return false
-    const members = this.host.members().map(({ node }) => node)
-    let agreeing = 1
-    for (const node of members.length === 0 ? [from] : members.filter((one) => one !== this.node)) {
-      const declaration = this.host.links()?.peer?.(node)?.declaration
+    const [members, links] = [this.host.members().map(({ node }) => node), this.host.links()]
+    const met = (members.length === 0 ? [from] : members).filter((node) =>
+      node === from || (node !== this.node && links?.reachable(node) === true && this.declarationOf(node) !== undefined)
+    )
+    const conflicts = new Map(met.flatMap((node) => {
+      const declaration = this.declarationOf(node)
       const conflict = declaration === undefined ? undefined : this.conflictWith(node, declaration)
-      if (conflict !== undefined) {
-        this.halt(conflict)
-        return true
-      }
-      if (declaration !== undefined || node === from) agreeing++
+      return conflict === undefined ? [] : [[node, conflict] as const]
+    }))
+    // in PBFT a liar may declare anything
+    if (conflicts.size > (this.layout.outcomes.port.signers?.faults ?? 0)) {
+      this.halt([...conflicts.values()][0]!)
+      return true
     }
-    const hasDeclarations = this.host.links()?.peer !== undefined
-    this.isAdmitted = members.length > 0 && (2 * agreeing > members.length || !hasDeclarations)
-    return false
+    const agreeing = 1 + met.length - conflicts.size
+    this.isAdmitted = members.length > 0 && (2 * agreeing > members.length || links?.peer === undefined)
+    return conflicts.has(from)
+  }
+
+  private declarationOf(node: NodeId): string | undefined {
+    return this.host.links()?.peer?.(node)?.declaration
   }
 
   private conflictWith(node: NodeId, declaration: string): string | undefined {
     const lost = this.layout.isUntried ? this.layout.lostToBranch(schemasIn(declaration)) : []
-    return lost.length > 0 ? stillInUse(node, lost) : this.layout.diskResults.refusalAt(node, declaration)
+    if (lost.length > 0) return stillInUse(node, lost)
+    return this.layout.diskResults.refusalAt(node, declaration) ?? this.layout.classGuard.refusalAt(node, declaration)
   }
 
   /** Why the node takes no part yet. */

@@ -5,7 +5,7 @@
  * A member looks that tag up among the releases that it has run. It believes the declarations of others only if more than f have
  * the tag, because a liar could otherwise make honest members check one batch in different ways.
  *
- * It must not stop at a tag that it cannot look up, because a liar can propose any tag. It guesses, from the declaration of a single
+ * A liar can propose any tag, so outside of a deploy a member does not stop at one that it cannot look up. It guesses, from the declaration of a single
  * member if there is one, and shows the state only when a checkpoint has confirmed or replaced it (`../outcomes/Guesses.ts`).
  *
  * Synod 0.3.0 and 0.4.0 ignore tags, so no batch has one while a member runs such a version.
@@ -19,7 +19,8 @@ import { acceptance, acceptedTokens } from "../../../../node/internal/identity/p
 import { Batch, type Foreign, Invalid, type Results } from "../batch.js"
 import { isCheckedAt, maxSchemaTag, schemaTagAt } from "../sequences.js"
 import { summarizeFailures } from "../values/check.js"
-import { type BatchReader, cached } from "./BatchReader.js"
+import type { BatchReader } from "./BatchReader.js"
+import { cached } from "./cached.js"
 import { parse } from "./descriptions.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import type { Tagging } from "./layout.js"

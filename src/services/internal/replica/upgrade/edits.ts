@@ -5,7 +5,7 @@
  */
 import * as Either from "effect/Either"
 import type { Description } from "../../../../codec/description/description.js"
-import { hasClass, uncomparedFilters } from "../../../../codec/description/ownFilters.js"
+import { uncomparedFilters } from "../../../../codec/description/ownFilters.js"
 import { placesIn } from "../../../../codec/description/places.js"
 import type { Described } from "../../../../codec/description/shape.js"
 import { bare } from "../../../../codec/description/typeNames.js"
@@ -33,7 +33,7 @@ export const withDeclared = <S>(name: string, state: Codec<S>, { removed, rename
   })
 }
 
-type Stored = Description | string
+export type Stored = Description | string
 
 const sideOf = <A>(side: Codec<A> | Stored): EditedSide =>
   typeof side !== "string" && "encode" in side
@@ -43,7 +43,7 @@ const sideOf = <A>(side: Codec<A> | Stored): EditedSide =>
 /** The shape that a description stands for. */
 export const nodeOf = (description: Stored): Described => sideOf(description).node
 
-const relationOf = <A>(before: Codec<A> | Stored, after: Codec<A> | Stored) =>
+export const relationOf = <A>(before: Codec<A> | Stored, after: Codec<A> | Stored) =>
   relateSides(sideOf(before), sideOf(after), { isDry: true })
 
 export const findingsBetween = <A>(before: Stored, after: Codec<A> | Stored): ReadonlyArray<Finding> =>
@@ -52,11 +52,12 @@ export const findingsBetween = <A>(before: Stored, after: Codec<A> | Stored): Re
 export const widenedIn = <A>(before: Codec<A> | Stored, after: Codec<A> | Stored): ReadonlyArray<Finding> =>
   findingsOf(relationOf(before, after)).filter(({ change }) => change === "widened")
 
-/** The wider types of a Schema that has a class. `apply` then calls constructors, and may depend on what they refuse. */
-export const widenedClasses = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
-  (hasClass(nodeOf(before)) ? widenedIn(before, after) : []).map(differenceOf).map((one) => ({
+/** The wider types. `apply` may depend on what the Schema refuses, in ways that no replica can see. */
+export const widenedTypes = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
+  widenedIn(before, after).map(differenceOf).map((one) => ({
     ...one,
-    message: `${one.message} If \`apply\` catches the error of a constructor, or tests such a value with the Schema, ` +
+    message:
+      `${one.message} If \`apply\` tests values with this Schema, as \`Schema.is\` or a \`make\` in a \`try\` does, ` +
       "this edit changes `apply`, and needs a higher `version`."
   }))
 

@@ -15,6 +15,7 @@ import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
+import type { ClassGuard } from "./ClassGuard.js"
 import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
@@ -29,6 +30,7 @@ interface Written<S, C, R> extends Layout {
   readonly known: KnownSchemas<S, C, R>
   readonly initial: InitialState<Versioned<S>>
   readonly isSigned: boolean
+  readonly classGuard: ClassGuard
   readonly readUnder: ReadUnder<Image<Versioned<S>, Results<R>>>
   readonly schemaTags: SchemaTags<S, C, R> | undefined
 }
@@ -104,21 +106,24 @@ export const executorOf = <S, C, R>(
           ? apply(before, batch, index, series, sequence)
           : applyTagged(schemaTags, before, batch, index ?? 0, series, sequence ?? 0)
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
-      if (!hasOutcome(batch, sequence ?? 0)) return execute()
-      const vote = voteAt(sequence ?? 0)
+      const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
+      const constructors = foreign?.typesAt?.(before.version)?.constructors
+      const vote = hasOutcome(batch, sequence ?? 0) ? voteAt(sequence ?? 0) : undefined
+      // otherwise the vote shows that the proposer has run beside another release, which `DropGate` has allowed
+      const isUnmixed = vote !== "required" || (outcomes.port.votesAlways && outcomes.isRecorded(at))
+      if (isUnmixed && batch.size > 0) written.classGuard.assertExecutable(at, before.version, constructors)
+      if (vote === undefined) return execute()
       if (vote === "skipped") {
-        const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
         return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
           const applied = outcomes.executeUnvoted(at, foreign?.lacksClassFilter === true, execute)
           // an execution apart from the replica casts no vote, and only follows a record
           if (!mayAskForVotes || (apart !== undefined && !outcomes.isRecorded(at))) return applied
-          const constructors = foreign?.typesAt?.(before.version)?.constructors
           const voters = votersFor(machine.name, applied.result, constructors, outcomes.isRecorded(at))
           return voters === undefined ? applied : { ...applied, voters: applied.voters ?? voters }
         })
       }
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
-      return outcomes.execute(index ?? 0, vote, apart === undefined ? before : undefined, execute)
+      return outcomes.execute(at, vote, apart === undefined ? before : undefined, execute)
     },
     decode: (bytes) => {
       const image = isSigned && known.hasOthers ? ofCheckpoint(() => own.decode(bytes)) : own.decode(bytes)

@@ -25,9 +25,12 @@ import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
 import { Outcomes } from "../outcomes/Outcomes.js"
+import { declaresClassFilter } from "../outcomes/voting.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
 import { type Decode, isReference, type PagedImages, type Reference } from "../snapshot/pagedImages.js"
-import { BatchReader, cached } from "./BatchReader.js"
+import { BatchReader } from "./BatchReader.js"
+import { cached } from "./cached.js"
+import { assertNoProtoKey, ClassGuard, dropsProtoKey } from "./ClassGuard.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
 import { DiskResults } from "./DiskResults.js"
@@ -65,6 +68,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly cleanStop: CleanStop
   readonly schemaTags: SchemaTags<S, C, R> | undefined
   readonly diskResults: DiskResults<S, C, R>
+  readonly classGuard: ClassGuard
   readonly outcomes: Outcomes
   readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
@@ -72,6 +76,8 @@ export class SchemaReader<S, C, R> implements Layout {
   private unsaved: Unsaved | undefined
   dropping: ReadonlyArray<Difference> = []
   isUntried = false
+  /** The Schemas under which the snapshot was written from which the node has started. */
+  private saved: string | undefined
   /** The texts of a shared log in their order. One is there again if its release has returned after a removal. */
   private order: ReadonlyArray<string> = []
   /** The Schemas of the journal, as far as it is read. `undefined` for the Schemas of this node. */
@@ -97,11 +103,21 @@ export class SchemaReader<S, C, R> implements Layout {
     const isTagged = signers !== undefined && machine.isInitialFixed !== true
     this.schemaTags = isTagged ? new SchemaTags(this.known, this.reader, signers.faults) : undefined
     this.diskResults = new DiskResults(machine, this.known)
+    this.classGuard = new ClassGuard({
+      machine: machine.name,
+      version: machine.version ?? 1,
+      isSigned: this.isSigned,
+      texts: () => this.texts,
+      predecessors: () =>
+        isOnSharedLog ? [] : [...this.texts.slice(0, this.texts.indexOf(this.text)), this.saved ?? this.text],
+      constructorsUnder: (text, version) => this.reader.constructorsUnder(text, version)
+    })
     const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
     const isFiltered = machine.isInitialFixed !== true && states.some(hasKeyFilter)
     this.outcomes = new Outcomes({
       machine: machine.name,
       hasKeyFilter: isFiltered,
+      votesAlways: isFiltered || (machine.isInitialFixed !== true && declaresClassFilter(this.text)),
       isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
       signers,
@@ -283,7 +299,7 @@ export class SchemaReader<S, C, R> implements Layout {
   }
 
   hasOtherConstructors(declaration: string, version: number): boolean {
-    return this.reader.hasOtherConstructors(declaration, version)
+    return this.reader.constructorsUnder(declaration, version) !== undefined
   }
 
   /** True if an earlier or later release of these data has such constructors, so that the log may have votes. */
@@ -344,7 +360,7 @@ export class SchemaReader<S, C, R> implements Layout {
       this.assertReplayable(durable, seen)
       this.kept.warn(this.replayWarning(this.previous))
     }
-    const saved = snapshot && (this.images.get(snapshot.data) ?? this.text)
+    const saved = this.saved = snapshot && (this.images.get(snapshot.data) ?? this.text)
     this.isUntried = saved === undefined || !isSameState(saved, this.text, this.machine.version ?? 1)
     if (foreign !== undefined) this.converted(foreign)
     if (snapshot === undefined) return withReadableLog(durable)
@@ -353,7 +369,8 @@ export class SchemaReader<S, C, R> implements Layout {
     // a blank member gets the snapshot, and not the whole log, which it would apply to its own initial state, or
     // without a migration that was removed
     const rest = (initial.isFixed && this.known.own.minVersion === 1) || log.floor > 0 ? log : log.compactTo(1)
-    return withReadableLog({ ...durable, log: rest, snapshot: { ...snapshot, data } })
+    const kept = this.classGuard.withoutCovered(rest, snapshot.index)
+    return withReadableLog({ ...durable, log: kept, snapshot: { ...snapshot, data } })
   }
 
   /**
@@ -389,8 +406,6 @@ export class SchemaReader<S, C, R> implements Layout {
     const whole = readerOf("state", written, machine.state, false)
     // also if the bytes stay the same, because the next release may lack the declaration
     if (written !== null && isRenaming(written, machine.state)) this.converted(0)
-    if (result === this.machine.result && whole === machine.state) return undefined
-    if (isConverted(written, machine.state)) this.converted(0)
     const read: ReadState<R> = <A>(state: Codec<A>) => {
       const reading = { ...machine, migration: undefined, result, state } as unknown as Machine<A, C, R> // only its codecs are used
       const image = (decode as unknown as Decode<ImageOf<A, R>>)(imageCodec(reading, this))
@@ -398,6 +413,12 @@ export class SchemaReader<S, C, R> implements Layout {
       if (this.known.history.length === 0) this.learn([text])
       return image
     }
+    const own = partOf(this.known.own, version)
+    if (written !== null && own !== null && dropsProtoKey(written, own)) {
+      assertNoProtoKey(read(bytesUnder(written, machine.state)).state.state)
+    }
+    if (result === this.machine.result && whole === machine.state) return undefined
+    if (isConverted(written, machine.state)) this.converted(0)
     if (written === null) return read(whole)
     const image = this.state(read, whole, written, version, isInitial)
     if (!isInitial) this.guardReturned(read, text, written, version)

@@ -14,12 +14,14 @@
  */
 import * as Either from "effect/Either"
 import { narrowing } from "../../../../codec/conformance/narrowing.js"
+import { classEditsOf } from "../../../../codec/translation/classChecks.js"
 import { editedSideOf, readEdited } from "../../../../codec/translation/declared.js"
 import { withEdits } from "../../../../codec/translation/edits.js"
 import type { Codec } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { OtherConstructors, OtherState, OtherTypes } from "../batch.js"
-import { widenedIn } from "./edits.js"
+import { classEditsBetween } from "./ClassGuard.js"
+import { relationOf, widenedIn } from "./edits.js"
 import { describe, isSameDescription } from "./otherSchema.js"
 
 /** The Schema of the state in each version, as another release has it. */
@@ -59,11 +61,21 @@ export const compareConstructors = <S, R>(
   theirs: { readonly state: string | null; readonly result: string | null },
   own: { readonly state: Codec<S>; readonly result: Codec<R> }
 ): OtherConstructors | undefined => {
-  const bothWays = <A>(text: string | null, codec: Codec<A>) =>
-    text === null || isSameDescription(text, describe(codec)) ? [] : [isWidened(text, codec), isWidened(codec, text)]
-  const parts = [bothWays(theirs.state, own.state), bothWays(theirs.result, own.result)]
-  const [areStricter, areLooser] = [parts.some(([is]) => is), parts.some(([, is]) => is)]
-  return areStricter || areLooser ? { areStricter, areLooser } : undefined
+  const compare = <A>(text: string | null, codec: Codec<A>): ReadonlyArray<OtherConstructors> => {
+    const description = describe(codec)
+    if (text === null || description === null || isSameDescription(text, description)) return []
+    const gainsClass = (from: string, to: string) =>
+      classEditsOf(relationOf(from, to)).some(({ kind }) => kind === "class")
+    return [{
+      areStricter: isWidened(text, codec) || gainsClass(description, text),
+      areLooser: isWidened(codec, text) || gainsClass(text, description),
+      classEdits: classEditsBetween(text, description)
+    }]
+  }
+  const parts = [...compare(theirs.state, own.state), ...compare(theirs.result, own.result)]
+  const [areStricter, areLooser] = [parts.some((one) => one.areStricter), parts.some((one) => one.areLooser)]
+  const classEdits = parts.flatMap((one) => one.classEdits)
+  return areStricter || areLooser || classEdits.length > 0 ? { areStricter, areLooser, classEdits } : undefined
 }
 
 /** True if a batch must be checked against these Schemas while a member has them. */

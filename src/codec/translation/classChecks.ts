@@ -1,0 +1,82 @@
+/**
+ * Finds the edits after which the constructor of a `Schema.Class` decides a well-typed value in another way. A wider type is none
+ * of them, because code that compiles with the narrower one cannot pass the new values.
+ */
+import { placesIn } from "../description/places.js"
+import { type Described, follow, type Rule } from "../description/shape.js"
+import { bare, isImplied } from "../description/typeNames.js"
+import { type Difference, differenceOf } from "./differences.js"
+import { validDate } from "./refinements.js"
+import { join, type Relation } from "./relation.js"
+
+export interface ClassEdit extends Difference {
+  /** `class`: a struct has become a class. `filter`: a filter within a class accepts more. */
+  readonly kind: "class" | "filter"
+}
+
+/** The editions of Effect differ in the filter on invalid dates, which no command can produce. */
+const isFilter = (rule: Rule): boolean => ("limits" in rule || "name" in rule) && !isImplied(rule, validDate)
+
+const hasFilter = (node: Described): boolean => bare(node).rules.some(isFilter)
+
+const isRecord = ({ shape }: Described): boolean => shape.kind === "struct" && shape.entries !== undefined
+
+const classOf = ({ shape }: Described): string | undefined => shape.kind === "struct" ? shape.class : undefined
+
+/** The members of a union and of the unions in it, or the part itself. */
+const alternativesOf = (node: Described): ReadonlyArray<Described> => {
+  const all = new Set([follow(node)])
+  for (const { shape } of all) if (shape.kind === "union") shape.members.forEach((one) => all.add(follow(one)))
+  return [...all].filter(({ shape }) => shape.kind !== "union")
+}
+
+const typeOf = (node: Described): string => {
+  const { shape } = bare(node).base
+  return shape.kind === "constant" ? shape.type : shape.kind
+}
+
+/** Takes two parts of which the second is wider. A union has a wider filter if it gains a member of a filtered type. */
+const losesFilter = (written: Described, read: Described): boolean => {
+  const filtered = new Set(alternativesOf(written).filter(hasFilter).map(typeOf))
+  if (written.shape.kind !== "union" && read.shape.kind !== "union") return filtered.size > 0
+  const count = (node: Described) => alternativesOf(node).filter((one) => filtered.has(typeOf(one))).length
+  return count(read) > count(written)
+}
+
+/** A constructor checks the filters, and copies each record. */
+const hasChecks = (node: Described): boolean =>
+  placesIn(node).some((place) => hasFilter(place.node) || isRecord(bare(place.node).base))
+
+const editsAt = ({ findings, sides }: Relation, path: string, isInClass: boolean): ReadonlyArray<ClassEdit> => {
+  if (sides === undefined) return []
+  const [written, read] = sides
+  const name = classOf(read)
+  if (name !== undefined && written.shape.kind === "struct" && classOf(written) === undefined && hasChecks(read)) {
+    const message = `${path || "The value"} is a struct in one release, and the class ${name} in the other.`
+    return [{ kind: "class", path, before: "a struct", after: `the class ${name}`, message }]
+  }
+  const wider = findings.find(({ change }) => change === "widened")
+  return isInClass && wider !== undefined && losesFilter(written, read)
+    ? [{ ...differenceOf({ ...wider, path }), kind: "filter" }]
+    : []
+}
+
+/** Returns the edits from the written side to the reader. For the opposite ones, relate the sides the other way round. */
+export const classEditsOf = (root: Relation): ReadonlyArray<ClassEdit> => {
+  const [outside, inside] = [new Set<Relation>(), new Set<Relation>()]
+  const visit = (relation: Relation, path: string, isInClass: boolean): ReadonlyArray<ClassEdit> => {
+    const seen = isInClass ? inside : outside
+    if (seen.has(relation)) return []
+    seen.add(relation)
+    const isWithin = isInClass || relation.sides?.some((side) => classOf(side) !== undefined) === true
+    const inParts = relation.uses.flatMap(([at, used]) => visit(used, join(path, at), isWithin))
+    return [...editsAt(relation, path, isInClass), ...inParts]
+  }
+  return visit(root, "", false)
+}
+
+/** True if a record is within a class. */
+export const hasRecordInClass = (root: Described): boolean =>
+  placesIn(root).some(({ node }) =>
+    classOf(bare(node).base) !== undefined && placesIn(node).some((place) => isRecord(bare(place.node).base))
+  )

@@ -1,0 +1,237 @@
+/** An `apply` that catches the error of a constructor reports a success in both releases, so no vote can keep them equal. */
+import { Effect, Either, Schema } from "effect"
+import { MachineChange, ReplicatedStateMachine } from "synod"
+import { declaresClassFilter } from "synod/services/internal/replica/outcomes/voting"
+import { KnownSchemas } from "synod/services/internal/replica/upgrade/KnownSchemas"
+import { afterEach, describe, expect, it, vi } from "vitest"
+import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
+
+afterEach(() => void vi.unstubAllEnvs())
+
+const upTo = (limit) => Schema.Number.pipe(Schema.between(0, limit))
+
+/** A number becomes the balance, if the constructor accepts it. */
+const release = (balance, version = 1) => {
+  class Account extends Schema.Class<Account>("Account")({ balance }) {}
+  return ReplicatedStateMachine.machine("account", {
+    command: Schema.Union(Schema.String, Schema.Number),
+    result: Schema.Boolean,
+    state: Account,
+    initial: new Account({ balance: 1 }),
+    version,
+    apply: (before, command, inForce) => {
+      if (inForce < version && command > 9) return [before, false]
+      const after = Either.try(() => new Account({ balance: command }))
+      return [Either.getOrElse(after, () => before), Either.isRight(after)]
+    }
+  })
+}
+
+const [narrow, wide] = [release(upTo(9)), release(upTo(99))]
+const otherClasses = "a release whose classes accept other values"
+
+const balancesAt = ({ at }, some) =>
+  Effect.forEach(some, (node) => at(node).read(({ balance }) => balance, { timeout: 60_000 }))
+const startEach = (nodes, some, machine) => Effect.forEach(some, (node) => nodes.start(node, machine))
+
+for (const [foundation, { members }] of Object.entries(foundations)) {
+  const story = storyOn(foundation)
+  /** The narrow release comes first, so that a node may go back to it. */
+  const arriveAt = (nodes, machine) =>
+    Effect.gen(function*() {
+      yield* nodes.startAll(() => narrow)
+      expect(yield* nodes.at("a").propose(50)).toBe(false)
+      if (machine === narrow) return
+      yield* Effect.delay(Effect.forEach(members, nodes.stop), 500)
+      yield* nodes.newNetwork ?? Effect.void
+      yield* nodes.startAll(() => machine)
+    })
+
+  for (const [name, [first, next]] of Object.entries({ wider: [narrow, wide], narrower: [wide, narrow] })) {
+    story(`a ${name} class is refused beside the others, which go on`, function*(nodes) {
+      yield* Effect.zipRight(arriveAt(nodes, first), nodes.stop("c"))
+      expect(yield* refusalOf(nodes, "c", next)).toContain(otherClasses)
+      // the refused node still runs, and must not keep another one from restarting
+      yield* nodes.restart("b", first)
+      expect(Object.keys(yield* nodes.stopped)).toEqual(["c"])
+      expect(yield* nodes.at("a").propose(50)).toBe(first === wide)
+      yield* nodes.restart("c", first)
+      expect(yield* balancesAt(nodes, members)).toEqual(members.map(() => first === wide ? 50 : 1))
+    })
+
+    story(`a ${name} class does not execute the commands again that a kill has left`, function*(nodes) {
+      yield* arriveAt(nodes, first)
+      yield* Effect.zipRight(nodes.at("a").propose(50), Effect.sleep(500))
+      yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
+      yield* nodes.newNetwork ?? Effect.void
+      for (let attempt = 0; attempt < 2; attempt++) {
+        const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, next), { concurrency: 4 })
+        expect(refusals.join()).toContain("no snapshot of this node covers them")
+        yield* Effect.forEach(members, nodes.stop)
+      }
+      yield* startEach(nodes, members, first)
+      expect(yield* balancesAt(nodes, members)).toEqual(members.map(() => first === wide ? 50 : 1))
+    })
+  }
+
+  story("a node that was refused once takes part in a later deploy with the token", function*(nodes) {
+    yield* Effect.all([nodes.startAll(() => narrow), nodes.stop("c"), refusalOf(nodes, "c", wide)])
+    yield* Effect.zipRight(nodes.restart("c", narrow), Effect.sleep(1_000))
+    acceptClasses(narrow, wide)
+    yield* Effect.all([nodes.restart("a", wide), Effect.sleep(1_000)])
+    vi.unstubAllEnvs() // only the process of `a` has it
+    yield* nodes.stop("b")
+    expect(yield* nodes.at("c").propose(5, { timeout: 20_000 })).toBe(true)
+  })
+
+  story("a wider class starts after a clean stop of all nodes", function*(nodes) {
+    yield* arriveAt(nodes, wide)
+    expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, members.map(() => 1)])
+    expect(yield* nodes.at("a").propose(50)).toBe(true)
+  })
+
+  story("the token of the check lets a wider class roll", function*(nodes) {
+    acceptClasses(narrow, wide)
+    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
+    expect([yield* nodes.stopped, yield* nodes.at("a").propose(50)]).toEqual([{}, true])
+    yield* nodes.stop("c")
+    expect(yield* refusalOf(nodes, "c", release(upTo(999)))).toContain(otherClasses)
+  })
+
+  if (foundation === "PBFT") continue
+
+  story("a new version lets a wider class roll, with a kill and a way back", function*(nodes) {
+    const next = release(upTo(99), 2)
+    yield* nodes.startAll(() => narrow)
+    for (const machine of [next, narrow, next]) {
+      expect(yield* nodes.at("a").propose(50)).toBe(false)
+      yield* Effect.all([nodes.kill("c"), nodes.start("c", machine), Effect.sleep(1_000)])
+      expect(yield* nodes.at("c").propose(50)).toBe(false)
+      yield* nodes.restart("b", narrow)
+      expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [1, 1, 1]])
+    }
+    yield* Effect.zipRight(nodes.deploy(next), Effect.sleep(5_000))
+    expect([yield* nodes.stopped, yield* nodes.at("a").propose(50)]).toEqual([{}, true])
+  })
+}
+
+for (const foundation of ["Raft", "Multi-Paxos"]) {
+  storyOn(foundation)("a member that was behind at the stop of all nodes gets the state", function*(nodes) {
+    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.stop("c"))
+    yield* Effect.forEach([5, 50], (command) => nodes.at("a").propose(command))
+    yield* Effect.delay(Effect.forEach(["a", "b"], nodes.stop), 500)
+    yield* nodes.newNetwork
+    yield* startEach(nodes, ["a", "b"], wide)
+    yield* Effect.forEach(["a", "b"], (node) => Effect.delay(nodes.restart(node, wide), 1_000))
+    yield* nodes.start("c", wide)
+    expect([yield* nodes.stopped, yield* balancesAt(nodes, ["a", "b", "c"])]).toEqual([{}, [5, 5, 5]])
+  })
+}
+
+for (const foundation of ["Raft", "Multi-Paxos"]) {
+  storyOn(foundation)("a member that was cut off during the stop of all others does not serve", function*(nodes) {
+    yield* nodes.startAll(() => narrow)
+    nodes.link.delay = (from, to) => from === "c" || to === "c" ? Infinity : 0
+    yield* Effect.forEach(["a", "b"], nodes.stop)
+    yield* Effect.zipRight(startEach(nodes, ["a", "b"], wide), Effect.sleep(2_000))
+    nodes.link.delay = () => 0
+    expect(yield* Effect.isSuccess(Effect.delay(nodes.at("c").propose(50), 2_000))).toBe(false)
+    expect([yield* nodes.at("a").propose(60), yield* balancesAt(nodes, ["a", "b"])]).toEqual([true, [60, 60]])
+    yield* nodes.restart("c", wide)
+    expect(yield* balancesAt(nodes, ["c"])).toEqual([60])
+  })
+}
+
+storyOn("a shared log")("a node that was killed long ago does not keep a wider class out", function*(nodes) {
+  yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.kill("c"))
+  yield* Effect.forEach(["a", "b"], nodes.stop)
+  yield* startEach(nodes, ["a", "b"], wide)
+  expect([yield* nodes.at("a").propose(50), yield* balancesAt(nodes, ["a", "b"])]).toEqual([true, [50, 50]])
+})
+
+storyOn("a shared log")("two releases that start at the same moment do not both serve", function*(nodes) {
+  yield* Effect.all([Effect.exit(nodes.start("a", narrow)), Effect.exit(nodes.start("b", wide))], { concurrency: 2 })
+  const calls = ["a", "b"].map((node) =>
+    Effect.isSuccess(Effect.suspend(() => nodes.at(node)?.propose(5) ?? Effect.fail(0)))
+  )
+  expect(yield* Effect.all(calls)).toContain(false)
+}, 5)
+
+const machineOf = (state, initial = null) =>
+  ReplicatedStateMachine.machine("account", {
+    command: Schema.String,
+    result: Schema.Void,
+    state,
+    initial,
+    apply: ({ names }, name) => [state.make({ names: { ...names, [name]: 1 } }, true), undefined]
+  })
+const classOf = (fields) => class Account extends Schema.Class<Account>("Account")(fields) {}
+
+storyOn("Raft")("a struct does not become a class whose constructor would drop a stored key", function*(nodes) {
+  const fields = { names: Schema.Record({ key: Schema.String, value: Schema.Int }) }
+  const [Account, { members }] = [classOf(fields), foundations.Raft]
+  const [before, after] = [
+    machineOf(Schema.Struct(fields), { names: {} }),
+    machineOf(Account, new Account({ names: {} }))
+  ]
+  yield* nodes.startAll(() => before)
+  yield* nodes.stop("c")
+  yield* Effect.all([nodes.at("a").propose("__proto__"), Effect.sleep(500), nodes.stop("a"), nodes.stop("b")])
+  yield* nodes.newNetwork
+  expect(yield* refusalOf(nodes, "a", after)).toContain("`__proto__`")
+  yield* Effect.all([nodes.start("c", after), nodes.stop("c"), startEach(nodes, members, before)])
+  expect(yield* nodes.at("a").read(({ names }) => Object.keys(names))).toContain("__proto__")
+})
+
+describe("the check", () => {
+  const { Array: List, Int, Literal, NonEmptyString, NullOr, Number: Real, String: Text, Struct, Union } = Schema
+  const inClass = (value) => classOf({ value })
+  const verdictOf = (before, after, options) => MachineChange.check(machineOf(before), machineOf(after), options)
+
+  it.each([
+    ["a range", inClass(upTo(9)), inClass(upTo(99))],
+    ["a filter that goes", inClass(NonEmptyString), inClass(Text)],
+    ["a nested filter", inClass(List(Struct({ one: Int }))), inClass(List(Struct({ one: Real })))],
+    ["a filter in a new union", inClass(Int), inClass(NullOr(Real))],
+    ["a second range", inClass(upTo(9)), inClass(Union(upTo(9), Literal(50)))],
+    ["a class in a map", ...[Int, Real].map((one) => Schema.HashMap({ key: Text, value: inClass(one) }))],
+    ["a map in a class", ...[Int, Real].map((value) => inClass(Schema.HashMap({ key: Text, value })))],
+    ["a struct with a filter that becomes a class", Struct({ value: Int }), inClass(Int)],
+    ["a class with a filter that becomes a struct", inClass(Int), Struct({ value: Int })]
+  ])("asks for a stop for %s", (_, before, after) => {
+    const message = expect.stringContaining("The constructor of a class runs in `apply`")
+    expect(verdictOf(before, after)).toMatchObject({ _tag: "Stop", differences: [{ part: "state", message }] })
+  })
+
+  it.each([
+    ["a filter outside of a class", Struct({ value: Int }), Struct({ value: Real })],
+    ["a filter beside a class", ...[Int, Real].map((value) => Struct({ value, other: inClass(Int) }))],
+    ["a new literal", inClass(Literal("a")), inClass(Literal("a", "b"))],
+    ["a value that may be null", inClass(Int), inClass(NullOr(Int))],
+    ["a new field", inClass(Int), classOf({ value: Int, more: Schema.optional(Int) })],
+    ["a struct without filters that becomes a class", Struct({ value: Text }), inClass(Text)]
+  ])("lets %s roll", (_, before, after) => expect(verdictOf(before, after)._tag).toBe("Rolling"))
+
+  it("lets a new version roll, except over PBFT", () => {
+    const tagOf = (options) => MachineChange.check(narrow, release(upTo(99), 2), options)._tag
+    expect([tagOf(), tagOf({ algorithm: "Pbft" })]).toEqual(["Rolling", "Stop"])
+  })
+})
+
+it("no filter of Effect's own makes a machine vote on each batch", () => {
+  const votes = (value) => declaresClassFilter(new KnownSchemas(machineOf(classOf({ value }))).text)
+  const filters = {
+    ...Object.fromEntries(Object.entries(Schema).filter(([, one]) => Schema.isSchema(one))),
+    DurationFromNanos: Schema.Int, // it has a filter without a name
+    multipleOf: Schema.Number.pipe(Schema.multipleOf(2)),
+    startsWith: Schema.String.pipe(Schema.startsWith("a")),
+    includes: Schema.String.pipe(Schema.includes("a")),
+    maxItems: Schema.Array(Schema.Int).pipe(Schema.maxItems(3)),
+    brand: Schema.Int.pipe(Schema.brand("Cents")),
+    own: Schema.Int.pipe(Schema.filter((value) => value !== 13))
+  }
+  const voting = Object.entries(filters).filter(([, one]) =>
+    Either.getOrElse(Either.try(() => votes(one)), () => false)
+  )
+  expect(voting.map(([name]) => name)).toEqual(["own"])
+})
