@@ -30,8 +30,8 @@ export const isFilteredRecord = ({ entries }: Struct<Described>): boolean =>
 /** True if the constructor of a class runs such a filter. */
 export const hasOwnFilterInClass = (root: Described): boolean =>
   placesIn(root).some(({ node }) => {
-    const { base, base: { shape } } = bare(node)
-    return shape.kind === "struct" && shape.class !== undefined && ownFiltersIn(base).length > 0
+    const { shape } = bare(node).base
+    return shape.kind === "struct" && shape.class !== undefined && ownFiltersIn(node).length > 0
   })
 
 export interface Sums {

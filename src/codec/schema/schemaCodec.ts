@@ -21,10 +21,13 @@ import { type Field, recordOf } from "./recordCodec.js"
 import { storedKeysOf } from "./recordKeys.js"
 import { containerOf, isLacking, propertiesOf, unfolded } from "./sides.js"
 import { compileEffectType, throughSchema } from "./throughSchema.js"
-import { instanceMakerOf } from "./typeSide.js"
+import { instanceMakerOf, wholeClassOf } from "./typeSide.js"
 import { compileUnion } from "./unionCodec.js"
 
 const compilers = new WeakMap<Described, Compile>()
+
+/** The transformations that a compiler has met. */
+const transformations = new WeakMap<Compile, Set<AST.AST>>()
 
 /** Declares that a replica stores the values of a node that `compile` returned. */
 export const stored = (node: Described): void => {
@@ -298,6 +301,7 @@ const encodeOptional = (
 
 const compileTransformation = (ast: AST.Transformation, go: Compile): Node => {
   const { to } = ast
+  transformations.set(go, (transformations.get(go) ?? new Set<AST.AST>()).add(ast))
   if (to._tag === "TypeLiteral") {
     const properties = propertiesOf(ast)
     return go(
@@ -356,10 +360,18 @@ const compileTypeSide = (ast: AST.Declaration, go: Compile): Node | undefined =>
   if (Option.isNone(surrogate)) return undefined
   const fields = go(surrogate.value) // incomplete if the class contains itself
   const make = instanceMakerOf(ast, surrogate.value)
+  let unchecked: typeof make | undefined
+  /** A stored value may break a filter, which `make` would refuse. */
+  const makeUnchecked = (properties: unknown) => {
+    const whole = unchecked === undefined ? wholeClassOf(ast, transformations.get(go) ?? []) : undefined
+    return (unchecked ??= (whole && classOf(whole, ast)?.make) ?? make)(properties)
+  }
   return {
     encode: (value, writer) => fields.encode(value, writer),
     decode: (reader) => {
-      const made = make(fields.decode(reader))
+      const { breaches } = reader
+      const properties = fields.decode(reader)
+      const made = reader.breaches === breaches ? make(properties) : makeUnchecked(properties)
       return Either.isEither(made) && Either.isRight(made) ? Sides.right(made) : reader.fail(notA(ast))
     },
     isEmpty: fields.isEmpty,

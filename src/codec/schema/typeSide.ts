@@ -11,14 +11,24 @@ import { partsOf } from "./defaults.js"
 /** A recursive Schema may make new parts without end. */
 const maxParts = 10_000
 
-const hasRecord = (root: AST.AST): boolean => {
-  const parts = new Set([root])
+function* partsIn(roots: Iterable<AST.AST>): Generator<AST.AST> {
+  const parts = new Set(roots)
   for (const ast of parts) {
-    if (parts.size > maxParts || (ast._tag === "TypeLiteral" && ast.indexSignatures.length > 0)) return true
-    for (const part of partsOf(ast)) parts.add(part)
+    yield ast
+    if (parts.size <= maxParts) { for (const part of partsOf(ast)) parts.add(part) }
   }
-  return false
 }
+
+const hasRecord = (root: AST.AST): boolean => {
+  const parts = [...partsIn([root])]
+  return parts.length > maxParts || parts.some((ast) => ast._tag === "TypeLiteral" && ast.indexSignatures.length > 0)
+}
+
+/** Finds the whole Schema of a class, on the encoded side of the transformations around it. It creates an instance without validation. */
+export const wholeClassOf = (ast: AST.Declaration, around: Iterable<AST.AST>): AST.Transformation | undefined =>
+  [...partsIn(around)].find((part): part is AST.Transformation =>
+    part._tag === "Transformation" && part.to._tag === "Declaration" && part.to.encodeUnknown === ast.encodeUnknown
+  )
 
 /**
  * Returns a function that gives an `Either` with the instance that has these fields. Effect parses the fields again on the way,

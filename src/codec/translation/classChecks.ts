@@ -4,8 +4,8 @@
  */
 import { placesIn } from "../description/places.js"
 import { type Described, follow, type Rule } from "../description/shape.js"
-import { bare, isImplied } from "../description/typeNames.js"
-import { type Difference, differenceOf } from "./differences.js"
+import { bare, isImplied, tagsOf } from "../description/typeNames.js"
+import type { Difference } from "./differences.js"
 import { validDate } from "./refinements.js"
 import { join, type Relation } from "./relation.js"
 
@@ -21,7 +21,11 @@ const hasFilter = (node: Described): boolean => bare(node).rules.some(isFilter)
 
 const isRecord = ({ shape }: Described): boolean => shape.kind === "struct" && shape.entries !== undefined
 
-const classOf = ({ shape }: Described): string | undefined => shape.kind === "struct" ? shape.class : undefined
+/** The filters of a whole class are around its struct. */
+const classOf = (node: Described): string | undefined => {
+  const { shape } = bare(node).base
+  return shape.kind === "struct" ? shape.class : undefined
+}
 
 /** The members of a union and of the unions in it, or the part itself. */
 const alternativesOf = (node: Described): ReadonlyArray<Described> => {
@@ -32,15 +36,24 @@ const alternativesOf = (node: Described): ReadonlyArray<Described> => {
 
 const typeOf = (node: Described): string => {
   const { shape } = bare(node).base
-  return shape.kind === "constant" ? shape.type : shape.kind
+  return shape.kind === "constant" ? shape.type : classOf(node) ?? shape.kind
 }
 
-/** Takes two parts of which the second is wider. A union has a wider filter if it gains a member of a filtered type. */
+/** False if two members of a union have no value in common, whatever their filters. */
+const mayOverlap = (one: Described, other: Described): boolean => {
+  const tags = tagsOf(other)
+  return typeOf(one) === typeOf(other) && [...tagsOf(one)].every(([name, tag]) => (tags.get(name) ?? tag) === tag)
+}
+
+const isUnion = (node: Described): boolean => node.shape.kind === "union"
+
+/** Takes two parts of which the second is wider. A union has a wider filter if it gains a member of a type that had filters. */
 const losesFilter = (written: Described, read: Described): boolean => {
-  const filtered = new Set(alternativesOf(written).filter(hasFilter).map(typeOf))
-  if (written.shape.kind !== "union" && read.shape.kind !== "union") return filtered.size > 0
-  const count = (node: Described) => alternativesOf(node).filter((one) => filtered.has(typeOf(one))).length
-  return count(read) > count(written)
+  if (isUnion(bare(written).base) ? !isUnion(written) : !isUnion(read)) return hasFilter(written)
+  const filtered = alternativesOf(written).filter((one) => placesIn(one).some(({ node }) => hasFilter(node)))
+  const count = (union: Described, member: Described) =>
+    alternativesOf(union).filter((one) => mayOverlap(one, member)).length
+  return filtered.some((member) => count(read, member) > count(written, member))
 }
 
 /** A constructor checks the filters, and copies each record. */
@@ -51,14 +64,18 @@ const editsAt = ({ findings, sides }: Relation, path: string, isInClass: boolean
   if (sides === undefined) return []
   const [written, read] = sides
   const name = classOf(read)
-  if (name !== undefined && written.shape.kind === "struct" && classOf(written) === undefined && hasChecks(read)) {
+  if (
+    name !== undefined && bare(written).base.shape.kind === "struct" && classOf(written) === undefined &&
+    hasChecks(read)
+  ) {
     const message = `${path || "The value"} is a struct in one release, and the class ${name} in the other.`
     return [{ kind: "class", path, before: "a struct", after: `the class ${name}`, message }]
   }
   const wider = findings.find(({ change }) => change === "widened")
-  return isInClass && wider !== undefined && losesFilter(written, read)
-    ? [{ ...differenceOf({ ...wider, path }), kind: "filter" }]
-    : []
+  if (!isInClass || wider === undefined || !losesFilter(written, read)) return []
+  const { after, before } = wider
+  const message = `${path || "The value"} is ${before} in one release, and accepts ${after} in the other.`
+  return [{ kind: "filter", path, before, after, message }]
 }
 
 /** Returns the edits from the written side to the reader. For the opposite ones, relate the sides the other way round. */
@@ -70,13 +87,13 @@ export const classEditsOf = (root: Relation): ReadonlyArray<ClassEdit> => {
     seen.add(relation)
     const isWithin = isInClass || relation.sides?.some((side) => classOf(side) !== undefined) === true
     const inParts = relation.uses.flatMap(([at, used]) => visit(used, join(path, at), isWithin))
-    return [...editsAt(relation, path, isInClass), ...inParts]
+    return [...editsAt(relation, path, isWithin), ...inParts]
   }
-  return visit(root, "", false)
+  return [...new Map(visit(root, "", false).map((edit) => [edit.message, edit])).values()]
 }
 
 /** True if a record is within a class. */
 export const hasRecordInClass = (root: Described): boolean =>
   placesIn(root).some(({ node }) =>
-    classOf(bare(node).base) !== undefined && placesIn(node).some((place) => isRecord(bare(place.node).base))
+    classOf(node) !== undefined && placesIn(node).some((place) => isRecord(bare(place.node).base))
   )

@@ -57,7 +57,7 @@ export const onStatusTimer = <S, C, R>(
   out.setTimer("status", config.statusInterval)
   const { durable, executed, self } = state
   const draft = copy(state)
-  if (!countTimer(config, draft, oldest(state.waiting) !== undefined)) return draft
+  if (!countTimer(config, draft, durable.leaving !== undefined || oldest(state.waiting) !== undefined)) return draft
   const isAsking = executed === state.told
   sayWhere(config, state, isAsking, out)
   draft.told = executed

@@ -347,6 +347,8 @@ export interface Backoff {
   readonly kept: number
   /** The time since a wait has needed all of them. */
   readonly calm: number
+  /** The time for which this view has had them. */
+  readonly held: number
 }
 
 /**

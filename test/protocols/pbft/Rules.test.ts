@@ -8,6 +8,7 @@ import { machine } from "synod/protocols/key-value/KeyValue"
 import { symbolic } from "synod/protocols/pbft/Authenticator"
 import * as Certificates from "synod/protocols/pbft/Certificates"
 import { genesis } from "synod/protocols/pbft/Durable"
+import { countTimer, noBackoff } from "synod/protocols/pbft/internal/backoff"
 import type { Rules } from "synod/protocols/pbft/Rules"
 import { published } from "synod/protocols/pbft/Rules"
 import type { NewView, Prepared, ViewChange } from "synod/protocols/pbft/Types"
@@ -269,6 +270,19 @@ describe("patience with a view", () => {
     expect(sendingTimers(2)).toEqual([0, 1, 2, 4, 8, 12, 16])
     expect(sendingTimers(6)).toEqual([0, 1, 2, 4, 8, 16])
   })
+
+  it.each([["an idle cluster", false, 10], ["a primary that is slow on purpose", true, 120]])(
+    "loses a doubling with %s",
+    (_, isWaiting, patiences) => {
+      const [config] = configs(published)
+      const pace = { failures: 3, backoff: { ...noBackoff, kept: isWaiting ? 3 : 0 }, executed: 0, told: 0 }
+      for (let millis = 0; millis < patiences * config!.patience; millis += config!.statusInterval) {
+        expect(pace.failures).toBe(3)
+        countTimer(config!, pace, isWaiting)
+      }
+      expect(pace.failures).toBe(2)
+    }
+  )
 
   it("ends immediately if f + 1 replicas know that the primary started the view with a lie", () => {
     const cluster = leaving()

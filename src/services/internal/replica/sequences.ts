@@ -12,7 +12,8 @@
  * | 5 | yes | skipped |
  * | 6 | yes | required |
  *
- * In PBFT, the position within a range of kind 5 or 6 also names the Schema of the state (`upgrade/SchemaTags.ts`).
+ * In PBFT, the position within a range of kind 5 or 6 also names the Schema of the state (`upgrade/SchemaTags.ts`). Elsewhere it is
+ * a stamp, which says what releases may execute the batch (`upgrade/ClassGuard.ts`).
  *
  * @internal
  */
@@ -41,15 +42,29 @@ const tagRange = range / (maxSchemaTag + 1)
 export const schemaTagAt = (sequence: number): number =>
   voteAt(sequence) === "unspecified" ? 0 : Math.floor(sequence % range / tagRange)
 
+export const stamps = 8
+
+/** The number of tags that one stamp covers. */
+export const stampWidth = (maxSchemaTag + 1) / stamps
+
+export const stampAt = (sequence: number): number | undefined =>
+  voteAt(sequence) === "unspecified" ? undefined : Math.floor(schemaTagAt(sequence) / stampWidth)
+
 /**
- * Returns the next sequence of a session. Without a `tag`, the position within its range means nothing. When no range is left, after
- * 64 rounds of kinds, it keeps the last request.
+ * Returns the next sequence of a session. Without a `tag`, the position within its range means nothing. With a `width`, `tag` is a
+ * stamp. When no range is left, after 64 rounds of kinds, it keeps the last request.
  */
-export const sequenceAfter = (last: number, isChecked: boolean, vote: Vote = "unspecified", tag?: number): number => {
+export const sequenceAfter = (
+  last: number,
+  isChecked: boolean,
+  vote: Vote = "unspecified",
+  tag?: number,
+  width = 1
+): number => {
   const [next, round] = [last + 1, kinds * range]
   const kind = isChecked ? firstChecked + votes.indexOf(vote) : 0
-  if (kindAt(next) === kind && (tag === undefined || schemaTagAt(next) === tag)) return next
-  const inThisRound = next - next % round + kind * range + (tag ?? 0) * tagRange
+  if (kindAt(next) === kind && (tag === undefined || Math.floor(schemaTagAt(next) / width) === tag)) return next
+  const inThisRound = next - next % round + kind * range + (tag ?? 0) * width * tagRange
   const first = inThisRound >= next ? inThisRound : inThisRound + round
   return Number.isSafeInteger(first) ? first : next
 }

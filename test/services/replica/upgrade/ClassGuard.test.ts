@@ -28,6 +28,7 @@ const release = (balance, version = 1) => {
 }
 
 const [narrow, wide] = [release(upTo(9)), release(upTo(99))]
+const withOwnFilter = release(upTo(99).pipe(Schema.filter((value) => value <= 9)))
 const otherClasses = "a release whose classes accept other values"
 
 const balancesAt = ({ at }, some) =>
@@ -84,6 +85,29 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     expect(yield* nodes.at("c").propose(5, { timeout: 20_000 })).toBe(true)
   })
 
+  story("a token at the new nodes alone lets a second edit roll", function*(nodes) {
+    const wider = release(upTo(999))
+    yield* arriveAt(nodes, wide)
+    acceptClasses(wide, wider) // a node reads it when it starts
+    for (const node of members) {
+      yield* nodes.stop(node)
+      for (const other of members.filter((one) => one !== node)) yield* nodes.at(other).propose(5, { timeout: 20_000 })
+      yield* Effect.zipRight(nodes.start(node, wider), Effect.sleep(1_000))
+    }
+    expect([yield* nodes.stopped, yield* nodes.at("a").propose(500)]).toEqual([{}, true])
+  })
+
+  for (const [name, first] of Object.entries({ "a filter of your own": withOwnFilter, "a refused member": narrow })) {
+    story(`the votes for ${name} do not let a wider class execute commands again`, function*(nodes) {
+      yield* Effect.all([nodes.startAll(() => first), nodes.stop("c"), refusalOf(nodes, "c", wide)])
+      expect(yield* nodes.at("a").propose(50, { timeout: 20_000 })).toBe(false)
+      yield* Effect.delay(Effect.forEach(members, nodes.kill, { concurrency: "unbounded" }), 500)
+      yield* nodes.newNetwork ?? Effect.void
+      const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, wide), { concurrency: 4 })
+      expect(refusals[0]).toContain("no snapshot of this node covers them")
+    })
+  }
+
   story("a wider class starts after a clean stop of all nodes", function*(nodes) {
     yield* arriveAt(nodes, wide)
     expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, members.map(() => 1)])
@@ -113,6 +137,15 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     yield* Effect.zipRight(nodes.deploy(next), Effect.sleep(5_000))
     expect([yield* nodes.stopped, yield* nodes.at("a").propose(50)]).toEqual([{}, true])
   })
+
+  for (const [name, first] of Object.entries({ "a range": narrow, "a filter of your own": withOwnFilter })) {
+    story(`a node with ${name} comes back while a new version waits for it`, function*(nodes) {
+      yield* Effect.all([nodes.startAll(() => first), nodes.restart("a", release(upTo(99), 2)), nodes.kill("c")])
+      expect(yield* nodes.at("a").propose(50, { timeout: 20_000 })).toBe(false)
+      yield* Effect.all([Effect.sleep(500), nodes.kill("b"), startEach(nodes, ["b", "c"], first)])
+      expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [1, 1, 1]])
+    })
+  }
 }
 
 for (const foundation of ["Raft", "Multi-Paxos"]) {
@@ -149,6 +182,15 @@ storyOn("a shared log")("a node that was killed long ago does not keep a wider c
   expect([yield* nodes.at("a").propose(50), yield* balancesAt(nodes, ["a", "b"])]).toEqual([true, [50, 50]])
 })
 
+storyOn("a shared log")("a command of the lower version that arrives after the switch stops no node", function*(nodes) {
+  const next = release(upTo(99), 2)
+  yield* nodes.startAll(() => narrow)
+  nodes.holdAppends("c", 60_000)
+  yield* Effect.fork(nodes.at("c").propose(50))
+  yield* Effect.all([nodes.restart("a", next), nodes.restart("b", next), Effect.sleep(70_000)])
+  expect(yield* balancesAt(nodes, ["a", "b"])).toEqual([50, 50])
+})
+
 storyOn("a shared log")("two releases that start at the same moment do not both serve", function*(nodes) {
   yield* Effect.all([Effect.exit(nodes.start("a", narrow)), Effect.exit(nodes.start("b", wide))], { concurrency: 2 })
   const calls = ["a", "b"].map((node) =>
@@ -183,6 +225,48 @@ storyOn("Raft")("a struct does not become a class whose constructor would drop a
   expect(yield* nodes.at("a").read(({ names }) => Object.keys(names))).toContain("__proto__")
 })
 
+/** A book of entries. `outer` and `inner` make a Schema of some fields. */
+const book = (outer, inner, amount) => {
+  const Entry = inner({ amount })
+  const state = outer({ entries: Schema.Array(Entry) })
+  return ReplicatedStateMachine.machine("book", {
+    command: Schema.Int,
+    result: Schema.Void,
+    state,
+    initial: state.make({ entries: [] }),
+    apply: ({ entries }, amount) => {
+      const entry = inner === classOf ? Entry.make({ amount }) : { amount }
+      return [
+        outer === classOf ? state.make({ entries: [...entries, entry] }) : { entries: [...entries, entry] },
+        undefined
+      ]
+    }
+  })
+}
+
+const storing50 = (nodes, machine) =>
+  Effect.all([
+    startEach(nodes, foundations.Raft.members, machine),
+    Effect.suspend(() => nodes.at("a").propose(50)),
+    Effect.delay(Effect.forEach(foundations.Raft.members, nodes.stop), 500),
+    nodes.newNetwork
+  ])
+
+storyOn("Raft")("a struct does not become a class whose constructor would refuse a stored value", function*(nodes) {
+  yield* storing50(nodes, book(Schema.Struct, Schema.Struct, upTo(9)))
+  for (const inner of [Schema.Struct, classOf]) {
+    expect(yield* refusalOf(nodes, "a", book(classOf, inner, upTo(9)))).toMatch(/become a class, but state\.entries/)
+  }
+})
+
+storyOn("Raft")("a class within a class keeps a value that a narrowed filter refuses", function*(nodes) {
+  const below = (limit) => book(classOf, classOf, Schema.Int.pipe(Schema.filter((amount) => amount < limit)))
+  yield* storing50(nodes, below(99))
+  yield* startEach(nodes, foundations.Raft.members, below(9))
+  yield* nodes.at("a").propose(5)
+  expect(yield* nodes.at("b").read(({ entries }) => entries.map(({ amount }) => amount))).toEqual([50, 5])
+})
+
 describe("the check", () => {
   const { Array: List, Int, Literal, NonEmptyString, NullOr, Number: Real, String: Text, Struct, Union } = Schema
   const inClass = (value) => classOf({ value })
@@ -194,6 +278,14 @@ describe("the check", () => {
     ["a nested filter", inClass(List(Struct({ one: Int }))), inClass(List(Struct({ one: Real })))],
     ["a filter in a new union", inClass(Int), inClass(NullOr(Real))],
     ["a second range", inClass(upTo(9)), inClass(Union(upTo(9), Literal(50)))],
+    [
+      "a second struct",
+      inClass(Struct({ one: upTo(9) })),
+      inClass(Union(Struct({ one: upTo(9) }), Struct({ one: Literal(50) })))
+    ],
+    ["a second list", inClass(List(Int)), inClass(Union(List(Int), List(Real)))],
+    ["the filter of a union", inClass(NullOr(Real).pipe(Schema.filter(() => true))), inClass(NullOr(Real))],
+    ["the filter of a whole class", classOf(Struct({ value: Real }).pipe(Schema.filter(() => true))), inClass(Real)],
     ["a class in a map", ...[Int, Real].map((one) => Schema.HashMap({ key: Text, value: inClass(one) }))],
     ["a map in a class", ...[Int, Real].map((value) => inClass(Schema.HashMap({ key: Text, value })))],
     ["a struct with a filter that becomes a class", Struct({ value: Int }), inClass(Int)],
@@ -208,6 +300,10 @@ describe("the check", () => {
     ["a filter beside a class", ...[Int, Real].map((value) => Struct({ value, other: inClass(Int) }))],
     ["a new literal", inClass(Literal("a")), inClass(Literal("a", "b"))],
     ["a value that may be null", inClass(Int), inClass(NullOr(Int))],
+    [
+      "a new tagged member",
+      ...[["A"], ["A", "B"]].map((tags) => inClass(Union(...tags.map((tag) => Schema.TaggedStruct(tag, { one: Int })))))
+    ],
     ["a new field", inClass(Int), classOf({ value: Int, more: Schema.optional(Int) })],
     ["a struct without filters that becomes a class", Struct({ value: Text }), inClass(Text)]
   ])("lets %s roll", (_, before, after) => expect(verdictOf(before, after)._tag).toBe("Rolling"))

@@ -73,6 +73,7 @@ for (const foundation of ["Raft", "PBFT"]) {
   for (const [name, place] of Object.entries(places)) {
     story(`a wider range ${name} does not execute a command that has failed before a kill`, function*(nodes) {
       const [narrow, wide] = edits.range.map((value) => release(value, place))
+      acceptClasses(narrow, wide)
       yield* nodes.startAll(() => narrow)
       expect(yield* isExecuted(nodes.at("a"), 50)).toBe(false)
       yield* Effect.delay(nodes.kill("c"), 500)

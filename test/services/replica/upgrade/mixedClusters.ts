@@ -1,5 +1,5 @@
 /** Stories about a cluster whose nodes have different releases, on each foundation. */
-import { Context, Effect, Layer, Runtime } from "effect"
+import { Context, Effect, Fiber, Layer, Runtime } from "effect"
 import { LogConsensus, MachineChange, MemoryLog, Network, Pbft, SharedLog, Storage } from "synod"
 import { LogUnavailable } from "synod/services/SharedLogError"
 import { StorageClosed } from "synod/storage/StorageError"
@@ -92,12 +92,13 @@ const mortalLog = (service, life) => {
   const alive = (write) => (...given) => Effect.suspend(() => life.isKilled ? Effect.fail(killed) : write(...given))
   const mortalOf = (log) => ({
     ...log,
-    append: alive(log.append),
+    append: alive((...given) => life.holdMillis ? held(log.append(...given), life.holdMillis) : log.append(...given)),
     compact: alive(log.compact),
     snapshot: { ...log.snapshot, save: alive(log.snapshot.save) }
   })
   return { ...service, open: (name) => Effect.map(service.open(name), mortalOf) }
 }
+const held = (append, millis) => Effect.flatMap(Effect.forkDaemon(Effect.delay(append, millis)), Fiber.join)
 const killed = new LogUnavailable({ engine: "memory", detail: "killed" })
 
 const logged = () => {
@@ -108,7 +109,11 @@ const logged = () => {
       ({ node }) => LogConsensus.layer({ node, cluster: "keys" }),
       (node) => Layer.sync(SharedLog.SharedLog, () => serviceOf(node))
     ),
-    (nodes) => ({ ...nodes, kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node))) })
+    (nodes) => ({
+      ...nodes,
+      holdAppends: (node, millis) => lives.get(node).holdMillis = millis,
+      kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node)))
+    })
   )
 }
 

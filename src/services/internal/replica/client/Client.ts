@@ -25,7 +25,7 @@ import { Batch, commandsOf, type Results, Thrown, Unreadable } from "../batch.js
 import type { Limit } from "../limits.js"
 import type { Recorder } from "../outcomes/Recorder.js"
 import { runsMigration } from "../outcomes/voting.js"
-import { sequenceAfter } from "../sequences.js"
+import { sequenceAfter, stampWidth } from "../sequences.js"
 import { type Proposal, proposals } from "../values/copies.js"
 import { earliest, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
@@ -287,7 +287,9 @@ export class Client<S, C, R> {
     if (chosen.length === 0) return undefined
     const isChecked = this.port.isChecked?.() === true
     const vote = isChecked ? this.votes?.nextVote() : undefined
-    this.sequence = sequenceAfter(this.sequence, isChecked, vote, vote && this.port.schemaTag?.())
+    const { schemaTag, stamp } = this.port
+    const tag = vote && (schemaTag ?? stamp)?.()
+    this.sequence = sequenceAfter(this.sequence, isChecked, vote, tag, schemaTag === undefined ? stampWidth : 1)
     const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
     flight.reserved = reserved
     this.flights = [...this.flights, flight]

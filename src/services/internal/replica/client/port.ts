@@ -43,6 +43,8 @@ export interface Port<S, C, R> {
   readonly foreign?: () => Foreign<C> | undefined
   /** In the place of that mark, if batches are signed (`../upgrade/SchemaTags.ts`). */
   readonly schemaTag?: (() => number) | undefined
+  /** The stamp of a batch without such a tag (`../upgrade/ClassGuard.ts`). */
+  readonly stamp?: (() => number) | undefined
   /** Returns a copy of a result for its caller. */
   readonly copyOf?: (result: R) => R
 }

@@ -90,16 +90,15 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
     // an unchecked batch could lose stored keys, or give members with a narrower Schema a state that they cannot store
     return now() - host.begun >= meetingMillis || outcomes.port.votesAlways || layout.isMixed
   }
-  const declarations = () =>
-    declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
-      .filter(([member, declaration]) => !layout.classGuard.shuns(member, declaration))
-  const { outcomes, schemaTags } = layout
+  const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+  const inForce = () => host.state()?.machine.version ?? 1
+  const { classGuard, outcomes, schemaTags } = layout
   const hasEarlierSynod = () =>
     recentMembers().some(({ node }) => (host.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting)
   if (schemaTags !== undefined) Object.assign(schemaTags, { declarations, hasEarlierSynod })
   const hasOtherKeyFilter = needsVoteWith(layout.text)
   const needsVote = (declaration: string) =>
-    hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, host.state()?.machine.version ?? 1)
+    hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, inForce())
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
@@ -130,8 +129,10 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         return (members.length > 0 || outcomes.port.votesAlways) && members.every(({ node }) => checks(node))
       },
       schemaTag: schemaTags && (() => schemaTags.next()),
+      stamp: () => classGuard.stamp(inForce(), declarations),
       foreign: () => {
-        const declared = isCheckNeeded ? declarations() : []
+        // this node must be able to execute its own batch
+        const declared = isCheckNeeded ? declarations().filter(([, text]) => classGuard.admits(text, inForce())) : []
         return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine
       },
       copyOf: copier(machine.result),

@@ -9,6 +9,8 @@
  * a replica:  execute the batch -> vote for its outcome -> wait for a quorum of votes -> show it to callers, readers and watchers
  * a start:    read the outcomes after the snapshot -> apply each batch again -> follow each outcome that differs, or halt
  * ```
+ * The same holds for any filter of the application within a class, because the constructor runs it in `apply`.
+ *
  * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
  *
  * The proposer of a batch says whether it needs a vote (`../sequences.ts`). So a release without the filter votes too, as long as
@@ -317,10 +319,13 @@ export class Outcomes {
   }
 
   private refuse(index: number, { voter }: Decision): void {
-    const advice = `${cause} Start this node with the release that ${voter} had at that index. After a clean stop ` +
-      "of all nodes, they can start with the new release"
+    const advice = `${cause} Start this node with the release that ${voter} had at that index. In a deploy that is ` +
+      "the other one of the two. If it is the earlier one, stop all nodes cleanly before you deploy again"
+    const problem = differenceAt(index, voter)
+    // other Schemas can be given to this node, whereas the earlier code of a filter may be gone
+    if (!this.port.votesAlways) throw new NodeHalted({ detail: `machine ${this.port.machine}: ${problem}${advice}.` })
     // the next start has other outcomes in its log, and so may need another token
-    this.halt(index, differenceAt(index, voter), advice, this.recorded.has(index))
+    this.halt(index, problem, advice, this.recorded.has(index))
   }
 
   /** Throws `NodeHalted`, unless an operator has accepted the problem. */
@@ -332,7 +337,7 @@ export class Outcomes {
       return onAccepted(index)
     }
     const accepting = showsToken
-      ? " If that release cannot start, you can keep the results of this one. That can erase commands that were " +
+      ? " If no node can run that release any more, you can keep the results of this one. That can erase commands that were " +
         `acknowledged, and execute others that had failed. Copy the data, and start this node once with ${acceptance}=${token}`
       : ""
     throw new NodeHalted({ detail: `machine ${machine}: ${problem}${advice}.${accepting}` })

@@ -12,21 +12,26 @@
  * | meets a command of the other release, after a kill or while it catches up | `assertExecutable` |
  * | is a PBFT member with commands after its checkpoint | `assertReplayable`. A liar can name any release in a batch |
  *
+ * Nodes that still run the earlier release have neither the token nor the version. So the stamp of each batch (`../sequences.ts`)
+ * either allows all releases to execute it, or has the highest version of its proposer.
+ *
  * @internal
  */
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../../../../codec/bytes.js"
+import { survey } from "../../../../codec/conformance/conformance.js"
 import { weightOf } from "../../../../codec/conformance/keyLosses.js"
 import { type ClassEdit, classEditsOf, hasRecordInClass } from "../../../../codec/translation/classChecks.js"
+import { editedSideOf } from "../../../../codec/translation/declared.js"
 import { edition } from "../../../../edition/Schemas.js"
-import { CodecError } from "../../../../network/Codec.js"
+import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { OtherConstructors } from "../batch.js"
 import { versionIn } from "../divergence/messages.js"
 import type { Logged } from "../recovery.js"
-import { cached } from "./cached.js"
-import { nodeOf, relationOf, type Stored } from "./edits.js"
+import { stampAt, stamps } from "../sequences.js"
+import { relationOf, type Stored } from "./edits.js"
 
 /** The edits between two releases, in both directions, so that a node which goes back finds the same ones. */
 export const classEditsBetween = (one: Stored, other: Stored): ReadonlyArray<ClassEdit> => [
@@ -36,7 +41,7 @@ export const classEditsBetween = (one: Stored, other: Stored): ReadonlyArray<Cla
 
 /** It names the edits, so a token that stays in the environment accepts no other ones. */
 const tokenOf = (machine: string, edits: ReadonlyArray<ClassEdit>): string => {
-  const weights = new Set(edits.map(({ after, before }) => weightOf(`${before} ${after}`)))
+  const weights = new Set(edits.map(({ after, before, path }) => weightOf(`${path} ${before} ${after}`)))
   return `${encodeURIComponent(machine)}@classes-${[...weights].reduce((sum, one) => sum + one).toString(36)}`
 }
 
@@ -47,24 +52,43 @@ export const classAdvice = (machine: string, edits: ReadonlyArray<ClassEdit>, is
     : ", or raise `version` and let `apply` behave as before while the lower one is in force"
   return "The constructor of a class runs in `apply`, so the two releases could execute a command in different ways. " +
     `Stop all nodes cleanly before you start them with the other release${byVersion}. Only if \`apply\` never catches ` +
-    `the error of a constructor, and tests no value with these Schemas, you can instead start the nodes with ` +
+    "the error of a constructor and tests no value with these Schemas, and callers send none of the new values until " +
+    "all nodes have the release, you can instead start the nodes with " +
     `${acceptance}=${tokenOf(machine, edits)}`
 }
 
-/** True if a constructor in `apply` would drop a key `__proto__` that the release with `written` has kept. */
-export const dropsProtoKey = (written: Stored, own: Stored): boolean =>
-  edition === 3 && hasRecordInClass(nodeOf(own)) &&
+/** True if a struct of the first Schema is a class in the second, whose constructor then checks what the struct has not. */
+export const gainsClass = (written: Stored, own: Stored): boolean =>
   classEditsOf(relationOf(written, own)).some(({ kind }) => kind === "class")
 
 const protoKey = Buffer.from(bytesOf((writer) => writer.string("__proto__")))
 
-/** Takes the bytes of a state. Another string with that text is refused too, which is rare and loses nothing. */
-export const assertNoProtoKey = (state: Uint8Array): void => {
-  if (!Buffer.from(state.buffer, state.byteOffset, state.length).includes(protoKey)) return
-  const reason = "state: a struct has become a class, and the state has the string `__proto__`. The constructors of " +
-    "Effect 3 drop a record's key of that name. Nothing was changed. Remove or rename it with the earlier release first"
-  throw new CodecError({ reason, offset: -1 })
+/**
+ * Throws `CodecError` if the constructor of a new class might refuse or drop a part of a stored state. `reader` reads its bytes. A
+ * value outside of that class is refused too, which is rare and loses nothing.
+ */
+export const assertConstructible = <S>(bytes: Uint8Array, reader: Codec<S>, own: Codec<S>): void => {
+  const refuse = (problem: string): never => {
+    const reason = `a struct has become a class, but ${problem}. Nothing was changed. The earlier release or a ` +
+      "migration can repair the value"
+    throw new CodecError({ reason, offset: -1 })
+  }
+  const input = new Reader(bytes).stored()
+  const state = reader.decode(input)
+  if (input.breaches !== 0) {
+    let place: string | undefined
+    survey(own, state, (_, where) => void (place ??= where()))
+    refuse(`${place ?? "the state"} has a value that breaks its filter, so the constructor would throw for it`)
+  }
+  if (edition === 3 && hasRecordInClass(editedSideOf(own).node) && Buffer.from(bytes).includes(protoKey)) {
+    refuse("the state has the string `__proto__`, and the constructors of Effect 3 drop a key of that name")
+  }
 }
+
+/** The stamp of a batch that a release with other classes may execute too. */
+const forAll = stamps - 1
+
+const stampOf = (version: number): number => (version - 1) % forAll
 
 interface Port {
   readonly machine: string
@@ -75,13 +99,17 @@ interface Port {
   readonly texts: () => ReadonlyArray<string>
   /** Those that this release has replaced in its journal. */
   readonly predecessors: () => ReadonlyArray<string>
+  readonly warn: (warning: string) => void
   readonly constructorsUnder: (text: string, version: number) => OtherConstructors | undefined
 }
 
 export class ClassGuard {
   private gone: ReadonlySet<string> = new Set()
-  private hasChanged: boolean | undefined
-  private readonly shunned = new Map<string, boolean>()
+  private readonly tokens = acceptedTokens()
+  /** The tokens of the edits that have led to this release. */
+  private pastEdits: ReadonlyArray<string> | undefined
+  /** The members that have had the classes of this release since it started. */
+  private readonly agreed = new Set<string>()
 
   constructor(private readonly port: Port) {}
 
@@ -103,19 +131,45 @@ export class ClassGuard {
   }
 
   /**
-   * True if this node must ignore a member. One that was cut off while all others were stopped never starts, and so passes no gate.
-   * Only a node that has come from the other release ignores it. Any other node may be next in a deploy whose token it lacks.
+   * True if this node must ignore the sender of a message, because that has missed the stop of all nodes and still runs the earlier
+   * release. Any other member with other classes has passed its gate, and so has a token.
    */
   shuns(member: string, declaration: string | undefined): boolean {
-    this.hasChanged ??= this.port.predecessors().some((text) => this.differsFrom(text))
-    return this.hasChanged && declaration !== undefined &&
-      cached(this.shunned, declaration, () => this.refusalAt(member, declaration) !== undefined)
+    const { machine, predecessors, warn } = this.port
+    const editsUnder = (text: string) => this.under(text)?.classEdits ?? []
+    this.pastEdits ??= predecessors().filter((text) => this.differsFrom(text)).map((text) =>
+      tokenOf(machine, editsUnder(text))
+    )
+    if (this.pastEdits.length === 0 || declaration === undefined || this.agreed.has(member)) return false
+    if (this.refusalAt(member, declaration) === undefined) return !this.agreed.add(member)
+    if (!this.pastEdits.includes(tokenOf(machine, editsUnder(declaration)))) return false
+    warn(`this node ignores ${member}, whose release has the earlier classes. Give it the release of this node`)
+    return true
+  }
+
+  /** The stamp for the next batch of this node. `declared` returns the members with other Schemas. */
+  stamp(inForce: number, declared: () => ReadonlyArray<readonly [unknown, string]>): number {
+    const isAccepted = ([, text]: readonly [unknown, string]) => this.differsFrom(text) && this.admits(text, inForce)
+    const { version } = this.port
+    return inForce < version || (this.tokens.length > 0 && declared().some(isAccepted)) ? forAll : stampOf(version)
+  }
+
+  /** True if this release may execute the same commands as that of this text, while a version is in force. */
+  admits(text: string, inForce: number): boolean {
+    return inForce < this.port.version || this.isAccepted(this.under(text))
   }
 
   /** Throws `NodeHalted` if this release must not execute a batch of a release with these constructors. */
-  assertExecutable(index: number, inForce: number, constructors: OtherConstructors | undefined): void {
+  assertExecutable(
+    index: number,
+    sequence: number,
+    inForce: number,
+    constructors: OtherConstructors | undefined
+  ): void {
     const { isSigned, machine, version } = this.port
     if (constructors === undefined || isSigned || inForce < version) return
+    // a release with a lower version never executes a batch that arrives after the switch
+    if ((stampAt(sequence) ?? stampOf(inForce)) !== stampOf(inForce)) return
     const refusal = this.refusalOf(`the commands at log index ${index} ${unfinished}`, constructors)
     if (refusal !== undefined) throw new NodeHalted({ detail: `machine ${machine}: ${refusal}` })
   }
@@ -142,10 +196,15 @@ export class ClassGuard {
     return constructorsUnder(text, isSigned ? 1 : version)
   }
 
+  private isAccepted(constructors: OtherConstructors | undefined): boolean {
+    const edits = constructors?.classEdits ?? []
+    return edits.length === 0 || this.tokens.includes(tokenOf(this.port.machine, edits))
+  }
+
   private refusalOf(problem: string, constructors: OtherConstructors | undefined): string | undefined {
-    const [{ isSigned, machine }, edits] = [this.port, constructors?.classEdits ?? []]
-    if (edits.length === 0 || acceptedTokens().includes(tokenOf(machine, edits))) return undefined
-    return `${problem}. ${edits[0]!.message} Nothing was lost: start this node with that release. ${
+    if (constructors === undefined || this.isAccepted(constructors)) return undefined
+    const [{ isSigned, machine }, edits] = [this.port, constructors.classEdits]
+    return `${problem}. ${edits[0]!.message} Nothing was lost: start this node with the other release. ${
       classAdvice(machine, edits, isSigned)
     }`
   }

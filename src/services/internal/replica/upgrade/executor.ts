@@ -15,7 +15,6 @@ import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
-import type { ClassGuard } from "./ClassGuard.js"
 import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
@@ -30,7 +29,6 @@ interface Written<S, C, R> extends Layout {
   readonly known: KnownSchemas<S, C, R>
   readonly initial: InitialState<Versioned<S>>
   readonly isSigned: boolean
-  readonly classGuard: ClassGuard
   readonly readUnder: ReadUnder<Image<Versioned<S>, Results<R>>>
   readonly schemaTags: SchemaTags<S, C, R> | undefined
 }
@@ -108,11 +106,9 @@ export const executorOf = <S, C, R>(
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
       const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
       const constructors = foreign?.typesAt?.(before.version)?.constructors
-      const vote = hasOutcome(batch, sequence ?? 0) ? voteAt(sequence ?? 0) : undefined
-      // otherwise the vote shows that the proposer has run beside another release, which `DropGate` has allowed
-      const isUnmixed = vote !== "required" || (outcomes.port.votesAlways && outcomes.isRecorded(at))
-      if (isUnmixed && batch.size > 0) written.classGuard.assertExecutable(at, before.version, constructors)
-      if (vote === undefined) return execute()
+      if (batch.size > 0) written.classGuard.assertExecutable(at, sequence ?? 0, before.version, constructors)
+      if (!hasOutcome(batch, sequence ?? 0)) return execute()
+      const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
         return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
           const applied = outcomes.executeUnvoted(at, foreign?.lacksClassFilter === true, execute)

@@ -4,6 +4,7 @@ import { Reader } from "../../../../network/Codec.js"
 import type { Foreign, Versioned } from "../batch.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
 import type { PagedImages, Reference } from "../snapshot/pagedImages.js"
+import type { ClassGuard } from "./ClassGuard.js"
 import type { CleanStop } from "./CleanStop.js"
 import { InitialState } from "./InitialState.js"
 import type { KeptStates } from "./KeptStates.js"
@@ -38,8 +39,8 @@ export interface Layout extends SchemaHistory {
   readonly hasOtherConstructors: (declaration: string, version: number) => boolean
   /** Set if batches are signed, and so have a tag in the place of a mark. */
   readonly schemaTags: Tagging | undefined
-  readonly diskResults: MemberCheck
-  readonly classGuard: MemberCheck & { readonly shuns: (member: string, declaration: string | undefined) => boolean }
+  readonly diskResults: { readonly refusalAt: (member: string, declaration: string) => string | undefined }
+  readonly classGuard: ClassGuard
   /** Reads an image from its pages. */
   readonly imageOf: (images: PagedImages, reference: Reference) => unknown
   /** Returns the image of another node, which declared this text, in the layout of this node. */
@@ -83,8 +84,3 @@ export interface Tagging {
 
 /** Reads one command. */
 export type Loss = (command: Reader) => string | undefined
-
-interface MemberCheck {
-  /** Returns why a node that starts must not join a member with this declaration. */
-  readonly refusalAt: (member: string, declaration: string) => string | undefined
-}

@@ -30,7 +30,7 @@ import { advising, isBehind, lastForeign, type Logged, withReadableLog } from ".
 import { type Decode, isReference, type PagedImages, type Reference } from "../snapshot/pagedImages.js"
 import { BatchReader } from "./BatchReader.js"
 import { cached } from "./cached.js"
-import { assertNoProtoKey, ClassGuard, dropsProtoKey } from "./ClassGuard.js"
+import { assertConstructible, ClassGuard, gainsClass } from "./ClassGuard.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
 import { DiskResults } from "./DiskResults.js"
@@ -110,6 +110,7 @@ export class SchemaReader<S, C, R> implements Layout {
       texts: () => this.texts,
       predecessors: () =>
         isOnSharedLog ? [] : [...this.texts.slice(0, this.texts.indexOf(this.text)), this.saved ?? this.text],
+      warn: (warning) => this.kept.warn(warning),
       constructorsUnder: (text, version) => this.reader.constructorsUnder(text, version)
     })
     const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
@@ -414,8 +415,12 @@ export class SchemaReader<S, C, R> implements Layout {
       return image
     }
     const own = partOf(this.known.own, version)
-    if (written !== null && own !== null && dropsProtoKey(written, own)) {
-      assertNoProtoKey(read(bytesUnder(written, machine.state)).state.state)
+    if (written !== null && own !== null && gainsClass(written, own)) {
+      assertConstructible(
+        read(bytesUnder(written, machine.state)).state.state,
+        readerOf("state", written, machine.state, true),
+        machine.state
+      )
     }
     if (result === this.machine.result && whole === machine.state) return undefined
     if (isConverted(written, machine.state)) this.converted(0)

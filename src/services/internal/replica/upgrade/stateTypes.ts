@@ -14,14 +14,13 @@
  */
 import * as Either from "effect/Either"
 import { narrowing } from "../../../../codec/conformance/narrowing.js"
-import { classEditsOf } from "../../../../codec/translation/classChecks.js"
 import { editedSideOf, readEdited } from "../../../../codec/translation/declared.js"
 import { withEdits } from "../../../../codec/translation/edits.js"
 import type { Codec } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { OtherConstructors, OtherState, OtherTypes } from "../batch.js"
-import { classEditsBetween } from "./ClassGuard.js"
-import { relationOf, widenedIn } from "./edits.js"
+import { classEditsBetween, gainsClass } from "./ClassGuard.js"
+import { widenedIn } from "./edits.js"
 import { describe, isSameDescription } from "./otherSchema.js"
 
 /** The Schema of the state in each version, as another release has it. */
@@ -64,8 +63,6 @@ export const compareConstructors = <S, R>(
   const compare = <A>(text: string | null, codec: Codec<A>): ReadonlyArray<OtherConstructors> => {
     const description = describe(codec)
     if (text === null || description === null || isSameDescription(text, description)) return []
-    const gainsClass = (from: string, to: string) =>
-      classEditsOf(relationOf(from, to)).some(({ kind }) => kind === "class")
     return [{
       areStricter: isWidened(text, codec) || gainsClass(description, text),
       areLooser: isWidened(codec, text) || gainsClass(text, description),
