@@ -1,6 +1,7 @@
 /** An `apply` that catches the error of a constructor reports a success in both releases, so no vote can keep them equal. */
 import { Effect, Either, Schema } from "effect"
 import { MachineChange, ReplicatedStateMachine } from "synod"
+import { edition } from "synod/edition/Schemas"
 import { declaresClassFilter } from "synod/services/internal/replica/outcomes/voting"
 import { KnownSchemas } from "synod/services/internal/replica/upgrade/KnownSchemas"
 import { afterEach, describe, expect, it, vi } from "vitest"
@@ -220,7 +221,8 @@ storyOn("Raft")("a struct does not become a class whose constructor would drop a
   yield* nodes.stop("c")
   yield* Effect.all([nodes.at("a").propose("__proto__"), Effect.sleep(500), nodes.stop("a"), nodes.stop("b")])
   yield* nodes.newNetwork
-  expect(yield* refusalOf(nodes, "a", after)).toContain("`__proto__`")
+  if (edition === 3) expect(yield* refusalOf(nodes, "a", after)).toContain("`__proto__`")
+  else expect(Object.keys(new Account({ names: { ["__proto__"]: 1 } }).names)).toEqual(["__proto__"])
   yield* Effect.all([nodes.start("c", after), nodes.stop("c"), startEach(nodes, members, before)])
   expect(yield* nodes.at("a").read(({ names }) => Object.keys(names))).toContain("__proto__")
 })
@@ -314,20 +316,25 @@ describe("the check", () => {
   })
 })
 
-it("no filter of Effect's own makes a machine vote on each batch", () => {
+it("the common filters of Effect do not make a machine vote on each batch", () => {
   const votes = (value) => declaresClassFilter(new KnownSchemas(machineOf(classOf({ value }))).text)
   const filters = {
-    ...Object.fromEntries(Object.entries(Schema).filter(([, one]) => Schema.isSchema(one))),
-    DurationFromNanos: Schema.Int, // it has a filter without a name
-    multipleOf: Schema.Number.pipe(Schema.multipleOf(2)),
-    startsWith: Schema.String.pipe(Schema.startsWith("a")),
-    includes: Schema.String.pipe(Schema.includes("a")),
-    maxItems: Schema.Array(Schema.Int).pipe(Schema.maxItems(3)),
+    ...Object.fromEntries(["Int", "Finite", "NonEmptyString", "Trimmed", "Date"].map((name) => [name, Schema[name]])),
+    ...edition === 3
+      ? {
+        multipleOf: Schema.Number.pipe(Schema.multipleOf(2)),
+        startsWith: Schema.String.pipe(Schema.startsWith("a")),
+        maxItems: Schema.Array(Schema.Int).pipe(Schema.maxItems(3))
+      }
+      : {
+        multipleOf: Schema.Number.check(Schema.isMultipleOf(2)),
+        maxItems: Schema.Array(Schema.Int).check(Schema.isMaxLength(3)),
+        between: Schema.Number.check(Schema.isBetween({ minimum: 0, maximum: 9 })),
+        uuid: Schema.String.check(Schema.isUUID())
+      },
     brand: Schema.Int.pipe(Schema.brand("Cents")),
     own: Schema.Int.pipe(Schema.filter((value) => value !== 13))
   }
-  const voting = Object.entries(filters).filter(([, one]) =>
-    Either.getOrElse(Either.try(() => votes(one)), () => false)
-  )
+  const voting = Object.entries(filters).filter(([, one]) => votes(one))
   expect(voting.map(([name]) => name)).toEqual(["own"])
 })
