@@ -347,6 +347,7 @@ const otherConstructors = (old: Description, next: Description, isSigned: boolea
   if (next.isOnDisk === true || (next.version > old.version && !isSigned)) return []
   const found = (["state", "result"] as const).map((part) => [part, classEditsBetween(old[part], next[part])] as const)
   const all = found.flatMap(([, edits]) => edits)
+  if (next.effect === 4 && all.every(({ kind }) => kind === "date")) return []
   return found.flatMap(([part, edits]) =>
     inPart(
       part,

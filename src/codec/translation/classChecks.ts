@@ -10,12 +10,14 @@ import { validDate } from "./refinements.js"
 import { join, type Relation } from "./relation.js"
 
 export interface ClassEdit extends Difference {
-  /** `class`: a struct has become a class. `filter`: a filter within a class accepts more. */
-  readonly kind: "class" | "filter"
+  /**
+   * `class`: a struct has become a class. `filter`: a filter within a class accepts more. `date`: a date has lost only its filter on
+   * invalid dates. Effect 4 refuses those without a filter, so a change of the edition looks the same.
+   */
+  readonly kind: "class" | "date" | "filter"
 }
 
-/** The editions of Effect differ in the filter on invalid dates, which no command can produce. */
-const isFilter = (rule: Rule): boolean => ("limits" in rule || "name" in rule) && !isImplied(rule, validDate)
+const isFilter = (rule: Rule): boolean => "limits" in rule || "name" in rule
 
 const hasFilter = (node: Described): boolean => bare(node).rules.some(isFilter)
 
@@ -75,7 +77,9 @@ const editsAt = ({ findings, sides }: Relation, path: string, isInClass: boolean
   if (!isInClass || wider === undefined || !losesFilter(written, read)) return []
   const { after, before } = wider
   const message = `${path || "The value"} is ${before} in one release, and accepts ${after} in the other.`
-  return [{ kind: "filter", path, before, after, message }]
+  const lost = bare(written).rules.filter((rule) => !isImplied(rule, bare(read).rules))
+  const isDate = lost.length > 0 && lost.every((rule) => isImplied(rule, validDate))
+  return [{ kind: isDate ? "date" : "filter", path, before, after, message }]
 }
 
 /** Returns the edits from the written side to the reader. For the opposite ones, relate the sides the other way round. */

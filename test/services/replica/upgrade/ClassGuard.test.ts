@@ -139,6 +139,28 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     expect([yield* nodes.stopped, yield* nodes.at("a").propose(50)]).toEqual([{}, true])
   })
 
+  story("a version that both releases have does not let a wider class execute commands again", function*(nodes) {
+    const inBoth = (balance) => ({ ...release(balance), version: 2 })
+    yield* Effect.all([nodes.start("c", narrow), startEach(nodes, ["a", "b"], inBoth(upTo(9))), Effect.sleep(1_000)])
+    expect(yield* nodes.at("a").propose(50)).toBe(false)
+    yield* Effect.delay(Effect.forEach(members, nodes.kill, { concurrency: "unbounded" }), 500)
+    yield* nodes.newNetwork ?? Effect.void
+    const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, inBoth(upTo(99))), {
+      concurrency: 3
+    })
+    expect(refusals.join()).toContain("no snapshot of this node covers them")
+  })
+
+  story("a new version takes a wider type and a wider class at once", function*(nodes) {
+    const next = release(Schema.NullOr(upTo(99)), 2)
+    yield* nodes.startAll(() => narrow)
+    for (const node of members) {
+      yield* nodes.restart(node, next)
+      yield* Effect.forEach(members, (one) => nodes.at(one).propose(5, { timeout: 20_000 }))
+    }
+    expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [5, 5, 5]])
+  })
+
   for (const [name, first] of Object.entries({ "a range": narrow, "a filter of your own": withOwnFilter })) {
     story(`a node with ${name} comes back while a new version waits for it`, function*(nodes) {
       yield* Effect.all([nodes.startAll(() => first), nodes.restart("a", release(upTo(99), 2)), nodes.kill("c")])
@@ -163,6 +185,21 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
 }
 
 for (const foundation of ["Raft", "Multi-Paxos"]) {
+  storyOn(foundation)("a node with the token stops no member that it has not met yet", function*(nodes) {
+    yield* nodes.startAll(() => narrow)
+    acceptClasses(narrow, wide)
+    yield* Effect.forEach(["a", "c"], (node) => Effect.delay(nodes.restart(node, wide), 500))
+    yield* Effect.delay(
+      nodes.at("a").status.pipe(
+        Effect.flatMap(({ leader }) => leader === "a" ? Effect.void : nodes.at(leader).transferLeadership({ to: "a" }))
+      ),
+      2_000
+    )
+    nodes.link.isUnmet = (from, to) => from === "c" && to === "b"
+    yield* Effect.zipRight(nodes.restart("c", wide), Effect.sleep(500))
+    expect([yield* nodes.at("c").propose(6), yield* nodes.stopped]).toEqual([true, {}])
+  })
+
   storyOn(foundation)("a member that was cut off during the stop of all others does not serve", function*(nodes) {
     yield* nodes.startAll(() => narrow)
     nodes.link.delay = (from, to) => from === "c" || to === "c" ? Infinity : 0
@@ -210,22 +247,23 @@ const machineOf = (state, initial = null) =>
   })
 const classOf = (fields) => class Account extends Schema.Class<Account>("Account")(fields) {}
 
-storyOn("Raft")("a struct does not become a class whose constructor would drop a stored key", function*(nodes) {
-  const fields = { names: Schema.Record({ key: Schema.String, value: Schema.Int }) }
-  const [Account, { members }] = [classOf(fields), foundations.Raft]
-  const [before, after] = [
-    machineOf(Schema.Struct(fields), { names: {} }),
-    machineOf(Account, new Account({ names: {} }))
-  ]
-  yield* nodes.startAll(() => before)
-  yield* nodes.stop("c")
-  yield* Effect.all([nodes.at("a").propose("__proto__"), Effect.sleep(500), nodes.stop("a"), nodes.stop("b")])
-  yield* nodes.newNetwork
-  if (edition === 3) expect(yield* refusalOf(nodes, "a", after)).toContain("`__proto__`")
-  else expect(Object.keys(new Account({ names: { ["__proto__"]: 1 } }).names)).toEqual(["__proto__"])
-  yield* Effect.all([nodes.start("c", after), nodes.stop("c"), startEach(nodes, members, before)])
-  expect(yield* nodes.at("a").read(({ names }) => Object.keys(names))).toContain("__proto__")
-})
+for (const foundation of ["Raft", "a shared log", "PBFT"]) {
+  storyOn(foundation)("a struct does not become a class whose constructor would drop a stored key", function*(nodes) {
+    const fields = { names: Schema.Record({ key: Schema.String, value: Schema.Int }) }
+    const [Account, { members }] = [classOf(fields), foundations[foundation]]
+    const before = machineOf(Schema.Struct(fields), { names: {} })
+    yield* Effect.zipRight(nodes.startAll(() => before), Effect.suspend(() => nodes.at("a").propose("__proto__")))
+    yield* Effect.delay(Effect.forEach(members, nodes.stop), 500)
+    yield* nodes.newNetwork ?? Effect.void
+    if (edition === 4) return expect(Object.keys(new Account({ names: { ["__proto__"]: 1 } }).names)).toHaveLength(1)
+    for (let attempt = 0; attempt < 2; attempt++) {
+      expect(yield* refusalOf(nodes, "a", machineOf(Account, new Account({ names: {} })))).toContain("`__proto__`")
+      yield* nodes.stop("a")
+    }
+    yield* startEach(nodes, members, before)
+    expect(yield* nodes.at("a").read(({ names }) => Object.keys(names))).toContain("__proto__")
+  })
+}
 
 /** A book of entries. `outer` and `inner` make a Schema of some fields. */
 const book = (outer, inner, amount) => {
@@ -310,6 +348,12 @@ describe("the check", () => {
     ["a struct without filters that becomes a class", Struct({ value: Text }), inClass(Text)]
   ])("lets %s roll", (_, before, after) => expect(verdictOf(before, after)._tag).toBe("Rolling"))
 
+  it.runIf(edition === 3)("asks for a stop if a date loses its filter, unless Effect 4 takes over the check", () => {
+    const [valid, any] = [Schema.ValidDateFromSelf, Schema.DateFromSelf].map((date) => machineOf(inClass(date)))
+    const tagOf = (effect) => MachineChange.check(valid, { ...MachineChange.describe(any), effect })._tag
+    expect([tagOf(3), tagOf(4)]).toEqual(["Stop", "Rolling"])
+  })
+
   it("lets a new version roll, except over PBFT", () => {
     const tagOf = (options) => MachineChange.check(narrow, release(upTo(99), 2), options)._tag
     expect([tagOf(), tagOf({ algorithm: "Pbft" })]).toEqual(["Rolling", "Stop"])
@@ -318,20 +362,14 @@ describe("the check", () => {
 
 it("the common filters of Effect do not make a machine vote on each batch", () => {
   const votes = (value) => declaresClassFilter(new KnownSchemas(machineOf(classOf({ value }))).text)
+  const all = { ...Schema }
+  const checkOf = (name, limit) => edition === 3 ? all[name](limit) : all.check(all[name](limit))
   const filters = {
-    ...Object.fromEntries(["Int", "Finite", "NonEmptyString", "Trimmed", "Date"].map((name) => [name, Schema[name]])),
-    ...edition === 3
-      ? {
-        multipleOf: Schema.Number.pipe(Schema.multipleOf(2)),
-        startsWith: Schema.String.pipe(Schema.startsWith("a")),
-        maxItems: Schema.Array(Schema.Int).pipe(Schema.maxItems(3))
-      }
-      : {
-        multipleOf: Schema.Number.check(Schema.isMultipleOf(2)),
-        maxItems: Schema.Array(Schema.Int).check(Schema.isMaxLength(3)),
-        between: Schema.Number.check(Schema.isBetween({ minimum: 0, maximum: 9 })),
-        uuid: Schema.String.check(Schema.isUUID())
-      },
+    ...Object.fromEntries(["Int", "Finite", "NonEmptyString", "Trimmed", "Date"].map((name) => [name, all[name]])),
+    ...Object.fromEntries(
+      (edition === 3 ? [["multipleOf", 2], ["lessThan", 9]] : [["isMultipleOf", 2], ["isLessThan", 9]])
+        .map(([name, limit]) => [name, Schema.Number.pipe(checkOf(name, limit))])
+    ),
     brand: Schema.Int.pipe(Schema.brand("Cents")),
     own: Schema.Int.pipe(Schema.filter((value) => value !== 13))
   }

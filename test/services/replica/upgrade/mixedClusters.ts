@@ -36,7 +36,11 @@ const linked = (network, life, earlier, link) => ({
       },
       reachable: (to) => link.delay(options.node, to) < Infinity && endpoint.reachable(to),
       peer: (node) =>
-        earlier.has(node) && endpoint.peer(node) ? { ...endpoint.peer(node), protocol: 6 } : endpoint.peer(node)
+        link.isUnmet?.(options.node, node) ?
+          undefined :
+          earlier.has(node) && endpoint.peer(node)
+          ? { ...endpoint.peer(node), protocol: 6 }
+          : endpoint.peer(node)
     }))
 })
 
@@ -45,7 +49,7 @@ const journaled = (algorithm) =>
     const { ground, newNetwork } = yield* memory
     const [lives, disks, earlier] = [new Map(), new Map(), new Set()]
     const [scope, runtime] = [yield* Effect.scope, yield* Effect.runtime()]
-    /** A story may set `delay`, which returns the milliseconds of a message. */
+    /** A story may set `delay`, which returns the milliseconds of a message, and `isUnmet`, which hides a declaration. */
     const link = {
       delay: () => 0,
       after: (millis, send) => Runtime.runFork(runtime)(Effect.delay(Effect.sync(send), millis))

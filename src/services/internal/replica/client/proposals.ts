@@ -99,6 +99,13 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const hasOtherKeyFilter = needsVoteWith(layout.text)
   const needsVote = (declaration: string) =>
     hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, inForce())
+  const hasUnmet = () =>
+    recentMembers().some(({ node }) => node !== settings.node && host.links()?.peer?.(node) === undefined)
+  const mark = () => {
+    // this node must be able to execute its own batch
+    const declared = isCheckNeeded ? declarations().filter(([, text]) => classGuard.admits(text, inForce())) : []
+    return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine
+  }
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
@@ -129,12 +136,14 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         return (members.length > 0 || outcomes.port.votesAlways) && members.every(({ node }) => checks(node))
       },
       schemaTag: schemaTags && (() => schemaTags.next()),
-      stamp: () => classGuard.stamp(inForce(), declarations),
-      foreign: () => {
-        // this node must be able to execute its own batch
-        const declared = isCheckNeeded ? declarations().filter(([, text]) => classGuard.admits(text, inForce())) : []
-        return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine
-      },
+      stamp: () =>
+        classGuard.stamp({
+          inForce: inForce(),
+          declared: () => declarations().map(([, text]) => text),
+          hasUnmet,
+          mark
+        }),
+      foreign: mark,
       copyOf: copier(machine.result),
       reservationOf: !mayExpand(machine) ? undefined : (command, bytes) => {
         const known = host.state()?.machine

@@ -27,7 +27,7 @@ import { edition } from "../../../../edition/Schemas.js"
 import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import type { OtherConstructors } from "../batch.js"
+import type { Foreign, OtherConstructors } from "../batch.js"
 import { versionIn } from "../divergence/messages.js"
 import type { Logged } from "../recovery.js"
 import { stampAt, stamps } from "../sequences.js"
@@ -103,6 +103,15 @@ interface Port {
   readonly constructorsUnder: (text: string, version: number) => OtherConstructors | undefined
 }
 
+interface Proposing {
+  readonly inForce: number
+  /** The declarations of the members with other Schemas. */
+  readonly declared: () => ReadonlyArray<string>
+  /** True if a member has not connected yet. */
+  readonly hasUnmet: () => boolean
+  readonly mark: () => Pick<Foreign<unknown>, "typesAt"> | undefined
+}
+
 export class ClassGuard {
   private gone: ReadonlySet<string> = new Set()
   private readonly tokens = acceptedTokens()
@@ -147,11 +156,14 @@ export class ClassGuard {
     return true
   }
 
-  /** The stamp for the next batch of this node. `declared` returns the members with other Schemas. */
-  stamp(inForce: number, declared: () => ReadonlyArray<readonly [unknown, string]>): number {
-    const isAccepted = ([, text]: readonly [unknown, string]) => this.differsFrom(text) && this.admits(text, inForce)
-    const { version } = this.port
-    return inForce < version || (this.tokens.length > 0 && declared().some(isAccepted)) ? forAll : stampOf(version)
+  /** The stamp for the next batch of this node. */
+  stamp({ declared, hasUnmet, inForce, mark }: Proposing): number {
+    const { texts, version } = this.port
+    const isAccepted = (text: string) => this.differsFrom(text) && this.isAccepted(this.under(text))
+    const mayAccept = this.tokens.length > 0 || edition === 4
+    if (mayAccept && [...declared(), ...hasUnmet() ? texts() : []].some(isAccepted)) return forAll
+    // a batch with the mark of a narrower member counts as one of that member
+    return stampOf(inForce < version && mark()?.typesAt?.(inForce)?.constructors !== undefined ? inForce : version)
   }
 
   /** True if this release may execute the same commands as that of this text, while a version is in force. */
@@ -167,9 +179,9 @@ export class ClassGuard {
     constructors: OtherConstructors | undefined
   ): void {
     const { isSigned, machine, version } = this.port
-    if (constructors === undefined || isSigned || inForce < version) return
-    // a release with a lower version never executes a batch that arrives after the switch
-    if ((stampAt(sequence) ?? stampOf(inForce)) !== stampOf(inForce)) return
+    if (constructors === undefined || isSigned) return
+    // of two versions, the higher one has the old behaviour too. Synod 0.4.0 makes no stamps
+    if ((stampAt(sequence) ?? stampOf(inForce)) !== stampOf(version)) return
     const refusal = this.refusalOf(`the commands at log index ${index} ${unfinished}`, constructors)
     if (refusal !== undefined) throw new NodeHalted({ detail: `machine ${machine}: ${refusal}` })
   }
@@ -198,7 +210,8 @@ export class ClassGuard {
 
   private isAccepted(constructors: OtherConstructors | undefined): boolean {
     const edits = constructors?.classEdits ?? []
-    return edits.length === 0 || this.tokens.includes(tokenOf(this.port.machine, edits))
+    return edits.every(({ kind }) => kind === "date" && edition === 4) ||
+      this.tokens.includes(tokenOf(this.port.machine, edits))
   }
 
   private refusalOf(problem: string, constructors: OtherConstructors | undefined): string | undefined {

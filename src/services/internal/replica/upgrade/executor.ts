@@ -4,7 +4,7 @@
  * @internal
  */
 import { isChecked } from "../../../../codec/conformance/conformance.js"
-import { CodecError } from "../../../../network/Codec.js"
+import { CodecError, encodeSync } from "../../../../network/Codec.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
@@ -15,6 +15,8 @@ import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
+import { assertConstructible, gainsClass } from "./ClassGuard.js"
+import { parse } from "./descriptions.js"
 import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
@@ -61,6 +63,19 @@ const ofCheckpoint = <A>(decode: () => A): A => {
   }
 }
 
+/** Signed images are never translated, so the first one that a PBFT member reads gets the check that others get in `SchemaReader`. */
+const checkpointCheckOf = <S, C, R>(written: Written<S, C, R>): (state: S) => void => {
+  let isDue = written.isSigned
+  return (state) => {
+    const { known, machine, previous } = written
+    const before = isDue && previous !== undefined ? parse(previous).state : null
+    if (before !== null && known.own.state !== null && gainsClass(before, known.own.state)) {
+      assertConstructible(encodeSync(machine.state, state), machine.state, machine.state)
+    }
+    isDue = false
+  }
+}
+
 export const executorOf = <S, C, R>(
   written: Written<S, C, R>,
   { apart, images, size }: Options
@@ -74,6 +89,7 @@ export const executorOf = <S, C, R>(
   const [{ minVersion }, outcomes] = [known.own, apart ?? written.outcomes]
   // `apply` may change a state without a check in place, and readers could then not get the earlier one
   const mayAskForVotes = isChecked(machine.state)
+  const assertFirstCheckpoint = checkpointCheckOf(written)
   const applyTagged = (
     tags: SchemaTags<S, C, R>,
     before: Versioned<S>,
@@ -124,6 +140,7 @@ export const executorOf = <S, C, R>(
     decode: (bytes) => {
       const image = isSigned && known.hasOthers ? ofCheckpoint(() => own.decode(bytes)) : own.decode(bytes)
       known.assertMigrations(image.state.version)
+      assertFirstCheckpoint(image.state.state)
       return image
     },
     ...(!isSigned && { renewed: written.renewed }),
