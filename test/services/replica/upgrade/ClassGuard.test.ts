@@ -125,12 +125,16 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
   if (foundation === "PBFT") continue
 
-  story("a new version lets a wider class roll, with a kill and a way back", function*(nodes) {
+  story("a new version lets a wider class roll, and go back after a kill", function*(nodes) {
     const next = release(upTo(99), 2)
     yield* nodes.startAll(() => narrow)
     for (const machine of [next, narrow, next]) {
       expect(yield* nodes.at("a").propose(50)).toBe(false)
-      yield* Effect.all([nodes.kill("c"), nodes.start("c", machine), Effect.sleep(1_000)])
+      yield* Effect.all([
+        (machine === narrow ? nodes.kill : nodes.stop)("c"),
+        nodes.start("c", machine),
+        Effect.sleep(1_000)
+      ])
       expect(yield* nodes.at("c").propose(50)).toBe(false)
       yield* nodes.restart("b", narrow)
       expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [1, 1, 1]])
@@ -200,12 +204,27 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     expect([yield* nodes.at("c").propose(6), yield* nodes.stopped]).toEqual([true, {}])
   })
 
+  storyOn(foundation)("a new version does not execute the commands of a release that it has skipped", function*(nodes) {
+    yield* nodes.startAll(() => narrow)
+    yield* Effect.all([nodes.at("a").propose(50), Effect.delay(nodes.kill("c"), 500), nodes.stop("a"), nodes.stop("b")])
+    yield* nodes.newNetwork
+    const later = { ...wide, version: 2 }
+    yield* Effect.all([
+      startEach(nodes, ["a", "b"], wide),
+      Effect.forEach(["a", "b"], (one) => nodes.restart(one, later))
+    ])
+    expect(yield* refusalOf(nodes, "c", later)).toContain("was not stopped cleanly")
+    yield* Effect.all([nodes.wipe("c"), nodes.start("c", later)])
+    expect(yield* balancesAt(nodes, ["a", "b", "c"])).toEqual([1, 1, 1])
+  })
+
   storyOn(foundation)("a member that was cut off during the stop of all others does not serve", function*(nodes) {
     yield* nodes.startAll(() => narrow)
-    nodes.link.delay = (from, to) => from === "c" || to === "c" ? Infinity : 0
+    nodes.link.isUnmet = (from, to) => from === "c" || to === "c"
+    nodes.link.delay = (from, to) => nodes.link.isUnmet(from, to) ? Infinity : 0
     yield* Effect.forEach(["a", "b"], nodes.stop)
     yield* Effect.zipRight(startEach(nodes, ["a", "b"], wide), Effect.sleep(2_000))
-    nodes.link.delay = () => 0
+    nodes.link.isUnmet = () => false
     expect(yield* Effect.isSuccess(Effect.delay(nodes.at("c").propose(50), 2_000))).toBe(false)
     expect([yield* nodes.at("a").propose(60), yield* balancesAt(nodes, ["a", "b"])]).toEqual([true, [60, 60]])
     yield* nodes.restart("c", wide)

@@ -34,7 +34,7 @@ const linked = (network, life, earlier, link) => ({
         if (millis === 0) endpoint.send(to, message)
         else if (millis < Infinity) link.after(millis, () => life.isKilled || endpoint.send(to, message))
       },
-      reachable: (to) => link.delay(options.node, to) < Infinity && endpoint.reachable(to),
+      reachable: (to) => link.isUnmet?.(options.node, to) !== true && endpoint.reachable(to),
       peer: (node) =>
         link.isUnmet?.(options.node, node) ?
           undefined :
@@ -49,7 +49,7 @@ const journaled = (algorithm) =>
     const { ground, newNetwork } = yield* memory
     const [lives, disks, earlier] = [new Map(), new Map(), new Set()]
     const [scope, runtime] = [yield* Effect.scope, yield* Effect.runtime()]
-    /** A story may set `delay`, which returns the milliseconds of a message, and `isUnmet`, which hides a declaration. */
+    /** A story may set `delay`, which returns the milliseconds of a message, and `isUnmet`, which hides a connection. */
     const link = {
       delay: () => 0,
       after: (millis, send) => Runtime.runFork(runtime)(Effect.delay(Effect.sync(send), millis))

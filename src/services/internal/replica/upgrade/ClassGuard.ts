@@ -9,8 +9,8 @@
  * |---|---|
  * | starts beside a member with the other release | `DropGate`, with `refusalAt` |
  * | was cut off while the others were stopped | the others, which ignore it (`shuns`) |
- * | meets a command of the other release, after a kill or while it catches up | `assertExecutable` |
- * | is a PBFT member with commands after its checkpoint | `assertReplayable`. A liar can name any release in a batch |
+ * | meets a command of the other release | `assertExecutable` |
+ * | gets a new release after a kill | `assertReplayable`. PBFT has only this, because a liar can name any release in a batch |
  *
  * Nodes that still run the earlier release have neither the token nor the version. So the stamp of each batch (`../sequences.ts`)
  * either allows all releases to execute it, or has the highest version of its proposer.
@@ -31,6 +31,7 @@ import type { Foreign, OtherConstructors } from "../batch.js"
 import { versionIn } from "../divergence/messages.js"
 import type { Logged } from "../recovery.js"
 import { stampAt, stamps } from "../sequences.js"
+import { parse } from "./descriptions.js"
 import { relationOf, type Stored } from "./edits.js"
 
 /** The edits between two releases, in both directions, so that a node which goes back finds the same ones. */
@@ -54,7 +55,7 @@ export const classAdvice = (machine: string, edits: ReadonlyArray<ClassEdit>, is
     `Stop all nodes cleanly before you start them with the other release${byVersion}. Only if \`apply\` never catches ` +
     "the error of a constructor and tests no value with these Schemas, and callers send none of the new values until " +
     "all nodes have the release, you can instead start the nodes with " +
-    `${acceptance}=${tokenOf(machine, edits)}`
+    `${acceptance}=${tokenOf(machine, edits)} (after a comma, if it has another token already)`
 }
 
 /** True if a struct of the first Schema is a class in the second, whose constructor then checks what the struct has not. */
@@ -186,9 +187,14 @@ export class ClassGuard {
     if (refusal !== undefined) throw new NodeHalted({ detail: `machine ${machine}: ${refusal}` })
   }
 
-  /** Throws `CodecError` if this release must not execute the commands that the release `previous` has left after a checkpoint. */
+  /**
+   * Throws `CodecError` if this release must not execute the commands that the release `previous` has left. A higher version is no
+   * excuse: its `apply` imitates the release before it, and a node that was down may have missed that one.
+   */
   assertReplayable(previous: string): void {
-    const reason = this.refusalOf(`the commands after the last checkpoint ${unfinished}`, this.under(previous))
+    const version = parse(previous).migrations.at(-1)?.[0] ?? 1
+    const problem = `this node was not stopped cleanly, and its last commands ${unfinished}`
+    const reason = this.refusalOf(problem, this.port.constructorsUnder(previous, version))
     if (reason !== undefined) throw new CodecError({ reason, offset: -1 })
   }
 
@@ -217,7 +223,7 @@ export class ClassGuard {
   private refusalOf(problem: string, constructors: OtherConstructors | undefined): string | undefined {
     if (constructors === undefined || this.isAccepted(constructors)) return undefined
     const [{ isSigned, machine }, edits] = [this.port, constructors.classEdits]
-    return `${problem}. ${edits[0]!.message} Nothing was lost: start this node with the other release. ${
+    return `${problem}. ${edits[0]!.message} Nothing was lost: give this node the release that has the other Schema. ${
       classAdvice(machine, edits, isSigned)
     }`
   }

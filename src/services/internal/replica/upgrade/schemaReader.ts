@@ -358,6 +358,7 @@ export class SchemaReader<S, C, R> implements Layout {
     const note = this.outcomes.readAhead(applied)
     for (let index = applied + 1; index <= log.last; index++) note(log.at(index)?.command, index)
     if (seen > applied && isBehind({ applied, durable })) {
+      this.assertSameClasses(log, applied, seen)
       this.assertReplayable(durable, seen)
       this.kept.warn(this.replayWarning(this.previous))
     }
@@ -372,6 +373,14 @@ export class SchemaReader<S, C, R> implements Layout {
     const rest = (initial.isFixed && this.known.own.minVersion === 1) || log.floor > 0 ? log : log.compactTo(1)
     const kept = this.classGuard.withoutCovered(rest, snapshot.index)
     return withReadableLog({ ...durable, log: kept, snapshot: { ...snapshot, data } })
+  }
+
+  /** A node that goes back is judged by the stamps of the batches, because the later release has imitated this one. */
+  private assertSameClasses(log: Logged["log"], applied: number, seen: number): void {
+    if (this.previous === undefined || this.known.indexOf(this.text) >= 0) return
+    for (let index = seen; index > applied; index--) {
+      if ((log.at(index)?.command?.size ?? 0) > 0) return this.classGuard.assertReplayable(this.previous)
+    }
   }
 
   /**
