@@ -281,7 +281,10 @@ export const check = <S, C, R, S2, C2, R2>(
   const conditions = parts.flatMap((part) => {
     const [before, after] = [old[part], (part === "state" ? stageFor(old, next) : next)[part]]
     const isUnversioned = part !== "command" && (isSigned || next.version === old.version)
-    return inPart(part, [...filtersBetween(before, after), ...isUnversioned ? widenedTypes(before, after) : []])
+    return inPart(part, [
+      ...filtersBetween(before, after),
+      ...isUnversioned ? widenedTypes(before, after, isSigned) : []
+    ])
   })
   const notes = { ...warned, ...rollback.length > 0 && { rollback }, ...conditions.length > 0 && { conditions } }
   if (mixed.length > 0) return { _tag: "Stop", differences: mixed, ...notes }

@@ -52,7 +52,10 @@ export const noteProgress = (config: Timing, draft: Pace): void => {
     : { ...noBackoff, kept: draft.failures, calm: needed < kept ? calm : 0, held }
 }
 
-/** Counts a status timer. `isWaiting` is true while an order or a view change waits. Returns true if the replica sends its status and repeats messages at this one. */
+/**
+ * Counts a status timer. Returns true if the replica sends its status and repeats messages at this one. `isWaiting` is true while an
+ * order or a view change waits.
+ */
 export const countTimer = (
   config: Timing,
   draft: Pace & Pick<State<never, never, never>, "executed" | "told">,

@@ -155,15 +155,20 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     expect(refusals.join()).toContain("no snapshot of this node covers them")
   })
 
-  story("a new version takes a wider type and a wider class at once", function*(nodes) {
-    const next = release(Schema.NullOr(upTo(99)), 2)
-    yield* nodes.startAll(() => narrow)
-    for (const node of members) {
-      yield* nodes.restart(node, next)
-      yield* Effect.forEach(members, (one) => nodes.at(one).propose(5, { timeout: 20_000 }))
-    }
-    expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [5, 5, 5]])
-  })
+  const versions = {
+    "a wider type too": release(Schema.NullOr(upTo(99)), 2),
+    "the stamp of the first": release(upTo(99), 8)
+  }
+  for (const [name, next] of Object.entries(versions)) {
+    story(`a new version with ${name} rolls`, function*(nodes) {
+      yield* nodes.startAll(() => narrow)
+      for (const node of members) {
+        yield* nodes.restart(node, next)
+        yield* Effect.forEach(members, (one) => nodes.at(one).propose(5, { timeout: 20_000 }))
+      }
+      expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [5, 5, 5]])
+    })
+  }
 
   for (const [name, first] of Object.entries({ "a range": narrow, "a filter of your own": withOwnFilter })) {
     story(`a node with ${name} comes back while a new version waits for it`, function*(nodes) {
@@ -213,7 +218,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       startEach(nodes, ["a", "b"], wide),
       Effect.forEach(["a", "b"], (one) => nodes.restart(one, later))
     ])
-    expect(yield* refusalOf(nodes, "c", later)).toContain("was not stopped cleanly")
+    expect(yield* refusalOf(nodes, "c", later)).toContain("as after a kill")
     yield* Effect.all([nodes.wipe("c"), nodes.start("c", later)])
     expect(yield* balancesAt(nodes, ["a", "b", "c"])).toEqual([1, 1, 1])
   })

@@ -9,11 +9,12 @@ import * as AsyncContext from "../../../../edition/AsyncContext.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
-import { type Foreign, maxBatchCommands, type Results } from "../batch.js"
+import { type Foreign, maxBatchCommands, type Results, type Versioned } from "../batch.js"
 import type { Host } from "../host.js"
 import { Electorate, firstVoting } from "../outcomes/Electorate.js"
 import { needsVoteWith } from "../outcomes/voting.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
+import type { Layout } from "../upgrade/layout.js"
 import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
 import { stageAt, stagesOf } from "../upgrade/stages.js"
 import { firstChecking, needsCheck } from "../values/check.js"
@@ -71,6 +72,25 @@ interface Port {
   readonly onDoubt: () => void
 }
 
+interface Members {
+  readonly declarations: () => ReadonlyArray<readonly [NodeId, string]>
+  readonly hasUnmet: () => boolean
+  readonly isCheckNeeded: boolean
+  readonly state: () => Omit<Versioned<unknown>, "state"> | undefined
+}
+
+/** What a batch tells the members that have other Schemas: the mark of the narrowest ones, and who may execute it. */
+const marksOf = <C>(layout: Layout, { declarations, hasUnmet, isCheckNeeded, state }: Members) => {
+  const inForce = () => state()?.version ?? 1
+  const mark = () => {
+    // this node must be able to execute its own batch
+    const declared = isCheckNeeded ? declarations().filter(([, text]) => layout.classGuard.admits(text, inForce())) : []
+    return layout.narrowest(declared, state()) as Foreign<C> | undefined // the layout of this machine
+  }
+  const declared = () => declarations().map(([, text]) => text)
+  return { foreign: mark, stamp: () => layout.classGuard.stamp({ declared, hasUnmet, inForce: inForce(), mark }) }
+}
+
 export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
@@ -91,21 +111,13 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
     return now() - host.begun >= meetingMillis || outcomes.port.votesAlways || layout.isMixed
   }
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
-  const inForce = () => host.state()?.machine.version ?? 1
-  const { classGuard, outcomes, schemaTags } = layout
+  const { outcomes, schemaTags } = layout
   const hasEarlierSynod = () =>
     recentMembers().some(({ node }) => (host.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting)
   if (schemaTags !== undefined) Object.assign(schemaTags, { declarations, hasEarlierSynod })
   const hasOtherKeyFilter = needsVoteWith(layout.text)
   const needsVote = (declaration: string) =>
-    hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, inForce())
-  const hasUnmet = () =>
-    recentMembers().some(({ node }) => node !== settings.node && host.links()?.peer?.(node) === undefined)
-  const mark = () => {
-    // this node must be able to execute its own batch
-    const declared = isCheckNeeded ? declarations().filter(([, text]) => classGuard.admits(text, inForce())) : []
-    return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine
-  }
+    hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, host.state()?.machine.version ?? 1)
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
@@ -136,14 +148,12 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         return (members.length > 0 || outcomes.port.votesAlways) && members.every(({ node }) => checks(node))
       },
       schemaTag: schemaTags && (() => schemaTags.next()),
-      stamp: () =>
-        classGuard.stamp({
-          inForce: inForce(),
-          declared: () => declarations().map(([, text]) => text),
-          hasUnmet,
-          mark
-        }),
-      foreign: mark,
+      ...marksOf<C>(layout, {
+        declarations,
+        hasUnmet: () => recentMembers().some(({ node }) => node !== settings.node && !host.links()?.peer?.(node)),
+        isCheckNeeded,
+        state: () => host.state()?.machine
+      }),
       copyOf: copier(machine.result),
       reservationOf: !mayExpand(machine) ? undefined : (command, bytes) => {
         const known = host.state()?.machine

@@ -17,14 +17,10 @@
  *
  * @internal
  */
-import { Buffer } from "node:buffer"
-import { bytesOf } from "../../../../codec/bytes.js"
-import { survey } from "../../../../codec/conformance/conformance.js"
 import { weightOf } from "../../../../codec/conformance/keyLosses.js"
-import { type ClassEdit, classEditsOf, hasRecordInClass } from "../../../../codec/translation/classChecks.js"
-import { editedSideOf } from "../../../../codec/translation/declared.js"
+import { type ClassEdit, classEditsOf } from "../../../../codec/translation/classChecks.js"
 import { edition } from "../../../../edition/Schemas.js"
-import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
+import { CodecError } from "../../../../network/Codec.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Foreign, OtherConstructors } from "../batch.js"
@@ -58,37 +54,10 @@ export const classAdvice = (machine: string, edits: ReadonlyArray<ClassEdit>, is
     `${acceptance}=${tokenOf(machine, edits)} (after a comma, if it has another token already)`
 }
 
-/** True if a struct of the first Schema is a class in the second, whose constructor then checks what the struct has not. */
-export const gainsClass = (written: Stored, own: Stored): boolean =>
-  classEditsOf(relationOf(written, own)).some(({ kind }) => kind === "class")
-
-const protoKey = Buffer.from(bytesOf((writer) => writer.string("__proto__")))
-
-/**
- * Throws `CodecError` if the constructor of a new class might refuse or drop a part of a stored state. `reader` reads its bytes. A
- * value outside of that class is refused too, which is rare and loses nothing.
- */
-export const assertConstructible = <S>(bytes: Uint8Array, reader: Codec<S>, own: Codec<S>): void => {
-  const refuse = (problem: string): never => {
-    const reason = `a struct has become a class, but ${problem}. Nothing was changed. The earlier release or a ` +
-      "migration can repair the value"
-    throw new CodecError({ reason, offset: -1 })
-  }
-  const input = new Reader(bytes).stored()
-  const state = reader.decode(input)
-  if (input.breaches !== 0) {
-    let place: string | undefined
-    survey(own, state, (_, where) => void (place ??= where()))
-    refuse(`${place ?? "the state"} has a value that breaks its filter, so the constructor would throw for it`)
-  }
-  if (edition === 3 && hasRecordInClass(editedSideOf(own).node) && Buffer.from(bytes).includes(protoKey)) {
-    refuse("the state has the string `__proto__`, and the constructors of Effect 3 drop a key of that name")
-  }
-}
-
 /** The stamp of a batch that a release with other classes may execute too. */
 const forAll = stamps - 1
 
+/** Stamps repeat, so two versions may have the same one. */
 const stampOf = (version: number): number => (version - 1) % forAll
 
 interface Port {
@@ -163,6 +132,7 @@ export class ClassGuard {
     const isAccepted = (text: string) => this.differsFrom(text) && this.isAccepted(this.under(text))
     const mayAccept = this.tokens.length > 0 || edition === 4
     if (mayAccept && [...declared(), ...hasUnmet() ? texts() : []].some(isAccepted)) return forAll
+    if (this.hasStampOf(inForce)) return forAll
     // a batch with the mark of a narrower member counts as one of that member
     return stampOf(inForce < version && mark()?.typesAt?.(inForce)?.constructors !== undefined ? inForce : version)
   }
@@ -180,7 +150,7 @@ export class ClassGuard {
     constructors: OtherConstructors | undefined
   ): void {
     const { isSigned, machine, version } = this.port
-    if (constructors === undefined || isSigned) return
+    if (constructors === undefined || isSigned || this.hasStampOf(inForce)) return
     // of two versions, the higher one has the old behaviour too. Synod 0.4.0 makes no stamps
     if ((stampAt(sequence) ?? stampOf(inForce)) !== stampOf(version)) return
     const refusal = this.refusalOf(`the commands at log index ${index} ${unfinished}`, constructors)
@@ -193,7 +163,7 @@ export class ClassGuard {
    */
   assertReplayable(previous: string): void {
     const version = parse(previous).migrations.at(-1)?.[0] ?? 1
-    const problem = `this node was not stopped cleanly, and its last commands ${unfinished}`
+    const problem = `the last commands of this node ${unfinished}, as after a kill`
     const reason = this.refusalOf(problem, this.port.constructorsUnder(previous, version))
     if (reason !== undefined) throw new CodecError({ reason, offset: -1 })
   }
@@ -207,6 +177,11 @@ export class ClassGuard {
       if (edits.length > 0) return log.compactTo(index) as L // a log keeps its type
     }
     return log
+  }
+
+  /** True if a lower version is in force, and stamps cannot tell it from that of this release. */
+  private hasStampOf(inForce: number): boolean {
+    return inForce < this.port.version && stampOf(inForce) === stampOf(this.port.version)
   }
 
   private under(text: string): OtherConstructors | undefined {

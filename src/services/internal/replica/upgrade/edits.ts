@@ -53,13 +53,14 @@ export const widenedIn = <A>(before: Codec<A> | Stored, after: Codec<A> | Stored
   findingsOf(relationOf(before, after)).filter(({ change }) => change === "widened")
 
 /** The wider types. `apply` may depend on what the Schema refuses, in ways that no replica can see. */
-export const widenedTypes = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
-  widenedIn(before, after).map(differenceOf).map((one) => ({
-    ...one,
-    message:
-      `${one.message} If \`apply\` tests values with this Schema, as \`Schema.is\` or a \`make\` in a \`try\` does, ` +
-      "this edit changes `apply`, and needs a higher `version`."
-  }))
+export const widenedTypes = (before: Stored, after: Stored, isSigned: boolean): ReadonlyArray<Difference> => {
+  const condition = isSigned
+    ? "Over Pbft, a member that is outvoted stops. If `apply` validates with this Schema, as `make` and `Schema.is` " +
+      "do, send none of the new values until all members have the release."
+    : "If `apply` tests values with this Schema, as `Schema.is` or a `make` in a `try` does, this edit changes " +
+      "`apply`, and needs a higher `version`."
+  return widenedIn(before, after).map(differenceOf).map((one) => ({ ...one, message: `${one.message} ${condition}` }))
+}
 
 export const filtersBetween = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
   uncomparedFilters(sideOf(before).node, sideOf(after).node).map((one) => ({

@@ -30,7 +30,7 @@ import { advising, isBehind, lastForeign, type Logged, withReadableLog } from ".
 import { type Decode, isReference, type PagedImages, type Reference } from "../snapshot/pagedImages.js"
 import { BatchReader } from "./BatchReader.js"
 import { cached } from "./cached.js"
-import { assertConstructible, ClassGuard, gainsClass } from "./ClassGuard.js"
+import { ClassGuard } from "./ClassGuard.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
 import { DiskResults } from "./DiskResults.js"
@@ -49,6 +49,7 @@ import { InitialState } from "./InitialState.js"
 import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
+import { assertConstructible, gainsClass } from "./newClasses.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
@@ -375,7 +376,10 @@ export class SchemaReader<S, C, R> implements Layout {
     return withReadableLog({ ...durable, log: kept, snapshot: { ...snapshot, data } })
   }
 
-  /** A node that goes back is judged by the stamps of the batches, because the later release has imitated this one. */
+  /**
+   * A release that these data have had is judged only by the stamps of the batches. `previous` may have halted at once, and a refusal
+   * would then leave no release that starts.
+   */
   private assertSameClasses(log: Logged["log"], applied: number, seen: number): void {
     if (this.previous === undefined || this.known.indexOf(this.text) >= 0) return
     for (let index = seen; index > applied; index--) {

@@ -19,8 +19,9 @@ import { withEdits } from "../../../../codec/translation/edits.js"
 import type { Codec } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { OtherConstructors, OtherState, OtherTypes } from "../batch.js"
-import { classEditsBetween, gainsClass } from "./ClassGuard.js"
+import { classEditsBetween } from "./ClassGuard.js"
 import { widenedIn } from "./edits.js"
+import { gainsClass } from "./newClasses.js"
 import { describe, isSameDescription } from "./otherSchema.js"
 
 /** The Schema of the state in each version, as another release has it. */
