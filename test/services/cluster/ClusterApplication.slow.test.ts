@@ -23,6 +23,9 @@ import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import type { Services } from "./clusterRunner.js"
 import { lease, start } from "./clusterRunner.js"
+import { promptDigests } from "./promptDigests.js"
+
+promptDigests()
 
 type Runner<A> = Effect.Effect.Success<ReturnType<typeof start<A, never>>>
 

@@ -27,6 +27,9 @@ import { makeConnections } from "../../../src/swarm/workloads/cluster/connection
 import { seedsTo } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
+import { promptDigests } from "./promptDigests.js"
+
+promptDigests()
 
 const payload = { id: Schema.String, millis: Schema.Int }
 const keyed = { payload, success: Schema.String, primaryKey: ({ id }: { readonly id: string }) => id }

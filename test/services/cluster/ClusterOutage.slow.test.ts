@@ -21,6 +21,9 @@ import { makeConnections } from "../../../src/swarm/workloads/cluster/connection
 import { seedsTo } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
+import { promptDigests } from "./promptDigests.js"
+
+promptDigests()
 
 const workflow = (name: string) =>
   Workflow.make({ name, payload: { id: Schema.String }, success: Schema.String, idempotencyKey: ({ id }) => id })

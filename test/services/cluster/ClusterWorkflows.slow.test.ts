@@ -30,6 +30,9 @@ import { inSoak } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import { execute, generate, nodeOf } from "./clusterWorkload.js"
+import { promptDigests } from "./promptDigests.js"
+
+promptDigests()
 
 /** A consensus that refuses commands above 1 MiB and a state above its limit, as the real ones do. */
 const limitedConsensus = ({ isAvailable = (): boolean => true, stateBytes = Infinity } = {}): ConsensusService => {
