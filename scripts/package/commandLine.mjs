@@ -3,7 +3,7 @@
 // would have to install packages that only the command line uses. All files are in one folder, because worker threads
 // are started from files in the folder of the current file.
 import { build } from "esbuild"
-import { chmodSync, writeFileSync } from "node:fs"
+import { chmodSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { brotliCompressSync, constants } from "node:zlib"
@@ -59,6 +59,18 @@ const common = {
   logLevel: "warning"
 }
 
+/**
+ * CommonJS dependencies call `require`. The modules of a bundle share one scope, so the import has a name that occurs in
+ * no source file.
+ */
+const provideRequire = (file) => {
+  const text = readFileSync(file, "utf8")
+  if (!/\brequire\b/.test(text)) return
+  const line =
+    `import { createRequire as bundleRequire } from "node:module"; const require = bundleRequire(import.meta.url);`
+  writeFileSync(file, text.replace(/^(#!.*\n)?/, (shebang) => `${shebang}${line}\n`))
+}
+
 export const writeCommandLine = async (target) => {
   const folder = join(target, "dist", "cli")
   const { metafile } = await build({
@@ -74,14 +86,9 @@ export const writeCommandLine = async (target) => {
     metafile: true,
     plugins: [sharedInspector],
     // two packages load other files from their own folders
-    external: ["esbuild", "esbuild-wasm", "lmdb", `./${swagger}`],
-    // CommonJS dependencies call `require`. The modules of a bundle share one scope, so this import has a name that
-    // occurs in no source file.
-    banner: {
-      js:
-        `import { createRequire as bundleRequire } from "node:module"; const require = bundleRequire(import.meta.url);`
-    }
+    external: ["esbuild", "esbuild-wasm", "lmdb", `./${swagger}`]
   })
+  for (const output of Object.keys(metafile.outputs)) provideRequire(join(root, output))
   await build({ ...common, entryPoints: [`src/cli/${workload}.ts`], outfile: join(folder, `${workload}.js`) })
   await writeSwagger(folder)
   writeFileSync(join(folder, "LICENCES.txt"), licences(root, Object.keys(metafile.inputs)))

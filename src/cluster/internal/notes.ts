@@ -4,6 +4,7 @@ import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
+import * as Fibers from "../../edition/Fibers.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { explain } from "./folder.js"
 import { type Foundation, refusal } from "./foundation.js"
@@ -58,7 +59,9 @@ export const writerOf = (
         onSuccess: () => void ([saved, failure] = [text, undefined])
       })
     })
-    const saving = Effect.forever(Effect.zipRight(Queue.take(requests), Effect.uninterruptible(save)))
+    // a fiber can lose an interruption that arrives while it opens a journal, and the node would then never close
+    const apart = Effect.uninterruptible(Effect.flatMap(Effect.fork(Effect.uninterruptible(save)), Fibers.exitOf))
+    const saving = Effect.forever(Effect.zipRight(Queue.take(requests), apart))
     yield* Effect.forkScoped(Effect.interruptible(saving))
     return { request: () => void Queue.unsafeOffer(requests, undefined), failure: () => failure }
   })
