@@ -59,7 +59,7 @@ export const writerOf = (
         onSuccess: () => void ([saved, failure] = [text, undefined])
       })
     })
-    // a fiber can lose an interruption that arrives while it opens a journal, and the node would then never close
+    // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
     const apart = Effect.uninterruptible(Effect.flatMap(Effect.fork(Effect.uninterruptible(save)), Fibers.exitOf))
     const saving = Effect.forever(Effect.zipRight(Queue.take(requests), apart))
     yield* Effect.forkScoped(Effect.interruptible(saving))
