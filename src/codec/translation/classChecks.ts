@@ -1,6 +1,6 @@
 /**
- * Finds the edits after which the constructor of a `Schema.Class` decides a well-typed value in another way. A wider type is none
- * of them, because code that compiles with the narrower one cannot pass the new values.
+ * Finds the Schema edits that change which values the constructor of a `Schema.Class` accepts at run time, such as a larger range.
+ * A wider type, such as a new literal, does not count: the compiler keeps code that has the narrower type from passing the new values.
  */
 import { placesIn } from "../description/places.js"
 import { type Described, follow, type Rule } from "../description/shape.js"
