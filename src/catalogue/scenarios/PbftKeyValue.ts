@@ -42,6 +42,8 @@ export interface Shape {
   readonly maxAppliedBytes?: number
   /** How long an order may wait before its replica starts a view change, in milliseconds. Defaults to 300. */
   readonly patience?: number
+  /** The option of the protocol with this name. Above 1, the default, replicas repeat messages less often on slow links. */
+  readonly maxStatusGap?: number
   /**
    * The number of replicas that may be Byzantine. Defaults to the maximum that n replicas tolerate; with three replicas
    * it defaults to 1, which is one too many.
@@ -83,6 +85,7 @@ export const make = (options: Options): Scenario<Words> => {
     faults: most,
     patience,
     statusInterval: Math.max(10, patience / 5),
+    maxStatusGap: options.maxStatusGap ?? 1,
     maxBatch: options.maxBatch ?? 4,
     maxInflight: 4,
     maxWaiting: 64,
@@ -192,6 +195,7 @@ const least = {
   maxBatch: 1,
   maxAppliedBytes: 1,
   patience: 1,
+  maxStatusGap: 1,
   faulty: 0,
   imaging: 0
 } as const

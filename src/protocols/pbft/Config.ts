@@ -31,6 +31,13 @@ export interface Options<S, C, R> {
   /** The interval at which a replica sends its status, and lost messages are repeated. Defaults to 100 ms. */
   readonly statusInterval: Millis
   /**
+   * The largest number of such intervals between two repetitions on slow links. Above 1, replicas measure their links, so their
+   * states never repeat, which a model checker needs. Defaults to 1.
+   *
+   * @since 0.5.0
+   */
+  readonly maxStatusGap?: number
+  /**
    * Maximum number of orders in a batch. It is part of the log indices, so it must be the same at all replicas.
    * Defaults to 64.
    */
@@ -86,6 +93,7 @@ export interface Options<S, C, R> {
  * @category models
  */
 export interface Config<S, C, R> extends Options<S, C, R> {
+  readonly maxStatusGap: number
   /** The replicas ordered by id. The primary of view v is the one at v mod n. */
   readonly voters: ReadonlyArray<NodeId>
   /** Any two of these quorums share a correct replica. */
@@ -132,10 +140,11 @@ export const make = <S, C, R>(
   given: Partial<Options<S, C, R>> & Pick<Options<S, C, R>, "machine" | "authenticator" | "nodes">
 ): Config<S, C, R> => {
   const checkpointEvery = given.checkpointEvery ?? 128
-  const options: Options<S, C, R> = {
+  const options: Required<Options<S, C, R>> = {
     faults: Math.floor((given.nodes.length - 1) / 3),
     patience: 500,
     statusInterval: 100,
+    maxStatusGap: 1,
     maxBatch: 64,
     maxBatchBytes: Number.MAX_SAFE_INTEGER,
     maxAppliedBytes: Number.MAX_SAFE_INTEGER,
@@ -178,6 +187,7 @@ export const make = <S, C, R>(
 const bounds = [
   "patience",
   "statusInterval",
+  "maxStatusGap",
   "maxBatch",
   "maxBatchBytes",
   "maxAppliedBytes",

@@ -69,6 +69,7 @@ export const copy = <S, C, R>(state: State<S, C, R>): Draft<S, C, R> => ({
   lent: state.lent,
   failures: state.failures,
   backoff: state.backoff,
+  pacing: state.pacing,
   told: state.told
 })
 

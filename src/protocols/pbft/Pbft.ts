@@ -39,6 +39,7 @@ import type { Config } from "./Config.js"
 import { emptyDurable } from "./Durable.js"
 import { lastIndexOf, onExecute, onReply, resume } from "./Executing.js"
 import { noBackoff } from "./internal/backoff.js"
+import { noPacing, onEcho } from "./internal/pacing.js"
 import type { Draft, Out } from "./Node.js"
 import { count, leads, proposalAt } from "./Node.js"
 import { onCommit, onDurable, onOrder, onPrepare, onPrePrepare, onPropose, onRequest } from "./Ordering.js"
@@ -110,6 +111,7 @@ const start = <S, C, R>(
     lent: [],
     failures: 0,
     backoff: noBackoff,
+    pacing: noPacing,
     told: -1
   }
   out.setTimer("status", config.statusInterval)
@@ -180,7 +182,7 @@ const onMessage = <S, C, R>(
     case "FetchBatch":
       return onFetchBatch(config, state, from, message, out)
     case "Fetched":
-      return onFetched(config, state, message, out)
+      return message.batch.length === 0 ? onEcho(state, from, message.sequence) : onFetched(config, state, message, out)
     case "FetchImage":
       return onFetchImage(config, state, from, message, out)
     case "Image":

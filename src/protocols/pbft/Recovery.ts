@@ -11,6 +11,7 @@ import type { Config } from "./Config.js"
 import { slotAt } from "./Durable.js"
 import { committedAt, execute, fetchMissing } from "./Executing.js"
 import { countTimer } from "./internal/backoff.js"
+import { isRoundDue, noteRound, repeat, type Repetition } from "./internal/pacing.js"
 import type { Draft, Out } from "./Node.js"
 import { broadcast, copy, count, keepPatience, knownBatch, oldest, persist, proposalAt, sayWhere } from "./Node.js"
 import { prepareAll } from "./Ordering.js"
@@ -57,12 +58,17 @@ export const onStatusTimer = <S, C, R>(
   out.setTimer("status", config.statusInterval)
   const { durable, executed, self } = state
   const draft = copy(state)
-  if (!countTimer(config, draft, durable.leaving !== undefined || oldest(state.waiting) !== undefined)) return draft
+  const isWaiting = durable.leaving !== undefined || oldest(state.waiting) !== undefined
+  if ([countTimer(config, draft, isWaiting), isRoundDue(config, draft)].includes(false)) return draft
+  noteRound(config, draft, out)
   const isAsking = executed === state.told
   sayWhere(config, state, isAsking, out)
   draft.told = executed
   ageLoans(draft)
-  if (durable.leaving !== undefined) broadcast(config, draft, { _tag: "ViewChange", change: durable.leaving }, out)
+  if (durable.leaving !== undefined) {
+    const all = toOthers(config, self, { _tag: "ViewChange", change: durable.leaving }, out)
+    repeat(config, draft, ["change", durable.view], all, out)
+  }
   if (isAsking) {
     const signed = draft.checkpoints.filter(({ signer }) => signer === self)
     for (const { digest, sequence, signature } of signed) {
@@ -77,6 +83,14 @@ export const onStatusTimer = <S, C, R>(
   return draft
 }
 
+const toOthers = <S, C, R>(
+  { voters }: Config<S, C, R>,
+  self: NodeId,
+  message: Message<C>,
+  out: Out<S, C, R>
+): ReadonlyArray<Repetition> =>
+  voters.filter((to) => to !== self).map((to) => ({ to, send: () => out.send(to, message) }))
+
 /**
  * Repeats waiting orders: those of own clients to all replicas, so that all observe the primary, and those of others to
  * the primary.
@@ -89,6 +103,7 @@ const bringAgain = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out
   const primary = primaryOf(config, draft.durable.view)
   const before = oldest(draft.waiting)
   const waiting: Array<Waiting<C, R>> = []
+  let again: ReadonlyArray<Repetition> = []
   let left = (draft.transfer?.checkpoint.sequence ?? 0) > draft.executed ? 0 : most
   for (const one of draft.waiting) {
     const { age, order, reply } = one
@@ -98,9 +113,11 @@ const bringAgain = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out
     }
     waiting.push({ ...one, age: age + 1 })
     if (reply !== undefined || age === 0 || left-- <= 0) continue
-    if (order.origin === draft.self) broadcast(config, draft, { _tag: "Order", order }, out)
-    else if (primary !== draft.self) out.now.send(primary, { _tag: "Order", order })
+    const message = { _tag: "Order", order } as const
+    if (order.origin === draft.self) again = again.concat(toOthers(config, draft.self, message, out))
+    else if (primary !== draft.self) again = again.concat({ to: primary, send: () => out.now.send(primary, message) })
   }
+  repeat(config, draft, ["orders", before?.id], again, out)
   draft.waiting = waiting
   keepPatience(config, draft, before, out)
 }
@@ -117,61 +134,65 @@ export const onStatus = <S, C, R>(
   status: Msg<C, "Status">,
   out: Out<S, C, R>
 ): State<S, C, R> => {
-  answerTo(config, state, from, status, out)
-  const { isActive, isDoubting, view } = status
-  const known = state.standings.find(({ node }) => node === from)
-  if (known?.view === view && known.isActive === isActive && known.isDoubting === isDoubting) return state
+  const { isActive, isDoubting, reached, view } = status
   const draft = copy(state)
+  const help = helpFor(config, state, from, status)
+    .map((make) => ({ to: from, send: () => make().forEach((message) => out.send(from, message)) }))
+  const isFarBehind = reached + most <= state.executed
+  repeat(config, draft, ["answer", isFarBehind ? undefined : reached], help, out)
+  const known = state.standings.find(({ node }) => node === from)
+  if (known?.view === view && known.isActive === isActive && known.isDoubting === isDoubting) {
+    return draft.pacing === state.pacing ? state : draft
+  }
   draft.standings = [...state.standings.filter((one) => one !== known), { node: from, view, isActive, isDoubting }]
     .sort((a, b) => a.node < b.node ? -1 : 1)
   leaveInDoubt(config, draft, out)
   return draft
 }
 
-/** Helps another replica to catch up, as far as this one can. */
-const answerTo = <S, C, R>(
+/** Returns what helps another replica to catch up, as far as this one can. Each message is made only when it is sent. */
+const helpFor = <S, C, R>(
   config: Config<S, C, R>,
   state: State<S, C, R>,
   from: NodeId,
-  { isActive, isAsking, reached, view }: Msg<C, "Status">,
-  out: Out<S, C, R>
-): void => {
+  { isActive, isAsking, reached, view }: Msg<C, "Status">
+): ReadonlyArray<() => ReadonlyArray<Message<C>>> => {
   const { checkpoint, entered, leaving, slots } = state.durable
+  const help: Array<() => ReadonlyArray<Message<C>>> = []
   if (leaving === undefined && entered !== undefined && (view < entered.view || (view === entered.view && !isActive))) {
-    out.send(from, { _tag: "NewView", newView: entered })
+    help.push(() => [{ _tag: "NewView", newView: entered }])
   }
   // a newer checkpoint from its source would start the transfer of that replica again
-  if (!isAsking || state.lent.some(({ node, sequence }) => node === from && sequence > reached)) return
-  if (reached < checkpoint.sequence) return out.send(from, { _tag: "Stable", checkpoint })
+  if (!isAsking || state.lent.some(({ node, sequence }) => node === from && sequence > reached)) return help
   // that replica may be at its high watermark without this checkpoint, whose signatures are no longer repeated
-  if (checkpoint.sequence > 0 && reached === checkpoint.sequence + config.window % config.checkpointEvery) {
-    out.send(from, { _tag: "Stable", checkpoint })
-  }
+  const isAtWatermark = checkpoint.sequence > 0 &&
+    reached === checkpoint.sequence + config.window % config.checkpointEvery
+  if (reached < checkpoint.sequence || isAtWatermark) help.push(() => [{ _tag: "Stable", checkpoint }])
+  if (reached < checkpoint.sequence) return help
   const last = Math.min(reached + most, checkpoint.sequence + slots.length)
-  for (let sequence = reached + 1; sequence <= last; sequence++) repeat(config, state, from, sequence, out)
+  for (let sequence = reached + 1; sequence <= last; sequence++) help.push(() => sentAbout(config, state, sequence))
+  return help
 }
 
-/** Repeats what this replica sent about a sequence. */
-const repeat = <S, C, R>(
+/** Returns what this replica sent about a sequence. */
+const sentAbout = <S, C, R>(
   config: Config<S, C, R>,
   { durable, self }: State<S, C, R>,
-  to: NodeId,
-  sequence: number,
-  out: Out<S, C, R>
-): void => {
+  sequence: number
+): ReadonlyArray<Message<C>> => {
   const { executed, prepared } = slotAt(durable, sequence)
-  if (executed !== undefined) out.send(to, { _tag: "Executed", sequence, digest: executed })
+  const sent: Array<Message<C>> = executed === undefined ? [] : [{ _tag: "Executed", sequence, digest: executed }]
   const proposal = proposalAt(durable, sequence)
-  if (proposal === undefined || durable.leaving !== undefined) return
+  if (proposal === undefined || durable.leaving !== undefined) return sent
   const { digest, view } = proposal
   if (primaryOf(config, view) === self) {
     const batch = knownBatch(config, durable, sequence, digest)
-    if (batch !== undefined) out.send(to, { _tag: "PrePrepare", proposal, batch })
+    if (batch !== undefined) sent.push({ _tag: "PrePrepare", proposal, batch })
   } else {
-    const signature = sign(config, "Prepare", view, sequence, digest)
-    out.send(to, { _tag: "Prepare", view, sequence, digest, signature })
+    sent.push({ _tag: "Prepare", view, sequence, digest, signature: sign(config, "Prepare", view, sequence, digest) })
   }
-  if (prepared?.view === view) out.send(to, { _tag: "Commit", view, sequence, digest })
+  if (prepared?.view === view) sent.push({ _tag: "Commit", view, sequence, digest })
+  return sent
 }
 
 /**
@@ -212,8 +233,12 @@ export const onFetchBatch = <S, C, R>(
   out: Out<S, C, R>
 ): State<S, C, R> => {
   const batch = knownBatch(config, state.durable, sequence, digest)
-  if (batch !== undefined) out.now.send(from, { _tag: "Fetched", sequence, batch })
-  return state
+  if (batch === undefined) return state
+  const send = () => out.now.send(from, { _tag: "Fetched", sequence, batch })
+  const draft = copy(state)
+  if (batch.length === 0) send() // a probe
+  else repeat(config, draft, ["batch"], [{ to: from, send }], out)
+  return draft.pacing === state.pacing ? state : draft
 }
 
 /**

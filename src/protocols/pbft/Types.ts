@@ -352,6 +352,46 @@ export interface Backoff {
 }
 
 /**
+ * What a replica sends again: its answer to a status, a batch, its view change, or waiting orders.
+ *
+ * @since 0.5.0
+ * @category models
+ */
+export type Repeated = "answer" | "batch" | "change" | "orders"
+
+/**
+ * What a replica has measured on its link to another one. Times are values of `Pacing.clock`.
+ *
+ * @since 0.5.0
+ * @category models
+ */
+export interface Link {
+  readonly node: NodeId
+  /** The time of the last probe that was sent. */
+  readonly probedAt: number
+  /** The time at which the latest probe that has returned was sent. */
+  readonly echoed: number
+  /** The number of status timers that this probe took. */
+  readonly roundTrip: number
+  /** The last repetition of each kind: its time, and what it was about. */
+  readonly repeated: { readonly [Kind in Repeated]?: { readonly at: number; readonly subject: number | undefined } }
+}
+
+/**
+ * The measurements by which a replica fits its repetitions to slow links. They stay empty if `maxStatusGap` is 1.
+ *
+ * @since 0.5.0
+ * @category models
+ */
+export interface Pacing {
+  /** The number of status timers since the start. */
+  readonly clock: number
+  /** The time at which the replica has last sent its status. */
+  readonly roundAt: number
+  readonly links: ReadonlyArray<Link>
+}
+
+/**
  * The state of a replica.
  *
  * Invariants: checkpoint <= executed <= checkpoint + window. `durable` is the fold of all written records, which the
@@ -398,7 +438,8 @@ export interface State<S, C, R> {
   /** How often the patience is doubled. Each view that fails adds one, and progress removes those that it has not needed. */
   readonly failures: number
   readonly backoff: Backoff
-  /** The value of `executed` when the status timer last fired. */
+  readonly pacing: Pacing
+  /** The value of `executed` when the replica last sent its status. */
   readonly told: number
 }
 

@@ -45,6 +45,12 @@ describe("PBFT in the simulator", { timeout }, () => {
     }
   )
 
+  it("every invariant holds, and every client is answered, while replicas fit their repetitions to the links", () => {
+    for (let seed = 1; seed <= scaled(6, 6); seed++) {
+      assert.deepStrictEqual(runWith(seed, { nodes: 4, maxStatusGap: 32 }).violations, [], `seed ${seed}`)
+    }
+  })
+
   it("equal seeds give equal traces", () => {
     const times = sized({ duration: 500, calm: 500 }, options)
     const hash = (seed: number) =>

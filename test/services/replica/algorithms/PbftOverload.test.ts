@@ -52,3 +52,44 @@ story("a quick view change leaves no longer patience behind", function*(nodes) {
   const times = yield* Effect.forEach([1, 2], () => Effect.delay(replacePrimary(nodes), 1_000))
   expect(Math.max(...times)).toBeLessThan(2_000) // virtual time
 })
+
+const bytesIn = ({ message }) => {
+  const orders = message?.batch ?? (message?.order === undefined ? [] : [message.order])
+  return orders.reduce((sum, { operation }) => sum + (operation.command?.bytes.length ?? 0), 0)
+}
+
+/** Each link sends one message after the other. Returns the commands that four callers complete in the second 20 seconds. */
+const throughputOf = (nodes, command, millisOf) =>
+  Effect.gen(function*() {
+    yield* nodes.startAll(() => counter)
+    const [clock, freeAt] = [yield* Effect.clock, {}]
+    nodes.link.delay = (from, to, message) => {
+      const now = clock.unsafeCurrentTimeMillis()
+      return (freeAt[from + to] = Math.max(freeAt[from + to] ?? 0, now) + millisOf(message)) - now
+    }
+    let done = 0
+    for (const node of members) {
+      const call = Effect.map(nodes.at(node).propose(command, { timeout: 120_000 }), () => done++)
+      yield* Effect.fork(Effect.forever(Effect.delay(call, 300)))
+    }
+    const before = yield* Effect.delay(Effect.sync(() => done), 20_000)
+    return yield* Effect.delay(Effect.sync(() => done - before), 20_000)
+  })
+
+story("repetitions do not fill links that carry 10 messages a second", function*(nodes) {
+  expect(yield* throughputOf(nodes, "one", () => 100)).toBeGreaterThan(10)
+})
+
+story("repetitions of large commands do not fill links that carry 100 kB a second", function*(nodes) {
+  const millisOf = (message) => 1 + Math.round(bytesIn(message) / 100)
+  expect(yield* throughputOf(nodes, "x".repeat(30_000), millisOf)).toBeGreaterThan(10)
+})
+
+story("a member that is behind catches up over slow links, which lose messages", function*(nodes) {
+  yield* nodes.startAll(() => counter)
+  nodes.link.delay = (from, to) => from === "d" || to === "d" ? Infinity : 0
+  yield* Effect.repeatN(nodes.at("b").propose("one"), 19)
+  let sent = 0
+  nodes.link.delay = (from, to) => from === "c" || to === "c" || ++sent % 7 === 0 ? Infinity : 200
+  expect(yield* nodes.at("d").propose("one", { timeout: 60_000 })).toBe(25)
+})

@@ -30,7 +30,7 @@ const linked = (network, life, earlier, link) => ({
     Effect.map(network.join(options), (endpoint) => ({
       ...endpoint,
       send: (to, message) => {
-        const millis = life.isKilled ? Infinity : link.delay(options.node, to)
+        const millis = life.isKilled ? Infinity : link.delay(options.node, to, message)
         if (millis === 0) endpoint.send(to, message)
         else if (millis < Infinity) link.after(millis, () => life.isKilled || endpoint.send(to, message))
       },
@@ -49,7 +49,7 @@ const journaled = (algorithm) =>
     const { ground, newNetwork } = yield* memory
     const [lives, disks, earlier] = [new Map(), new Map(), new Set()]
     const [scope, runtime] = [yield* Effect.scope, yield* Effect.runtime()]
-    /** A story may set `delay`, which returns the milliseconds of a message, and `isUnmet`, which hides a connection. */
+    /** A story may set `delay`, which returns a message's milliseconds, and `isUnmet`, which hides a connection. */
     const link = {
       delay: () => 0,
       after: (millis, send) => Runtime.runFork(runtime)(Effect.delay(Effect.sync(send), millis))

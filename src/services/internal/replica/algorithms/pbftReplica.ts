@@ -127,6 +127,7 @@ export const pbft = <S, C, R>(
     faults,
     patience,
     statusInterval: Math.max(1, patience / 5),
+    maxStatusGap: 32,
     checkpointEvery: snapshotEvery,
     maxBatchBytes: limits.messageBytes,
     maxAppliedBytes: limits.stepBytes,
