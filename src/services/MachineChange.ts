@@ -33,6 +33,7 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
+import { filteredClassesOf } from "../codec/conformance/classValues.js"
 import { isSame } from "../codec/description/description.js"
 import { editionDifferences } from "../codec/description/editions.js"
 import { differenceOf, isUnsafe } from "../codec/translation/differences.js"
@@ -89,6 +90,12 @@ export interface Description extends Readonly<Record<Part, SchemaChange.Descript
    * @since 0.4.0
    */
   readonly isOnDisk?: true
+  /**
+   * The classes in the state and the result that have a filter as a whole. Their descriptions look like those of structs.
+   *
+   * @since 0.5.0
+   */
+  readonly filteredClasses?: ReadonlyArray<string>
   /**
    * The states of the releases before this one, in the order of their first use.
    *
@@ -212,6 +219,7 @@ const describeStage = <S, C, R>(definition: Definition<S, C, R>): Description =>
   const { command, disk, migration, minVersion = 1, name, result, state, version = 1 } = "machine" in definition
     ? definition.machine
     : definition
+  const filteredClasses = filteredClassesOf(state, result)
   return {
     synod: "machine/1",
     name,
@@ -221,6 +229,7 @@ const describeStage = <S, C, R>(definition: Definition<S, C, R>): Description =>
     result: describePart(name, "result", result),
     state: describePart(name, "state", state),
     ...(disk && { isOnDisk: true }),
+    ...(filteredClasses.length > 0 && { filteredClasses }),
     ...(migration && { from: describeStage(migration.from) })
   }
 }
@@ -345,10 +354,14 @@ const warningsOf = (old: Description, next: Description, isSigned: boolean): Dif
   ]
 }
 
-/** Nodes whose classes accept different values refuse to run together in one version. */
+/** Nodes whose classes accept different values refuse to run together. A migration has the earlier classes too. */
 const otherConstructors = (old: Description, next: Description, isSigned: boolean): Differences => {
-  if (next.isOnDisk === true || (next.version > old.version && !isSigned)) return []
-  const found = (["state", "result"] as const).map((part) => [part, classEditsBetween(old[part], next[part])] as const)
+  if (next.isOnDisk === true) return []
+  const stage = stageFor(old, next)
+  const filtered = stage.filteredClasses ?? []
+  const found = (["state", "result"] as const).map((part) =>
+    [part, classEditsBetween(old[part], stage[part], filtered)] as const
+  )
   const all = found.flatMap(([, edits]) => edits)
   if (next.effect === 4 && all.every(({ kind }) => kind === "date")) return []
   return found.flatMap(([part, edits]) =>
@@ -569,4 +582,5 @@ const isDescription = (json: unknown): json is Description =>
   parts.every((part) => Predicate.hasProperty(json, part) && Predicate.isRecord(json[part])) &&
   (!Predicate.hasProperty(json, "earlier") ||
     (Array.isArray(json.earlier) && json.earlier.every(Predicate.isRecord))) &&
+  (!Predicate.hasProperty(json, "filteredClasses") || Array.isArray(json.filteredClasses)) &&
   (!Predicate.hasProperty(json, "from") || isDescription(json.from))

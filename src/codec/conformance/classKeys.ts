@@ -20,7 +20,7 @@ import type { Codec } from "../types.js"
 import { allPartsOf, answersOf, hasKeyFilterIn, schemasOf, weightOf } from "./keyLosses.js"
 import { type Conform, nothing } from "./Walk.js"
 
-const classesIn = (...roots: ReadonlyArray<AST.AST>): ReadonlyArray<AST.AST> =>
+export const classesIn = (...roots: ReadonlyArray<AST.AST>): ReadonlyArray<AST.AST> =>
   [...allPartsOf(...roots)].filter((ast) =>
     ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast))
   )

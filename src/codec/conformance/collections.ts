@@ -17,9 +17,9 @@ import { keysOf } from "../../edition/HashNodes.js"
 import { changesOf } from "./hashTrees.js"
 import { type Conform, type KeyCensus, nothing, type Walk } from "./Walk.js"
 
-/** Returns the objects of a list that the other one lacks. Of an object that both have several times, it returns the surplus. */
+/** Returns the elements of a list that the other one lacks. Of an element that both have several times, it returns the surplus. */
 const unsharedOf = (list: ReadonlyArray<unknown>, other: ReadonlyArray<unknown>): ReadonlyArray<unknown> => {
-  const isMoved = (of: ReadonlyArray<unknown>) => (one: unknown, i: number) => typeof one === "object" && one !== of[i]
+  const isMoved = (of: ReadonlyArray<unknown>) => (one: unknown, i: number) => one !== of[i]
   const counts = new Map<unknown, number>()
   for (const one of other.filter(isMoved(list))) counts.set(one, (counts.get(one) ?? 0) + 1)
   return list.filter(isMoved(other)).filter((one) => {

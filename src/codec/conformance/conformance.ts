@@ -15,12 +15,15 @@ import type * as AST from "effect/SchemaAST"
 import type { Node } from "../../core/internal/trie.js"
 import type { PageReader } from "../../core/Pages.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
+import { CodecError } from "../bytes.js"
 import { type Combination, combinations, derivations, originalOf } from "../derivations.js"
 import type { Values } from "../pages/mapEntries.js"
 import { stored } from "../schema/schemaCodec.js"
 import type { Codec } from "../types.js"
 import { filterRanksOf, hasClassFilter } from "./classKeys.js"
+import { countingValues, ValueCensus } from "./classValues.js"
 import { persistentMap } from "./collections.js"
+import { hasKeyFilterIn } from "./keyLosses.js"
 import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
 import { censusOfSchema, conformerOfSchema, type OfCodec } from "./schemas.js"
@@ -124,7 +127,8 @@ const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform): Co
 
 const conformerOf = conformersBy(conformerOfSchema)
 const refereedOf = conformersBy((ast, ofCodec) => conformerOfSchema(refereed(ast), ofCodec))
-const censusOf = conformersBy(censusOfSchema)
+const censusOf = conformersBy(censusOfSchema((ast, makeWalk) => hasKeyFilterIn(ast) ? makeWalk() : unchecked))
+const valueCensusOf = conformersBy(censusOfSchema(countingValues))
 
 /** What a command has done to the keys of the filtered records (`classKeys.ts`). */
 export interface KeyChange {
@@ -148,6 +152,22 @@ export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof not
     return { sum, hasLostStoredKey: count(before, after, true).refused.length > 0 }
   } catch (error) {
     if (error instanceof Misfit) return undefined
+    throw error
+  }
+}
+
+/** What commands have done to the filtered values within classes (`classValues.ts`). Undefined if a state has no encoding. */
+export const valueChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof nothing): number | undefined => {
+  const sum = (value: unknown, other: unknown): number => {
+    const walk = new Walk("state").keepingKeys()
+    const census = walk.census = new ValueCensus()
+    if (value !== nothing && !Object.is(value, other)) valueCensusOf(codec)(value, other, walk)
+    return census.values
+  }
+  try {
+    return sum(after, before) - sum(before, after)
+  } catch (error) {
+    if (error instanceof Misfit || error instanceof CodecError) return undefined
     throw error
   }
 }

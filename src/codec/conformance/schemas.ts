@@ -23,6 +23,7 @@ import { instanceMakerOf } from "../schema/typeSide.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import { countingKeys, equalityOf } from "./classKeys.js"
+import { ValueCensus } from "./classValues.js"
 import * as Collections from "./collections.js"
 import { countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
@@ -46,17 +47,18 @@ export const conformerOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
   return direct(root)
 }
 
-/** The walk for `Walk.census`. It leaves out the parts that have no filter on keys. */
-export const censusOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
-  const known = new Map<AST.AST, Conform>()
-  const go: Part = (ast) => {
-    const conform = known.get(ast) ??
-      (hasKeyFilterIn(ast) ? conformerOf(ast, { go, parsed: go, isParsed: false, ofCodec }) : (value) => value)
-    known.set(ast, conform)
-    return conform
+/** The walk for `Walk.census`. `around` returns the one for a part, and leaves out those that do not count. */
+export const censusOfSchema =
+  (around: (ast: AST.AST, makeWalk: () => Conform) => Conform) => (root: AST.AST, ofCodec: OfCodec): Conform => {
+    const known = new Map<AST.AST, Conform>()
+    const go: Part = (ast) => {
+      const conform = known.get(ast) ??
+        around(ast, () => conformerOf(ast, { go, parsed: go, isParsed: false, ofCodec }))
+      known.set(ast, conform)
+      return conform
+    }
+    return go(root)
   }
-  return go(root)
-}
 
 type Part = (ast: AST.AST) => Conform
 
@@ -128,7 +130,13 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const counting = lazily(() => countingKeys(ast, hasRefusedKey, equalityOf(() => nodeOf(compiler(true)))))
   return countingLosses(
     ast,
-    (value, before, walk) => (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk),
+    (value, before, walk) => {
+      if (!(walk.census instanceof ValueCensus)) {
+        return (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk)
+      }
+      walk.census.addEncoded(keeper ??= nodeOf(compiler(true)), value)
+      return value
+    },
     (value, left) => hasLost(value, left) ? ast : undefined
   )
 }

@@ -27,11 +27,11 @@ export const mayHaveKeyFilter = (root: Described): boolean =>
 export const isFilteredRecord = ({ entries }: Struct<Described>): boolean =>
   entries !== undefined && bare(follow(entries.key)).rules.some(isOwnFilter)
 
-/** True if the constructor of a class runs such a filter. */
-export const hasOwnFilterInClass = (root: Described): boolean =>
+/** False if no constructor of a class runs such a filter. A class that has one as a whole is described as a struct. */
+export const mayHaveOwnFilterInClass = (root: Described): boolean =>
   placesIn(root).some(({ node }) => {
-    const { shape } = bare(node).base
-    return shape.kind === "struct" && shape.class !== undefined && ownFiltersIn(node).length > 0
+    const { base: { shape }, rules } = bare(node)
+    return shape.kind === "struct" && (shape.class !== undefined || rules.length > 0) && ownFiltersIn(node).length > 0
   })
 
 export interface Sums {

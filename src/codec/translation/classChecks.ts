@@ -2,7 +2,8 @@
  * Finds the Schema edits that change which values the constructor of a `Schema.Class` accepts at run time, such as a larger range.
  * A wider type, such as a new literal, does not count: the compiler keeps code that has the narrower type from passing the new values.
  */
-import { placesIn } from "../description/places.js"
+import { isOwnFilter } from "../description/ownFilters.js"
+import { type Place, placesIn } from "../description/places.js"
 import { type Described, follow, type Rule } from "../description/shape.js"
 import { bare, isImplied, tagsOf } from "../description/typeNames.js"
 import type { Difference } from "./differences.js"
@@ -11,7 +12,7 @@ import { join, type Relation } from "./relation.js"
 
 export interface ClassEdit extends Difference {
   /**
-   * `class`: a struct has become a class. `filter`: a filter within a class accepts more. `date`: a date has lost only its filter on
+   * `class`: a struct has become a class. `filter`: a filter within a class accepts more, or checks other fields. `date`: a date has lost only its filter on
    * invalid dates. Effect 4 refuses those without a filter, so a change of the edition looks the same.
    */
   readonly kind: "class" | "date" | "filter"
@@ -23,10 +24,13 @@ const hasFilter = (node: Described): boolean => bare(node).rules.some(isFilter)
 
 const isRecord = ({ shape }: Described): boolean => shape.kind === "struct" && shape.entries !== undefined
 
-/** The filters of a whole class are around its struct. */
-const classOf = (node: Described): string | undefined => {
-  const { shape } = bare(node).base
-  return shape.kind === "struct" ? shape.class : undefined
+/** The names of the classes that have a filter as a whole. A description shows those as structs, whose filter has that name. */
+export type FilteredClasses = ReadonlyArray<string>
+
+const classOf = (node: Described, filtered: FilteredClasses = []): string | undefined => {
+  const { base: { shape }, rules } = bare(node)
+  if (shape.kind !== "struct") return undefined
+  return shape.class ?? filtered.find((name) => rules.some((rule) => "name" in rule && rule.name === name))
 }
 
 /** The members of a union and of the unions in it, or the part itself. */
@@ -62,12 +66,17 @@ const losesFilter = (written: Described, read: Described): boolean => {
 const hasChecks = (node: Described): boolean =>
   placesIn(node).some((place) => hasFilter(place.node) || isRecord(bare(place.node).base))
 
-const editsAt = ({ findings, sides }: Relation, path: string, isInClass: boolean): ReadonlyArray<ClassEdit> => {
+const editsAt = (
+  { findings, sides }: Relation,
+  path: string,
+  isInClass: boolean,
+  filtered: FilteredClasses
+): ReadonlyArray<ClassEdit> => {
   if (sides === undefined) return []
   const [written, read] = sides
-  const name = classOf(read)
+  const name = classOf(read, filtered)
   if (
-    name !== undefined && bare(written).base.shape.kind === "struct" && classOf(written) === undefined &&
+    name !== undefined && bare(written).base.shape.kind === "struct" && classOf(written, filtered) === undefined &&
     hasChecks(read)
   ) {
     const message = `${path || "The value"} is a struct in one release, and the class ${name} in the other.`
@@ -82,18 +91,53 @@ const editsAt = ({ findings, sides }: Relation, path: string, isInClass: boolean
   return [{ kind: isDate ? "date" : "filter", path, before, after, message }]
 }
 
+/** The innermost of these around a part: a class, or a filter of the application within a class. */
+type Within = "class" | "filter" | "outside"
+
+/** Filters on keys have their own rules (`../conformance/classKeys.ts`). */
+const hasOwnFilterIn = (root: Described): boolean =>
+  placesIn(root).some(({ node, path }) => hasOwnFilter(node) && !path.endsWith("[key]"))
+
+const hasOwnFilter = (node: Described): boolean => bare(node).rules.some(isOwnFilter)
+
+/**
+ * The fields that the application's filters check in only one of two releases, whose replicas would therefore measure different values
+ * (`../conformance/classValues.ts`). A new optional field has no value until all have it.
+ */
+const fieldEditsAt = (
+  { findings }: Relation,
+  at: string,
+  within: Within,
+  filtered: FilteredClasses
+): ReadonlyArray<ClassEdit> =>
+  findings.flatMap(({ added, isDeclared, path: name, skipped }) => {
+    const field = (added ?? skipped)?.field
+    if (field === undefined || (field.optional && field.default === undefined && isDeclared !== true)) return []
+    const isChecked = ({ node }: Place) =>
+      (within === "class" || classOf(node, filtered) !== undefined) && hasOwnFilterIn(node)
+    if (within !== "filter" && !placesIn(field.of).some(isChecked)) return []
+    const path = join(at, name)
+    const message = `${path} is in only one of the releases, and a filter of your own checks it within a class.`
+    return [{ kind: "filter", path, before: "no field", after: "a field", message }]
+  })
+
 /** Returns the edits from the written side to the reader. For the opposite ones, relate the sides the other way round. */
-export const classEditsOf = (root: Relation): ReadonlyArray<ClassEdit> => {
-  const [outside, inside] = [new Set<Relation>(), new Set<Relation>()]
-  const visit = (relation: Relation, path: string, isInClass: boolean): ReadonlyArray<ClassEdit> => {
-    const seen = isInClass ? inside : outside
-    if (seen.has(relation)) return []
-    seen.add(relation)
-    const isWithin = isInClass || relation.sides?.some((side) => classOf(side) !== undefined) === true
-    const inParts = relation.uses.flatMap(([at, used]) => visit(used, join(path, at), isWithin))
-    return [...editsAt(relation, path, isWithin), ...inParts]
+export const classEditsOf = (root: Relation, filtered: FilteredClasses = []): ReadonlyArray<ClassEdit> => {
+  const seen = { outside: new Set<Relation>(), class: new Set<Relation>(), filter: new Set<Relation>() }
+  const visit = (relation: Relation, path: string, around: Within): ReadonlyArray<ClassEdit> => {
+    if (seen[around].has(relation)) return []
+    seen[around].add(relation)
+    const { sides = [], uses } = relation
+    const isInClass = around !== "outside" || sides.some((side) => classOf(side, filtered) !== undefined)
+    const isFiltered = around === "filter" || (isInClass && sides.some(hasOwnFilter))
+    const within = isFiltered ? "filter" : isInClass ? "class" : "outside"
+    return [
+      ...editsAt(relation, path, isInClass, filtered),
+      ...fieldEditsAt(relation, path, within, filtered),
+      ...uses.flatMap(([at, used]) => visit(used, join(path, at), within))
+    ]
   }
-  return [...new Map(visit(root, "", false).map((edit) => [edit.message, edit])).values()]
+  return [...new Map(visit(root, "", "outside").map((edit) => [edit.message, edit])).values()]
 }
 
 /** True if a record is within a class. */

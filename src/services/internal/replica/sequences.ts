@@ -13,7 +13,7 @@
  * | 6 | yes | required |
  *
  * In PBFT, the position within a range of kind 5 or 6 also names the Schema of the state (`upgrade/SchemaTags.ts`). Elsewhere it is
- * a stamp, which says what releases may execute the batch (`upgrade/ClassGuard.ts`).
+ * a stamp, which says whether other releases may execute the batch (`upgrade/ClassGuard.ts`).
  *
  * @internal
  */
@@ -42,10 +42,8 @@ const tagRange = range / (maxSchemaTag + 1)
 export const schemaTagAt = (sequence: number): number =>
   voteAt(sequence) === "unspecified" ? 0 : Math.floor(sequence % range / tagRange)
 
-export const stamps = 8
-
 /** The number of tags that one stamp covers. */
-export const stampWidth = (maxSchemaTag + 1) / stamps
+export const stampWidth = (maxSchemaTag + 1) / 2
 
 export const stampAt = (sequence: number): number | undefined =>
   voteAt(sequence) === "unspecified" ? undefined : Math.floor(schemaTagAt(sequence) / stampWidth)

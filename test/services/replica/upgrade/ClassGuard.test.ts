@@ -2,8 +2,7 @@
 import { Effect, Either, Schema } from "effect"
 import { MachineChange, ReplicatedStateMachine } from "synod"
 import { edition } from "synod/edition/Schemas"
-import { declaresClassFilter } from "synod/services/internal/replica/outcomes/voting"
-import { KnownSchemas } from "synod/services/internal/replica/upgrade/KnownSchemas"
+import { hasClassValues } from "synod/services/internal/replica/outcomes/digests"
 import { afterEach, describe, expect, it, vi } from "vitest"
 import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
@@ -29,6 +28,8 @@ const release = (balance, version = 1) => {
 }
 
 const [narrow, wide] = [release(upTo(9)), release(upTo(99))]
+const migrating = (from, to) =>
+  ReplicatedStateMachine.machine("account", { ...to, version: 2, migration: { from, state: (before) => before } })
 const withOwnFilter = release(upTo(99).pipe(Schema.filter((value) => value <= 9)))
 const otherClasses = "a release whose classes accept other values"
 
@@ -125,8 +126,30 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
   if (foundation === "PBFT") continue
 
-  story("a new version lets a wider class roll, and go back after a kill", function*(nodes) {
-    const next = release(upTo(99), 2)
+  story("a higher version does not let a class roll, because it may imitate another release", function*(nodes) {
+    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.stop("c"))
+    for (const next of [{ ...wide, version: 2 }, migrating(wide, release(upTo(999)))]) {
+      expect(yield* refusalOf(nodes, "c", next)).toContain(otherClasses)
+      expect([yield* nodes.at("a").propose(50), yield* nodes.stop("c")]).toEqual([false, undefined])
+    }
+  })
+
+  story("a higher version does not execute commands again, also if the node has had it before", function*(nodes) {
+    const next = { ...wide, version: 2 }
+    yield* Effect.all([arriveAt(nodes, wide), nodes.restart("a", next), nodes.restart("a", wide), Effect.sleep(500)])
+    yield* Effect.all([Effect.forEach(members, nodes.stop), nodes.newNetwork ?? Effect.void])
+    yield* nodes.startAll(() => narrow)
+    expect(yield* nodes.at("a").propose(50)).toBe(false)
+    yield* Effect.delay(Effect.forEach(members, nodes.kill, { concurrency: "unbounded" }), 500)
+    yield* nodes.newNetwork ?? Effect.void
+    const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, next), { concurrency: 3 })
+    expect(refusals[0]).toContain("no snapshot of this node covers them")
+    yield* Effect.zipRight(Effect.forEach(members, nodes.stop), startEach(nodes, members, narrow))
+    expect(yield* balancesAt(nodes, members)).toEqual([1, 1, 1])
+  })
+
+  story("a migration lets a wider class roll, and go back after a kill", function*(nodes) {
+    const next = migrating(narrow, wide)
     yield* nodes.startAll(() => narrow)
     for (const machine of [next, narrow, next]) {
       expect(yield* nodes.at("a").propose(50)).toBe(false)
@@ -157,10 +180,11 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
   const versions = {
     "a wider type too": release(Schema.NullOr(upTo(99)), 2),
-    "the stamp of the first": release(upTo(99), 8)
+    "a wider range": release(upTo(99), 2)
   }
   for (const [name, next] of Object.entries(versions)) {
-    story(`a new version with ${name} rolls`, function*(nodes) {
+    story(`a new version with ${name} rolls with the token`, function*(nodes) {
+      acceptClasses(narrow, next)
       yield* nodes.startAll(() => narrow)
       for (const node of members) {
         yield* nodes.restart(node, next)
@@ -171,8 +195,8 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   }
 
   for (const [name, first] of Object.entries({ "a range": narrow, "a filter of your own": withOwnFilter })) {
-    story(`a node with ${name} comes back while a new version waits for it`, function*(nodes) {
-      yield* Effect.all([nodes.startAll(() => first), nodes.restart("a", release(upTo(99), 2)), nodes.kill("c")])
+    story(`a node with ${name} comes back while a migration waits for it`, function*(nodes) {
+      yield* Effect.all([nodes.startAll(() => first), nodes.restart("a", migrating(first, wide)), nodes.kill("c")])
       expect(yield* nodes.at("a").propose(50, { timeout: 20_000 })).toBe(false)
       yield* Effect.all([Effect.sleep(500), nodes.kill("b"), startEach(nodes, ["b", "c"], first)])
       expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [1, 1, 1]])
@@ -237,6 +261,19 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   })
 }
 
+storyOn("Raft")("a wider range is refused in a class that has a filter as a whole too", function*(nodes) {
+  const [before, after] = [9, 99].map((limit) => {
+    const Account = classOf(Schema.Struct({ balance: upTo(limit) }).pipe(Schema.filter(() => true)))
+    const definition = { command: Schema.String, result: Schema.Void, state: Account }
+    const initial = new Account({ balance: 1 })
+    return ReplicatedStateMachine.machine("account", { ...definition, initial, apply: (state) => [state, undefined] })
+  })
+  yield* Effect.zipRight(nodes.startAll(() => before), nodes.stop("c"))
+  expect(yield* refusalOf(nodes, "c", after)).toContain(otherClasses)
+  acceptClasses(before, after)
+  expect(yield* refusalOf(nodes, "c", after)).toBeUndefined()
+})
+
 storyOn("a shared log")("a node that was killed long ago does not keep a wider class out", function*(nodes) {
   yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.kill("c"))
   yield* Effect.forEach(["a", "b"], nodes.stop)
@@ -245,7 +282,7 @@ storyOn("a shared log")("a node that was killed long ago does not keep a wider c
 })
 
 storyOn("a shared log")("a command of the lower version that arrives after the switch stops no node", function*(nodes) {
-  const next = release(upTo(99), 2)
+  const next = migrating(narrow, wide)
   yield* nodes.startAll(() => narrow)
   nodes.holdAppends("c", 60_000)
   yield* Effect.fork(nodes.at("c").propose(50))
@@ -323,6 +360,24 @@ storyOn("Raft")("a struct does not become a class whose constructor would refuse
   }
 })
 
+for (const [foundation, { members }] of Object.entries(foundations)) {
+  storyOn(foundation)("no node goes back to a narrower class while the state has a wider value", function*(nodes) {
+    const stopAll = Effect.delay(
+      Effect.all([Effect.forEach(members, nodes.stop), nodes.newNetwork ?? Effect.void]),
+      500
+    )
+    yield* Effect.all([nodes.startAll(() => narrow), stopAll, nodes.startAll(() => wide)])
+    yield* Effect.zipRight(nodes.at("a").propose(50), stopAll)
+    for (const node of [...members, "a"]) {
+      expect(yield* refusalOf(nodes, node, narrow)).toMatch(/balance/)
+      yield* nodes.stop(node)
+    }
+    yield* Effect.all([startEach(nodes, members, wide), Effect.suspend(() => nodes.at("a").propose(5)), stopAll])
+    yield* startEach(nodes, members, narrow)
+    expect(yield* balancesAt(nodes, members)).toEqual(members.map(() => 5))
+  })
+}
+
 storyOn("Raft")("a class within a class keeps a value that a narrowed filter refuses", function*(nodes) {
   const below = (limit) => book(classOf, classOf, Schema.Int.pipe(Schema.filter((amount) => amount < limit)))
   yield* storing50(nodes, below(99))
@@ -334,6 +389,10 @@ storyOn("Raft")("a class within a class keeps a value that a narrowed filter ref
 describe("the check", () => {
   const { Array: List, Int, Literal, NonEmptyString, NullOr, Number: Real, String: Text, Struct, Union } = Schema
   const inClass = (value) => classOf({ value })
+  const odd = Int.pipe(Schema.filter((value) => value % 2 === 1))
+  const withDefault = (schema) => Schema.optionalWith(schema, { default: () => 1 })
+  const sound = Schema.filter(() => true, { identifier: "Sound" })
+  const checked = (fields) => classOf(Struct(fields).pipe(sound))
   const verdictOf = (before, after, options) => MachineChange.check(machineOf(before), machineOf(after), options)
 
   it.each([
@@ -352,6 +411,12 @@ describe("the check", () => {
     ["the filter of a whole class", classOf(Struct({ value: Real }).pipe(Schema.filter(() => true))), inClass(Real)],
     ["a class in a map", ...[Int, Real].map((one) => Schema.HashMap({ key: Text, value: inClass(one) }))],
     ["a map in a class", ...[Int, Real].map((value) => inClass(Schema.HashMap({ key: Text, value })))],
+    ["a range in a class with a filter", checked({ value: upTo(9) }), checked({ value: upTo(99) })],
+    ["a default that an own filter checks", inClass(Int), classOf({ value: Int, more: withDefault(odd) })],
+    [
+      "a default within an own filter",
+      ...[{}, { more: withDefault(Int) }].map((more) => checked({ value: Int, ...more }))
+    ],
     ["a struct with a filter that becomes a class", Struct({ value: Int }), inClass(Int)],
     ["a class with a filter that becomes a struct", inClass(Int), Struct({ value: Int })]
   ])("asks for a stop for %s", (_, before, after) => {
@@ -369,6 +434,9 @@ describe("the check", () => {
       ...[["A"], ["A", "B"]].map((tags) => inClass(Union(...tags.map((tag) => Schema.TaggedStruct(tag, { one: Int })))))
     ],
     ["a new field", inClass(Int), classOf({ value: Int, more: Schema.optional(Int) })],
+    ["an optional field with an own filter", inClass(odd), classOf({ value: odd, more: Schema.optional(odd) })],
+    ["a default beside an own filter", inClass(odd), classOf({ value: odd, more: withDefault(Int) })],
+    ["a range in a struct with a filter", ...[9, 99].map((limit) => Struct({ value: upTo(limit) }).pipe(sound))],
     ["a struct without filters that becomes a class", Struct({ value: Text }), inClass(Text)]
   ])("lets %s roll", (_, before, after) => expect(verdictOf(before, after)._tag).toBe("Rolling"))
 
@@ -378,14 +446,14 @@ describe("the check", () => {
     expect([tagOf(3), tagOf(4)]).toEqual(["Stop", "Rolling"])
   })
 
-  it("lets a new version roll, except over PBFT", () => {
-    const tagOf = (options) => MachineChange.check(narrow, release(upTo(99), 2), options)._tag
-    expect([tagOf(), tagOf({ algorithm: "Pbft" })]).toEqual(["Rolling", "Stop"])
+  it("lets only a migration from the present release roll", () => {
+    const releases = [migrating(narrow, wide), migrating(wide, wide), release(upTo(99), 2)]
+    expect(releases.map((next) => MachineChange.check(narrow, next)._tag)).toEqual(["Rolling", "Stop", "Stop"])
   })
 })
 
 it("the common filters of Effect do not make a machine vote on each batch", () => {
-  const votes = (value) => declaresClassFilter(new KnownSchemas(machineOf(classOf({ value }))).text)
+  const votes = (value) => hasClassValues(machineOf(classOf({ value })))
   const all = { ...Schema }
   const checkOf = (name, limit) => edition === 3 ? all[name](limit) : all.check(all[name](limit))
   const filters = {

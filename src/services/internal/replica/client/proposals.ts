@@ -81,14 +81,13 @@ interface Members {
 
 /** What a batch tells the members that have other Schemas: the mark of the narrowest ones, and who may execute it. */
 const marksOf = <C>(layout: Layout, { declarations, hasUnmet, isCheckNeeded, state }: Members) => {
-  const inForce = () => state()?.version ?? 1
   const mark = () => {
     // this node must be able to execute its own batch
-    const declared = isCheckNeeded ? declarations().filter(([, text]) => layout.classGuard.admits(text, inForce())) : []
+    const declared = isCheckNeeded ? declarations().filter(([, text]) => layout.classGuard.admits(text)) : []
     return layout.narrowest(declared, state()) as Foreign<C> | undefined // the layout of this machine
   }
   const declared = () => declarations().map(([, text]) => text)
-  return { foreign: mark, stamp: () => layout.classGuard.stamp({ declared, hasUnmet, inForce: inForce(), mark }) }
+  return { foreign: mark, stamp: () => layout.classGuard.stamp(declared, hasUnmet) }
 }
 
 export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(

@@ -11,6 +11,7 @@
  */
 import type { Batch } from "../batch.js"
 import { type BatchOutcome, controlOf } from "../controlEntries.js"
+import { agree } from "./digests.js"
 
 /** A ballot is compared with this many later ones. After those it is void, and its member votes again if that is still needed. */
 const windowBallots = 64
@@ -39,7 +40,7 @@ export interface Signers {
 /** The index of the first batch on which two ballots differ. */
 const firstConflict = (one: Ballot, other: Ballot): number => {
   for (const { digest, index } of one.outcomes.values()) {
-    if ((other.outcomes.get(index)?.digest ?? digest) !== digest) return index
+    if (!agree(other.outcomes.get(index)?.digest ?? digest, digest)) return index
   }
   return Infinity
 }

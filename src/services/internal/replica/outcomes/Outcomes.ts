@@ -34,19 +34,14 @@ import type { BatchOutcome } from "../controlEntries.js"
 import type { Vote } from "../sequences.js"
 import { Ballots, type Signers } from "./Ballots.js"
 import type { Voters } from "./constructors.js"
+import { agree, digestOf } from "./digests.js"
 import { Guesses } from "./Guesses.js"
 import { type Decision, Tally } from "./Tally.js"
-import { failureList, mixed, Verdicts } from "./verdicts.js"
+import { failureList, Verdicts } from "./verdicts.js"
 
 /** The positions of the failed commands. A command whose result has no encoding was executed. */
 const failuresIn = ({ results }: Results<unknown>): ReadonlyArray<number> =>
   [...results.keys()].filter((i) => results[i] instanceof Thrown && !(results[i] instanceof Unreadable))
-
-const digestOf = (failed: ReadonlyArray<number>, { classKeys = 0, lost }: Verdicts): number => {
-  const ofLost = lost === 0 ? 0 : mixed(1 << 30, lost)
-  const ofKeys = classKeys === 0 ? ofLost : mixed(mixed(ofLost, 1 << 29), classKeys)
-  return failed.reduce((hash, position) => mixed(hash, position + 1), ofKeys)
-}
 
 interface Executed {
   readonly result: Results<unknown>
@@ -54,6 +49,8 @@ interface Executed {
   readonly voters?: Voters | undefined
   /** In PBFT, true if a checkpoint will confirm the execution before anybody sees it. It may then follow the vote of a liar. */
   readonly isGuess?: boolean
+  /** The measure of `digests.ts`. */
+  readonly values?: number | undefined
 }
 
 const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
@@ -61,7 +58,7 @@ const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
   const failed = failuresIn(applied.result)
   return {
     applied,
-    digest: digestOf(failed, verdicts),
+    digest: digestOf(failed, verdicts, applied.values),
     refused: applied.voters !== undefined ? failureList(failed) : verdicts.refusals(failed)
   }
 }
@@ -231,7 +228,7 @@ export class Outcomes {
     // without a reason of its own a node ignores the record, because one faulty node may have decided it while nobody else voted
     if (plain !== undefined && plain.voters === undefined && plain.isGuess !== true) return plain
     const own = outcomeOf(() => plain ?? apply(), new Verdicts(this.port.signers === undefined ? "list" : "decide"))
-    const isRight = recorded?.some(({ digest }) => digest === own.digest) ?? true
+    const isRight = recorded?.some(({ digest }) => agree(digest, own.digest)) ?? true
     const mayFollow = this.port.signers === undefined || own.applied.isGuess === true
     const followed = isRight ? own : mayFollow ? this.follow(index, recorded![0]!, apply) : undefined
     const isHeld = (isVoting || own.applied.voters !== undefined) && before !== undefined
@@ -274,7 +271,7 @@ export class Outcomes {
   private follow<A extends Executed>(index: number, { digest, refused, voter }: Decision, apply: () => A) {
     if (refused === undefined) return undefined
     const followed = outcomeOf(apply, new Verdicts({ imposed: new Set(refused) }))
-    if (followed.digest !== digest) return undefined
+    if (!agree(followed.digest, digest)) return undefined
     if (!this.hasWarned && this.port.signers === undefined) {
       const cause = ", so a filter of the Schemas was widened or removed, or has changed under its identifier"
       this.port.warn(
@@ -295,7 +292,7 @@ export class Outcomes {
       if (this.isOverruled) return true
       batch.tally.add(ballot)
       const [decided] = batch.tally.decided
-      if (decided !== undefined && decided.digest !== batch.digest) this.giveWay(batch, decided)
+      if (decided !== undefined && !agree(decided.digest, batch.digest)) this.giveWay(batch, decided)
       return decided === undefined || this.isOverruled
     })
   }

@@ -6,6 +6,7 @@
  */
 import type { Outcome } from "../controlEntries.js"
 import type { Ballot } from "./Ballots.js"
+import { agree } from "./digests.js"
 
 /** An outcome that has had its quorum. `voter` has completed that. */
 export interface Decision extends Outcome {
@@ -23,8 +24,9 @@ export class Tally {
     const outcome = ballot.outcomes.get(this.index)
     if (outcome === undefined || ballot.validThrough < this.index) return
     this.ballots.set(ballot.voter, ballot)
-    const isNew = !this.decided.some(({ digest }) => digest === outcome.digest)
-    if (isNew && this.countOf(outcome.digest) >= ballot.quorum) this.decided.push({ ...outcome, voter: ballot.voter })
+    const digests = this.agreeing(outcome.digest)
+    if (digests.length < ballot.quorum || this.decided.some(({ digest }) => agree(digest, outcome.digest))) return
+    this.decided.push({ ...outcome, digest: Math.max(...digests), voter: ballot.voter }) // the one that covers most
   }
 
   private get votes() {
@@ -33,8 +35,8 @@ export class Tally {
       .map(({ outcomes, quorum, voter }) => ({ voter, quorum, digest: outcomes.get(index)!.digest })) // see `add`
   }
 
-  private countOf(digest: number): number {
-    return this.votes.filter((one) => one.digest === digest).length
+  private agreeing(digest: number): ReadonlyArray<number> {
+    return this.votes.map((one) => one.digest).filter((one) => agree(one, digest))
   }
 
   /** True if the member has a valid vote for this digest, and has not asked for a larger quorum. */
@@ -48,12 +50,12 @@ export class Tally {
 
   /** The members that have voted for another digest. */
   opponentsOf(digest: number): ReadonlyArray<string> {
-    return this.votes.filter((one) => one.digest !== digest).map(({ voter }) => voter)
+    return this.votes.filter((one) => !agree(one.digest, digest)).map(({ voter }) => voter)
   }
 
   /** The members whose digests have the most votes, by name. */
   get leaders(): ReadonlyArray<string> {
-    const most = Math.max(...this.votes.map(({ digest }) => this.countOf(digest)))
-    return this.votes.filter(({ digest }) => this.countOf(digest) === most).map(({ voter }) => voter).toSorted()
+    const most = Math.max(...this.votes.map(({ digest }) => this.agreeing(digest).length))
+    return this.votes.filter(({ digest }) => this.agreeing(digest).length === most).map(({ voter }) => voter).toSorted()
   }
 }

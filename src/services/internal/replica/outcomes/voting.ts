@@ -6,8 +6,8 @@
 import * as Either from "effect/Either"
 import {
   hasDescribedKeyFilter,
-  hasOwnFilterInClass,
-  mayHaveKeyFilter
+  mayHaveKeyFilter,
+  mayHaveOwnFilterInClass
 } from "../../../../codec/description/ownFilters.js"
 import type { Batch } from "../batch.js"
 import { controlOf } from "../controlEntries.js"
@@ -36,13 +36,10 @@ const statesIn = (text: string): ReadonlyArray<string> => {
 export const declaresKeyFilter = (text: string): boolean =>
   statesIn(text).some((one) => hasDescribedKeyFilter(nodeOf(one)))
 
-/** True if a class in the state or the result of this text has a filter of the application. */
-export const declaresClassFilter = (text: string): boolean =>
-  [...statesIn(text), parse(text).result].some((one) => one !== null && hasOwnFilterInClass(nodeOf(one)))
-
 /** False if the release of this text has certainly no filter for which it votes. */
 export const mayRecordOutcomes = (text: string): boolean =>
-  statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one))) || declaresClassFilter(text)
+  statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one))) ||
+  [...statesIn(text), parse(text).result].some((one) => one !== null && mayHaveOwnFilterInClass(nodeOf(one)))
 
 /** Returns a function that tells whether a member with a declaration has a filter on keys that this release lacks. */
 export const needsVoteWith = (own: string): (declaration: string) => boolean => {

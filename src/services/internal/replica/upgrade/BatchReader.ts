@@ -8,6 +8,7 @@
  */
 import * as Either from "effect/Either"
 import { hasClassFilter } from "../../../../codec/conformance/classKeys.js"
+import type { ClassEdit } from "../../../../codec/translation/classChecks.js"
 import { type Codec, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
@@ -120,6 +121,10 @@ export class BatchReader<S, C, R> {
     return this.statesUnder(declaration)?.at(version)?.constructors
   }
 
+  classEditsUnder(declaration: string): ReadonlyArray<ClassEdit> {
+    return this.statesUnder(declaration)?.classEdits ?? []
+  }
+
   private isNarrower(one: string, other: string, version: number): boolean {
     return one !== other && cached(this.narrowings, `${version} ${one} ${other}`, () => {
       const [a, b] = [parse(one), parse(other)]
@@ -139,6 +144,10 @@ export class BatchReader<S, C, R> {
       const result = isInMemory && theirs.result !== this.known.own.result ? theirs.result : null
       const ofResults = this.isSigned ? compareStates(result, this.machine.result) : undefined
       const firstWithResult = theirs.migrations.at(-1)?.[0] ?? 1
+      // the other release stops at a migration that it lacks, so its classes do not matter from there on
+      const isLacked = ([at]: readonly [number, unknown]) =>
+        at > theirs.minVersion && !theirs.migrations.some(([version]) => version === at)
+      const end = this.known.own.migrations.find(isLacked)?.[0] ?? Infinity
       const stages = versions.toSorted((a, b) => a - b).map((version) => {
         const description = partOf(theirs, version)
         const isOwn = description === partOf(this.known.own, version)
@@ -147,10 +156,11 @@ export class BatchReader<S, C, R> {
           state: isOwn || !isInMemory ? null : description,
           result: version < firstWithResult ? null : result
         }
+        const constructors = compareConstructors(others, { state, result: ownResult })
         const types = {
           state: isOwn ? undefined : compareStates(description, state),
           result: ofResults,
-          constructors: compareConstructors(others, { state, result: ownResult })
+          constructors: constructors && version >= end ? { ...constructors, classEdits: [] } : constructors
         }
         return {
           version,
@@ -163,6 +173,8 @@ export class BatchReader<S, C, R> {
       const hasResultCheck = stages.some(({ other }) => other?.constructors !== undefined)
       const lacksClassFilter = stages.some(({ isUnfiltered }) => isUnfiltered)
       const isSame = minVersion === this.known.own.minVersion && stages.every(({ other }) => other === undefined)
+      const at = (inForce: number) => stages.findLast(({ version }) => version <= inForce)?.other
+      const lastShared = this.isSigned ? 1 : Math.min(end - 1, this.machine.version ?? 1)
       return isSame && !lacksClassFilter ?
         undefined :
         {
@@ -173,7 +185,8 @@ export class BatchReader<S, C, R> {
             command: null,
             result: isInMemory && (this.isSigned || hasResultCheck) ? theirs.result : null
           }),
-          at: (inForce) => stages.findLast(({ version }) => version <= inForce)?.other
+          at,
+          classEdits: at(lastShared)?.constructors?.classEdits ?? []
         }
     })
   }

@@ -3,7 +3,8 @@
  *
  * `apply` calls those constructors, so such an edit changes `apply`. The votes of `../outcomes/constructors.ts` see that only if
  * `apply` lets the error through. If it catches the error, both releases report a success, and their states differ. So the edit needs
- * a new version, which makes `apply` responsible for the old behaviour, or a clean stop of all nodes, or the word of an operator.
+ * a migration, which keeps the earlier classes until its version is in force, or a clean stop of all nodes, or the word of an operator.
+ * A higher version alone is not enough: its `apply` imitates one earlier release, and nothing says which.
  *
  * | a node | is refused by |
  * |---|---|
@@ -12,29 +13,27 @@
  * | meets a command of the other release | `assertExecutable` |
  * | gets a new release after a kill | `assertReplayable`. PBFT has only this, because a liar can name any release in a batch |
  *
- * Nodes that still run the earlier release have neither the token nor the version. So the stamp of each batch (`../sequences.ts`)
- * either allows all releases to execute it, or has the highest version of its proposer.
+ * Nodes that still run the earlier release lack the token. So a node that has it gives its batches a stamp (`../sequences.ts`), which
+ * allows all releases to execute them.
  *
  * @internal
  */
 import { weightOf } from "../../../../codec/conformance/keyLosses.js"
-import { type ClassEdit, classEditsOf } from "../../../../codec/translation/classChecks.js"
+import { type ClassEdit, classEditsOf, type FilteredClasses } from "../../../../codec/translation/classChecks.js"
 import { edition } from "../../../../edition/Schemas.js"
 import { CodecError } from "../../../../network/Codec.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import type { Foreign, OtherConstructors } from "../batch.js"
-import { versionIn } from "../divergence/messages.js"
+import type { OtherConstructors } from "../batch.js"
 import type { Logged } from "../recovery.js"
-import { stampAt, stamps } from "../sequences.js"
-import { parse } from "./descriptions.js"
+import { stampAt } from "../sequences.js"
 import { relationOf, type Stored } from "./edits.js"
 
 /** The edits between two releases, in both directions, so that a node which goes back finds the same ones. */
-export const classEditsBetween = (one: Stored, other: Stored): ReadonlyArray<ClassEdit> => [
-  ...classEditsOf(relationOf(one, other)),
-  ...classEditsOf(relationOf(other, one))
-]
+export const classEditsBetween = (one: Stored, other: Stored, filtered: FilteredClasses): ReadonlyArray<ClassEdit> => {
+  const all = [relationOf(one, other), relationOf(other, one)].flatMap((relation) => classEditsOf(relation, filtered))
+  return [...new Map(all.map((edit) => [edit.message, edit])).values()]
+}
 
 /** It names the edits, so a token that stays in the environment accepts no other ones. */
 const tokenOf = (machine: string, edits: ReadonlyArray<ClassEdit>): string => {
@@ -43,43 +42,27 @@ const tokenOf = (machine: string, edits: ReadonlyArray<ClassEdit>): string => {
 }
 
 /** Says why these edits matter, and how to deploy them. */
-export const classAdvice = (machine: string, edits: ReadonlyArray<ClassEdit>, isSigned: boolean): string => {
-  const byVersion = isSigned
-    ? ""
-    : ", or raise `version` and let `apply` behave as before while the lower one is in force"
-  return "The constructor of a class runs in `apply`, so the two releases could execute a command in different ways. " +
-    `Stop all nodes cleanly before you start them with the other release${byVersion}. Only if \`apply\` never catches ` +
-    "the error of a constructor and tests no value with these Schemas, and callers send none of the new values until " +
-    "all nodes have the release, you can instead start the nodes with " +
-    `${acceptance}=${tokenOf(machine, edits)} (after a comma, if it has another token already)`
-}
+export const classAdvice = (machine: string, edits: ReadonlyArray<ClassEdit>, isSigned: boolean): string =>
+  "The constructor of a class runs in `apply`, so the two releases could execute a command in different ways. " +
+  `Stop all nodes cleanly before you start them with the other release${
+    isSigned ? "" : ", or declare a `migration` from the release that the nodes have now"
+  }. Only if both releases execute each command of the deploy in the same way, for example because callers send none ` +
+  "of the new values, you can instead start the nodes with " +
+  `${acceptance}=${tokenOf(machine, edits)} (after a comma, if it has another token already)`
 
 /** The stamp of a batch that a release with other classes may execute too. */
-const forAll = stamps - 1
-
-/** Stamps repeat, so two versions may have the same one. */
-const stampOf = (version: number): number => (version - 1) % forAll
+const forAll = 1
 
 interface Port {
   readonly machine: string
-  /** The highest version of this release. */
-  readonly version: number
   readonly isSigned: boolean
   /** The releases that the data of this node have had. */
   readonly texts: () => ReadonlyArray<string>
   /** Those that this release has replaced in its journal. */
   readonly predecessors: () => ReadonlyArray<string>
   readonly warn: (warning: string) => void
-  readonly constructorsUnder: (text: string, version: number) => OtherConstructors | undefined
-}
-
-interface Proposing {
-  readonly inForce: number
-  /** The declarations of the members with other Schemas. */
-  readonly declared: () => ReadonlyArray<string>
-  /** True if a member has not connected yet. */
-  readonly hasUnmet: () => boolean
-  readonly mark: () => Pick<Foreign<unknown>, "typesAt"> | undefined
+  /** The edits between this release and that of a text. */
+  readonly editsUnder: (text: string) => ReadonlyArray<ClassEdit>
 }
 
 export class ClassGuard {
@@ -97,16 +80,16 @@ export class ClassGuard {
     this.gone = members
   }
 
-  /** True if the release of this text has other class constructors than the highest version of this one. */
+  /** True if the release of this text has other class constructors than this one. */
   differsFrom(text: string): boolean {
-    return (this.under(text)?.classEdits.length ?? 0) > 0
+    return this.port.editsUnder(text).length > 0
   }
 
-  /** Why a node that starts must not join a member with this declaration. Of two versions, the higher one has the old behaviour too. */
+  /** Why a node that starts must not join a member with this declaration. */
   refusalAt(member: string, declaration: string): string | undefined {
-    const { isSigned, version } = this.port
-    if (this.gone.has(member) || (!isSigned && versionIn(declaration) !== version)) return undefined
-    return this.refusalOf(`${member} runs a release whose classes accept other values`, this.under(declaration))
+    if (this.gone.has(member)) return undefined
+    const problem = `${member} runs a release whose classes accept other values`
+    return this.refusalOf(problem, this.port.editsUnder(declaration), `the release of ${member}`)
   }
 
   /**
@@ -114,8 +97,7 @@ export class ClassGuard {
    * release. Any other member with other classes has passed its gate, and so has a token.
    */
   shuns(member: string, declaration: string | undefined): boolean {
-    const { machine, predecessors, warn } = this.port
-    const editsUnder = (text: string) => this.under(text)?.classEdits ?? []
+    const { editsUnder, machine, predecessors, warn } = this.port
     this.pastEdits ??= predecessors().filter((text) => this.differsFrom(text)).map((text) =>
       tokenOf(machine, editsUnder(text))
     )
@@ -126,81 +108,54 @@ export class ClassGuard {
     return true
   }
 
-  /** The stamp for the next batch of this node. */
-  stamp({ declared, hasUnmet, inForce, mark }: Proposing): number {
-    const { texts, version } = this.port
-    const isAccepted = (text: string) => this.differsFrom(text) && this.isAccepted(this.under(text))
-    const mayAccept = this.tokens.length > 0 || edition === 4
-    if (mayAccept && [...declared(), ...hasUnmet() ? texts() : []].some(isAccepted)) return forAll
-    if (this.hasStampOf(inForce)) return forAll
-    // a batch with the mark of a narrower member counts as one of that member
-    return stampOf(inForce < version && mark()?.typesAt?.(inForce)?.constructors !== undefined ? inForce : version)
+  /** The stamp for the next batch. `declared` are the releases of the members, and `hasUnmet` is true if one has not connected. */
+  stamp(declared: () => ReadonlyArray<string>, hasUnmet: () => boolean): number {
+    if (this.tokens.length === 0 && edition !== 4) return 0
+    const others = [...declared(), ...hasUnmet() ? this.port.texts() : []]
+    return others.some((text) => this.differsFrom(text) && this.admits(text)) ? forAll : 0
   }
 
-  /** True if this release may execute the same commands as that of this text, while a version is in force. */
-  admits(text: string, inForce: number): boolean {
-    return inForce < this.port.version || this.isAccepted(this.under(text))
+  /** True if this release may execute the same commands as that of this text. */
+  admits(text: string): boolean {
+    return this.isAccepted(this.port.editsUnder(text))
   }
 
   /** Throws `NodeHalted` if this release must not execute a batch of a release with these constructors. */
-  assertExecutable(
-    index: number,
-    sequence: number,
-    inForce: number,
-    constructors: OtherConstructors | undefined
-  ): void {
-    const { isSigned, machine, version } = this.port
-    if (constructors === undefined || isSigned || this.hasStampOf(inForce)) return
-    // of two versions, the higher one has the old behaviour too. Synod 0.4.0 makes no stamps
-    if ((stampAt(sequence) ?? stampOf(inForce)) !== stampOf(version)) return
-    const refusal = this.refusalOf(`the commands at log index ${index} ${unfinished}`, constructors)
+  assertExecutable(index: number, sequence: number, constructors: OtherConstructors | undefined): void {
+    const { isSigned, machine } = this.port
+    if (constructors === undefined || isSigned || stampAt(sequence) === forAll) return
+    const problem = `the commands at log index ${index} ${unfinished}`
+    const refusal = this.refusalOf(problem, constructors.classEdits, "the release that has the other Schema")
     if (refusal !== undefined) throw new NodeHalted({ detail: `machine ${machine}: ${refusal}` })
   }
 
-  /**
-   * Throws `CodecError` if this release must not execute the commands that the release `previous` has left. A higher version is no
-   * excuse: its `apply` imitates the release before it, and a node that was down may have missed that one.
-   */
+  /** Throws `CodecError` if this release must not execute the commands that the release `previous` has left. */
   assertReplayable(previous: string): void {
-    const version = parse(previous).migrations.at(-1)?.[0] ?? 1
     const problem = `the last commands of this node ${unfinished}, as after a kill`
-    const reason = this.refusalOf(problem, this.port.constructorsUnder(previous, version))
+    const reason = this.refusalOf(problem, this.port.editsUnder(previous), "the release that it had before")
     if (reason !== undefined) throw new CodecError({ reason, offset: -1 })
   }
 
   /** Cuts the commands of other classes from a log, as far as a snapshot covers them. A member that is behind then gets the snapshot. */
-  withoutCovered<L extends Logged["log"]>(log: L, covered: number): L {
-    const { texts, version } = this.port
-    if (!texts().some((text) => this.differsFrom(text))) return log
+  withoutCovered<L extends Logged["log"]>(log: L, covered: number, versions: ReadonlyArray<number>): L {
+    if (!this.port.texts().some((text) => this.differsFrom(text))) return log
     for (let index = Math.min(covered, log.last); index > log.floor; index--) {
-      const edits = log.at(index)?.command?.foreign?.typesAt?.(version)?.constructors?.classEdits ?? []
-      if (edits.length > 0) return log.compactTo(index) as L // a log keeps its type
+      const typesAt = log.at(index)?.command?.foreign?.typesAt
+      const isOther = versions.some((version) => (typesAt?.(version)?.constructors?.classEdits.length ?? 0) > 0)
+      if (isOther) return log.compactTo(index) as L // a log keeps its type
     }
     return log
   }
 
-  /** True if a lower version is in force, and stamps cannot tell it from that of this release. */
-  private hasStampOf(inForce: number): boolean {
-    return inForce < this.port.version && stampOf(inForce) === stampOf(this.port.version)
-  }
-
-  private under(text: string): OtherConstructors | undefined {
-    const { constructorsUnder, isSigned, version } = this.port
-    return constructorsUnder(text, isSigned ? 1 : version)
-  }
-
-  private isAccepted(constructors: OtherConstructors | undefined): boolean {
-    const edits = constructors?.classEdits ?? []
+  private isAccepted(edits: ReadonlyArray<ClassEdit>): boolean {
     return edits.every(({ kind }) => kind === "date" && edition === 4) ||
       this.tokens.includes(tokenOf(this.port.machine, edits))
   }
 
-  private refusalOf(problem: string, constructors: OtherConstructors | undefined): string | undefined {
-    if (constructors === undefined || this.isAccepted(constructors)) return undefined
-    const [{ isSigned, machine }, edits] = [this.port, constructors.classEdits]
-    return `${problem}. ${edits[0]!.message} Nothing was lost: give this node the release that has the other Schema. ${
-      classAdvice(machine, edits, isSigned)
-    }`
+  private refusalOf(problem: string, edits: ReadonlyArray<ClassEdit>, release: string): string | undefined {
+    if (this.isAccepted(edits)) return undefined
+    const advice = classAdvice(this.port.machine, edits, this.port.isSigned)
+    return `${problem}. ${edits[0]!.message} Nothing was lost: give this node ${release}. ${advice}`
   }
 }
 

@@ -37,7 +37,8 @@ export class DropGate<P extends Vocabulary> {
   refuses(from: NodeId): boolean {
     if (from === this.node) return false
     if (this.isAdmitted && this.layout.classGuard.shuns(from, this.declarationOf(from))) return true
-    if (this.layout.dropping.length === 0) return !this.isAdmitted && this.meetsBranch(from)
+    if (!this.isAdmitted && this.meetsBranch(from)) return true
+    if (this.layout.dropping.length === 0) return false
     if (this.host.protocolState() === undefined) return true
     const lost = this.lostAt(from) ?? []
     if (lost.length === 0) return this.awaited().length > 0

@@ -10,6 +10,7 @@ import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
 import { type Voters, votersFor } from "../outcomes/constructors.js"
+import { measureOf } from "../outcomes/digests.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
 import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
@@ -20,10 +21,10 @@ import { beginning } from "./firstVersion.js"
 import type { InitialState } from "./InitialState.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout } from "./layout.js"
-import { assertConstructible, gainsClass } from "./newClasses.js"
 import { type SchemaTags, unreadableCheckpoint } from "./SchemaTags.js"
 import { applyOfStages } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
+import { assertFits } from "./storedValues.js"
 
 /** What the data of a node have recorded about their machine. */
 interface Written<S, C, R> extends Layout {
@@ -41,6 +42,12 @@ interface Options {
   readonly images?: PagedImages
   /** Set for an execution apart from the replica, whose states no caller sees. */
   readonly apart?: Outcomes
+}
+
+/** What an execution may ask of `Outcomes`. */
+interface Asked {
+  readonly voters: Voters | undefined
+  readonly isGuess: boolean
 }
 
 /** The state before the first entry of the log. */
@@ -69,9 +76,8 @@ const checkpointCheckOf = <S, C, R>(written: Written<S, C, R>): (state: S) => vo
   return (state) => {
     const { known, machine, previous } = written
     const before = isDue && previous !== undefined ? parse(previous).state : null
-    if (before !== null && known.own.state !== null && gainsClass(before, known.own.state)) {
-      assertConstructible(encodeSync(machine.state, state), machine.state, machine.state)
-    }
+    const { state: codec } = machine
+    assertFits(before, known.own.state, codec, true, () => [encodeSync(codec, state), codec])
     isDue = false
   }
 }
@@ -89,6 +95,7 @@ export const executorOf = <S, C, R>(
   const [{ minVersion }, outcomes] = [known.own, apart ?? written.outcomes]
   // `apply` may change a state without a check in place, and readers could then not get the earlier one
   const mayAskForVotes = isChecked(machine.state)
+  const measure = outcomes.port.votesAlways ? measureOf(machine) : undefined
   const assertFirstCheckpoint = checkpointCheckOf(written)
   const applyTagged = (
     tags: SchemaTags<S, C, R>,
@@ -115,14 +122,14 @@ export const executorOf = <S, C, R>(
       const before = beginning(machine, given, batch)
       // a shared log may have no snapshot
       if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
-      const execute = (): ReturnType<typeof apply> & { readonly voters?: Voters | undefined } =>
+      const execute = (): ReturnType<typeof apply> & Partial<Asked> =>
         schemaTags === undefined
           ? apply(before, batch, index, series, sequence)
           : applyTagged(schemaTags, before, batch, index ?? 0, series, sequence ?? 0)
       if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
       const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
       const constructors = foreign?.typesAt?.(before.version)?.constructors
-      if (batch.size > 0) written.classGuard.assertExecutable(at, sequence ?? 0, before.version, constructors)
+      if (batch.size > 0) written.classGuard.assertExecutable(at, sequence ?? 0, constructors)
       if (!hasOutcome(batch, sequence ?? 0)) return execute()
       const vote = voteAt(sequence ?? 0)
       if (vote === "skipped") {
@@ -135,7 +142,12 @@ export const executorOf = <S, C, R>(
         })
       }
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
-      return outcomes.execute(at, vote, apart === undefined ? before : undefined, execute)
+      return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
+        const applied = execute()
+        const hasOtherClasses = applied.isGuess === true || (constructors?.classEdits.length ?? 0) > 0
+        if (measure === undefined || batch.size === 0 || hasOtherClasses) return applied
+        return { ...applied, values: measure(before, applied.state.state, applied.result) }
+      })
     },
     decode: (bytes) => {
       const image = isSigned && known.hasOthers ? ofCheckpoint(() => own.decode(bytes)) : own.decode(bytes)

@@ -24,8 +24,8 @@ import { Advised, type Batch, executable, type Foreign, type Results, resultsCod
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
+import { hasClassValues } from "../outcomes/digests.js"
 import { Outcomes } from "../outcomes/Outcomes.js"
-import { declaresClassFilter } from "../outcomes/voting.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
 import { type Decode, isReference, type PagedImages, type Reference } from "../snapshot/pagedImages.js"
 import { BatchReader } from "./BatchReader.js"
@@ -49,13 +49,13 @@ import { InitialState } from "./InitialState.js"
 import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
-import { assertConstructible, gainsClass } from "./newClasses.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { SchemaTags } from "./SchemaTags.js"
 import { versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
+import { assertFits } from "./storedValues.js"
 
 type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
 
@@ -106,20 +106,19 @@ export class SchemaReader<S, C, R> implements Layout {
     this.diskResults = new DiskResults(machine, this.known)
     this.classGuard = new ClassGuard({
       machine: machine.name,
-      version: machine.version ?? 1,
       isSigned: this.isSigned,
       texts: () => this.texts,
       predecessors: () =>
         isOnSharedLog ? [] : [...this.texts.slice(0, this.texts.indexOf(this.text)), this.saved ?? this.text],
       warn: (warning) => this.kept.warn(warning),
-      constructorsUnder: (text, version) => this.reader.constructorsUnder(text, version)
+      editsUnder: (text) => this.reader.classEditsUnder(text)
     })
     const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
     const isFiltered = machine.isInitialFixed !== true && states.some(hasKeyFilter)
     this.outcomes = new Outcomes({
       machine: machine.name,
       hasKeyFilter: isFiltered,
-      votesAlways: isFiltered || (machine.isInitialFixed !== true && declaresClassFilter(this.text)),
+      votesAlways: isFiltered || (machine.isInitialFixed !== true && hasClassValues(machine)),
       isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
       signers,
@@ -372,7 +371,8 @@ export class SchemaReader<S, C, R> implements Layout {
     // a blank member gets the snapshot, and not the whole log, which it would apply to its own initial state, or
     // without a migration that was removed
     const rest = (initial.isFixed && this.known.own.minVersion === 1) || log.floor > 0 ? log : log.compactTo(1)
-    const kept = this.classGuard.withoutCovered(rest, snapshot.index)
+    const versions = [1, ...this.known.own.migrations.map(([version]) => version)]
+    const kept = this.classGuard.withoutCovered(rest, snapshot.index, versions)
     return withReadableLog({ ...durable, log: kept, snapshot: { ...snapshot, data } })
   }
 
@@ -427,14 +427,10 @@ export class SchemaReader<S, C, R> implements Layout {
       if (this.known.history.length === 0) this.learn([text])
       return image
     }
-    const own = partOf(this.known.own, version)
-    if (written !== null && own !== null && gainsClass(written, own)) {
-      assertConstructible(
-        read(bytesUnder(written, machine.state)).state.state,
-        readerOf("state", written, machine.state, true),
-        machine.state
-      )
-    }
+    assertFits(written, partOf(this.known.own, version), machine.state, false, (description) => [
+      read(bytesUnder(description, machine.state)).state.state,
+      readerOf("state", description, machine.state, true)
+    ])
     if (result === this.machine.result && whole === machine.state) return undefined
     if (isConverted(written, machine.state)) this.converted(0)
     if (written === null) return read(whole)

@@ -13,7 +13,9 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import { filteredClassesOf } from "../../../../codec/conformance/classValues.js"
 import { narrowing } from "../../../../codec/conformance/narrowing.js"
+import type { ClassEdit } from "../../../../codec/translation/classChecks.js"
 import { editedSideOf, readEdited } from "../../../../codec/translation/declared.js"
 import { withEdits } from "../../../../codec/translation/edits.js"
 import type { Codec } from "../../../../network/Codec.js"
@@ -21,8 +23,8 @@ import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { OtherConstructors, OtherState, OtherTypes } from "../batch.js"
 import { classEditsBetween } from "./ClassGuard.js"
 import { widenedIn } from "./edits.js"
-import { gainsClass } from "./newClasses.js"
 import { describe, isSameDescription } from "./otherSchema.js"
+import { gainsClass } from "./storedValues.js"
 
 /** The Schema of the state in each version, as another release has it. */
 export interface StateTypes {
@@ -32,6 +34,8 @@ export interface StateTypes {
   /** See `Foreign.lacksClassFilter`. */
   readonly lacksClassFilter: boolean
   readonly at: (version: number) => OtherTypes | undefined
+  /** The edits of classes in the last version that both releases have. */
+  readonly classEdits: ReadonlyArray<ClassEdit>
 }
 
 type Side<A> = Codec<A> | string
@@ -67,7 +71,7 @@ export const compareConstructors = <S, R>(
     return [{
       areStricter: isWidened(text, codec) || gainsClass(description, text),
       areLooser: isWidened(codec, text) || gainsClass(text, description),
-      classEdits: classEditsBetween(text, description)
+      classEdits: classEditsBetween(text, description, filteredClassesOf(own.state, own.result))
     }]
   }
   const parts = [...compare(theirs.state, own.state), ...compare(theirs.result, own.result)]

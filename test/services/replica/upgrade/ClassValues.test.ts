@@ -1,0 +1,125 @@
+/** The code of a filter in a class changes under its identifier, and `apply` catches the error of the constructor. */
+import { BigDecimal, Effect, Either, HashMap, Schema } from "effect"
+import { Codec, ReplicatedStateMachine } from "synod"
+import { valueChangeOf } from "synod/codec/conformance/conformance"
+import { nothing } from "synod/codec/conformance/Walk"
+import { describe, expect, it } from "vitest"
+import { otherOutcome } from "./keyFilters.js"
+import { foundations, refusalOf, storyOn } from "./mixedClusters.js"
+
+const allowed = (test) => Schema.filter(test, { identifier: "Allowed" })
+const classOf = (fields) => class Entry extends Schema.Class<Entry>("Entry")(fields) {}
+
+/** Each takes the largest amount and further fields. It returns the Schemas, and a step that throws for a larger amount. */
+const places = {
+  "a field": (limit, more) => {
+    const Entry = classOf({ amount: Schema.Int.pipe(allowed((amount) => amount <= limit)), ...more })
+    return { state: Schema.Array(Entry), step: (all, amount) => [[...all, new Entry({ amount })], undefined] }
+  },
+  "a whole class": (limit, more) => {
+    const Entry = classOf(Schema.Struct({ amount: Schema.Int, ...more }).pipe(allowed(({ amount }) => amount <= limit)))
+    return { state: Schema.Array(Entry), step: (_, amount) => [[new Entry({ amount })], undefined] }
+  },
+  "the result": (limit, more) => {
+    const Receipt = classOf({ amount: Schema.Int.pipe(allowed((amount) => amount <= limit)) })
+    return {
+      state: Schema.Array(Schema.Struct({ amount: Schema.Int, ...more })),
+      result: Schema.UndefinedOr(Receipt),
+      step: (all, amount) => [[...all, { amount }], new Receipt({ amount })]
+    }
+  }
+}
+
+const release = (place, limit, more = {}) => {
+  const { result = Schema.Undefined, state, step } = place(limit, more)
+  return ReplicatedStateMachine.machine("book", {
+    command: Schema.String,
+    result,
+    state,
+    initial: [],
+    apply: (all, text) => Either.getOrElse(Either.try(() => step(all, Number(text) || 1)), () => [all, undefined])
+  })
+}
+
+const note = { note: Schema.optional(Schema.String) }
+const lastAt = ({ at }, some) =>
+  Effect.forEach(some, (node) => at(node).read((all) => all.at(-1).amount, { timeout: 60_000 }))
+
+for (const [foundation, { members }] of Object.entries(foundations)) {
+  const story = storyOn(foundation)
+  // PBFT allows no new field
+  const more = foundation === "PBFT" ? {} : note
+
+  for (const [name, place] of Object.entries(places)) {
+    story(`a narrower filter on ${name} loses no acknowledged value after a kill`, function*(nodes) {
+      yield* nodes.startAll(() => release(place, 99))
+      yield* Effect.zipRight(nodes.at("a").propose("50"), Effect.sleep(500))
+      yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
+      yield* nodes.newNetwork ?? Effect.void
+      const next = release(place, 9, more)
+      const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, next), { concurrency: 4 })
+      expect(refusals.join()).toContain(otherOutcome)
+      yield* Effect.forEach(members, nodes.stop)
+      yield* Effect.forEach(members, (node) => nodes.start(node, release(place, 99, more)))
+      expect(yield* lastAt(nodes, members)).toEqual(members.map(() => 50))
+    })
+  }
+
+  for (const [limit, next] of [[99, 9], [9, 99]]) {
+    story(`a member whose filter allows ${next} instead of ${limit} stops before it differs`, function*(nodes) {
+      const place = places["a field"]
+      yield* nodes.startAll(() => release(place, limit))
+      yield* Effect.zipRight(nodes.restart("c", release(place, next)), Effect.sleep(1_000))
+      yield* nodes.at("a").propose("50")
+      expect(Object.keys(yield* nodes.stopped)).toEqual(["c"])
+      yield* nodes.restart("c", release(place, limit))
+      expect(yield* lastAt(nodes, members)).toEqual(members.map(() => limit === 99 ? 50 : 1))
+    })
+  }
+
+  story("an unchanged filter lets another edit roll under load", function*(nodes) {
+    const place = places["a whole class"]
+    yield* nodes.startAll(() => release(place, 9))
+    let count = 0
+    const load = Effect.suspend(() => Effect.exit(nodes.at("a").propose(String(count++ % 20))))
+    yield* Effect.raceFirst(nodes.deploy(release(place, 9, more)), Effect.forever(Effect.delay(load, 100)))
+    yield* nodes.at("a").propose("7")
+    expect([yield* nodes.stopped, yield* lastAt(nodes, members)]).toEqual([{}, members.map(() => 7)])
+  })
+}
+
+describe("the measure of the filtered values", () => {
+  const any = allowed(() => true)
+  const amount = Schema.Number.pipe(any)
+  const kinds = {
+    numbers: [Schema.Array(amount), (all) => all],
+    "a list": [Schema.Array(Schema.Number).pipe(any), (all) => all],
+    structs: [Schema.Array(Schema.Struct({ amount })), (all) => all.map((one) => ({ amount: one }))],
+    "a HashMap": [Schema.HashMap({ key: Schema.Int, value: amount }), (all) => HashMap.fromIterable(all.entries())],
+    "a record": [Schema.Record({ key: Schema.String, value: amount }), (all) => ({ ...all })],
+    dates: [Schema.Array(Schema.Date.pipe(any)), (all) => all.map((one) => new Date(one))],
+    decimals: [Schema.Array(Schema.BigDecimal.pipe(any)), (all) => all.map((one) => BigDecimal.make(BigInt(one), 2))],
+    "plain data": [Schema.Unknown.pipe(any), (all) => ({ all })]
+  }
+
+  it.each(Object.entries(kinds))("sees each change of %s, whatever the states share", (_, [value, make]) => {
+    const Entry = classOf({ value })
+    const codec = Codec.fromSchema(Entry)
+    const states = [[], [5], [50], [5, 5], [5, 7], [3, 5, 7]].map((all) => new Entry({ value: make(all) }))
+    const sums = states.map((state) => valueChangeOf(codec, state, nothing))
+    expect(new Set(sums).size).toBe(states.length)
+    for (const [i, before] of states.entries()) {
+      const copy = codec.decode(new Codec.Reader(Codec.encodeSync(codec, before)))
+      for (const one of [before, copy]) {
+        expect(states.map((after) => valueChangeOf(codec, after, one))).toEqual(sums.map((sum) => sum - sums[i]))
+      }
+    }
+  })
+
+  it("leaves out the values that no filter in a class checks", () => {
+    const Entry = classOf({ amount, count: Schema.Int })
+    const codec = Codec.fromSchema(Schema.Struct({ entry: Entry, beside: amount }))
+    const [before, after] = [1, 2].map((count) => ({ entry: new Entry({ amount: 5, count }), beside: count }))
+    expect(valueChangeOf(codec, after, before)).toBe(0)
+  })
+})
