@@ -3,7 +3,7 @@
  * A wider type, such as a new literal, does not count: the compiler keeps code that has the narrower type from passing the new values.
  */
 import { isOwnFilter } from "../description/ownFilters.js"
-import { type Place, placesIn } from "../description/places.js"
+import { placesIn } from "../description/places.js"
 import { type Described, follow, type Rule } from "../description/shape.js"
 import { bare, isImplied, tagsOf } from "../description/typeNames.js"
 import type { Difference } from "./differences.js"
@@ -113,9 +113,8 @@ const fieldEditsAt = (
   findings.flatMap(({ added, isDeclared, path: name, skipped }) => {
     const field = (added ?? skipped)?.field
     if (field === undefined || (field.optional && field.default === undefined && isDeclared !== true)) return []
-    const isChecked = ({ node }: Place) =>
-      (within === "class" || classOf(node, filtered) !== undefined) && hasOwnFilterIn(node)
-    if (within !== "filter" && !placesIn(field.of).some(isChecked)) return []
+    const classes = placesIn(field.of).map(({ node }) => node).filter((node) => classOf(node, filtered) !== undefined)
+    if (within !== "filter" && !(within === "class" ? [field.of] : classes).some(hasOwnFilterIn)) return []
     const path = join(at, name)
     const message = `${path} is in only one of the releases, and a filter of your own checks it within a class.`
     return [{ kind: "filter", path, before: "no field", after: "a field", message }]
