@@ -4,6 +4,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Durations from "../../../time/Durations.js"
 import type { Log } from "./types.js"
 
@@ -22,7 +23,9 @@ export const keepCampaigning = (log: Log, node: string, leads: (term: number) =>
       leads(term)
       return Effect.map(lost, () => leads(0))
     }))
-    return Effect.forever(Effect.catchAll(lead, ({ message }) => {
+    // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
+    const apart = Effect.acquireUseRelease(Effect.fork(Effect.interruptible(lead)), Fiber.join, Fiber.interrupt)
+    return Effect.forever(Effect.catchAll(apart, ({ message }) => {
       const report = message === reported
         ? Effect.void
         : Effect.logWarning(`${node} cannot take the lease of the log ${log.name}, and keeps trying: ${message}`)
