@@ -3,8 +3,7 @@
  * Schemas (`../origin.ts`), in the messages of other nodes, which declare their Schemas when they connect, and in batches
  * that contain their own Schemas.
  *
- * A state loses the parts that a later Schema has removed. Unless the release declares that, the earlier state is kept
- * aside (`KeptStates`). `BatchReader` reads the commands.
+ * It decides whether a release may start on these data. `ImageReader` reads the states, and `BatchReader` the commands.
  *
  * @internal
  */
@@ -13,15 +12,13 @@ import { hasKeyFilter } from "../../../../codec/conformance/keyLosses.js"
 import { choicesOf } from "../../../../codec/conformance/keyReferee.js"
 import { type Difference, isUnsafe } from "../../../../codec/translation/differences.js"
 import { isUndeclared } from "../../../../codec/translation/edits.js"
-import * as Sides from "../../../../edition/Sides.js"
 import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
 import { isDescribed } from "../../../../network/SchemaChange.js"
 import { acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import type { Image } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
-import { Advised, type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
-import { batched, headCodec, imageCodec } from "../batchMachine.js"
+import { type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
+import { batched, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
 import { hasClassValues } from "../outcomes/digests.js"
@@ -34,33 +31,16 @@ import { ClassGuard } from "./ClassGuard.js"
 import { CleanStop } from "./CleanStop.js"
 import { type Name, parse, partOf } from "./descriptions.js"
 import { DiskResults } from "./DiskResults.js"
-import {
-  findingsBetween,
-  isRenaming,
-  mergeRefusal,
-  refusalsIn,
-  removedIn,
-  replayRefusal,
-  returnedIn,
-  undeclaredIn,
-  withoutRemovals
-} from "./edits.js"
+import { findingsBetween, removedIn, replayRefusal, returnedIn, undeclaredIn, withoutRemovals } from "./edits.js"
+import { type ImageOf, ImageReader } from "./ImageReader.js"
 import { InitialState } from "./InitialState.js"
 import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
-import { bytesUnder } from "./otherLayout.js"
-import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
+import { isConverted, isForeign, isSameDescription, isSameLayout } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { SchemaTags } from "./SchemaTags.js"
-import { versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
-import { assertFits } from "./storedValues.js"
-
-type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
-
-/** Reads an image with this codec for its state. */
-type ReadState<R> = <A>(state: Codec<A>) => ImageOf<A, R>
 
 export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
@@ -73,6 +53,7 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly outcomes: Outcomes
   readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
+  private readonly imageReader: ImageReader<S, C, R>
   private readonly losses = new Map<string, ReadonlyArray<Difference>>()
   private unsaved: Unsaved | undefined
   dropping: ReadonlyArray<Difference> = []
@@ -100,6 +81,13 @@ export class SchemaReader<S, C, R> implements Layout {
     this.cleanStop = new CleanStop(machine.version ?? 1)
     this.known = new KnownSchemas(machine)
     this.reader = new BatchReader(machine, this.known, () => this.previous, this.isSigned)
+    this.imageReader = new ImageReader(machine, this.known, {
+      schemaHistory: this,
+      kept: this.kept,
+      resultUnder: (text) => this.reader.reading(text).result,
+      spent: (text, version) => this.spent(text, version, true),
+      onConverted: () => this.converted(0)
+    })
     this.text = this.known.text
     const isTagged = signers !== undefined && machine.isInitialFixed !== true
     this.schemaTags = isTagged ? new SchemaTags(this.known, this.reader, signers.faults) : undefined
@@ -404,39 +392,8 @@ export class SchemaReader<S, C, R> implements Layout {
   /** The image of another Schema in the layout of this node. */
   private image(data: Uint8Array, text: string): Uint8Array {
     if (isReference(data)) return data // it contains the Schemas of its pages
-    const image = this.read(text, (codec) => codec.decode(new Reader(data)))
+    const image = this.imageReader.read(text, (codec) => codec.decode(new Reader(data)))
     return image === undefined ? data : batched(this.machine, undefined, this).encode(image)
-  }
-
-  /**
-   * Reads an image under the Schemas that wrote it. Returns `undefined` if the codec of this node reads it as it is.
-   */
-  private read(text: string, decode: Decode<ImageOf<S, R>>, isInitial = false): ImageOf<S, R> | undefined {
-    const version = versionIn(decode, this.machine)
-    this.known.assertMigrations(version, [...this.known.history, parse(text)])
-    const machine = machineAt(this.machine, version)
-    const written = this.known.completed(text, version)
-    const { result } = this.reader.reading(text)
-    const whole = readerOf("state", written, machine.state, false)
-    // also if the bytes stay the same, because the next release may lack the declaration
-    if (written !== null && isRenaming(written, machine.state)) this.converted(0)
-    const read: ReadState<R> = <A>(state: Codec<A>) => {
-      const reading = { ...machine, migration: undefined, result, state } as unknown as Machine<A, C, R> // only its codecs are used
-      const image = (decode as unknown as Decode<ImageOf<A, R>>)(imageCodec(reading, this))
-      // this node is new, and the other one has had no other Schemas, so they are the earlier ones
-      if (this.known.history.length === 0) this.learn([text])
-      return image
-    }
-    assertFits(written, partOf(this.known.own, version), machine.state, false, (description) => [
-      read(bytesUnder(description, machine.state)).state.state,
-      readerOf("state", description, machine.state, true)
-    ])
-    if (result === this.machine.result && whole === machine.state) return undefined
-    if (isConverted(written, machine.state)) this.converted(0)
-    if (written === null) return read(whole)
-    const image = this.state(read, whole, written, version, isInitial)
-    if (!isInitial) this.guardReturned(read, text, written, version)
-    return image
   }
 
   /**
@@ -454,78 +411,12 @@ export class SchemaReader<S, C, R> implements Layout {
     return withoutRemovals(machineAt(this.machine, version).state, before.map((one) => partOf(one, version)))
   }
 
-  /**
-   * A field may return after its removal, and the earlier declaration does not name its new values. A node that goes back
-   * refuses them. Any other release may remove the field on purpose again, so it keeps the state aside.
-   */
-  private guardReturned(read: ReadState<R>, text: string, written: string, version: number): void {
-    const { state } = machineAt(this.machine, version)
-    const spent = this.spent(text, version, true)
-    const lost = spent === undefined ? [] : returnedIn(written, state, spent)
-    if (spent === undefined || lost.length === 0) return
-    if (Either.isRight(Either.try(() => read(readerOf("state", written, spent, false))))) return // it has no values
-    const own = this.known.indexOf(this.text)
-    if (own >= 0 && own < this.known.indexOf(text)) {
-      const reason = `state: ${lost.map(({ message }) => message).join(" ").replace(/\.$/, "")}`
-      throw new CodecError({ reason, offset: -1 })
-    }
-    this.keepAside(read, written, version, [...undeclaredIn(findingsBetween(written, state)), ...lost])
-  }
-
-  private keepAside(read: ReadState<R>, written: string, version: number, lost: ReadonlyArray<Difference>): void {
-    const { revision, state: bytes } = read(bytesUnder(written, machineAt(this.machine, version).state)).state
-    this.kept.add({ revision, description: written, bytes }, lost)
-  }
-
   readonly imageOf = (images: PagedImages, reference: Reference): ImageOf<S, R> =>
     images.imageOf(reference, this.readUnder).image
 
   /** Reads an image that is in pages. */
   readonly readUnder = (text: string, decode: Decode<ImageOf<S, R>>, isInitial = false): ImageOf<S, R> =>
-    advising(() => this.read(text, decode, isInitial)) ?? decode(imageCodec(this.machine, this))
-
-  /**
-   * Reads a state whole, or without the parts that the Schema of this node has removed. The image itself may show which
-   * Schema is later, so it is read first.
-   */
-  private state(
-    read: ReadState<R>,
-    whole: Codec<S>,
-    written: string,
-    version: number,
-    isInitial: boolean
-  ): ImageOf<S, R> {
-    const { state } = machineAt(this.machine, version)
-    const found = Either.try(() => read(whole))
-    const findings = isDescribed(state) ? findingsBetween(written, state) : []
-    const [refusals, lost] = [refusalsIn(findings), undeclaredIn(findings)]
-    const merge = this.known.isLater(version, written) ? mergeRefusal(findings) : undefined
-    if (merge !== undefined) throw new CodecError({ reason: `state: ${merge}`, offset: -1 })
-    const unsafe = refusals.length === 0 ? undefined : refusals.map(({ message }) => message).join("\n")
-    // a node that goes back reads every state that its earlier Schema accepts
-    // if a field has vanished, the refusal of a single value would advise a default where a new name is meant
-    if (unsafe !== undefined && (Either.isRight(found) ? this.known.isOlder(version, written) : lost.length > 0)) {
-      throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
-    }
-    const keepAside = () => {
-      if (!isInitial) this.keepAside(read, written, version, lost) // no command has stored the initial values
-    }
-    if (Either.isRight(found)) {
-      // a command may have stored the value that is the default
-      const hadDefault = findings.some((one) => isUndeclared(one) && one.skipped?.field.default !== undefined)
-      if (hadDefault && this.known.isOlder(version, written)) keepAside()
-      const removed = this.known.isLater(version, written) ? lacking(written, state) : undefined
-      if (removed === undefined) return Sides.right(found)
-      throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
-    }
-    if (unsafe !== undefined) throw Sides.left(found)
-    const rest = Either.try(() => read(readerOf("state", written, state, true)))
-    const error = Sides.left(found)
-    if (Either.isLeft(rest) || !(error instanceof CodecError)) throw error
-    if (!this.known.isOlder(version, written)) throw new Advised(error, lost.map(({ message }) => message).join(" "))
-    keepAside()
-    return Sides.right(rest)
-  }
+    advising(() => this.imageReader.read(text, decode, isInitial)) ?? decode(imageCodec(this.machine, this))
 
   /** The image of another node, which declared this text, in the layout of this node. */
   readonly renewed = (data: Uint8Array, declaration: string, index: number): Uint8Array =>
@@ -585,11 +476,6 @@ const distinct = (lost: ReadonlyArray<Difference>): ReadonlyArray<Difference> =>
 
 const isSameState = (a: string, b: string, version: number): boolean =>
   a === b || isSameDescription(partOf(parse(a), version), partOf(parse(b), version))
-
-/** Returns the version in an image, if it can matter. */
-const versionIn = <S, C, R>(decode: Decode<ImageOf<S, R>>, machine: Machine<S, C, R>): number =>
-  // `decode` returns what its codec reads
-  (machine.version ?? 1) === 1 ? 1 : (decode as unknown as Decode<number>)(versionCodec(headCodec(machine)))
 
 /** A codec that passes each value through `f` when it is read. */
 export const decodedBy = <A, Of extends Codec<A>>(codec: Of & Codec<A>, f: (value: A) => A): Of => {
