@@ -33,7 +33,7 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
-import { filteredClassesOf } from "../codec/conformance/classValues.js"
+import { classNotesOf } from "../codec/conformance/classValues.js"
 import { isSame } from "../codec/description/description.js"
 import { editionDifferences } from "../codec/description/editions.js"
 import { differenceOf, isUnsafe } from "../codec/translation/differences.js"
@@ -42,8 +42,9 @@ import { edition } from "../edition/Schemas.js"
 import type { Codec } from "../network/Codec.js"
 import * as SchemaChange from "../network/SchemaChange.js"
 import type { OpenError } from "../storage/StorageError.js"
-import { classKeyEdits } from "./internal/replica/outcomes/classEdits.js"
-import { classAdvice, classEditsBetween } from "./internal/replica/upgrade/ClassGuard.js"
+import { classKeyEdits } from "./internal/replica/outcomes/keyEdits.js"
+import { classEditsBetween } from "./internal/replica/upgrade/classEdits.js"
+import { classAdvice } from "./internal/replica/upgrade/ClassGuard.js"
 import {
   filtersBetween,
   findingsBetween,
@@ -90,12 +91,6 @@ export interface Description extends Readonly<Record<Part, SchemaChange.Descript
    * @since 0.4.0
    */
   readonly isOnDisk?: true
-  /**
-   * The classes in the state and the result that have a filter as a whole. Their descriptions look like those of structs.
-   *
-   * @since 0.5.0
-   */
-  readonly filteredClasses?: ReadonlyArray<string>
   /**
    * The states of the releases before this one, in the order of their first use.
    *
@@ -219,7 +214,6 @@ const describeStage = <S, C, R>(definition: Definition<S, C, R>): Description =>
   const { command, disk, migration, minVersion = 1, name, result, state, version = 1 } = "machine" in definition
     ? definition.machine
     : definition
-  const filteredClasses = filteredClassesOf(state, result)
   return {
     synod: "machine/1",
     name,
@@ -229,13 +223,12 @@ const describeStage = <S, C, R>(definition: Definition<S, C, R>): Description =>
     result: describePart(name, "result", result),
     state: describePart(name, "state", state),
     ...(disk && { isOnDisk: true }),
-    ...(filteredClasses.length > 0 && { filteredClasses }),
     ...(migration && { from: describeStage(migration.from) })
   }
 }
 
 const describePart = <A>(name: string, part: Part, codec: Codec<A>): SchemaChange.Description => {
-  if (SchemaChange.isDescribed(codec)) return SchemaChange.describe(codec)
+  if (SchemaChange.isDescribed(codec)) return { ...SchemaChange.describe(codec), ...classNotesOf(codec) }
   throw new SchemaChange.InvalidDescription({
     reason:
       `the codec of the ${part} of machine ${name} was written by hand; give it a format, which names its layout and version`
@@ -358,10 +351,7 @@ const warningsOf = (old: Description, next: Description, isSigned: boolean): Dif
 const otherConstructors = (old: Description, next: Description, isSigned: boolean): Differences => {
   if (next.isOnDisk === true) return []
   const stage = stageFor(old, next)
-  const filtered = stage.filteredClasses ?? []
-  const found = (["state", "result"] as const).map((part) =>
-    [part, classEditsBetween(old[part], stage[part], filtered)] as const
-  )
+  const found = (["state", "result"] as const).map((part) => [part, classEditsBetween(old[part], stage[part])] as const)
   const all = found.flatMap(([, edits]) => edits)
   if (next.effect === 4 && all.every(({ kind }) => kind === "date")) return []
   return found.flatMap(([part, edits]) =>
@@ -582,5 +572,4 @@ const isDescription = (json: unknown): json is Description =>
   parts.every((part) => Predicate.hasProperty(json, part) && Predicate.isRecord(json[part])) &&
   (!Predicate.hasProperty(json, "earlier") ||
     (Array.isArray(json.earlier) && json.earlier.every(Predicate.isRecord))) &&
-  (!Predicate.hasProperty(json, "filteredClasses") || Array.isArray(json.filteredClasses)) &&
   (!Predicate.hasProperty(json, "from") || isDescription(json.from))

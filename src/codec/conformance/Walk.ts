@@ -22,6 +22,11 @@ export class KeyCensus {
   add(id: number, filter: unknown): void {
     this.sum += id * (1 + (this.ranks?.get(filter) ?? 0))
   }
+
+  /** Visits a part that has changed. */
+  part(_key: unknown, conform: Conform, value: unknown, before: unknown, walk: Walk): void {
+    conform(value, before, walk)
+  }
 }
 
 /**
@@ -100,7 +105,9 @@ export class Walk {
   part(key: unknown, conform: Conform, value: unknown, before: unknown): unknown {
     if (Object.is(value, before)) return value
     this.keys.push(key)
-    const conformed = conform(value, before, this)
+    let conformed = value
+    if (this.census === undefined) conformed = conform(value, before, this)
+    else this.census.part(key, conform, value, before, this)
     this.keys.pop()
     this.onPart?.(conformed)
     return conformed

@@ -20,10 +20,11 @@ import type { Codec } from "../types.js"
 import { allPartsOf, answersOf, hasKeyFilterIn, schemasOf, weightOf } from "./keyLosses.js"
 import { type Conform, nothing } from "./Walk.js"
 
+export const isClass = (ast: AST.AST): boolean =>
+  ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast))
+
 export const classesIn = (...roots: ReadonlyArray<AST.AST>): ReadonlyArray<AST.AST> =>
-  [...allPartsOf(...roots)].filter((ast) =>
-    ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast))
-  )
+  [...allPartsOf(...roots)].filter(isClass)
 
 const hasClassFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => hasKeyFilterIn(...classesIn(...roots))
 

@@ -14,12 +14,13 @@ import type { Node } from "../../core/internal/trie.js"
 import { Branch, childrenOf, Collision, differing, Leaf, leafOf, loaded, UnreadLeaf } from "../../core/internal/trie.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { keysOf } from "../../edition/HashNodes.js"
+import { ValueCensus } from "./classValues.js"
 import { changesOf } from "./hashTrees.js"
 import { type Conform, type KeyCensus, nothing, type Walk } from "./Walk.js"
 
-/** Returns the elements of a list that the other one lacks. Of an element that both have several times, it returns the surplus. */
+/** Returns the objects of a list that the other one lacks. Of an object that both have several times, it returns the surplus. */
 const unsharedOf = (list: ReadonlyArray<unknown>, other: ReadonlyArray<unknown>): ReadonlyArray<unknown> => {
-  const isMoved = (of: ReadonlyArray<unknown>) => (one: unknown, i: number) => one !== of[i]
+  const isMoved = (of: ReadonlyArray<unknown>) => (one: unknown, i: number) => typeof one === "object" && one !== of[i]
   const counts = new Map<unknown, number>()
   for (const one of other.filter(isMoved(list))) counts.set(one, (counts.get(one) ?? 0) + 1)
   return list.filter(isMoved(other)).filter((one) => {
@@ -59,6 +60,10 @@ const countByIndex = (
 export const array = (item: Conform): Conform => (value, before, walk) => {
   if (!Array.isArray(value)) return walk.expect("an array", value)
   const earlier: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
+  if (walk.census instanceof ValueCensus) {
+    walk.census.list(item, value, earlier, walk)
+    return value
+  }
   if (walk.census?.isPositional === true) {
     countByIndex(item, value, earlier, walk.census, walk)
     return value
@@ -112,7 +117,7 @@ export const set = (item: Conform): Conform => (value, before, walk) => {
   let changes: Map<unknown, unknown> | undefined
   let i = 0
   for (const one of value) {
-    const conformed = earlier?.has(one) === true ? one : walk.part(i, item, one, nothing)
+    const conformed = earlier?.has(one) === true ? one : walk.part(walk.census ? one : i, item, one, nothing)
     if (!Object.is(conformed, one)) (changes ??= new Map()).set(one, conformed)
     i++
   }

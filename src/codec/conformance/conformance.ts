@@ -156,7 +156,7 @@ export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof not
   }
 }
 
-/** What commands have done to the filtered values within classes (`classValues.ts`). Undefined if a state has no encoding. */
+/** What commands have done to the instances of classes with filters (`classValues.ts`). Undefined if a state has no encoding. */
 export const valueChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof nothing): number | undefined => {
   const sum = (value: unknown, other: unknown): number => {
     const walk = new Walk("state").keepingKeys()
@@ -165,7 +165,7 @@ export const valueChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof n
     return census.values
   }
   try {
-    return sum(after, before) - sum(before, after)
+    return (sum(after, before) - sum(before, after)) | 0
   } catch (error) {
     if (error instanceof Misfit || error instanceof CodecError) return undefined
     throw error

@@ -23,7 +23,7 @@ import { instanceMakerOf } from "../schema/typeSide.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import { countingKeys, equalityOf } from "./classKeys.js"
-import { ValueCensus } from "./classValues.js"
+import { hasFixedLayout, ValueCensus } from "./classValues.js"
 import * as Collections from "./collections.js"
 import { countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
@@ -124,6 +124,7 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
   const [keeping, dropping] = [by(true), by(false)]
   let keeper: Node | undefined
+  let isFixed: boolean | undefined
   const hasLost = (value: unknown, left: unknown) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left)
   const hasRefusedKey = (value: unknown): boolean =>
     Either.getOrElse(Either.try(() => hasLost(value, dropping(value, nothing, new Walk("state")))), () => true)
@@ -134,7 +135,7 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
       if (!(walk.census instanceof ValueCensus)) {
         return (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk)
       }
-      walk.census.addEncoded(keeper ??= nodeOf(compiler(true)), value)
+      if (isFixed ??= hasFixedLayout(ast)) walk.census.addEncoded(keeper ??= nodeOf(compiler(true)), value)
       return value
     },
     (value, left) => hasLost(value, left) ? ast : undefined
@@ -396,7 +397,10 @@ const transformation = (ast: AST.Transformation, context: Context): Conform => {
   return container._tag === "Declaration" && isKnown(container) ? go(container) : unwrapping(ast, go)
 }
 
-/** A positional census looks into the value that a transformation encodes, so that only its refused keys must stay. */
+/**
+ * A positional census looks into the value that a transformation encodes, so that only its refused keys must stay. So does one of
+ * values, which must not count bytes.
+ */
 const unwrapping = (ast: AST.Transformation, go: Part): Conform => {
   const [{ transformation }, opaque, inner] = [ast, whole(ast), lazily(() => go(ast.from))]
   if (!AST.isFinalTransformation(transformation) || hasKeyFilterIn(ast.to)) return opaque
@@ -407,7 +411,8 @@ const unwrapping = (ast: AST.Transformation, go: Part): Conform => {
     return Either.isEither(encoded) && Either.isRight(encoded) ? Sides.right(encoded) : nothing
   }
   return (value, before, walk) => {
-    const content = walk.census?.isPositional === true ? unwrapped(value) : nothing
+    const looksInside = walk.census?.isPositional === true || walk.census instanceof ValueCensus
+    const content = looksInside ? unwrapped(value) : nothing
     if (content === nothing) return opaque(value, before, walk)
     inner(content, before === nothing ? nothing : unwrapped(before), walk)
     return value

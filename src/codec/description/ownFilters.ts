@@ -71,3 +71,11 @@ export const uncomparedFilters = (
     message: `${path || "The value"} has a filter whose code cannot be compared. The deploy is safe only if that ` +
       "filter accepts the same values in both releases. If you have changed it, give it a new `identifier` annotation."
   }))
+
+/** What a description does not show about the classes that contain such a filter. */
+export interface ClassNotes {
+  /** The classes that have one as a whole. They are described as structs, whose filter has the name of the class. */
+  readonly filtered: ReadonlyArray<string>
+  /** The fields that have a default. Within a `HashMap` or another collection of Effect, they are described as optional. */
+  readonly defaults: ReadonlyArray<string>
+}

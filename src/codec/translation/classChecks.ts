@@ -2,17 +2,17 @@
  * Finds the Schema edits that change which values the constructor of a `Schema.Class` accepts at run time, such as a larger range.
  * A wider type, such as a new literal, does not count: the compiler keeps code that has the narrower type from passing the new values.
  */
-import { isOwnFilter } from "../description/ownFilters.js"
+import { type ClassNotes, isOwnFilter } from "../description/ownFilters.js"
 import { placesIn } from "../description/places.js"
-import { type Described, follow, type Rule } from "../description/shape.js"
+import { type Described, type Field, follow, type Rule } from "../description/shape.js"
 import { bare, isImplied, tagsOf } from "../description/typeNames.js"
 import type { Difference } from "./differences.js"
 import { validDate } from "./refinements.js"
-import { join, type Relation } from "./relation.js"
+import { has, join, type Relation } from "./relation.js"
 
 export interface ClassEdit extends Difference {
   /**
-   * `class`: a struct has become a class. `filter`: a filter within a class accepts more, or checks other fields. `date`: a date has lost only its filter on
+   * `class`: a struct has become a class. `filter`: a filter within a class accepts more, or a class with a filter of the application has other fields. `date`: a date has lost only its filter on
    * invalid dates. Effect 4 refuses those without a filter, so a change of the edition looks the same.
    */
   readonly kind: "class" | "date" | "filter"
@@ -24,10 +24,9 @@ const hasFilter = (node: Described): boolean => bare(node).rules.some(isFilter)
 
 const isRecord = ({ shape }: Described): boolean => shape.kind === "struct" && shape.entries !== undefined
 
-/** The names of the classes that have a filter as a whole. A description shows those as structs, whose filter has that name. */
-export type FilteredClasses = ReadonlyArray<string>
+type BothNotes = readonly [written: ClassNotes, read: ClassNotes]
 
-const classOf = (node: Described, filtered: FilteredClasses = []): string | undefined => {
+const classOf = (node: Described, filtered: ReadonlyArray<string> = []): string | undefined => {
   const { base: { shape }, rules } = bare(node)
   if (shape.kind !== "struct") return undefined
   return shape.class ?? filtered.find((name) => rules.some((rule) => "name" in rule && rule.name === name))
@@ -70,13 +69,14 @@ const editsAt = (
   { findings, sides }: Relation,
   path: string,
   isInClass: boolean,
-  filtered: FilteredClasses
+  notes: BothNotes
 ): ReadonlyArray<ClassEdit> => {
   if (sides === undefined) return []
   const [written, read] = sides
-  const name = classOf(read, filtered)
+  const name = classOf(read, notes[1].filtered)
   if (
-    name !== undefined && bare(written).base.shape.kind === "struct" && classOf(written, filtered) === undefined &&
+    name !== undefined && bare(written).base.shape.kind === "struct" &&
+    classOf(written, notes[0].filtered) === undefined &&
     hasChecks(read)
   ) {
     const message = `${path || "The value"} is a struct in one release, and the class ${name} in the other.`
@@ -91,52 +91,83 @@ const editsAt = (
   return [{ kind: isDate ? "date" : "filter", path, before, after, message }]
 }
 
-/** The innermost of these around a part: a class, or a filter of the application within a class. */
-type Within = "class" | "filter" | "outside"
-
 /** Filters on keys have their own rules (`../conformance/classKeys.ts`). */
 const hasOwnFilterIn = (root: Described): boolean =>
-  placesIn(root).some(({ node, path }) => hasOwnFilter(node) && !path.endsWith("[key]"))
+  placesIn(root).some(({ node, path }) => bare(node).rules.some(isOwnFilter) && !path.endsWith("[key]"))
 
-const hasOwnFilter = (node: Described): boolean => bare(node).rules.some(isOwnFilter)
-
-/**
- * The fields that the application's filters check in only one of two releases, whose replicas would therefore measure different values
- * (`../conformance/classValues.ts`). A new optional field has no value until all have it.
- */
-const fieldEditsAt = (
-  { findings }: Relation,
-  at: string,
-  within: Within,
-  filtered: FilteredClasses
-): ReadonlyArray<ClassEdit> =>
-  findings.flatMap(({ added, isDeclared, path: name, skipped }) => {
+/** What has happened to the fields of a struct, apart from a new optional field, which has no value until all nodes have it. */
+const fieldChangesOf = ({ findings, names, sides }: Relation, notes: BothNotes) => {
+  const [written = [], read = []] = sides?.map(({ shape }) => shape.kind === "struct" ? shape.fields : []) ?? []
+  const defaultOf = (field: Field<Described>, { defaults }: ClassNotes) =>
+    field.default !== undefined
+      ? field.default
+      : field.optional && defaults.includes(field.name)
+      ? "unknown"
+      : undefined
+  const unshared = findings.flatMap(({ added, change, isDeclared, path: name, skipped }) => {
     const field = (added ?? skipped)?.field
-    if (field === undefined || (field.optional && field.default === undefined && isDeclared !== true)) return []
-    const classes = placesIn(field.of).map(({ node }) => node).filter((node) => classOf(node, filtered) !== undefined)
-    if (within !== "filter" && !(within === "class" ? [field.of] : classes).some(hasOwnFilterIn)) return []
-    const path = join(at, name)
-    const message = `${path} is in only one of the releases, and a filter of your own checks it within a class.`
-    return [{ kind: "filter", path, before: "no field", after: "a field", message }]
+    const isEmpty = field === undefined
+      ? change !== "filled"
+      : field.optional && defaultOf(field, notes[added ? 1 : 0]) === undefined
+    return isEmpty && isDeclared !== true ? [] : { name, of: field?.of, change: "is in only one of the releases" }
   })
+  const shared = written.flatMap((before) => {
+    const [{ name, of }, after] = [before, read.find((one) => one.name === names?.get(before.name))]
+    if (after === undefined) return []
+    // an alias is the name in memory only where the encoded side is stored, and a description does not say that
+    if (after.name !== name || after.alias !== before.alias) {
+      return { name, of, change: "has another name in the other release" }
+    }
+    return defaultOf(before, notes[0]) === defaultOf(after, notes[1])
+      ? []
+      : { name, of, change: "has another default in the other release" }
+  })
+  return [...unshared, ...shared]
+}
+
+const isClass = (node: Described, notes: BothNotes): boolean =>
+  notes.some(({ filtered }) => classOf(node, filtered) !== undefined)
+
+const isMeasured = (node: Described, notes: BothNotes): boolean => isClass(node, notes) && hasOwnFilterIn(node)
+
+/** What is around a part. Replicas compare a measure of the classes that contain a filter of the application. */
+type Within = "class" | "measured class" | "nothing"
+
+/** Returns the edits after which two releases would get different measures for the same command (`../conformance/classValues.ts`). */
+const measuredEditsAt = (relation: Relation, at: string, within: Within, notes: BothNotes) => {
+  const editAt = (path: string, change: string): ClassEdit => {
+    const message = `${path || "The value"} ${change}. Replicas compare the instances of a class that contains a ` +
+      "filter of your own."
+    return { kind: "filter", path, before: "one form", after: "another form", message }
+  }
+  const [written, read] = relation.sides ?? []
+  const gainsFilter = read !== undefined && isMeasured(read, notes) && !hasOwnFilterIn(written!) &&
+    !has(relation, ["narrowed", "refused"])
+  if (gainsFilter) return [editAt(at, "contains a filter in only one of the releases")]
+  return fieldChangesOf(relation, notes)
+    .filter(({ of }) => within === "measured class" || (of && placesIn(of).some(({ node }) => isMeasured(node, notes))))
+    .map(({ change, name }) => editAt(join(at, name), change))
+}
 
 /** Returns the edits from the written side to the reader. For the opposite ones, relate the sides the other way round. */
-export const classEditsOf = (root: Relation, filtered: FilteredClasses = []): ReadonlyArray<ClassEdit> => {
-  const seen = { outside: new Set<Relation>(), class: new Set<Relation>(), filter: new Set<Relation>() }
+export const classEditsOf = (root: Relation, notes: BothNotes): ReadonlyArray<ClassEdit> => {
+  const seen = { nothing: new Set<Relation>(), class: new Set<Relation>(), "measured class": new Set<Relation>() }
   const visit = (relation: Relation, path: string, around: Within): ReadonlyArray<ClassEdit> => {
     if (seen[around].has(relation)) return []
     seen[around].add(relation)
     const { sides = [], uses } = relation
-    const isInClass = around !== "outside" || sides.some((side) => classOf(side, filtered) !== undefined)
-    const isFiltered = around === "filter" || (isInClass && sides.some(hasOwnFilter))
-    const within = isFiltered ? "filter" : isInClass ? "class" : "outside"
+    const within = sides.some((side) => isMeasured(side, notes))
+      ? "measured class"
+      : around === "nothing" && sides.some((side) => isClass(side, notes))
+      ? "class"
+      : around
     return [
-      ...editsAt(relation, path, isInClass, filtered),
-      ...fieldEditsAt(relation, path, within, filtered),
+      ...editsAt(relation, path, within !== "nothing", notes),
+      ...measuredEditsAt(relation, path, within, notes),
       ...uses.flatMap(([at, used]) => visit(used, join(path, at), within))
     ]
   }
-  return [...new Map(visit(root, "", "outside").map((edit) => [edit.message, edit])).values()]
+  return [...new Map(visit(root, "", "nothing").map((edit) => [edit.message, edit])).values()]
 }
 
 /** True if a record is within a class. */

@@ -390,7 +390,8 @@ describe("the check", () => {
   const { Array: List, Int, Literal, NonEmptyString, NullOr, Number: Real, String: Text, Struct, Union } = Schema
   const inClass = (value) => classOf({ value })
   const odd = Int.pipe(Schema.filter((value) => value % 2 === 1))
-  const withDefault = (schema) => Schema.optionalWith(schema, { default: () => 1 })
+  const withDefault = (schema, value = 1) => Schema.optionalWith(schema, { default: () => value })
+  const inMap = (value) => Schema.HashMap({ key: Text, value })
   const sound = Schema.filter(() => true, { identifier: "Sound" })
   const checked = (fields) => classOf(Struct(fields).pipe(sound))
   const verdictOf = (before, after, options) => MachineChange.check(machineOf(before), machineOf(after), options)
@@ -412,7 +413,15 @@ describe("the check", () => {
     ["a class in a map", ...[Int, Real].map((one) => Schema.HashMap({ key: Text, value: inClass(one) }))],
     ["a map in a class", ...[Int, Real].map((value) => inClass(Schema.HashMap({ key: Text, value })))],
     ["a range in a class with a filter", checked({ value: upTo(9) }), checked({ value: upTo(99) })],
-    ["a default that an own filter checks", inClass(Int), classOf({ value: Int, more: withDefault(odd) })],
+    ["a default beside an own filter", inClass(odd), classOf({ value: odd, more: withDefault(Int) })],
+    ["the same in a map", ...[{}, { more: withDefault(Int) }].map((more) => inMap(classOf({ value: odd, ...more })))],
+    ["another default there", ...[1, 2].map((value) => classOf({ value: odd, more: withDefault(Int, value) }))],
+    ["the first own filter of a class", inClass(Int), classOf({ value: Int, more: Schema.optional(odd) })],
+    [
+      "a struct that becomes a class with the name of its filter",
+      Struct({ value: Int }).pipe(Schema.filter(() => true, { identifier: "Account" })),
+      checked({ value: Int })
+    ],
     [
       "a default within an own filter",
       ...[{}, { more: withDefault(Int) }].map((more) => checked({ value: Int, ...more }))
@@ -435,7 +444,15 @@ describe("the check", () => {
     ],
     ["a new field", inClass(Int), classOf({ value: Int, more: Schema.optional(Int) })],
     ["an optional field with an own filter", inClass(odd), classOf({ value: odd, more: Schema.optional(odd) })],
-    ["a default beside an own filter", inClass(odd), classOf({ value: odd, more: withDefault(Int) })],
+    [
+      "the same in a map",
+      ...[{}, { more: Schema.optional(Int) }].map((more) => inMap(classOf({ value: odd, ...more })))
+    ],
+    [
+      "a default beside such a class",
+      ...[{}, { more: withDefault(Int) }].map((more) => Struct({ one: inClass(odd), ...more }))
+    ],
+    ["a default in a class without an own filter", inClass(Int), classOf({ value: Int, more: withDefault(Int) })],
     ["a range in a struct with a filter", ...[9, 99].map((limit) => Struct({ value: upTo(limit) }).pipe(sound))],
     ["a struct without filters that becomes a class", Struct({ value: Text }), inClass(Text)]
   ])("lets %s roll", (_, before, after) => expect(verdictOf(before, after)._tag).toBe("Rolling"))
@@ -444,6 +461,21 @@ describe("the check", () => {
     const [valid, any] = [Schema.ValidDateFromSelf, Schema.DateFromSelf].map((date) => machineOf(inClass(date)))
     const tagOf = (effect) => MachineChange.check(valid, { ...MachineChange.describe(any), effect })._tag
     expect([tagOf(3), tagOf(4)]).toEqual(["Stop", "Rolling"])
+  })
+
+  it("asks for a stop if a field on the way to a class with an own filter gets another name", () => {
+    const renaming = (value) => {
+      const definition = { ...machineOf(Struct({ after: value })), renamed: { before: "after" } }
+      return MachineChange.check(
+        machineOf(Struct({ before: value })),
+        ReplicatedStateMachine.machine("account", definition)
+      )
+    }
+    expect([inClass(odd), inClass(Int)].map((value) => renaming(value)._tag)).toEqual(["Stop", "Rolling"])
+  })
+
+  it("asks for a stop if a class with a filter becomes a plain struct", () => {
+    expect(verdictOf(checked({ value: Int }), Struct({ value: Int }))._tag).toBe("Stop")
   })
 
   it("lets only a migration from the present release roll", () => {

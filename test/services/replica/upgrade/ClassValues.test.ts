@@ -1,5 +1,5 @@
 /** The code of a filter in a class changes under its identifier, and `apply` catches the error of the constructor. */
-import { BigDecimal, Effect, Either, HashMap, Schema } from "effect"
+import { BigDecimal, Effect, Either, Exit, HashMap, Schema } from "effect"
 import { Codec, ReplicatedStateMachine } from "synod"
 import { valueChangeOf } from "synod/codec/conformance/conformance"
 import { nothing } from "synod/codec/conformance/Walk"
@@ -91,6 +91,9 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 describe("the measure of the filtered values", () => {
   const any = allowed(() => true)
   const amount = Schema.Number.pipe(any)
+  const long = Array.from({ length: 20 }, (_, i) => i)
+  const Inner = classOf({ amount })
+  const inner = long.concat(50).map((one) => new Inner({ amount: one }))
   const kinds = {
     numbers: [Schema.Array(amount), (all) => all],
     "a list": [Schema.Array(Schema.Number).pipe(any), (all) => all],
@@ -99,27 +102,44 @@ describe("the measure of the filtered values", () => {
     "a record": [Schema.Record({ key: Schema.String, value: amount }), (all) => ({ ...all })],
     dates: [Schema.Array(Schema.Date.pipe(any)), (all) => all.map((one) => new Date(one))],
     decimals: [Schema.Array(Schema.BigDecimal.pipe(any)), (all) => all.map((one) => BigDecimal.make(BigInt(one), 2))],
+    "shared instances": [Schema.Array(Inner), (all) => all.map((one) => inner[Math.min(one, 20)])],
+    keys: [
+      Schema.Record({ key: Schema.String, value: Schema.Array(amount) }),
+      (all) => Object.fromEntries(all.map((one, i) => [`${one} ${i}`, []]))
+    ],
     "plain data": [Schema.Unknown.pipe(any), (all) => ({ all })]
   }
 
   it.each(Object.entries(kinds))("sees each change of %s, whatever the states share", (_, [value, make]) => {
     const Entry = classOf({ value })
     const codec = Codec.fromSchema(Entry)
-    const states = [[], [5], [50], [5, 5], [5, 7], [3, 5, 7]].map((all) => new Entry({ value: make(all) }))
+    const states = [[], [5], [50], [5, 5], [5, 7], [7, 5], long, long.slice(1)].map((all) =>
+      new Entry({ value: make(all) })
+    )
     const sums = states.map((state) => valueChangeOf(codec, state, nothing))
     expect(new Set(sums).size).toBe(states.length)
     for (const [i, before] of states.entries()) {
       const copy = codec.decode(new Codec.Reader(Codec.encodeSync(codec, before)))
       for (const one of [before, copy]) {
-        expect(states.map((after) => valueChangeOf(codec, after, one))).toEqual(sums.map((sum) => sum - sums[i]))
+        expect(states.map((after) => valueChangeOf(codec, after, one))).toEqual(sums.map((sum) => (sum - sums[i]) | 0))
       }
     }
   })
 
-  it("leaves out the values that no filter in a class checks", () => {
-    const Entry = classOf({ amount, count: Schema.Int })
+  it("sees all fields of such a class, also if they swap their values, and nothing beside it", () => {
+    const Entry = classOf({ amount, from: Schema.Int, to: Schema.Int })
     const codec = Codec.fromSchema(Schema.Struct({ entry: Entry, beside: amount }))
-    const [before, after] = [1, 2].map((count) => ({ entry: new Entry({ amount: 5, count }), beside: count }))
-    expect(valueChangeOf(codec, after, before)).toBe(0)
+    const stateOf = (from, to, beside) => ({ entry: new Entry({ amount: 5, from, to }), beside })
+    const changes = [stateOf(2, 2, 0), stateOf(2, 1, 0), stateOf(1, 2, 9)]
+    expect(changes.map((after) => valueChangeOf(codec, after, stateOf(1, 2, 0)) !== 0)).toEqual([true, true, false])
+  })
+
+  it("stays the same if the bytes within another type change", () => {
+    const sums = [{}, note].map((more) => {
+      const Entry = classOf({ ...more, amount })
+      const codec = Codec.fromSchema(Schema.Exit({ success: Entry, failure: Schema.String, defect: Schema.Defect }))
+      return [5, 50].map((one) => valueChangeOf(codec, Exit.succeed(new Entry({ amount: one })), nothing))
+    })
+    expect([sums[1], new Set(sums[0]).size]).toEqual([sums[0], 2])
   })
 })

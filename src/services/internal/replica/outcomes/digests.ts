@@ -1,6 +1,6 @@
 /**
  * The digest of an outcome (`Outcomes.ts`). Its low 32 bits cover the failed commands and the verdicts on keys. The higher ones cover
- * the values that the application's filters check within classes (`codec/conformance/classValues.ts`). A release whose classes differ
+ * the instances of the classes that contain a filter of the application (`codec/conformance/classValues.ts`). A release whose classes differ
  * from those of the batch would count other values, so it leaves these bits empty, and they are then not compared.
  *
  * @internal

@@ -19,7 +19,7 @@
  * @internal
  */
 import { weightOf } from "../../../../codec/conformance/keyLosses.js"
-import { type ClassEdit, classEditsOf, type FilteredClasses } from "../../../../codec/translation/classChecks.js"
+import type { ClassEdit } from "../../../../codec/translation/classChecks.js"
 import { edition } from "../../../../edition/Schemas.js"
 import { CodecError } from "../../../../network/Codec.js"
 import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
@@ -27,13 +27,6 @@ import { NodeHalted } from "../../../../node/NodeError.js"
 import type { OtherConstructors } from "../batch.js"
 import type { Logged } from "../recovery.js"
 import { stampAt } from "../sequences.js"
-import { relationOf, type Stored } from "./edits.js"
-
-/** The edits between two releases, in both directions, so that a node which goes back finds the same ones. */
-export const classEditsBetween = (one: Stored, other: Stored, filtered: FilteredClasses): ReadonlyArray<ClassEdit> => {
-  const all = [relationOf(one, other), relationOf(other, one)].flatMap((relation) => classEditsOf(relation, filtered))
-  return [...new Map(all.map((edit) => [edit.message, edit])).values()]
-}
 
 /** It names the edits, so a token that stays in the environment accepts no other ones. */
 const tokenOf = (machine: string, edits: ReadonlyArray<ClassEdit>): string => {

@@ -5,6 +5,7 @@
  */
 import * as Either from "effect/Either"
 import { bytesOf } from "../../../../codec/bytes.js"
+import { classNotesOf } from "../../../../codec/conformance/classValues.js"
 import * as description from "../../../../codec/description/description.js"
 import { noDefaults } from "../../../../codec/schema/defaults.js"
 import { has } from "../../../../codec/translation/relation.js"
@@ -18,7 +19,7 @@ import { readerUnder } from "./otherLayout.js"
 
 /** Returns null for a codec that was written by hand and has no format. */
 export const describe = <A>(codec: Codec<A>): string | null =>
-  SchemaChange.isDescribed(codec) ? JSON.stringify(SchemaChange.describe(codec)) : null
+  SchemaChange.isDescribed(codec) ? JSON.stringify({ ...SchemaChange.describe(codec), ...classNotesOf(codec) }) : null
 
 /** Whether equal bytes mean equal values. A codec without a description reads all bytes as its own. */
 export const isSameMeaning = <A>(written: string, codec: Codec<A>): boolean =>

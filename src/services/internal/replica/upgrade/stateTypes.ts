@@ -13,7 +13,6 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import { filteredClassesOf } from "../../../../codec/conformance/classValues.js"
 import { narrowing } from "../../../../codec/conformance/narrowing.js"
 import type { ClassEdit } from "../../../../codec/translation/classChecks.js"
 import { editedSideOf, readEdited } from "../../../../codec/translation/declared.js"
@@ -21,10 +20,9 @@ import { withEdits } from "../../../../codec/translation/edits.js"
 import type { Codec } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { OtherConstructors, OtherState, OtherTypes } from "../batch.js"
-import { classEditsBetween } from "./ClassGuard.js"
+import { classEditsBetween, gainsClass } from "./classEdits.js"
 import { widenedIn } from "./edits.js"
 import { describe, isSameDescription } from "./otherSchema.js"
-import { gainsClass } from "./storedValues.js"
 
 /** The Schema of the state in each version, as another release has it. */
 export interface StateTypes {
@@ -67,11 +65,14 @@ export const compareConstructors = <S, R>(
 ): OtherConstructors | undefined => {
   const compare = <A>(text: string | null, codec: Codec<A>): ReadonlyArray<OtherConstructors> => {
     const description = describe(codec)
-    if (text === null || description === null || isSameDescription(text, description)) return []
+    if (text === null || description === null || text === description) return []
+    // a fingerprint shows neither defaults, nor whether a struct with a filter is a class
+    const classEdits = classEditsBetween(text, description)
+    if (classEdits.length === 0 && isSameDescription(text, description)) return []
     return [{
       areStricter: isWidened(text, codec) || gainsClass(description, text),
       areLooser: isWidened(codec, text) || gainsClass(text, description),
-      classEdits: classEditsBetween(text, description, filteredClassesOf(own.state, own.result))
+      classEdits
     }]
   }
   const parts = [...compare(theirs.state, own.state), ...compare(theirs.result, own.result)]

@@ -6,17 +6,14 @@
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../../../../codec/bytes.js"
 import { survey } from "../../../../codec/conformance/conformance.js"
-import { classEditsOf, hasRecordInClass } from "../../../../codec/translation/classChecks.js"
+import { hasRecordInClass } from "../../../../codec/translation/classChecks.js"
 import { editedSideOf } from "../../../../codec/translation/declared.js"
 import { isUnsafe } from "../../../../codec/translation/differences.js"
 import { edition } from "../../../../edition/Schemas.js"
 import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
 import { isDescribed } from "../../../../network/SchemaChange.js"
-import { findingsBetween, relationOf, type Stored } from "./edits.js"
-
-/** True if a struct of the first Schema is a class in the second, whose constructor then checks what the struct has not. */
-export const gainsClass = (written: Stored, own: Stored): boolean =>
-  classEditsOf(relationOf(written, own)).some(({ kind }) => kind === "class")
+import { gainsClass } from "./classEdits.js"
+import { findingsBetween } from "./edits.js"
 
 const protoKey = Buffer.from(bytesOf((writer) => writer.string("__proto__")))
 
