@@ -13,10 +13,21 @@ import { committedAt, execute, fetchMissing } from "./Executing.js"
 import { countTimer } from "./internal/backoff.js"
 import { isRoundDue, noteRound, repeat, type Repetition } from "./internal/pacing.js"
 import type { Draft, Out } from "./Node.js"
-import { broadcast, copy, count, keepPatience, knownBatch, oldest, persist, proposalAt, sayWhere } from "./Node.js"
+import {
+  broadcast,
+  copy,
+  count,
+  keepPatience,
+  knownBatch,
+  leads,
+  oldest,
+  persist,
+  proposalAt,
+  sayWhere
+} from "./Node.js"
 import { prepareAll } from "./Ordering.js"
 import { ageLoans, followSource, goOn } from "./Transfers.js"
-import type { Message, State, Waiting } from "./Types.js"
+import type { Batch, Message, State, Waiting } from "./Types.js"
 import { leaveInDoubt } from "./Views.js"
 
 export {
@@ -38,6 +49,9 @@ type Msg<C, Tag extends string> = Extract<Message<C>, { readonly _tag: Tag }>
 
 /** Maximum number of sequences in the answer to one status, and of orders that one status timer repeats. */
 const most = 8
+
+/** Among those, an order counts once more for each multiple of this size. */
+const largeOrderBytes = 16_384
 
 /**
  * The number of status timers after which this replica stops waiting for more equal answers. The client then repeats
@@ -83,13 +97,17 @@ export const onStatusTimer = <S, C, R>(
   return draft
 }
 
+const bytesOf = <S, C, R>({ sizeOf }: Config<S, C, R>, orders: Batch<C>): number =>
+  orders.reduce((sum, { operation }) => sum + (operation._tag === "Command" ? sizeOf(operation.command) : 0), 0)
+
 const toOthers = <S, C, R>(
   { voters }: Config<S, C, R>,
   self: NodeId,
   message: Message<C>,
-  out: Out<S, C, R>
+  out: Out<S, C, R>,
+  bytes = 0
 ): ReadonlyArray<Repetition> =>
-  voters.filter((to) => to !== self).map((to) => ({ to, send: () => out.send(to, message) }))
+  voters.filter((to) => to !== self).map((to) => ({ to, bytes, send: () => out.send(to, message) }))
 
 /**
  * Repeats waiting orders: those of own clients to all replicas, so that all observe the primary, and those of others to
@@ -113,9 +131,16 @@ const bringAgain = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out
     }
     waiting.push({ ...one, age: age + 1 })
     if (reply !== undefined || age === 0 || left-- <= 0) continue
-    const message = { _tag: "Order", order } as const
-    if (order.origin === draft.self) again = again.concat(toOthers(config, draft.self, message, out))
-    else if (primary !== draft.self) again = again.concat({ to: primary, send: () => out.now.send(primary, message) })
+    const [message, bytes] = [{ _tag: "Order", order } as const, bytesOf(config, [order])]
+    if (config.maxStatusGap > 1) left -= Math.floor(bytes / largeOrderBytes)
+    if (order.origin === draft.self) again = again.concat(toOthers(config, draft.self, message, out, bytes))
+    else if (primary !== draft.self) {
+      again = again.concat({
+        to: primary,
+        bytes,
+        send: () => out.now.send(primary, message)
+      })
+    }
   }
   repeat(config, draft, ["orders", before?.id], again, out)
   draft.waiting = waiting
@@ -137,7 +162,7 @@ export const onStatus = <S, C, R>(
   const { isActive, isDoubting, reached, view } = status
   const draft = copy(state)
   const help = helpFor(config, state, from, status)
-    .map((make) => ({ to: from, send: () => make().forEach((message) => out.send(from, message)) }))
+    .map(({ bytes, make }) => ({ to: from, bytes, send: () => make().forEach((message) => out.send(from, message)) }))
   const isFarBehind = reached + most <= state.executed
   repeat(config, draft, ["answer", isFarBehind ? undefined : reached], help, out)
   const known = state.standings.find(({ node }) => node === from)
@@ -150,27 +175,39 @@ export const onStatus = <S, C, R>(
   return draft
 }
 
-/** Returns what helps another replica to catch up, as far as this one can. Each message is made only when it is sent. */
+/** Messages are made only when they are sent, because some cost a signature. */
+interface Help<C> {
+  readonly bytes: number
+  readonly make: () => ReadonlyArray<Message<C>>
+}
+
+/** Returns what helps another replica to catch up, as far as this one can. */
 const helpFor = <S, C, R>(
   config: Config<S, C, R>,
   state: State<S, C, R>,
   from: NodeId,
   { isActive, isAsking, reached, view }: Msg<C, "Status">
-): ReadonlyArray<() => ReadonlyArray<Message<C>>> => {
+): ReadonlyArray<Help<C>> => {
   const { checkpoint, entered, leaving, slots } = state.durable
-  const help: Array<() => ReadonlyArray<Message<C>>> = []
+  const help: Array<Help<C>> = []
   if (leaving === undefined && entered !== undefined && (view < entered.view || (view === entered.view && !isActive))) {
-    help.push(() => [{ _tag: "NewView", newView: entered }])
+    help.push({ bytes: 0, make: () => [{ _tag: "NewView", newView: entered }] })
   }
   // a newer checkpoint from its source would start the transfer of that replica again
   if (!isAsking || state.lent.some(({ node, sequence }) => node === from && sequence > reached)) return help
   // that replica may be at its high watermark without this checkpoint, whose signatures are no longer repeated
   const isAtWatermark = checkpoint.sequence > 0 &&
     reached === checkpoint.sequence + config.window % config.checkpointEvery
-  if (reached < checkpoint.sequence || isAtWatermark) help.push(() => [{ _tag: "Stable", checkpoint }])
+  if (reached < checkpoint.sequence || isAtWatermark) {
+    help.push({ bytes: 0, make: () => [{ _tag: "Stable", checkpoint }] })
+  }
   if (reached < checkpoint.sequence) return help
   const last = Math.min(reached + most, checkpoint.sequence + slots.length)
-  for (let sequence = reached + 1; sequence <= last; sequence++) help.push(() => sentAbout(config, state, sequence))
+  for (let sequence = reached + 1; sequence <= last; sequence++) {
+    const batches = leads(config, state) ? slotAt(state.durable, sequence).batches : []
+    const bytes = bytesOf(config, batches.flatMap(({ batch }) => batch))
+    help.push({ bytes, make: () => sentAbout(config, state, sequence) })
+  }
   return help
 }
 

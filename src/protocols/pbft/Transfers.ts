@@ -14,6 +14,7 @@ import { moveTo } from "./Checkpoints.js"
 import type { Config } from "./Config.js"
 import { execute, lastIndexOf, resume } from "./Executing.js"
 import { isComparing, requestImage } from "./Images.js"
+import { isBusy } from "./internal/pacing.js"
 import type { Draft, Out } from "./Node.js"
 import { copy, keepPatience, oldest, sayWhere } from "./Node.js"
 import type { Checkpoint, Message, State, Transfer } from "./Types.js"
@@ -47,8 +48,12 @@ export const goOn = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, ou
     draft.transfer = older
     return
   }
-  draft.transfer = { ...older, isMoving: false, source: isMoving ? source : source + 1 }
-  if (!isMoving) ask(config, draft, draft.transfer, out)
+  // if all sources have seemed silent, the links may be slow, and each further request would make that worse
+  const patience = Math.min(2 * config.maxStatusGap - 1, 4 ** Math.floor(source / (config.voters.length - 1)))
+  const silence = isMoving ? 0 : (transfer.silence ?? 0) + 1
+  const isOver = silence >= patience
+  draft.transfer = { ...older, isMoving: false, silence: isOver ? 0 : silence, source: isOver ? source + 1 : source }
+  if (isOver) ask(config, draft, draft.transfer, out)
 }
 
 /** Returns one of the other replicas. */
@@ -92,7 +97,9 @@ export const followSource = <S, C, R>(
  * @internal
  */
 export const ageLoans = <S, C, R>(draft: Draft<S, C, R>): void => {
-  draft.lent = draft.lent.flatMap((one) => one.idle < patienceWithReceiver ? [{ ...one, idle: one.idle + 1 }] : [])
+  // on a slow link, the last part may still be under way
+  const patienceWith = (node: NodeId) => isBusy(draft, node) ? patienceWithSource : patienceWithReceiver
+  draft.lent = draft.lent.flatMap((one) => one.idle < patienceWith(one.node) ? [{ ...one, idle: one.idle + 1 }] : [])
 }
 
 /**

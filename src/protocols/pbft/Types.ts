@@ -326,6 +326,8 @@ export interface Transfer {
   readonly chunks: ReadonlyArray<Uint8Array>
   /** A part has arrived since the last status timer. */
   readonly isMoving: boolean
+  /** The number of status timers for which the source has sent nothing before that. */
+  readonly silence?: number
   /**
    * The number of status timers since this replica began to fetch a state, even if it was that of another checkpoint.
    */
@@ -373,8 +375,12 @@ export interface Link {
   readonly echoed: number
   /** The number of status timers that this probe took. */
   readonly roundTrip: number
-  /** The last repetition of each kind: its time, and what it was about. */
-  readonly repeated: { readonly [Kind in Repeated]?: { readonly at: number; readonly subject: number | undefined } }
+  /** The lowest such number so far. */
+  readonly shortest: number
+  /** The last repetition of each kind: its time, what it was about, and how often that was repeated. */
+  readonly repeated: {
+    readonly [Kind in Repeated]?: { readonly at: number; readonly subject: number | undefined; readonly count: number }
+  }
 }
 
 /**

@@ -6,7 +6,7 @@
  *
  * - A replica sends its status about once in two round trips.
  * - It sends a probe behind each repetition, and the next one of that kind only when the probe has returned.
- * - On a slow link it repeats only what has been missing for several round trips.
+ * - On a slow link it repeats only what has been missing for several round trips. Large commands wait on any link.
  *
  * A probe is a request for the null batch, which all versions of Synod answer. Its sequence is the time at which it was sent, in
  * status timers. Pacing only withholds messages, as the network may, so it has no part in safety.
@@ -21,9 +21,12 @@ export const noPacing: Pacing = { clock: 0, roundAt: 0, links: [] }
 /** The status timers between two probes of a fast link. */
 const probeEvery = 8
 
+/** A large message is not repeated before a link of this speed could have carried it. That wait doubles with each repetition. */
+const [bytesPerMilli, mostDoublings] = [300, 3]
+
 const linkTo = ({ links }: Pacing, node: NodeId): Link =>
   links.find((link) => link.node === node) ??
-    { node, probedAt: 0, echoed: 0, roundTrip: 0, repeated: {} }
+    { node, probedAt: 0, echoed: 0, roundTrip: 0, shortest: Infinity, repeated: {} }
 
 const update = <S, C, R>(draft: Draft<S, C, R>, link: Link): void => {
   const { pacing } = draft
@@ -33,7 +36,10 @@ const update = <S, C, R>(draft: Draft<S, C, R>, link: Link): void => {
 /** The status timers between two rounds. A round trip is counted in whole timers, so two may be little more than one. */
 const gapFor = (roundTrip: number): number => Math.max(1, 2 * roundTrip - 3)
 
-const isSlow = ({ roundTrip }: Link): boolean => gapFor(roundTrip) > 1
+/** True if messages wait in a queue. A link that is merely long has room for repetitions. */
+const isSlow = ({ roundTrip, shortest }: Link): boolean => roundTrip - shortest >= 2
+
+const gapOn = (link: Link): number => isSlow(link) ? gapFor(link.roundTrip) : 1
 
 /** The probe follows the messages that wait for the disk. */
 const probe = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, link: Link, out: Out<S, C, R>): void => {
@@ -46,8 +52,7 @@ const probe = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, link: Li
 export const isRoundDue = <S, C, R>({ faults, maxStatusGap }: Config<S, C, R>, draft: Draft<S, C, R>): boolean => {
   if (maxStatusGap === 1) return true
   const { clock, links, roundAt } = draft.pacing = { ...draft.pacing, clock: draft.pacing.clock + 1 }
-  const roundTrip = links.map((link) => link.roundTrip).sort((a, b) => b - a)[faults] ?? 0
-  return clock - roundAt >= Math.min(maxStatusGap, gapFor(roundTrip))
+  return clock - roundAt >= Math.min(maxStatusGap, links.map(gapOn).sort((a, b) => b - a)[faults] ?? 1)
 }
 
 /** Call it when the replica sends its status. */
@@ -65,14 +70,23 @@ export const onEcho = <S, C, R>(state: State<S, C, R>, from: NodeId, sentAt: num
   const link = linkTo(state.pacing, from)
   if (sentAt <= link.echoed || sentAt > link.probedAt) return state
   const draft = copy(state)
-  update(draft, { ...link, echoed: sentAt, roundTrip: state.pacing.clock - sentAt })
+  const roundTrip = state.pacing.clock - sentAt
+  update(draft, { ...link, echoed: sentAt, roundTrip, shortest: Math.min(link.shortest, roundTrip) })
   return draft
+}
+
+/** True if a probe to this replica is under way. */
+export const isBusy = <S, C, R>({ pacing }: State<S, C, R>, node: NodeId): boolean => {
+  const { echoed, probedAt } = linkTo(pacing, node)
+  return echoed < probedAt
 }
 
 /** A repetition to one replica. */
 export interface Repetition {
   readonly to: NodeId
   readonly send: () => void
+  /** The size of its commands. */
+  readonly bytes?: number
 }
 
 /**
@@ -90,16 +104,23 @@ export const repeat = <S, C, R>(
   if (clock === 0) return repetitions.forEach(({ send }) => send())
   for (const node of new Set(repetitions.map(({ to }) => to))) {
     const link = linkTo(draft.pacing, node)
-    const last = link.repeated[kind] ?? { at: 0, subject: undefined }
+    const last = link.repeated[kind] ?? { at: 0, subject: undefined, count: 0 }
     // a replica asks for several batches at once
     if (link.echoed < last.at && (kind !== "batch" || last.at < clock)) {
       // the probe may have been lost
-      if (clock - link.probedAt >= Math.min(probeEvery, gapFor(link.roundTrip))) probe(config, draft, link, out)
+      if (clock - link.probedAt >= Math.min(probeEvery, gapOn(link))) probe(config, draft, link, out)
       continue
     }
-    const isDoubtful = isSlow(link) && subject !== undefined
-    if (isDoubtful && subject === last.subject && clock - last.at < 2 * gapFor(link.roundTrip)) continue
-    if (!isDoubtful || subject === last.subject) repetitions.forEach(({ send, to }) => to === node && send())
-    probe(config, draft, { ...link, repeated: { ...link.repeated, [kind]: { at: clock, subject } } }, out)
+    const own = repetitions.filter(({ to }) => to === node)
+    const bytes = own.reduce((most, one) => Math.max(most, one.bytes ?? 0), 0)
+    const transfer = Math.floor(bytes / bytesPerMilli / config.statusInterval)
+    const count = subject === last.subject ? last.count : -1
+    const wait = subject === undefined
+      ? 0
+      : Math.max(isSlow(link) ? 2 * gapOn(link) : 0, transfer << Math.max(0, count))
+    if (count >= 0 && clock - last.at < wait) continue
+    if (count >= 0 || wait === 0) own.forEach(({ send }) => send())
+    const repeated = { ...link.repeated, [kind]: { at: clock, subject, count: Math.min(mostDoublings, count + 1) } }
+    probe(config, draft, { ...link, repeated }, out)
   }
 }

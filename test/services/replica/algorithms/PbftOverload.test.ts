@@ -58,7 +58,7 @@ const bytesIn = ({ message }) => {
   return orders.reduce((sum, { operation }) => sum + (operation.command?.bytes.length ?? 0), 0)
 }
 
-/** Each link sends one message after the other. Returns the commands that four callers complete in the second 20 seconds. */
+/** Each link sends one message after the other. Returns the commands that four callers complete in 20 seconds, once the patience has grown. */
 const throughputOf = (nodes, command, millisOf) =>
   Effect.gen(function*() {
     yield* nodes.startAll(() => counter)
@@ -72,7 +72,7 @@ const throughputOf = (nodes, command, millisOf) =>
       const call = Effect.map(nodes.at(node).propose(command, { timeout: 120_000 }), () => done++)
       yield* Effect.fork(Effect.forever(Effect.delay(call, 300)))
     }
-    const before = yield* Effect.delay(Effect.sync(() => done), 20_000)
+    const before = yield* Effect.delay(Effect.sync(() => done), 40_000)
     return yield* Effect.delay(Effect.sync(() => done - before), 20_000)
   })
 

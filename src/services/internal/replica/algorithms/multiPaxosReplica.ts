@@ -28,6 +28,7 @@ import { executorOf } from "../upgrade/executor.js"
 import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./multiPaxosCodec.js"
 import { ofMultiPaxos } from "./readmission.js"
+import { withFewerRetransmissions } from "./retransmissions.js"
 
 /** The settings of Multi-Paxos, with all defaults filled. */
 export interface MultiPaxosSettings {
@@ -58,10 +59,11 @@ export const multiPaxos = <S, C, R>(
     snapshotsBy: "application",
     ...lengthOfLog(snapshotEvery, limits)
   })
+  const protocol = withFewerRetransmissions(Protocol.protocol(config))
   return {
     name: quorums === undefined ? "multi-paxos" : `multi-paxos with quorums of ${quorums.elect} and ${quorums.commit}`,
     configurations: knownTo,
-    protocol: admitting(config, adopting(guard.protocol(Protocol.protocol(config)), guard.isLost)),
+    protocol: admitting(config, adopting(guard.protocol(protocol), guard.isLost)),
     onLoss: ofMultiPaxos(),
     paced: (protocol, port) => paced(protocol, config, port),
     codecs: {

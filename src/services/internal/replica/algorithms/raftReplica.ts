@@ -28,6 +28,7 @@ import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
 import { withOlderData } from "./olderData.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./raftCodec.js"
 import { ofRaft } from "./readmission.js"
+import { withFewerRetransmissions } from "./retransmissions.js"
 
 /** The settings of Raft, with all defaults filled. */
 export interface RaftSettings {
@@ -60,11 +61,12 @@ export const raft = <S, C, R>(
     snapshotsBy: "application",
     ...lengthOfLog(snapshotEvery, limits)
   })
+  const protocol = withFewerRetransmissions(Protocol.protocol(config))
   const onLoss = ofRaft(config)
   return {
     name: "raft",
     configurations: knownTo,
-    protocol: admitting(config, adopting(guard.protocol(Protocol.protocol(config)), guard.isLost), {
+    protocol: admitting(config, adopting(guard.protocol(protocol), guard.isLost), {
       joins: isJoining
     }),
     onLoss,

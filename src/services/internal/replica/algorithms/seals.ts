@@ -5,9 +5,10 @@
  * @internal
  */
 import type { NodeId } from "../../../../core/NodeId.js"
-import type { Immediate, Outbox, Protocol, RequestId, Vocabulary } from "../../../../core/Protocol.js"
+import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { CodecError, decodeSync, encodeSync } from "../../../../network/Codec.js"
+import { type Relayed, relayed } from "./relay.js"
 
 /** A message that proves itself, or the bytes of a message with their seal. */
 export type Sealed<M> =
@@ -37,42 +38,17 @@ export interface Sealer<P extends Vocabulary> {
 }
 
 /** The vocabulary of a protocol with sealed messages. */
-export interface SealedVocabulary<P extends Vocabulary> extends Vocabulary {
-  readonly state: P["state"]
-  readonly message: Sealed<P["message"]>
-  readonly timer: P["timer"]
-  readonly request: P["request"]
-  readonly reply: P["reply"]
-  readonly event: P["event"]
-  readonly record: P["record"]
-  readonly durable: P["durable"]
-}
+export type SealedVocabulary<P extends Vocabulary> = Relayed<P, Sealed<P["message"]>>
 
 /** Puts a protocol on authenticated channels. */
-export const sealed = <P extends Vocabulary>(
-  inner: Protocol<P>,
-  sealer: Sealer<P>
-): Protocol<SealedVocabulary<P>> => {
-  const { onDurable, onRequest, onTimer } = inner
-  const outbox = new Sealing<P>(sealer)
-  return {
-    name: inner.name,
-    ...(inner.durable === undefined ? {} : { durable: { empty: inner.durable.empty, fold: inner.durable.fold } }),
-    start: (self, durable, out) => inner.start(self, durable, outbox.over(out)),
-    onMessage: (state, from, message, out) => {
-      const opened = message._tag === "Open" ? message.message : open(sealer, state, from, message)
-      if (opened === undefined || (message._tag === "Open" && sealer.needsSeal(opened))) return state
-      return inner.onMessage(state, from, opened, outbox.over(out))
-    },
-    ...(onTimer === undefined ? {} : { onTimer: (state, timer, out) => onTimer(state, timer, outbox.over(out)) }),
-    ...(onRequest === undefined
-      ? {}
-      : { onRequest: (state, id, request, out) => onRequest(state, id, request, outbox.over(out)) }),
-    ...(onDurable === undefined
-      ? {}
-      : { onDurable: (state, durable, out) => onDurable(state, durable, outbox.over(out)) })
-  }
-}
+export const sealed = <P extends Vocabulary>(inner: Protocol<P>, sealer: Sealer<P>): Protocol<SealedVocabulary<P>> =>
+  relayed(inner, {
+    outgoing: sealing(sealer),
+    incoming: (state, from, message) => {
+      if (message._tag === "Sealed") return open(sealer, state, from, message)
+      return sealer.needsSeal(message.message) ? undefined : message.message
+    }
+  })
 
 const open = <P extends Vocabulary>(
   { codec, isForAll, isMoot, isSealed }: Sealer<P>,
@@ -89,61 +65,18 @@ const open = <P extends Vocabulary>(
   }
 }
 
-/** An outbox that seals messages. All steps share it, over the present outbox of the driver. */
-class Sealing<P extends Vocabulary> implements Outbox<P> {
-  private out: Outbox<SealedVocabulary<P>> | undefined
+const sealing = <P extends Vocabulary>(sealer: Sealer<P>) => {
   /** The last encoded message. A broadcast is encoded once, and also sealed once if possible. */
-  private last:
+  let last:
     | { readonly message: P["message"]; readonly body: Uint8Array; readonly seal: Uint8Array | undefined }
     | undefined
-  readonly now: Immediate<P> = {
-    send: (to, message) => this.driver.now.send(to, this.wrap(to, message)),
-    reply: (id, reply) => this.driver.now.reply(id, reply),
-    emit: (event) => this.driver.now.emit(event)
-  }
-
-  constructor(private readonly sealer: Sealer<P>) {}
-
-  over(out: Outbox<SealedVocabulary<P>>): Outbox<P> {
-    this.out = out
-    return this
-  }
-
-  private get driver(): Outbox<SealedVocabulary<P>> {
-    return this.out!
-  }
-
-  private wrap(to: NodeId, message: P["message"]): Sealed<P["message"]> {
-    const { sealer } = this
+  return (to: NodeId, message: P["message"]): Sealed<P["message"]> => {
     if (!sealer.needsSeal(message)) return { _tag: "Open", message }
-    if (this.last?.message !== message) {
+    if (last === undefined || last.message !== message) {
       const body = encodeSync(sealer.codec, message)
-      this.last = { message, body, seal: sealer.isForAll(message) ? sealer.seal(undefined, body) : undefined }
+      last = { message, body, seal: sealer.isForAll(message) ? sealer.seal(undefined, body) : undefined }
     }
-    const { body, seal } = this.last
-    return { _tag: "Sealed", body, seal: seal ?? sealer.seal(to, body) }
-  }
-
-  send(to: NodeId, message: P["message"]): void {
-    this.driver.send(to, this.wrap(to, message))
-  }
-  persist(record: P["record"]): void {
-    this.driver.persist(record)
-  }
-  setTimer(timer: P["timer"], min: number, max?: number): void {
-    this.driver.setTimer(timer, min, max)
-  }
-  cancelTimer(timer: P["timer"]): void {
-    this.driver.cancelTimer(timer)
-  }
-  reply(id: RequestId, reply: P["reply"]): void {
-    this.driver.reply(id, reply)
-  }
-  emit(event: P["event"]): void {
-    this.driver.emit(event)
-  }
-  choose(n: number, label: string): number {
-    return this.driver.choose(n, label)
+    return { _tag: "Sealed", body: last.body, seal: last.seal ?? sealer.seal(to, last.body) }
   }
 }
 

@@ -30,6 +30,7 @@ import type { Pages, PagesError } from "../../../../storage/Pages.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
 import { PageFetch } from "./PageFetch.js"
 import { type PageMessage, PagesSent, PagesWanted, PartSent, PartWanted } from "./pageMessages.js"
+import { leastMillis, Patience } from "./Patience.js"
 
 // Decides which pages of a fetch are requested from which member.
 
@@ -59,10 +60,11 @@ class PageRequests {
   /** Returns the requests to send now. `reachable` are the members that can answer. */
   next(reachable: ReadonlyArray<NodeId>): ReadonlyArray<PageRequest> {
     const { fetch, from, lacking } = this
-    const room = maxRequests - this.open
-    if (room === 0) return []
     const rank = (member: NodeId) => this.silent.has(member) ? 2 : member === from ? 0 : 1
     const members = reachable.toSorted((a, b) => rank(a) - rank(b))
+    // if no member has answered in time, the link may be slow, and more requests would only fill it
+    const room = (members.every((member) => this.silent.has(member)) ? 1 : maxRequests) - this.open
+    if (room <= 0) return []
     const requests: Array<{ readonly to: NodeId; readonly names: Array<PageName> }> = []
     const names = fetch.next(room * this.length)
     const length = Math.max(leastNames, Math.ceil(names.length / room))
@@ -117,8 +119,6 @@ const partAttempts = 4
 const packs = 12
 const leastFlushBytes = 4_194_304
 const mostFlushBytes = 134_217_728
-/** The time without an answer after which pages are requested again. */
-const patienceMillis = 2_000
 /** A fetch fails if no reachable member had a missing page for this time. */
 const strandedMillis = 10_000
 /** Pages are kept for another node until this time has passed without a request. */
@@ -157,6 +157,7 @@ export class PageExchange {
   /** The progress of the current fetch. */
   progress: CatchUp | undefined
   private requests = 0
+  private readonly patience = new Patience(() => this.port.now())
   private partsArrived = 0
   private readonly answers = new Map<number, (sent: PagesSent | PartSent) => void>()
   /** The page whose parts were requested last. */
@@ -173,8 +174,10 @@ export class PageExchange {
   received(from: NodeId, message: unknown): boolean {
     if (message instanceof PagesWanted || message instanceof PartWanted) {
       Queue.unsafeOffer(this.waiting, [from, message])
-    } else if (message instanceof PagesSent || message instanceof PartSent) this.answers.get(message.id)?.(message)
-    else return false
+    } else if (message instanceof PagesSent || message instanceof PartSent) {
+      this.patience.noteAnswer(message.id, from, !this.answers.has(message.id))
+      this.answers.get(message.id)?.(message)
+    } else return false
     return true
   }
 
@@ -269,7 +272,7 @@ export class PageExchange {
         const { bytes, pages: count } = fetch
         const parts = this.partsArrived
         const members = this.port.members(wish.from)
-        const problem = this.port.now() - news >= patienceMillis ? requests.problem(members) : undefined
+        const problem = this.port.now() - news >= leastMillis ? requests.problem(members) : undefined
         this.progress = { from: wish.from, bytes, pages: count, totalBytes: wish.size, ...(problem && { problem }) }
         if (this.port.now() - told >= tellMillis) {
           told = this.port.now()
@@ -283,7 +286,7 @@ export class PageExchange {
           const [request, exit] = yield* Queue.take(answers)
           const damaged = requests.answered(request, yield* exit)
           if (damaged !== undefined) this.port.send(request.to, new PagesWanted(this.requests++, wish.root, [damaged]))
-        } else yield* Effect.sleep(patienceMillis / 4)
+        } else yield* Effect.sleep(leastMillis / 4)
         yield* pages.room
         if (fetch.bytes - durable >= flushBytes) {
           yield* flushing
@@ -294,7 +297,7 @@ export class PageExchange {
           return yield* Effect.fail(new PageLost(wish.root, `it is larger than ${wish.most} bytes`))
         }
         if (fetch.pages > count || this.partsArrived > parts) news = this.port.now()
-        else if (this.port.now() - news >= strandedMillis) {
+        else if (this.port.now() - Math.max(news, this.patience.lateAt) >= strandedMillis) {
           const [name = wish.root] = fetch.next(1)
           return yield* Effect.fail(new PageLost(name, requests.problem(members)))
         }
@@ -334,10 +337,11 @@ export class PageExchange {
     const id = this.requests++
     return Effect.async<PagesSent | PartSent>((resume) => {
       this.answers.set(id, (sent) => resume(Effect.succeed(sent)))
+      this.patience.noteRequest(id, to)
       this.port.send(to, request(id))
     }).pipe(
       Effect.timeoutTo({
-        duration: patienceMillis,
+        duration: this.patience.of(to),
         onSuccess: (sent): PagesSent | PartSent | undefined => sent,
         onTimeout: () => undefined
       }),
