@@ -135,7 +135,8 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
       if (!(walk.census instanceof ValueCensus)) {
         return (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk)
       }
-      if (isFixed ??= hasFixedLayout(ast)) walk.census.addEncoded(keeper ??= nodeOf(compiler(true)), value)
+      isFixed ??= hasFixedLayout(ast)
+      if (isFixed) walk.census.addEncoded(keeper ??= nodeOf(compiler(true)), value)
       return value
     },
     (value, left) => hasLost(value, left) ? ast : undefined
@@ -368,7 +369,7 @@ const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: un
       return value
     }
     const made = make(fields(value, before, walk))
-    if (!Either.isEither(made) || Either.isLeft(made)) return walk.expect(String(ast), value)
+    if (!Either.isEither(made) || Either.isLeft(made)) return walk.fail(`a filter of ${ast} refuses a part of it`)
     if (!isPlain(value) && Object.getPrototypeOf(Sides.right(made)) !== Object.getPrototypeOf(value)) {
       walk.warn(`an instance of another class is stored as ${String(ast)}`)
     }

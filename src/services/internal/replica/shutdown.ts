@@ -103,13 +103,23 @@ const catchUpFully = (ask: Ask, applied: () => number): Effect.Effect<boolean> =
     return false
   })
 
+/** A stop waits for outcomes until the node has applied nothing for this many rounds. */
+const idleRounds = 4
+
 /** A snapshot waits for the outcomes of its batches. Returns false if no quorum records them, so that the stop needs to take none. */
-const awaitRecords = (outcomes: Shutdown["outcomes"]): Effect.Effect<boolean> =>
-  Effect.suspend(() => {
+const awaitRecords = (outcomes: Shutdown["outcomes"], applied: () => number): Effect.Effect<boolean> =>
+  Effect.gen(function*() {
     let isRecorded = false
-    let cancel = (): void => {}
-    const waiting = within(catchUpMillis, (end) => cancel = outcomes.onceRecorded(() => (isRecorded = true, end())))
-    return Effect.map(waiting, () => (cancel(), isRecorded))
+    let endRound = (): void => {}
+    const cancel = outcomes.onceRecorded(() => (isRecorded = true, endRound()))
+    const isOver = () => isRecorded
+    for (let [round, idle] = [0, 0]; !isOver() && round < catchUpRounds && idle < idleRounds; round++) {
+      const before = applied()
+      yield* within(catchUpMillis, (end) => isOver() ? end() : endRound = end)
+      idle = applied() === before ? idle + 1 : 0
+    }
+    cancel()
+    return isRecorded
   })
 
 /** Takes a snapshot of everything that was applied, unless the latest one contains all commands. */
@@ -128,7 +138,10 @@ const takeSnapshot = (
   )
 
 /** A node without a quorum gives up its checkpoint after this many reads in a row have timed out. */
-const maxMissedReads = 4
+const maxMissedReads = 8
+
+/** It is below the 30 seconds after which Kubernetes kills a pod. */
+const checkpointMillis = 25_000
 
 /**
  * The stop of a PBFT member, which cannot take a snapshot alone. The members sign a checkpoint after a fixed number of requests, so
@@ -138,12 +151,15 @@ const maxMissedReads = 4
 export const reachCheckpoint = (ask: Ask, isReached: () => boolean): Effect.Effect<void> =>
   Effect.gen(function*() {
     let isOver = false
-    const timer = setTimeout(() => isOver = true, snapshotMillis)
+    const timer = setTimeout(() => isOver = true, checkpointMillis)
     const isDue = () => !isOver && !isReached()
     for (let missed = 0; missed < maxMissedReads && isDue();) missed = (yield* catchUp(ask)) ? 0 : missed + 1
     clearTimeout(timer)
     if (!isReached()) yield* Effect.logWarning(missedCheckpoint)
   })
+
+const missedSnapshot = "this node stops without a snapshot, because the members have not decided the outcome of its " +
+  "last commands in time. Its next start is like one after a kill"
 
 const missedCheckpoint =
   "this PBFT member stops without a checkpoint, because the others have not answered in time. Its next " +
@@ -173,10 +189,10 @@ export const leave = (
     const hasLed = leads()
     if (hasLed) yield* handOver(ask)
     const isInTouch = isBehind() || (hasLed && !leads()) ? yield* catchUpFully(ask, applied) : true
-    const maySnapshot = outcomes.unrecorded.length === 0 || (yield* awaitRecords(outcomes))
+    const maySnapshot = outcomes.unrecorded.length === 0 || (yield* awaitRecords(outcomes, applied))
     const seen = endCalls?.() ?? 0
     if (isInTouch && applied() < seen) yield* catchUpFully(ask, applied)
-    if (!maySnapshot) return
+    if (!maySnapshot) return yield* Effect.logWarning(missedSnapshot)
     const snapshot = takeSnapshot(ask, imageWriter)
     yield* isRemote ? Standstill.finalizer(snapshot) : snapshot
   })

@@ -126,10 +126,10 @@ describe("the measure of the filtered values", () => {
     }
   })
 
-  it("sees all fields of such a class, also if they swap their values, and nothing beside it", () => {
+  it("sees all fields of such a class, also if they swap their values, and nothing outside of it", () => {
     const Entry = classOf({ amount, from: Schema.Int, to: Schema.Int })
-    const codec = Codec.fromSchema(Schema.Struct({ entry: Entry, beside: amount }))
-    const stateOf = (from, to, beside) => ({ entry: new Entry({ amount: 5, from, to }), beside })
+    const codec = Codec.fromSchema(Schema.Struct({ entry: Entry, outside: amount }))
+    const stateOf = (from, to, outside) => ({ entry: new Entry({ amount: 5, from, to }), outside })
     const changes = [stateOf(2, 2, 0), stateOf(2, 1, 0), stateOf(1, 2, 9)]
     expect(changes.map((after) => valueChangeOf(codec, after, stateOf(1, 2, 0)) !== 0)).toEqual([true, true, false])
   })

@@ -105,7 +105,8 @@ export class Recording<S, C, R> {
   restartIfDue(): void {
     if (!this.outcomes.needsRestart || this.port.now() < this.restartAt) return
     this.restartAt = Infinity
-    const reason = "the other members have decided a batch in another way, so the node restarts to follow them"
+    const reason =
+      "the other members have decided a batch in another way, so the node restarts, and follows them if its release can"
     this.voting.restart(new OutvotedRestart(reason))
   }
 

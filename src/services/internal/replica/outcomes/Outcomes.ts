@@ -316,8 +316,8 @@ export class Outcomes {
   }
 
   private refuse(index: number, { voter }: Decision): void {
-    const advice = `${cause} Start this node with the release that ${voter} had at that index. In a deploy that is ` +
-      "the other one of the two. If it is the earlier one, stop all nodes cleanly before you deploy again"
+    const advice = `${cause} Start this node with the release that has recorded them. In a deploy, that is the ` +
+      "one that this node does not have now. If you have to go back, stop all nodes cleanly before you deploy again"
     const problem = differenceAt(index, voter)
     // other Schemas can be given to this node, whereas the earlier code of a filter may be gone
     if (!this.port.votesAlways) throw new NodeHalted({ detail: `machine ${this.port.machine}: ${problem}${advice}.` })

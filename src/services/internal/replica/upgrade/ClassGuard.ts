@@ -126,7 +126,10 @@ export class ClassGuard {
   assertReplayable(previous: string): void {
     const problem = `the last commands of this node ${unfinished}, as after a kill`
     const reason = this.refusalOf(problem, this.port.editsUnder(previous), "the release that it had before")
-    if (reason !== undefined) throw new CodecError({ reason, offset: -1 })
+    if (reason === undefined) return
+    const otherwise = "If the other nodes serve with the release that was refused here, move the folder of this " +
+      "machine's journal out of the data folder instead. The node then copies their state"
+    throw new CodecError({ reason: `${reason}. ${otherwise}`, offset: -1 })
   }
 
   /** Cuts the commands of other classes from a log, as far as a snapshot covers them. A member that is behind then gets the snapshot. */
