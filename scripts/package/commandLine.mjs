@@ -29,8 +29,8 @@ const swagger = "internal/httpApiSwagger.js"
 /** Writes a module with the same exports, which reads them from a compressed file. */
 const writeSwagger = async (folder) => {
   const texts = await import(pathToFileURL(join(root, "node_modules", "@effect", "platform", "dist", "esm", swagger)))
-  // the highest quality would take several seconds of each build, and save 50 KB
-  const packed = brotliCompressSync(JSON.stringify({ ...texts }), { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } })
+  // the highest quality would take several seconds more in each build
+  const packed = brotliCompressSync(JSON.stringify({ ...texts }), { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } })
   writeFileSync(join(folder, "internal", "httpApiSwagger.json.br"), packed)
   const lines = [
     `import { readFileSync } from "node:fs"`,
