@@ -14,24 +14,34 @@ import * as AST from "effect/SchemaAST"
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../bytes.js"
 import { type ClassNotes, isOwnFilter } from "../description/ownFilters.js"
-import { ruleOf } from "../description/shape.js"
+import { nameOf, ruleOf } from "../description/shape.js"
 import { anything } from "../schema/leafCodec.js"
 import type { Codec } from "../types.js"
 import { classesIn, isClass } from "./classKeys.js"
 import { allPartsOf, schemasOf, weightOf } from "./keyLosses.js"
 import { type Conform, KeyCensus, nothing, type Walk } from "./Walk.js"
 
-/** With more changes than this, the elements of a list have probably moved, and their known sums are cheaper than a comparison. */
-const fewChanges = 8
+/** The sums of the elements that have moved within the lists of one place. */
+interface Moved {
+  readonly objects: WeakMap<object, number>
+  /** Those of the last move only, so that the table stays as small as the list. */
+  simple: ReadonlyMap<unknown, number>
+}
 
-/** For each walk of an element, the sums of whole elements outside and inside of the measured classes. */
-const knownSums = new WeakMap<Conform, readonly [WeakMap<object, number>, WeakMap<object, number>]>()
+/** By the walk of an element, and by the place. */
+const movedSums = new WeakMap<Conform, Map<number, Moved>>()
+
+const scrambled = (hash: number): number => {
+  const product = Math.imul(hash ^ hash >>> 16, 0x85ebca6b)
+  return Math.imul(product ^ product >>> 13, 0xc2b2ae35) >>> 1
+}
 
 export class ValueCensus extends KeyCensus {
   /** The sum, modulo 2 ** 32. */
   values = 0
   /** True within a class that contains a filter of the application. */
   isInside = false
+  private depth = 0
 
   addHash(hash: number): void {
     this.values = (this.values + hash) | 0
@@ -46,23 +56,54 @@ export class ValueCensus extends KeyCensus {
     this.addAt(key, value, this.sumOf(conform, value, before, walk))
   }
 
+  /** Returns what stands for the key of a map or the element of a set in a path. A key counts outside of classes too. */
+  labelOf(conform: Conform, key: unknown, isKey: boolean, walk: Walk): unknown {
+    if (!Predicate.isObject(key)) return key
+    const { isInside } = this
+    this.isInside ||= isKey
+    const label = this.sumOf(conform, key, nothing, walk)
+    this.isInside = isInside
+    return label
+  }
+
+  /** An element that replaces another one is compared with that. One that has only moved is not visited again. */
   list(item: Conform, list: ReadonlyArray<unknown>, earlier: ReadonlyArray<unknown>, walk: Walk): void {
-    const changes = list.reduce<number>((count, one, i) => count + Number(i < earlier.length && one !== earlier[i]), 0)
-    const known = knownSums.get(item) ?? knownSums.set(item, [new WeakMap(), new WeakMap()]).get(item)!
-    const sums = known[this.isInside ? 1 : 0]
-    for (const [i, one] of list.entries()) {
-      const before = i < earlier.length ? earlier[i] : nothing
-      if (Object.is(one, before)) continue
-      if (changes <= fewChanges) this.part(i, item, one, before, walk)
-      else if (!Predicate.isObject(one)) this.part(i, item, one, nothing, walk)
-      else this.addAt(i, one, sums.get(one) ?? sums.set(one, this.sumOf(item, one, nothing, walk)).get(one)!)
+    const changedIn = (own: typeof list, other: typeof list) =>
+      [...own.keys()].filter((i) => i >= other.length || !Object.is(own[i], other[i]))
+    const changed = changedIn(list, earlier)
+    const [come, gone] = [
+      new Set(changed.map((i) => list[i])),
+      new Set(changedIn(earlier, list).map((i) => earlier[i]))
+    ]
+    const [moved, simple] = [this.movedBy(item), new Map<unknown, number>()]
+    for (const i of changed) {
+      const [one, before] = [list[i], i < earlier.length ? earlier[i] : nothing]
+      if (!gone.has(one) && !come.has(before)) {
+        this.part(i, item, one, before, walk)
+        continue
+      }
+      const known = Predicate.isObject(one) ? moved.objects.get(one) : moved.simple.get(one)
+      const sum = known ?? this.sumOf(item, one, nothing, walk)
+      if (Predicate.isObject(one)) moved.objects.set(one, sum)
+      else simple.set(one, sum)
+      this.addAt(i, one, sum)
     }
+    if (simple.size > 0) moved.simple = simple
+  }
+
+  private movedBy(item: Conform): Moved {
+    const [places, place] = [movedSums.get(item) ?? new Map<number, Moved>(), 2 * this.depth + Number(this.isInside)]
+    const moved = places.get(place) ?? { objects: new WeakMap(), simple: new Map() }
+    movedSums.set(item, places.set(place, moved))
+    return moved
   }
 
   private sumOf(conform: Conform, value: unknown, before: unknown, walk: Walk): number {
     const outer = this.values
     this.values = 0
+    this.depth++
     conform(value, before, walk)
+    this.depth--
     const sum = this.values
     this.values = outer
     return sum
@@ -70,7 +111,8 @@ export class ValueCensus extends KeyCensus {
 
   /** The key counts even if its value is empty. An optional field may be absent at one replica and `undefined` at another. */
   private addAt(key: unknown, value: unknown, sum: number): void {
-    const factor = Predicate.isObject(key) ? 1 : 2 * weightOf(key) + 1
+    const hash = typeof key === "number" && key === (key | 0) ? key : weightOf(key)
+    const factor = 2 * scrambled(scrambled(hash + 1) + this.depth) + 1 // the depth tells `a.b` from `b.a`
     this.addHash(Math.imul(factor, sum + Number(this.isInside && value !== undefined)))
   }
 }
@@ -102,7 +144,10 @@ export const classNotesOf = <A>(codec: Codec<A>): { readonly classNotes?: ClassN
   const fields = measured.flatMap((ast) => Option.toArray(AST.getSurrogateAnnotation(ast)))
   const filtered = fields.filter(isFilter).map(ruleOf).flatMap((rule) => "name" in rule ? rule.name : [])
   const defaults = [...allPartsOf(...measured)].flatMap(defaultsOf)
-  return { classNotes: { filtered: [...new Set(filtered)].sort(), defaults: [...new Set(defaults)].sort() } }
+  const sorted = (names: ReadonlyArray<string>) => [...new Set(names)].sort()
+  return {
+    classNotes: { measured: sorted(measured.map(nameOf)), filtered: sorted(filtered), defaults: sorted(defaults) }
+  }
 }
 
 /** Returns `undefined` for a value that has parts. */

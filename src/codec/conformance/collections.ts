@@ -95,6 +95,10 @@ export const array = (item: Conform): Conform => (value, before, walk) => {
   return copy ?? value
 }
 
+/** What stands for a key or an element in the path of a walk. */
+const labelOf = (conform: Conform, key: unknown, isKey: boolean, walk: Walk): unknown =>
+  walk.census instanceof ValueCensus ? walk.census.labelOf(conform, key, isKey, walk) : key
+
 export const map = (key: Conform, member: Conform): Conform => (value, before, walk) => {
   if (!(value instanceof Map)) return walk.expect("a Map", value)
   const earlier = before instanceof Map ? before : undefined
@@ -103,8 +107,9 @@ export const map = (key: Conform, member: Conform): Conform => (value, before, w
     const known = earlier?.get(at)
     const isKnown = known !== undefined || earlier?.has(at) === true
     if (isKnown && Object.is(known, one)) return
-    const name = isKnown ? at : walk.part(at, key, at, nothing)
-    const conformed = walk.part(at, member, one, isKnown ? known : nothing)
+    const label = labelOf(key, at, true, walk)
+    const name = isKnown ? at : walk.part(label, key, at, nothing)
+    const conformed = walk.part(label, member, one, isKnown ? known : nothing)
     if (!Object.is(name, at) || !Object.is(conformed, one)) (changes ??= new Map()).set(at, [name, conformed])
   })
   if (changes === undefined && Object.getPrototypeOf(value) === Map.prototype) return value
@@ -117,7 +122,9 @@ export const set = (item: Conform): Conform => (value, before, walk) => {
   let changes: Map<unknown, unknown> | undefined
   let i = 0
   for (const one of value) {
-    const conformed = earlier?.has(one) === true ? one : walk.part(walk.census ? one : i, item, one, nothing)
+    const conformed = earlier?.has(one) === true
+      ? one
+      : walk.part(walk.census ? labelOf(item, one, false, walk) : i, item, one, nothing)
     if (!Object.is(conformed, one)) (changes ??= new Map()).set(one, conformed)
     i++
   }
@@ -215,8 +222,9 @@ export const hashMap = (key: Conform, member: Conform): Conform => {
     let all = value
     for (const [at, one] of changesOf(value, earlier)) {
       const known = HashMap.get(earlier, at)
-      const stored = Option.isNone(known) || mayDiffer(at, walk) ? walk.part(at, name, at, nothing) : at
-      const conformed = walk.part(at, member, one, Option.isNone(known) ? nothing : known.value)
+      const label = labelOf(key, at, true, walk)
+      const stored = Option.isNone(known) || mayDiffer(at, walk) ? walk.part(label, name, at, nothing) : at
+      const conformed = walk.part(label, member, one, Option.isNone(known) ? nothing : known.value)
       if (!Object.is(stored, at)) all = HashMap.set(HashMap.remove(all, at), stored, conformed)
       else if (!Object.is(conformed, one)) all = HashMap.set(all, at, conformed)
     }
@@ -232,7 +240,9 @@ export const hashSet = (item: Conform): Conform => {
     const [own, other] = [keysOf(value), keysOf(earlier)]
     let all = value
     for (const one of own === undefined || other === undefined ? value : changesOf(own, other).map(([key]) => key)) {
-      const stored = mayDiffer(one, walk) || !HashSet.has(earlier, one) ? walk.part(one, name, one, nothing) : one
+      const stored = mayDiffer(one, walk) || !HashSet.has(earlier, one)
+        ? walk.part(labelOf(item, one, false, walk), name, one, nothing)
+        : one
       if (!Object.is(stored, one)) all = HashSet.add(HashSet.remove(all, one), stored)
     }
     return HashSet.size(all) < HashSet.size(value) ? walk.fail(merged) : all

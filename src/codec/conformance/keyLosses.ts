@@ -52,13 +52,18 @@ export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...s
 /** True if such a filter may remove a key although the walk keeps keys, because it chooses among index signatures. */
 export const maySkipKeys = <A>(codec: Codec<A>): boolean => [...allPartsOf(...schemasOf(codec))].some(choosesByFilter)
 
-const scrambled = (hash: number, letter: string): number => {
-  const product = Math.imul(hash ^ letter.codePointAt(0)!, 0x9e3779b1)
-  return Math.imul(product ^ product >>> 15, 0x85ebca6b) ^ product >>> 13
-}
-
 /** A positive hash. It is not linear, so that the sums of different keys differ. */
-export const weightOf = (key: unknown): number => (Array.from(String(key)).reduce(scrambled, 1) >>> 4) + 1
+export const weightOf = (key: unknown): number => {
+  const text = String(key)
+  let hash = 1
+  for (let i = 0; i < text.length; i++) {
+    const letter = text.codePointAt(i)!
+    if (letter > 0xffff) i++
+    const product = Math.imul(hash ^ letter, 0x9e3779b1)
+    hash = Math.imul(product ^ product >>> 15, 0x85ebca6b) ^ product >>> 13
+  }
+  return (hash >>> 4) + 1
+}
 
 /** The same in all releases. */
 export const keyIdOf = (filter: string, key: unknown): number => weightOf(`${filter} ${key}`)

@@ -5,6 +5,7 @@
  */
 import { setKey } from "../schema/dynamicCodec.js"
 import { fieldIn, hasField } from "../schema/fields.js"
+import { ValueCensus } from "./classValues.js"
 import type { Conform, Walk } from "./Walk.js"
 import { nothing } from "./Walk.js"
 
@@ -79,7 +80,7 @@ const withEntries = (
     const known = earlier !== undefined && Object.hasOwn(earlier, key) ? earlier[key] : nothing
     if (Object.is(one, known) || names.has(key)) continue
     const isNew = known === nothing || (walk.census?.isPositional === true && isOverwritten?.(key, one, known) === true)
-    if (isNew && checkKey !== undefined) walk.part(key, checkKey, key, nothing)
+    if (isNew && checkKey !== undefined && !(walk.census instanceof ValueCensus)) walk.part(key, checkKey, key, nothing)
     const conformed = walk.part(key, conform, one, known)
     if (!Object.is(conformed, one)) (changes ??= new Map()).set(key, conformed)
   }

@@ -74,7 +74,9 @@ export const uncomparedFilters = (
 
 /** What a description does not show about the classes that contain such a filter. */
 export interface ClassNotes {
-  /** The classes that have one as a whole. They are described as structs, whose filter has the name of the class. */
+  /** Their names. */
+  readonly measured: ReadonlyArray<string>
+  /** Those that have one as a whole. They are described as structs, whose filter has the name of the class. */
   readonly filtered: ReadonlyArray<string>
   /** The fields that have a default. Within a `HashMap` or another collection of Effect, they are described as optional. */
   readonly defaults: ReadonlyArray<string>

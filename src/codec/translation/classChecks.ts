@@ -2,7 +2,7 @@
  * Finds the Schema edits that change which values the constructor of a `Schema.Class` accepts at run time, such as a larger range.
  * A wider type, such as a new literal, does not count: the compiler keeps code that has the narrower type from passing the new values.
  */
-import { type ClassNotes, isOwnFilter } from "../description/ownFilters.js"
+import type { ClassNotes } from "../description/ownFilters.js"
 import { placesIn } from "../description/places.js"
 import { type Described, type Field, follow, type Rule } from "../description/shape.js"
 import { bare, isImplied, tagsOf } from "../description/typeNames.js"
@@ -12,8 +12,9 @@ import { has, join, type Relation } from "./relation.js"
 
 export interface ClassEdit extends Difference {
   /**
-   * `class`: a struct has become a class. `filter`: a filter within a class accepts more, or a class with a filter of the application has other fields. `date`: a date has lost only its filter on
-   * invalid dates. Effect 4 refuses those without a filter, so a change of the edition looks the same.
+   * `class`: a struct has become a class. `filter`: a filter within a class accepts more, or a class with a filter of the application
+   * has other fields. `date`: a date has lost only its filter on invalid dates. Effect 4 refuses those without a filter, so a change
+   * of the edition looks the same.
    */
   readonly kind: "class" | "date" | "filter"
 }
@@ -91,10 +92,6 @@ const editsAt = (
   return [{ kind: isDate ? "date" : "filter", path, before, after, message }]
 }
 
-/** Filters on keys have their own rules (`../conformance/classKeys.ts`). */
-const hasOwnFilterIn = (root: Described): boolean =>
-  placesIn(root).some(({ node, path }) => bare(node).rules.some(isOwnFilter) && !path.endsWith("[key]"))
-
 /** What has happened to the fields of a struct, apart from a new optional field, which has no value until all nodes have it. */
 const fieldChangesOf = ({ findings, names, sides }: Relation, notes: BothNotes) => {
   const [written = [], read = []] = sides?.map(({ shape }) => shape.kind === "struct" ? shape.fields : []) ?? []
@@ -128,7 +125,8 @@ const fieldChangesOf = ({ findings, names, sides }: Relation, notes: BothNotes) 
 const isClass = (node: Described, notes: BothNotes): boolean =>
   notes.some(({ filtered }) => classOf(node, filtered) !== undefined)
 
-const isMeasured = (node: Described, notes: BothNotes): boolean => isClass(node, notes) && hasOwnFilterIn(node)
+const isMeasured = (node: Described, notes: ReadonlyArray<ClassNotes>): boolean =>
+  notes.some(({ filtered, measured }) => measured.some((name) => name === classOf(node, filtered)))
 
 /** What is around a part. Replicas compare a measure of the classes that contain a filter of the application. */
 type Within = "class" | "measured class" | "nothing"
@@ -141,7 +139,8 @@ const measuredEditsAt = (relation: Relation, at: string, within: Within, notes: 
     return { kind: "filter", path, before: "one form", after: "another form", message }
   }
   const [written, read] = relation.sides ?? []
-  const gainsFilter = read !== undefined && isMeasured(read, notes) && !hasOwnFilterIn(written!) &&
+  const gainsFilter = read !== undefined && isMeasured(read, [notes[1]]) && isClass(written!, notes) &&
+    !isMeasured(written!, [notes[0]]) &&
     !has(relation, ["narrowed", "refused"])
   if (gainsFilter) return [editAt(at, "contains a filter in only one of the releases")]
   return fieldChangesOf(relation, notes)

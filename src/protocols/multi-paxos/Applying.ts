@@ -32,6 +32,7 @@ export const decide = <S, C, R>(
   const isEnd = closing(draft, index) !== undefined
   const isEarly = isEnd && (isApplying || endOfStep(config, draft, index) < index)
   draft.decided = isEarly ? index - 1 : index
+  if (draft.incoming !== undefined && draft.incoming.index <= draft.decided) draft.incoming = undefined
   if (isEarly) out.setTimer("apply", 0)
   else if (isEnd) onEnd?.()
   if (!isApplying) applyDecided(config, draft, out)

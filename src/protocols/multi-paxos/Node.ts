@@ -151,8 +151,7 @@ export const stepDown = <S, C, R>(draft: Draft<S, C, R>, leader: NodeId | undefi
     out.now.emit({ _tag: "SteppedDown", ballot: draft.durable.promised })
   }
   draft.role = follower
-  if (draft.leader !== leader) draft.incoming = undefined
-  draft.leader = leader
+  draft.leader = leader // a part of an image stays, because on a slow link the leader seems silent between its chunks
 }
 
 /**

@@ -165,7 +165,8 @@ const endTenure = <S, C, R>({ isReleased, lease, round, transfer }: Tenure, out:
 export const setLeader = <S, C, R>(draft: Draft<S, C, R>, leader: NodeId | undefined, out: Out<S, C, R>): void => {
   if (draft.leader === leader) return
   draft.leader = leader
-  draft.incoming = undefined
+  // a part of a snapshot stays, because on a slow link the election timer fires between its chunks
+  if (leader === draft.self) draft.incoming = undefined
   out.now.emit({ _tag: "LeaderChanged", leader, term: draft.durable.term })
 }
 

@@ -175,6 +175,7 @@ export const followCommit = <S, C, R>(
 const commitTo = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, commit: number, out: Out<S, C, R>): void => {
   const isApplying = draft.applied < draft.commit
   draft.commit = commit
+  if (draft.incoming !== undefined && draft.incoming.index <= commit) draft.incoming = undefined
   if (!isApplying) applyMore(config, draft, out)
 }
 

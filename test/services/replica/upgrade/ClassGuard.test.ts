@@ -416,11 +416,11 @@ describe("the check", () => {
     ["a default beside an own filter", inClass(odd), classOf({ value: odd, more: withDefault(Int) })],
     ["the same in a map", ...[{}, { more: withDefault(Int) }].map((more) => inMap(classOf({ value: odd, ...more })))],
     ["another default there", ...[1, 2].map((value) => classOf({ value: odd, more: withDefault(Int, value) }))],
-    ["the first own filter of a class", inClass(Int), classOf({ value: Int, more: Schema.optional(odd) })],
     [
-      "a struct that becomes a class with the name of its filter",
-      Struct({ value: Int }).pipe(Schema.filter(() => true, { identifier: "Account" })),
-      checked({ value: Int })
+      "the first own filter of a second class",
+      ...[{}, { more: Schema.optional(odd) }].map((more) =>
+        Struct({ one: inClass(odd), other: Schema.Class("Other")({ value: Int, ...more }) })
+      )
     ],
     [
       "a default within an own filter",
@@ -474,8 +474,11 @@ describe("the check", () => {
     expect([inClass(odd), inClass(Int)].map((value) => renaming(value)._tag)).toEqual(["Stop", "Rolling"])
   })
 
-  it("asks for a stop if a class with a filter becomes a plain struct", () => {
-    expect(verdictOf(checked({ value: Int }), Struct({ value: Int }))._tag).toBe("Stop")
+  it("asks for a stop if a class with a filter becomes a struct, also one whose filter has its name", () => {
+    const named = Struct({ value: Int }).pipe(Schema.filter(() => true, { identifier: "Account" }))
+    for (const after of [Struct({ value: Int }), named]) {
+      expect(verdictOf(checked({ value: Int }), after)._tag).toBe("Stop")
+    }
   })
 
   it("lets only a migration from the present release roll", () => {

@@ -1,5 +1,5 @@
 /** The code of a filter in a class changes under its identifier, and `apply` catches the error of the constructor. */
-import { BigDecimal, Effect, Either, Exit, HashMap, Schema } from "effect"
+import { BigDecimal, Data, Effect, Either, Exit, HashMap, HashSet, Schema } from "effect"
 import { Codec, ReplicatedStateMachine } from "synod"
 import { valueChangeOf } from "synod/codec/conformance/conformance"
 import { nothing } from "synod/codec/conformance/Walk"
@@ -88,6 +88,24 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   })
 }
 
+for (const foundation of ["Raft", "Multi-Paxos"]) {
+  storyOn(foundation)("a member whose migration gives other instances stops before it shows them", function*(nodes) {
+    const from = release(places["a field"], 999)
+    const scaling = (factor) =>
+      ReplicatedStateMachine.machine("book", {
+        ...from,
+        version: 2,
+        migration: { from, state: (all) => all.map(({ amount }) => ({ amount: amount * factor })) }
+      })
+    yield* nodes.startAll(() => from)
+    for (const [node, factor] of [["a", 1], ["b", 1], ["c", 100]]) yield* nodes.restart(node, scaling(factor))
+    expect(yield* Effect.delay(Effect.option(lastAt(nodes, ["c"])), 3_000)).not.toMatchObject({ value: [100] })
+    expect((yield* nodes.stopped).c).toContain(otherOutcome)
+    yield* nodes.restart("c", scaling(1))
+    expect(yield* lastAt(nodes, ["a", "b", "c"])).toEqual([1, 1, 1])
+  })
+}
+
 describe("the measure of the filtered values", () => {
   const any = allowed(() => true)
   const amount = Schema.Number.pipe(any)
@@ -132,6 +150,28 @@ describe("the measure of the filtered values", () => {
     const stateOf = (from, to, outside) => ({ entry: new Entry({ amount: 5, from, to }), outside })
     const changes = [stateOf(2, 2, 0), stateOf(2, 1, 0), stateOf(1, 2, 9)]
     expect(changes.map((after) => valueChangeOf(codec, after, stateOf(1, 2, 0)) !== 0)).toEqual([true, true, false])
+  })
+
+  const Key = Schema.Data(Schema.Struct({ id: Schema.Int }))
+  const Holding = classOf({ id: Schema.Int, amount })
+  const byName = (value) => Schema.Record({ key: Schema.String, value })
+  const holders = {
+    "a map with objects as keys": [
+      Schema.HashMap({ key: Key, value: Inner }),
+      (all) => HashMap.fromIterable(all.map((one, id) => [Data.struct({ id }), new Inner({ amount: one })]))
+    ],
+    "a set": [
+      Schema.HashSet(Holding),
+      (all) => HashSet.fromIterable(all.map((one, id) => new Holding({ id, amount: one })))
+    ],
+    "nested records": [
+      byName(byName(Inner)),
+      ([one, other]) => ({ a: { b: new Inner({ amount: one }) }, b: { a: new Inner({ amount: other }) } })
+    ]
+  }
+
+  it.each(Object.entries(holders))("sees an amount that moves within %s", (_, [schema, make]) => {
+    expect(valueChangeOf(Codec.fromSchema(schema), make([0, 50]), make([50, 0]))).not.toBeOneOf([0, undefined])
   })
 
   it("stays the same if the bytes within another type change", () => {

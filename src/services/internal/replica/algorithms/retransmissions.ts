@@ -23,7 +23,8 @@ interface Payload {
 
 const largeBytes = 8_192
 
-const longestWait = 256
+/** A message waits at most one heartbeat for each of these bytes, and at most `longestWait`. */
+const [bytesPerWait, longestWait] = [1_024, 256]
 
 /** A peer that was silent for this many copies has probably restarted or reconnected, and lost the message. */
 const silentCopies = 8
@@ -35,6 +36,8 @@ interface Sent {
   wait: number
   /** Those that were dropped since one has passed, while the peer was alive. */
   dropped: number
+  /** All since one has passed. */
+  age: number
   /** Those since the peer's last message. */
   silent: number
   isLost: boolean
@@ -46,17 +49,20 @@ const sizeOf = ({ data, entries }: Payload): number =>
 export const withFewerRetransmissions = <P extends Vocabulary>(inner: Protocol<P>): Protocol<P> => {
   const last = new Map<NodeId, Sent>()
   const passes = (to: NodeId, message: Payload): boolean => {
-    if (sizeOf(message) < largeBytes) return true
+    const size = sizeOf(message)
+    if (size < largeBytes) return true
+    const longest = Math.min(longestWait, size / bytesPerWait)
     const { _tag, ballot, index, offset, prevIndex, term } = message
     const [key, sent] = [`${_tag} ${ballot ?? term} ${prevIndex ?? index} ${offset}`, last.get(to)]
     if (sent?.key !== key) {
-      // the next message probably takes as long as the last one
-      const wait = sent === undefined ? 1 : Math.min(longestWait, Math.max(1, sent.wait >> 1, 2 * sent.dropped))
-      last.set(to, { key, wait, dropped: 0, silent: 1, isLost: false })
+      // if the last copy was answered at once, the link is fast, and earlier ones were lost
+      const wait = sent === undefined || sent.age === 0 ? 1 : Math.min(longest, Math.max(sent.wait, 2 * sent.age))
+      last.set(to, { key, wait, dropped: 0, age: 0, silent: 1, isLost: false })
       return true
     }
+    sent.age++
     if (sent.silent++ > 0 || (!sent.isLost && sent.dropped++ < sent.wait)) return false
-    Object.assign(sent, { wait: Math.min(longestWait, 2 * sent.wait), dropped: 0, isLost: false })
+    Object.assign(sent, { wait: Math.min(longest, 2 * sent.wait), dropped: 0, age: 0, isLost: false })
     return true
   }
   return relayed<P, P["message"]>(inner, {

@@ -35,16 +35,18 @@ const allOf = <S, C, R>(machine: Machine<S, C, R>) => [machine, ...stagesOf(mach
 export const hasClassValues = <S, C, R>(machine: Machine<S, C, R>): boolean =>
   allOf(machine).some(({ result, state }) => hasFilteredClass(state) || hasFilteredClass(result))
 
-type Measure<S, R> = (before: Versioned<S>, after: S, results: Results<R>) => number | undefined
+type Measure<S, R> = (before: Versioned<S>, after: Versioned<S>, results: Results<R>) => number | undefined
 
 /** Returns the function that measures the values of a batch. A release may return other results, so of those it only counts which have any. */
 export const measureOf = <S, C, R>(machine: Machine<S, C, R>): Measure<S, R> | undefined => {
   if (!hasClassValues(machine)) return undefined
   const isInResults = allOf(machine).some(({ result }) => hasFilteredClass(result))
   return (before, after, { results }) => {
-    const stage = machineAt(machine, before.version)
+    const stage = machineAt(machine, after.version)
+    // a migration makes all instances anew
+    if (after.version !== before.version) return mixed(1, valueChangeOf(stage.state, after.state, nothing) ?? 0)
     if (isInResults && stage !== machine) return undefined // its results are converted already
-    const change = valueChangeOf(stage.state, after, before.state)
+    const change = valueChangeOf(stage.state, after.state, before.state)
     const hasValues = (one: R | Thrown) => !(one instanceof Thrown) && valueChangeOf(machine.result, one, nothing) !== 0
     if (change === undefined) return undefined
     return results.reduce<number>(

@@ -12,11 +12,12 @@ const notesIn = (description: Stored): ClassNotes | undefined => {
   const json = (typeof description === "string" ? JSON.parse(description) : description) as {
     readonly classNotes?: Partial<ClassNotes> | null
   }
-  const { defaults, filtered } = json.classNotes ?? {}
-  return Array.isArray(defaults) && Array.isArray(filtered) ? { defaults, filtered } : undefined
+  const { defaults, filtered, measured } = json.classNotes ?? {}
+  const isWhole = Array.isArray(defaults) && Array.isArray(filtered) && Array.isArray(measured)
+  return isWhole ? { defaults, filtered, measured } : undefined
 }
 
-const none: ClassNotes = { defaults: [], filtered: [] }
+const none: ClassNotes = { defaults: [], filtered: [], measured: [] }
 
 const editsFrom = (written: Stored, read: Stored): ReadonlyArray<ClassEdit> => {
   const [relation, before, after] = [relationOf(written, read), notesIn(written), notesIn(read)]

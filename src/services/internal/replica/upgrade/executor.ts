@@ -145,8 +145,8 @@ export const executorOf = <S, C, R>(
       return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
         const applied = execute()
         const hasOtherClasses = applied.isGuess === true || (constructors?.classEdits.length ?? 0) > 0
-        if (measure === undefined || batch.size === 0 || hasOtherClasses) return applied
-        return { ...applied, values: measure(before, applied.state.state, applied.result) }
+        if (measure === undefined || hasOtherClasses) return applied
+        return { ...applied, values: measure(before, applied.state, applied.result) }
       })
     },
     decode: (bytes) => {
