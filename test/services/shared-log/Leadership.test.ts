@@ -11,10 +11,16 @@ it("a node stops campaigning if it closes while it gives up a lost lease", async
       Effect.addFinalizer(() => Effect.zipRight(Deferred.succeed(releasing, undefined), Deferred.await(released))),
       Effect.addFinalizer(() => Effect.void)
     ]).pipe(Effect.as({ term: 1, lost: Effect.void }))
-    const log = { campaign: () => count++ === 0 ? lease : Effect.never }
+    const log = { campaign: () => Effect.suspend(() => count++ === 0 ? lease : Effect.never) }
     const fiber = yield* Effect.fork(keepCampaigning(log, "a", () => {}))
     yield* Deferred.await(releasing)
-    yield* Effect.all([Effect.fork(Fiber.interrupt(fiber)), settle, Deferred.succeed(released, undefined), settle])
+    yield* Effect.all([
+      settle,
+      Effect.fork(Fiber.interrupt(fiber)),
+      settle,
+      Deferred.succeed(released, undefined),
+      settle
+    ])
     return count
   }))
   expect(campaigns).toBe(1)

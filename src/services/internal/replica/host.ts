@@ -14,6 +14,9 @@ import type { Algorithm } from "./algorithm.js"
 export class Host<P extends Vocabulary> {
   private node: ProtocolNode<Remembering<P>> | undefined
 
+  /** The node takes its first steps before `runs` is called, and may already fail to restore a snapshot. */
+  private earlyCrash: { readonly defect: unknown } | undefined
+
   /** Set if the node can repair a damaged state. */
   repair: { readonly isDamaged: () => boolean; readonly crash: (defect: unknown) => void } | undefined
 
@@ -26,6 +29,7 @@ export class Host<P extends Vocabulary> {
   runs(node: ProtocolNode<Remembering<P>>, at: number): void {
     this.node = node
     this.begun = at
+    if (this.earlyCrash !== undefined) this.crashNode(this.earlyCrash.defect)
   }
 
   readonly request: ProtocolNode<Remembering<P>>["unsafeRequest"] = (request, onReply) =>
@@ -56,5 +60,8 @@ export class Host<P extends Vocabulary> {
 
   readonly crash = (defect: unknown): void => this.repair ? this.repair.crash(defect) : this.crashNode(defect)
 
-  readonly crashNode = (defect: unknown): void => Effect.runSync(this.node?.crash(defect) ?? Effect.void)
+  readonly crashNode = (defect: unknown): void => {
+    if (this.node === undefined) this.earlyCrash ??= { defect }
+    else Effect.runSync(this.node.crash(defect))
+  }
 }

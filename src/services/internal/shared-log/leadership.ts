@@ -4,7 +4,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
+import * as Fibers from "../../../edition/Fibers.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Log } from "./types.js"
 
@@ -24,7 +24,11 @@ export const keepCampaigning = (log: Log, node: string, leads: (term: number) =>
       return Effect.map(lost, () => leads(0))
     }))
     // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
-    const apart = Effect.acquireUseRelease(Effect.fork(Effect.interruptible(lead)), Fiber.join, Fiber.interrupt)
+    const apart = Effect.acquireUseRelease(
+      Effect.fork(Effect.interruptible(lead)),
+      (fiber) => Effect.flatten(Fibers.exitOf(fiber)),
+      (fiber) => Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
+    )
     return Effect.forever(Effect.catchAll(apart, ({ message }) => {
       const report = message === reported
         ? Effect.void

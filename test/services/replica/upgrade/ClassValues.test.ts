@@ -1,5 +1,5 @@
 /** The code of a filter in a class changes under its identifier, and `apply` catches the error of the constructor. */
-import { BigDecimal, Data, Effect, Either, Exit, HashMap, HashSet, Schema } from "effect"
+import { BigDecimal, Effect, Either, Exit, HashMap, HashSet, Schema } from "effect"
 import { Codec, ReplicatedStateMachine } from "synod"
 import { valueChangeOf } from "synod/codec/conformance/conformance"
 import { nothing } from "synod/codec/conformance/Walk"
@@ -152,13 +152,13 @@ describe("the measure of the filtered values", () => {
     expect(changes.map((after) => valueChangeOf(codec, after, stateOf(1, 2, 0)) !== 0)).toEqual([true, true, false])
   })
 
-  const Key = Schema.Data(Schema.Struct({ id: Schema.Int }))
+  const Key = Schema.Class("Key")({ id: Schema.Int })
   const Holding = classOf({ id: Schema.Int, amount })
   const byName = (value) => Schema.Record({ key: Schema.String, value })
   const holders = {
     "a map with objects as keys": [
       Schema.HashMap({ key: Key, value: Inner }),
-      (all) => HashMap.fromIterable(all.map((one, id) => [Data.struct({ id }), new Inner({ amount: one })]))
+      (all) => HashMap.fromIterable(all.map((one, id) => [new Key({ id }), new Inner({ amount: one })]))
     ],
     "a set": [
       Schema.HashSet(Holding),

@@ -316,8 +316,9 @@ export class Outcomes {
   }
 
   private refuse(index: number, { voter }: Decision): void {
-    const advice = `${cause} Start this node with the release that has recorded them. In a deploy, that is the ` +
-      "one that this node does not have now. If you have to go back, stop all nodes cleanly before you deploy again"
+    const advice = `${cause} Start this node with the release of the nodes that still serve, or else with the one ` +
+      "that they had before. Then stop all nodes cleanly before you deploy again" +
+      (this.port.isOnSharedLog ? "" : orWithoutJournal)
     const problem = differenceAt(index, voter)
     // other Schemas can be given to this node, whereas the earlier code of a filter may be gone
     if (!this.port.votesAlways) throw new NodeHalted({ detail: `machine ${this.port.machine}: ${problem}${advice}.` })
@@ -340,6 +341,9 @@ export class Outcomes {
     throw new NodeHalted({ detail: `machine ${machine}: ${problem}${advice}.${accepting}` })
   }
 }
+
+const orWithoutJournal = ". If a majority serves and this node starts with no release, move the folder of this " +
+  "machine's journal out of its data folder, and it copies their state"
 
 const cause = ", so a filter, a Schema around it, or `apply` has changed. Nothing was lost."
 
