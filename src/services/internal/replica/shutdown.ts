@@ -104,7 +104,7 @@ const catchUpFully = (ask: Ask, applied: () => number): Effect.Effect<boolean> =
   })
 
 /** A stop waits for outcomes until the node has applied nothing for this many rounds. */
-const idleRounds = 4
+const idleRounds = 2
 
 /** A snapshot waits for the outcomes of its batches. Returns false if no quorum records them, so that the stop needs to take none. */
 const awaitRecords = (outcomes: Shutdown["outcomes"], applied: () => number): Effect.Effect<boolean> =>
