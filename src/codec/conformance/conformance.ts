@@ -157,10 +157,16 @@ export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof not
 }
 
 /** What commands have done to the instances of classes with filters (`classValues.ts`). Undefined if a state has no encoding. */
-export const valueChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof nothing): number | undefined => {
+export const valueChangeOf = <A>(
+  codec: Codec<A>,
+  after: A,
+  before: A | typeof nothing,
+  countsAll = false
+): number | undefined => {
   const sum = (value: unknown, other: unknown): number => {
     const walk = new Walk("state").keepingKeys()
     const census = walk.census = new ValueCensus()
+    census.isInside = countsAll
     if (value !== nothing && !Object.is(value, other)) valueCensusOf(codec)(value, other, walk)
     return census.values
   }

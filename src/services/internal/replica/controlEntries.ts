@@ -35,6 +35,8 @@ export type Control =
 /** What the filters on keys have decided in a batch (`outcomes/Outcomes.ts`). */
 export interface Outcome {
   readonly digest: number
+  /** For a migration, a hash of the Schema of the new state. The digests of another Schema do not compare the values. */
+  readonly schema?: number | undefined
   /** Hashes of the keys that they have refused, if the voter lists them. */
   readonly refused?: ReadonlyArray<number> | undefined
 }
@@ -65,8 +67,8 @@ export const controlBatch = (control: Control): Batch<never> => {
     writer.u8(SKIP)
     for (const number of [noRevision, control.quorum, control.applied, control.choices]) writer.varint(number)
     writer.string(control.voter)
-    for (const { digest, index, refused } of control.outcomes) {
-      for (const number of [index, digest, (refused?.length ?? -1) + 1, ...refused ?? []]) writer.varint(number)
+    for (const { digest, index, refused, schema = 0 } of control.outcomes) {
+      for (const number of [index, digest, schema, (refused?.length ?? -1) + 1, ...refused ?? []]) writer.varint(number)
     }
   }
   return new Batch<never>([], writer.finish(), () => [])
@@ -76,10 +78,10 @@ const votesIn = (reader: Reader, quorum: number): Control => {
   const [applied, choices, voter] = [reader.varint(), reader.varint(), reader.string()]
   const outcomes: Array<BatchOutcome> = []
   while (reader.remaining > 0) {
-    const [index, digest, length] = [reader.varint(), reader.varint(), reader.varint() - 1]
+    const [index, digest, schema, length] = [reader.varint(), reader.varint(), reader.varint(), reader.varint() - 1]
     if (length > reader.remaining) reader.fail("a vote lists more keys than it has")
     const refused = length < 0 ? undefined : Array.from({ length }, () => reader.varint())
-    outcomes.push({ index, digest, refused })
+    outcomes.push({ index, digest, refused, ...schema > 0 && { schema } })
   }
   return { _tag: "Outcomes", voter, quorum, applied, choices, outcomes }
 }

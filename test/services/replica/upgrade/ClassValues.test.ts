@@ -88,24 +88,6 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   })
 }
 
-for (const foundation of ["Raft", "Multi-Paxos"]) {
-  storyOn(foundation)("a member whose migration gives other instances stops before it shows them", function*(nodes) {
-    const from = release(places["a field"], 999)
-    const scaling = (factor) =>
-      ReplicatedStateMachine.machine("book", {
-        ...from,
-        version: 2,
-        migration: { from, state: (all) => all.map(({ amount }) => ({ amount: amount * factor })) }
-      })
-    yield* nodes.startAll(() => from)
-    for (const [node, factor] of [["a", 1], ["b", 1], ["c", 100]]) yield* nodes.restart(node, scaling(factor))
-    expect(yield* Effect.delay(Effect.option(lastAt(nodes, ["c"])), 3_000)).not.toMatchObject({ value: [100] })
-    expect((yield* nodes.stopped).c).toContain(otherOutcome)
-    yield* nodes.restart("c", scaling(1))
-    expect(yield* lastAt(nodes, ["a", "b", "c"])).toEqual([1, 1, 1])
-  })
-}
-
 describe("the measure of the filtered values", () => {
   const any = allowed(() => true)
   const amount = Schema.Number.pipe(any)

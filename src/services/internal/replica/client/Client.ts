@@ -191,7 +191,7 @@ export class Client<S, C, R> {
   private send(batch: Batch<never>): Flight<C, R> | undefined {
     if (this.isStopped && this.recording?.outcomes.isAwaited !== true) return undefined // the last snapshot waits for a record
     if (this.session === undefined) return void this.openSession()
-    const vote = runsMigration(batch) ? this.votes?.nextVote() : undefined
+    const vote = runsMigration(batch) ? this.votes?.nextVote(true) : undefined
     this.sequence = vote === undefined ? this.sequence + 1 : sequenceAfter(this.sequence, true, vote)
     const flight = new Flight<C, R>(this.session, this.sequence, batch, [], this.port.now())
     this.flights = [...this.flights, flight]

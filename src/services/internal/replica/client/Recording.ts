@@ -94,9 +94,9 @@ export class Recording<S, C, R> {
     this.drive.advance()
   }
 
-  /** Returns what the next batch asks of the replicas. */
-  nextVote(): Vote {
-    if (!this.outcomes.port.votesAlways && !this.voting.isNeeded()) return "skipped"
+  /** Returns what the next batch asks of the replicas. They always vote on a migration, whose code may differ. */
+  nextVote(isMigration = false): Vote {
+    if (!isMigration && !this.outcomes.port.votesAlways && !this.voting.isNeeded()) return "skipped"
     this.outcomes.isInUse = true
     return "required"
   }

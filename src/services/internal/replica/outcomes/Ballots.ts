@@ -11,7 +11,7 @@
  */
 import type { Batch } from "../batch.js"
 import { type BatchOutcome, controlOf } from "../controlEntries.js"
-import { agree } from "./digests.js"
+import { agree, withoutValues } from "./digests.js"
 
 /** A ballot is compared with this many later ones. After those it is void, and its member votes again if that is still needed. */
 const windowBallots = 64
@@ -48,8 +48,12 @@ const firstConflict = (one: Ballot, other: Ballot): number => {
 export class Ballots {
   private recent: Array<Ballot> = []
 
-  /** `choices` is the hash of `choicesOf` for this release. */
-  constructor(private readonly signers: Signers | undefined, private readonly choices: number) {}
+  /** `choices` is the hash of `choicesOf` for this release, and `schemas` are those of its migrations (`Outcome.schema`). */
+  constructor(
+    private readonly signers: Signers | undefined,
+    private readonly choices: number,
+    private readonly schemas: ReadonlyArray<number> = []
+  ) {}
 
   /**
    * In PBFT the voter is the member that has signed the entry, whatever the entry says, and a replica accepts a smaller quorum only
@@ -62,6 +66,11 @@ export class Ballots {
     const voter = signer ?? entry.voter
     const quorum = signers === undefined || voter === signers.node ? entry.quorum : signers.faults + 1
     const usable = entry.outcomes.map((one) => entry.choices === this.choices ? one : { ...one, refused: undefined })
+      .map((one) =>
+        one.schema === undefined || this.schemas.includes(one.schema)
+          ? one
+          : { ...one, digest: withoutValues(one.digest) }
+      )
     const outcomes = new Map(usable.map((one) => [one.index, one]))
     const ballot = { voter, quorum, position, outcomes, validThrough: Infinity }
     if (signers === undefined && outcomes.size > 0) this.compare(ballot, entry.applied)

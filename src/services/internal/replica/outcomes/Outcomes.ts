@@ -51,6 +51,7 @@ interface Executed {
   readonly isGuess?: boolean
   /** The measure of `digests.ts`. */
   readonly values?: number | undefined
+  readonly schema?: number | undefined
 }
 
 const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
@@ -79,6 +80,8 @@ interface Port {
   readonly isOnSharedLog: boolean
   /** A release can follow only the votes of those with the same number (`choicesOf`). */
   readonly choices: number
+  /** The hashes of the Schemas to which this release migrates. */
+  readonly schemas?: ReadonlyArray<number>
   readonly signers: Signers | undefined
   readonly tokenAt: (index: number) => string
   readonly warn: (warning: string) => void
@@ -131,7 +134,7 @@ export class Outcomes {
   private readonly waiters = new Map<() => void, number>()
 
   constructor(readonly port: Port) {
-    this.ballots = new Ballots(port.signers, port.choices)
+    this.ballots = new Ballots(port.signers, port.choices, port.schemas)
     this.guesses = new Guesses(port.signers?.checkpointAfter ?? ((index) => index))
     this.isInUse = port.votesAlways
   }
@@ -176,8 +179,8 @@ export class Outcomes {
    * is not committed, because its batch is. The function returns the last index that the entry has decided, or 0.
    */
   readAhead(snapshotIndex: number): (batch: Batch<unknown> | undefined, position: number, signer?: string) => number {
-    const { choices, signers } = this.port
-    const [ballots, tallies] = [new Ballots(signers, choices), new Map<number, Tally>()]
+    const { choices, schemas, signers } = this.port
+    const [ballots, tallies] = [new Ballots(signers, choices, schemas), new Map<number, Tally>()]
     this.first = Infinity
     for (const index of this.recorded.keys()) {
       if (index <= snapshotIndex) this.recorded.delete(index)
@@ -241,7 +244,18 @@ export class Outcomes {
       while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
       const missed = followed === undefined ? recorded![0]!.digest : undefined
       const isAlone = !isVoting && own.applied.voters === "alone"
-      this.unrecorded.push({ index, digest, refused, before, missed, isAlone, mayFollow, tally: new Tally(index) })
+      const { schema } = applied
+      this.unrecorded.push({
+        index,
+        digest,
+        schema,
+        refused,
+        before,
+        missed,
+        isAlone,
+        mayFollow,
+        tally: new Tally(index)
+      })
       this.isOverruled = this.needsRestart
       this.isInUse ||= isVoting
     }

@@ -36,8 +36,9 @@ const statesIn = (text: string): ReadonlyArray<string> => {
 export const declaresKeyFilter = (text: string): boolean =>
   statesIn(text).some((one) => hasDescribedKeyFilter(nodeOf(one)))
 
-/** False if the release of this text has certainly no filter for which it votes. */
+/** False if the release of this text has certainly no filter and no migration for which it votes. */
 export const mayRecordOutcomes = (text: string): boolean =>
+  parse(text).migrations.length > 0 ||
   statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one))) ||
   [...statesIn(text), parse(text).result].some((one) => one !== null && mayHaveOwnFilterInClass(nodeOf(one)))
 

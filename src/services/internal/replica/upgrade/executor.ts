@@ -10,7 +10,7 @@ import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
 import { type Voters, votersFor } from "../outcomes/constructors.js"
-import { measureOf } from "../outcomes/digests.js"
+import { measureOf, measureOfMigrated } from "../outcomes/digests.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
 import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
@@ -144,6 +144,7 @@ export const executorOf = <S, C, R>(
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
       return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
         const applied = execute()
+        if (applied.state.version > before.version) return { ...applied, ...measureOfMigrated(machine, applied.state) }
         const hasOtherClasses = applied.isGuess === true || (constructors?.classEdits.length ?? 0) > 0
         if (measure === undefined || hasOtherClasses) return applied
         return { ...applied, values: measure(before, applied.state, applied.result) }

@@ -5,6 +5,7 @@
  * @internal
  */
 import { Buffer } from "node:buffer"
+import { hasKeyFilter } from "../../../../codec/conformance/keyLosses.js"
 import { PageLost } from "../../../../core/Pages.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { encodeSync } from "../../../../network/Codec.js"
@@ -43,8 +44,10 @@ export const isNew = <S, C, R>(machine: Machine<S, C, R>, { revision, state, ver
 /** Returns a state in memory as it is after the migrations up to a version. Throws if one of them fails. */
 export const converted = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, to: number): S => {
   const known = latest.get(machine)
-  if (known?.to === to && Object.is(known.before, before.state) && !isJudging()) return known.after as S
   const stages = between(machine, before.version, to)
+  // a vote lists the keys that the filters refuse, so they must run again
+  const mustRun = isJudging() && stages.some(({ next }) => hasKeyFilter(next.state))
+  if (known?.to === to && Object.is(known.before, before.state) && !mustRun) return known.after as S
   const from = stages[0]?.step.from
   if (from === undefined) return before.state
   if (isNew(machine, before)) return stages.at(-1)!.next.initial as S

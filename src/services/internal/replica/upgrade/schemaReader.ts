@@ -21,7 +21,7 @@ import { type Batch, executable, type Foreign, type Results, resultsCodec, type 
 import { batched, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
-import { hasClassValues } from "../outcomes/digests.js"
+import { hasClassValues, schemaHashOf } from "../outcomes/digests.js"
 import { Outcomes } from "../outcomes/Outcomes.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
 import { type Decode, isReference, type PagedImages, type Reference } from "../snapshot/pagedImages.js"
@@ -109,6 +109,7 @@ export class SchemaReader<S, C, R> implements Layout {
       votesAlways: isFiltered || (machine.isInitialFixed !== true && hasClassValues(machine)),
       isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
+      schemas: states.map(schemaHashOf),
       signers,
       tokenAt: (index) => this.replayToken(index),
       warn: (warning) => this.kept.warn(warning),
