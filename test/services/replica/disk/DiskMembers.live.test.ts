@@ -218,6 +218,7 @@ describe("a copy of rows that had no checksums", () => {
       yield* stop("a")
       for (let i = 0; i < 12; i++) yield* old.propose([`k${i}`, 0])
       fs.rmSync(`${directory}/a`, { recursive: true })
+      const { leader, term } = yield* old.status
       const copy = yield* run("a", copier)
       yield* until(
         Effect.map(old.status, ({ members }) => members.some(({ role }) => role === "learner")).pipe(
@@ -225,7 +226,9 @@ describe("a copy of rows that had no checksums", () => {
         )
       )
       yield* copy.propose(["last", 0])
+      const hasLed = leader === "b" && (yield* old.status).term === term
       for (const node of scopes.keys()) yield* stop(node)
+      if (!hasLed) return yield* upgrade(marker, copier) // after an election on a busy machine, a may be a copy of c
       return { a: yield* run("a", {}), b: yield* run("b", {}), c: yield* run("c", {}), run }
     })
 
