@@ -3,9 +3,9 @@ import { BigDecimal, Effect, Either, Exit, HashMap, HashSet, Schema } from "effe
 import { Codec, ReplicatedStateMachine } from "synod"
 import { valueChangeOf } from "synod/codec/conformance/conformance"
 import { nothing } from "synod/codec/conformance/Walk"
-import { describe, expect, it } from "vitest"
+import { afterEach, describe, expect, it, vi } from "vitest"
 import { otherOutcome } from "./keyFilters.js"
-import { foundations, refusalOf, storyOn } from "./mixedClusters.js"
+import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
 const allowed = (test) => Schema.filter(test, { identifier: "Allowed" })
 const classOf = (fields) => class Entry extends Schema.Class<Entry>("Entry")(fields) {}
@@ -87,6 +87,20 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     expect([yield* nodes.stopped, yield* lastAt(nodes, members)]).toEqual([{}, members.map(() => 7)])
   })
 }
+
+afterEach(() => void vi.unstubAllEnvs())
+
+storyOn("Raft")(
+  "a new default rolls with the token, although the instances of the two releases differ",
+  function*(nodes) {
+    const tier = Schema.optionalWith(Schema.Int, { default: () => 7 })
+    const [before, after] = [{}, { tier }].map((more) => release(places["a field"], 9, more))
+    acceptClasses(before, after)
+    yield* Effect.all([nodes.startAll(() => before), nodes.restart("c", after), Effect.sleep(1_000)])
+    yield* Effect.forEach(["a", "c"], (node) => nodes.at(node).propose("5"))
+    expect([yield* nodes.stopped, yield* lastAt(nodes, ["a", "b", "c"])]).toEqual([{}, [5, 5, 5]])
+  }
+)
 
 describe("the measure of the filtered values", () => {
   const any = allowed(() => true)

@@ -1,7 +1,10 @@
 /** Two releases have a migration for the same version, and its code differs. */
 import { Effect, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
-import { expect } from "vitest"
+import { controlBatch } from "synod/services/internal/replica/controlEntries"
+import { Ballots } from "synod/services/internal/replica/outcomes/Ballots"
+import { agree, digestOf } from "synod/services/internal/replica/outcomes/digests"
+import { expect, it } from "vitest"
 import { otherOutcome } from "./keyFilters.js"
 import { storyOn } from "./mixedClusters.js"
 
@@ -40,7 +43,7 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
   })
 
-  story("a later release with a new default executes the migration again after a kill", function*(nodes) {
+  story("a later release with a new default starts after a migration and a kill", function*(nodes) {
     yield* Effect.all([nodes.startAll(() => from), nodes.deploy(release(1)), Effect.sleep(2_000)])
     yield* Effect.forEach(["a", "b", "c"], nodes.kill, { concurrency: "unbounded" })
     yield* nodes.newNetwork ?? Effect.void
@@ -49,3 +52,11 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
   })
 }
+
+it("only a release that migrates to the same Schema compares its values with those of a vote", () => {
+  const [voted, own] = [1, 2].map((values) => digestOf([], { lost: 0 }, values))
+  const outcomes = [{ index: 5, digest: voted, schema: 7 }]
+  const vote = controlBatch({ _tag: "Outcomes", voter: "a", quorum: 1, applied: 5, choices: 0, outcomes })
+  const agreesUnder = (schema) => agree(new Ballots(undefined, 0, [schema]).read(vote, 6).outcomes.get(5).digest, own)
+  expect([7, 8].map(agreesUnder)).toEqual([false, true])
+})
