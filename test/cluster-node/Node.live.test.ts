@@ -177,7 +177,9 @@ describe.skipIf(binaries() === undefined)("a node on PostgreSQL", () => {
     const other = { ...settings, postgresSchema: "other" }
     // plain actors find each other without durable ones
     const [d, e] = ["d", "e"].map((id) => start(on(greeter, { ...other, id })))
-    await Promise.all([d!, e!].map((node) => node.runPromise(soon(Effect.map(greetings, (names) => names === "d,e")))))
+    await Promise.all(
+      [d!, e!].map((node) => node.runPromise(soon(Effect.map(greetings, (names) => expect(names).toBe("d,e")))))
+    )
     await expect(once(on(Total.layer, { ...other, cluster: "green" }), total)).rejects.toThrow(/SYNOD_CLUSTER=synod:/)
     const refused = [
       [TwoPhaseCommit.layer({ participants: [] }), /two-phase commit needs a lasting disk and a fixed list of members/],

@@ -96,7 +96,8 @@ export const usePortable = (round: number, members: string) =>
     expect(yield* KeyValue.get("round")).toEqual(Option.some(String(round)))
     expect(yield* add("ann", `round ${round}`)).toBe(round)
     yield* soon(Effect.map(greetings, (names) => expect(names).toBe(members)))
-    expect((yield* ClusterNode.members).join()).toBe(members)
+    // on PostgreSQL, a node refreshes its list only once a second
+    yield* soon(Effect.map(ClusterNode.members, (names) => expect(names.join()).toBe(members)))
     const election = yield* LeaderElection.LeaderElection
     const leaders = Stream.filter(election.changes, ({ leader }) => leader !== undefined)
     expect(members.split(",")).toContain(Option.getOrThrow(yield* Stream.runHead(leaders)).leader)

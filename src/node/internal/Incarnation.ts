@@ -40,6 +40,9 @@ export class Deliver<P extends Vocabulary> {
   constructor(readonly from: NodeId, readonly message: P["message"]) {}
 }
 
+/** Lost requests are looked for at this interval. */
+const sweepMillis = 120_000
+
 /** A request of a local client. It survives a crash while it waits. */
 export class Question<P extends Vocabulary> {
   readonly _tag = "Question"
@@ -170,6 +173,7 @@ export class Incarnation<P extends Vocabulary> {
   disks: DiskCheck<P> | undefined
   /** Requests in progress. */
   private readonly pending = new TransientMap<RequestId, Question<P>>()
+  private sweep = { at: 0, before: 0 }
   /** The lower half of the next request id. */
   sequence = 0
   /** The journal's number of the last frame that the driver knows to be durable. */
@@ -260,9 +264,20 @@ export class Incarnation<P extends Vocabulary> {
     const id = requestId(this.number, this.sequence++)
     this.pending.set(id, question)
     this.driver.request(id, question.request)
+    if (this.now() >= this.sweep.at) this.endLost(id)
   }
 
-  private reply(id: RequestId, reply: P["reply"]): void {
+  /** Ends the requests that may be lost, and were already in progress at the last sweep. */
+  private endLost(latest: RequestId): void {
+    const { mayBeLost } = this.shared.options
+    const lost = [...this.pending.keys()].filter((id) =>
+      id < this.sweep.before && mayBeLost?.(this.pending.get(id)!.request) === true // it has this key
+    )
+    this.sweep = { at: this.now() + sweepMillis, before: latest }
+    for (const id of lost) this.reply(id, undefined)
+  }
+
+  private reply(id: RequestId, reply: P["reply"] | undefined): void {
     const question = this.pending.get(id)
     if (question === undefined) {
       this.shared.droppedReplies++

@@ -85,6 +85,13 @@ export interface NodeOptions<P extends Vocabulary> {
    * more, so that messages that have arrived meanwhile are handled first. Do not name timers that end a lease.
    */
   readonly measuresSilence?: ((timer: P["timer"]) => boolean) | undefined
+  /**
+   * True for a request that may never be answered, because the network can lose it. It ends without a reply after some
+   * minutes, since it would otherwise count against `maxRequests` forever.
+   *
+   * @internal
+   */
+  readonly mayBeLost?: ((request: P["request"]) => boolean) | undefined
   /** Called for each event of the protocol, on the event loop. Must not throw. */
   readonly onEvent?: ((event: P["event"]) => void) | undefined
   /** Called with the state at the end of each batch, on the event loop. Must not throw. */

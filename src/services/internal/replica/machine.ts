@@ -35,6 +35,10 @@ export interface Disk<S> {
     codec: Codec<Results<R>>,
     run: () => Results<R>
   ) => Results<R>
+  /** Runs the migration at `index`, unless the state has it. */
+  readonly migrate: <R>(state: S, index: number, codec: Codec<Results<R>>, run: () => void) => void
+  /** Returns the digest that the data had after the migration at `index`, if it was noted. Later commands do not change it. */
+  readonly migratedDigest: (state: S, index: number) => string | undefined
   /**
    * Returns the state for the mark at `index`, whose digest later commands do not change. `undefined` if the state
    * already has later commands.

@@ -106,6 +106,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     cluster: clusterOf(settings, machine),
     channel: machine.name,
     measuresSilence: algorithm.measuresSilence,
+    mayBeLost: ({ _tag }) => forwarded.includes(_tag),
     onEvent: (event) => {
       const { recording } = parts.client
       if (!isApplied(event)) {
@@ -139,6 +140,9 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     restarts: settings.restarts
   }
 }
+
+/** The requests that a follower sends to its leader. Their senders repeat them. */
+const forwarded = ["Propose", "Read", "OpenSession", "ChangeMembership", "TransferLeadership"]
 
 /** The name of the cluster in the data of a machine. */
 export const clusterOf = ({ cluster }: Pick<Settings, "cluster">, { name }: { readonly name: string }): string =>

@@ -1,7 +1,8 @@
-/** A member behind a slow link catches up only if it gets few copies of each large message. */
-import { Effect, Schema } from "effect"
+/** Over slow links, a cluster works only if it sends few copies of each large message, and waits for them. */
+import { Duration, Effect, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
-import { expect } from "vitest"
+import { Shared } from "synod/node/internal/Incarnation"
+import { expect, vi } from "vitest"
 import { foundations, storyOn } from "../upgrade/mixedClusters.js"
 
 const texts = ReplicatedStateMachine.machine("texts", {
@@ -47,3 +48,94 @@ for (const [foundation, what, bytes] of cases) {
     expect(yield* countAt(slow)).toBe(yield* countAt(leader))
   })
 }
+
+/** Gives all links a rate in kB a second. Each message takes at least a millisecond, which keeps their order. */
+const slowDown = (nodes, rate) =>
+  Effect.map(Effect.clock, (clock) => {
+    const [freeAt, sent] = [{}, { bytes: 0 }]
+    nodes.link.delay = (from, to, message) => {
+      const [now, bytes] = [clock.unsafeCurrentTimeMillis(), bytesIn(message)]
+      sent.bytes += bytes
+      return Math.ceil((freeAt[from + to] = Math.max(freeAt[from + to] ?? 0, now) + 1 + bytes / rate) - now)
+    }
+    return sent
+  })
+
+const statusAt = (nodes, node) => Effect.suspend(() => nodes.at(node).status)
+
+/** Kills the leader, and returns the virtual milliseconds until the others serve again. */
+const failover = (nodes) =>
+  Effect.gen(function*() {
+    const { leader } = yield* statusAt(nodes, "a")
+    yield* nodes.kill(leader)
+    const [time] = yield* Effect.timed(nodes.at(leader === "a" ? "b" : "a").propose("-", { timeout: 100_000 }))
+    yield* nodes.start(leader, texts)
+    return Duration.toMillis(time)
+  })
+
+for (const foundation of ["Raft", "Multi-Paxos"]) {
+  const story = storyOn(foundation)
+  const proposeAll = (nodes, node, count, bytes) =>
+    Effect.forEach(
+      Array.from({ length: count }, (_, i) => i),
+      (i) => Effect.delay(nodes.at(node).propose("-".repeat(bytes), { timeout: 100_000 }), i),
+      { concurrency: "unbounded" }
+    )
+
+  for (const [count, bytes, rate] of [[1, 900_000, 1_000], [10, 30_000, 100], [8, 7_000, 15]]) {
+    for (const down of [[], ["c"]]) {
+      const name = `${
+        3 - down.length
+      } members keep a leader for ${count} commands of ${bytes} bytes at ${rate} kB a second`
+      story(name, function*(nodes) {
+        yield* Effect.all([nodes.startAll(() => texts), ...down.map(nodes.kill)])
+        const sent = yield* slowDown(nodes, rate)
+        const round = Effect.all([proposeAll(nodes, "a", count, bytes), Effect.sleep(2_000), statusAt(nodes, "a")])
+        yield* Effect.repeatN(round, 1)
+        const [{ term }, before] = [yield* statusAt(nodes, "a"), sent.bytes]
+        expect((yield* Effect.repeatN(round, 1))[2].term).toBe(term)
+        // in each of the two rounds, a command goes once to the leader and once to each follower, and the last ones may be repeated
+        expect(sent.bytes - before).toBeLessThan(2 * 4 * count * bytes)
+      })
+    }
+  }
+
+  story("the election timeout returns to its setting when the links are fast again", function*(nodes) {
+    yield* Effect.all([nodes.startAll(() => texts), slowDown(nodes, 100)])
+    yield* Effect.repeatN(proposeAll(nodes, "a", 1, 300_000), 2)
+    nodes.link.delay = () => 0
+    yield* Effect.sleep(100_000)
+    expect(yield* failover(nodes)).toBeLessThan(1_500)
+  })
+
+  story("crashes of leaders under large commands do not lengthen the election timeout", function*(nodes) {
+    yield* Effect.all([nodes.startAll(() => texts), slowDown(nodes, 10_000)])
+    for (let i = 0; i < 4; i++) {
+      yield* Effect.all([proposeAll(nodes, "a", 4, 200_000), proposeAll(nodes, "b", 4, 200_000), Effect.sleep(1_000)])
+      expect(yield* failover(nodes)).toBeLessThan(1_500)
+      yield* Effect.sleep(2_000)
+    }
+  })
+
+  story("a large command that is lost on its way to the leader is repeated", function*(nodes) {
+    yield* nodes.startAll(() => texts)
+    const { leader } = yield* statusAt(nodes, "a")
+    let losses = 2
+    nodes.link.delay = (_, to, message) => to === leader && bytesIn(message) > 10_000 && losses-- > 0 ? Infinity : 0
+    yield* nodes.at(leader === "a" ? "b" : "a").propose("-".repeat(100_000), { timeout: 2_000 })
+    expect(losses).toBe(-1)
+  })
+}
+
+storyOn("Raft")("requests that were lost on their way to the leader do not stay in the node", function*(nodes) {
+  const reply = vi.spyOn(Shared.prototype, "answer")
+  yield* nodes.startAll(() => texts)
+  const follower = (yield* statusAt(nodes, "a")).leader === "a" ? "b" : "a"
+  nodes.link.delay = (_, __, message) => message._tag === "Forward" ? Infinity : 0
+  yield* Effect.repeatN(Effect.flip(nodes.at(follower).propose("-", { timeout: 1_000 })), 3)
+  nodes.link.delay = () => 0
+  yield* Effect.repeatN(Effect.delay(nodes.at(follower).propose("-"), 125_000), 1)
+  const waiting = [...new Set(reply.mock.contexts)].map(({ questions }) => questions.size)
+  reply.mockRestore()
+  expect(waiting).toEqual([0, 0, 0])
+})

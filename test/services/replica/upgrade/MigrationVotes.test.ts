@@ -1,11 +1,12 @@
 /** Two releases have a migration for the same version, and its code differs. */
 import { Effect, Schema } from "effect"
-import { ReplicatedStateMachine } from "synod"
+import { Codec, ReplicatedStateMachine } from "synod"
+import * as DiskMap from "synod/services/DiskMap"
 import { controlBatch } from "synod/services/internal/replica/controlEntries"
+import { diskMachine } from "synod/services/internal/replica/disk/machine"
 import { Ballots } from "synod/services/internal/replica/outcomes/Ballots"
 import { agree, digestOf } from "synod/services/internal/replica/outcomes/digests"
 import { expect, it } from "vitest"
-import { otherOutcome } from "./keyFilters.js"
 import { storyOn } from "./mixedClusters.js"
 
 const from = ReplicatedStateMachine.machine("count", {
@@ -27,6 +28,56 @@ const release = (factor, fields = {}, more = {}) =>
     apply: (state) => [{ ...state, count: state.count + 1 }, undefined]
   })
 
+const byHand: Codec.Codec<number> = { encode: (n, writer) => writer.varint(n), decode: (reader) => reader.varint() }
+
+const withCodec = (state) => (factor) =>
+  ReplicatedStateMachine.machine("count", {
+    command: Schema.String,
+    result: Schema.Int,
+    state,
+    initial: { count: 0 },
+    version: 2,
+    migration: { from, state: (count) => ({ count: count * factor }), result: () => 0 },
+    apply: ({ count }) => [{ count: count + 1 }, count + 1]
+  })
+
+const releases = {
+  "a codec written by hand": withCodec({
+    encode: ({ count }, writer) => writer.varint(count),
+    decode: (reader) => ({ count: reader.varint() })
+  }),
+  "such a codec for a field": withCodec(Codec.combine([byHand], ({ count }) => [count], (count) => ({ count })))
+}
+
+const counting = {
+  engine: DiskMap.engine,
+  command: Schema.String,
+  result: Schema.Int,
+  apply: (map) => (map.set("count", String(Number(map.get("count") ?? 0) + 1)), Number(map.get("count")))
+}
+
+/** Each start needs a machine of its own. */
+const onDisk = (factor?: number) =>
+  diskMachine(
+    "count",
+    factor === undefined ? counting : {
+      ...counting,
+      version: 2,
+      migration: { from: counting, state: (map) => map.set("count", String(factor * Number(map.get("count")))) }
+    }
+  )
+
+const otherState = "has given another state than at the nodes that have recorded it"
+
+/** Collects what stale reads at a node return, one in each millisecond. */
+const watching = (nodes, node, f) =>
+  Effect.gen(function*() {
+    const seen = new Set()
+    const read = Effect.suspend(() => nodes.at(node).read(f, { level: "stale", timeout: 20 }))
+    yield* Effect.fork(Effect.forever(Effect.delay(Effect.ignore(Effect.map(read, (one) => seen.add(one))), 1)))
+    return seen
+  })
+
 const countsAt = ({ at }, some) => Effect.forEach(some, (node) => at(node).read(({ count }) => count))
 
 for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
@@ -37,7 +88,7 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     for (const [node, factor] of [["a", 1], ["c", 100], ["b", 1]]) yield* nodes.restart(node, release(factor))
     expect(yield* Effect.delay(Effect.option(countsAt(nodes, ["c"])), 3_000)).not.toMatchObject({ value: [300] })
     // on a shared log it restarts from the snapshot of the others
-    const stopped = foundation === "a shared log" ? {} : { c: expect.stringContaining(otherOutcome) }
+    const stopped = foundation === "a shared log" ? {} : { c: expect.stringContaining(otherState) }
     expect(yield* nodes.stopped).toEqual(stopped)
     yield* nodes.restart("c", release(1))
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
@@ -51,6 +102,75 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     yield* Effect.forEach(["a", "b", "c"], (node) => nodes.start(node, later), { concurrency: 3 })
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
   })
+}
+
+for (const foundation of ["Raft", "Multi-Paxos"]) {
+  const story = storyOn(foundation)
+  const diskCounts = ({ at }) =>
+    Effect.forEach(["a", "b", "c"], (node) => at(node).read((held) => held.data.get("count")))
+
+  for (const [what, releaseOf] of Object.entries(releases)) {
+    story(`the vote covers ${what}`, function*(nodes) {
+      yield* nodes.startAll(() => from)
+      yield* Effect.forEach(["a", "b", "c"], nodes.stop)
+      for (const [node, factor] of [["a", 1], ["c", 100], ["b", 1]]) yield* nodes.start(node, releaseOf(factor))
+      expect(yield* nodes.stopped).toEqual({ c: expect.stringContaining(otherState) })
+    })
+  }
+
+  story("a stale read during the vote gets the new type", function*(nodes) {
+    yield* nodes.startAll(() => from)
+    nodes.link.delay = () => 10
+    yield* nodes.restart("a", release(2))
+    const seen = yield* watching(nodes, "a", ({ count }) => count)
+    yield* Effect.all([nodes.restart("b", release(2)), nodes.restart("c", release(2)), Effect.sleep(3_000)])
+    expect([...seen]).toEqual([6])
+  })
+
+  for (const role of ["leader", "follower"]) {
+    story(`on disk, no caller sees what the other migration of a ${role} has given`, function*(nodes) {
+      nodes.useDisks()
+      yield* nodes.startAll(() => onDisk())
+      yield* Effect.all([nodes.restart("a", onDisk(100)), nodes.restart("b", onDisk(2)), Effect.sleep(1_000)])
+      const leader = role === "leader" ? "a" : "b"
+      if ((yield* nodes.at("a").status).leader !== leader) yield* nodes.at("c").transferLeadership(leader)
+      nodes.link.delay = () => 10
+      const [seen, results] = [yield* watching(nodes, "a", (held) => held.data.get("count")), []]
+      // these are on their way when the migration begins
+      const propose = (node) => Effect.map(nodes.at(node).propose("", { timeout: 20_000 }), (one) => results.push(one))
+      const calls = Effect.forEach(
+        Array.from({ length: 60 }, (_, i) => i),
+        (i) => Effect.ignore(Effect.delay(Effect.suspend(() => propose("ab"[i % 2])), 5 * i)),
+        { concurrency: "unbounded" }
+      )
+      yield* nodes.stop("c")
+      yield* Effect.all([calls, Effect.delay(nodes.start("c", onDisk(2)), 100)], { concurrency: 2 })
+      const advice = expect.stringMatching(/has given another state.*move the folder/)
+      expect(yield* nodes.stopped).toEqual({ a: advice })
+      expect([[...seen], results.filter((one) => one > 200)]).toEqual([[], []])
+      // also under the right release, it stops or copies the state of the others
+      yield* Effect.zipRight(Effect.ignore(nodes.restart("a", onDisk(2))), Effect.sleep(3_000))
+      expect([...seen].filter((one) => Number(one) > 200)).toEqual([])
+      yield* Effect.all([nodes.stop("a"), nodes.wipe("a"), nodes.start("a", onDisk(2)), Effect.sleep(3_000)])
+      expect(new Set(yield* diskCounts(nodes)).size).toBe(1)
+    })
+  }
+
+  story(
+    "on disk, three different migrations serve nothing until a member copies the state of another",
+    function*(nodes) {
+      nodes.useDisks()
+      yield* nodes.startAll(() => onDisk())
+      for (const [node, factor] of [["a", 2], ["b", 3], ["c", 4]]) yield* nodes.restart(node, onDisk(factor))
+      expect(yield* Effect.flip(Effect.delay(diskCounts(nodes), 3_000))).toMatchObject({ _tag: "Unavailable" })
+      const { leader } = yield* nodes.at("a").status
+      const factor = 2 + "abc".indexOf(leader)
+      for (const node of ["a", "b", "c"].filter((one) => one !== leader)) {
+        yield* Effect.all([nodes.stop(node), nodes.wipe(node), nodes.start(node, onDisk(factor)), Effect.sleep(5_000)])
+      }
+      expect(yield* diskCounts(nodes)).toEqual(Array(3).fill(String(3 * factor)))
+    }
+  )
 }
 
 it("only a release that migrates to the same Schema compares its values with those of a vote", () => {

@@ -1,6 +1,8 @@
 /** Stories about a cluster whose nodes have different releases, on each foundation. */
 import { Context, Effect, Fiber, Layer, Runtime } from "effect"
 import { LogConsensus, MachineChange, MemoryLog, Network, Pbft, SharedLog, Storage } from "synod"
+import * as Choice from "synod/core/Choice"
+import { StateDisk } from "synod/lab/testing/internal/states/StateDisk"
 import { LogUnavailable } from "synod/services/SharedLogError"
 import { StorageClosed } from "synod/storage/StorageError"
 import { vi } from "vitest"
@@ -47,7 +49,7 @@ const linked = (network, life, earlier, link) => ({
 const journaled = (algorithm) =>
   Effect.gen(function*() {
     const { ground, newNetwork } = yield* memory
-    const [lives, disks, earlier] = [new Map(), new Map(), new Set()]
+    const [lives, disks, states, earlier] = [new Map(), new Map(), new Map(), new Set()]
     const [scope, runtime] = [yield* Effect.scope, yield* Effect.runtime()]
     /** A story may set `delay`, which returns a message's milliseconds, and `isUnmet`, which hides a connection. */
     const link = {
@@ -57,21 +59,31 @@ const journaled = (algorithm) =>
     const nodes = yield* cluster(algorithm, (node) => {
       const life = { isKilled: false }
       lives.set(node, life)
+      if (!states.has(node)) states.set(node, new StateDisk(Choice.random(1)))
+      const storageIn = (context) => mortal(Context.get(disks.get(node) ?? context, Storage.Storage), node, life)
       return Layer.map(ground(), (context) =>
         context.pipe(
-          Context.add(Storage.Storage, mortal(Context.get(disks.get(node) ?? context, Storage.Storage), node, life)),
+          Context.add(
+            Storage.Storage,
+            link.hasStatesOnDisk ? states.get(node).under(storageIn(context)) : storageIn(context)
+          ),
           Context.add(Network.Network, linked(Context.get(context, Network.Network), life, earlier, link))
         ))
     })
     return {
       ...nodes,
       earlier,
+      /** Lets the nodes that start later keep a state on disk. */
+      useDisks: () => link.hasStatesOnDisk = true,
       link,
       newNetwork,
       kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node))),
       /** The next start of the node has an empty data folder. */
       wipe: (node) =>
-        Effect.map(Layer.buildWithScope(Layer.fresh(Storage.layerMemory), scope), (disk) => disks.set(node, disk))
+        Effect.map(Layer.buildWithScope(Layer.fresh(Storage.layerMemory), scope), (disk) => {
+          disks.set(node, disk)
+          states.delete(node)
+        })
     }
   })
 

@@ -26,6 +26,7 @@ import { assertSameStore } from "../snapshot/storeKind.js"
 import { membersOf, waitingOf } from "../status/members.js"
 import { executorOf } from "../upgrade/executor.js"
 import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
+import { withMultiPaxosBackoff } from "./electionBackoff.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./multiPaxosCodec.js"
 import { ofMultiPaxos } from "./readmission.js"
 import { withFewerRetransmissions } from "./retransmissions.js"
@@ -59,13 +60,14 @@ export const multiPaxos = <S, C, R>(
     snapshotsBy: "application",
     ...lengthOfLog(snapshotEvery, limits)
   })
-  const protocol = withFewerRetransmissions(Protocol.protocol(config))
+  const adapted = { ...config }
+  const protocol = withFewerRetransmissions(Protocol.protocol(adapted))
   return {
     name: quorums === undefined ? "multi-paxos" : `multi-paxos with quorums of ${quorums.elect} and ${quorums.commit}`,
     configurations: knownTo,
     protocol: admitting(config, adopting(guard.protocol(protocol), guard.isLost)),
     onLoss: ofMultiPaxos(),
-    paced: (protocol, port) => paced(protocol, config, port),
+    paced: (protocol, port) => paced(withMultiPaxosBackoff(protocol, config, adapted, port), config, port),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)

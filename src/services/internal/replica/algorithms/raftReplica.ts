@@ -25,6 +25,7 @@ import { assertSameStore } from "../snapshot/storeKind.js"
 import { membersOf, waitingOf } from "../status/members.js"
 import { executorOf } from "../upgrade/executor.js"
 import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
+import { withRaftBackoff } from "./electionBackoff.js"
 import { withOlderData } from "./olderData.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./raftCodec.js"
 import { ofRaft } from "./readmission.js"
@@ -71,7 +72,7 @@ export const raft = <S, C, R>(
     }),
     onLoss,
     withOlderData: (protocol, warn) => withOlderData(protocol, onLoss, warn),
-    paced: (protocol, port) => paced(protocol, config, port),
+    paced: (protocol, port) => paced(withRaftBackoff(protocol, electionTimeout, port), config, port),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)

@@ -18,15 +18,17 @@ export interface Relayed<P extends Vocabulary, M> extends Vocabulary {
   readonly durable: P["durable"]
 }
 
-/** Each function returns `undefined` to drop the message. */
+/** The functions for messages return `undefined` to drop the message. */
 export interface Relay<P extends Vocabulary, M> {
   readonly outgoing: (to: NodeId, message: P["message"]) => M | undefined
   readonly incoming: (state: P["state"], from: NodeId, message: M) => P["message"] | undefined
+  /** Returns the number by which the delay of a timer is multiplied. */
+  readonly timerFactor?: (timer: P["timer"]) => number
 }
 
 export const relayed = <P extends Vocabulary, M>(inner: Protocol<P>, relay: Relay<P, M>): Protocol<Relayed<P, M>> => {
   const { onDurable, onRequest, onTimer } = inner
-  const outbox = new Relaying<P, M>(relay.outgoing)
+  const outbox = new Relaying<P, M>(relay)
   return {
     name: inner.name,
     ...(inner.durable === undefined ? {} : { durable: { empty: inner.durable.empty, fold: inner.durable.fold } }),
@@ -54,7 +56,7 @@ class Relaying<P extends Vocabulary, M> implements Outbox<P> {
     emit: (event) => this.driver.now.emit(event)
   }
 
-  constructor(private readonly outgoing: Relay<P, M>["outgoing"]) {}
+  constructor(private readonly relay: Relay<P, M>) {}
 
   over(out: Outbox<Relayed<P, M>>): Outbox<P> {
     this.out = out
@@ -66,7 +68,7 @@ class Relaying<P extends Vocabulary, M> implements Outbox<P> {
   }
 
   private sendBy(sender: Pick<Outbox<Relayed<P, M>>, "send">, to: NodeId, given: P["message"]): void {
-    const message = this.outgoing(to, given)
+    const message = this.relay.outgoing(to, given)
     if (message !== undefined) sender.send(to, message)
   }
 
@@ -77,7 +79,9 @@ class Relaying<P extends Vocabulary, M> implements Outbox<P> {
     this.driver.persist(record)
   }
   setTimer(timer: P["timer"], min: number, max?: number): void {
-    this.driver.setTimer(timer, min, max)
+    const factor = this.relay.timerFactor?.(timer) ?? 1
+    if (factor === 1) this.driver.setTimer(timer, min, max)
+    else this.driver.setTimer(timer, Math.ceil(factor * min), max && Math.ceil(factor * max))
   }
   cancelTimer(timer: P["timer"]): void {
     this.driver.cancelTimer(timer)

@@ -1,79 +1,109 @@
 /**
  * Raft and Multi-Paxos send unanswered entries or a part of a snapshot again at each heartbeat. If the link needs longer than that for
- * one copy, the copies pile up, and the member never catches up. So this drops most copies of a large message, as the network may.
+ * one copy, the copies pile up, and the member never catches up. So this drops copies of a large message, as the network may, until
+ * the member has answered a heartbeat that was sent after the last one. That copy has then arrived, or is lost.
+ *
+ * For the same reason, a leader drops the repetition of a large batch that it is still replicating.
  *
  * @internal
  */
+import type { Log } from "../../../../core/Log.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
-import type { Batch } from "../batch.js"
+import { type Carrier, type Payload, payloadBytesOf } from "./payload.js"
 import { relayed } from "./relay.js"
-
-/** The fields that the messages with entries or with a part of a snapshot have in both algorithms. */
-interface Payload {
-  readonly _tag: string
-  readonly term?: unknown
-  readonly ballot?: unknown
-  readonly prevIndex?: number
-  readonly entries?: ReadonlyArray<{ readonly command?: Batch<unknown> }>
-  readonly index?: number
-  readonly offset?: number
-  readonly data?: Uint8Array
-}
 
 const largeBytes = 8_192
 
-/** A message waits at most one heartbeat for each of these bytes, and at most `longestWait`. */
-const [bytesPerWait, longestWait] = [1_024, 256]
+/** Without an answer, a copy passes after one heartbeat for each of these bytes, and then after twice as many. */
+const [bytesPerHeartbeat, fewestHeartbeats, mostHeartbeats] = [1_024, 16, 4_096]
 
-/** A peer that was silent for this many copies has probably restarted or reconnected, and lost the message. */
-const silentCopies = 8
+/** A follower of Raft returns the read position of a heartbeat unchanged. So the position also carries a mark below this number. */
+const marks = 1_024
 
-/** The last large message to a peer. All numbers count copies, so they measure time in heartbeats. */
+/** The table may contain former members. */
+const maxPeers = 256
+
+/** The last large message to a peer. Times are counted in heartbeats. */
 interface Sent {
   readonly key: string
-  /** The number to drop before the next one passes. */
-  wait: number
-  /** Those that were dropped since one has passed, while the peer was alive. */
-  dropped: number
-  /** All since one has passed. */
-  age: number
-  /** Those since the peer's last message. */
-  silent: number
-  isLost: boolean
+  /** The number of its copies that have passed. */
+  readonly copies: number
+  /** Identifies the heartbeats after the last copy: by a mark in Raft, and by their lowest number in Multi-Paxos. */
+  readonly mark: number
+  /** When the next copy may pass. */
+  due: number
 }
 
-const sizeOf = ({ data, entries }: Payload): number =>
-  data?.length ?? entries?.reduce((sum, { command }) => sum + (command?.bytes.length ?? 0) + 16, 0) ?? 0
+/** The parts of a state that both algorithms have. */
+interface Leading {
+  readonly role: { readonly _tag: string }
+  readonly applied: number
+  readonly durable: { readonly log: Log<Carrier & { readonly term: number }> }
+}
+
+/** A batch from this size on is looked for among this many of the last entries. */
+const [searchedBytes, searchedEntries] = [2_048, 256]
+
+/** True if this leader has appended the batch of a request and has not applied it, so that it will still answer the first copy. */
+const isUnderWay = (state: unknown, request: unknown): boolean => {
+  const { command, sequence, session } = (request ?? {}) as Carrier // all its fields are optional
+  if (command === undefined || command.bytes.length < searchedBytes) return false
+  const { applied, durable: { log }, role } = state as Leading // see `Leading`
+  const first = role._tag === "Leader" ? Math.max(applied, log.last - searchedEntries) : Infinity
+  for (let index = log.last; index > first; index--) {
+    const entry = log.at(index)
+    if (entry?.term !== log.lastTerm) return false
+    if (entry.sequence === sequence && entry.session === session) return true
+  }
+  return false
+}
 
 export const withFewerRetransmissions = <P extends Vocabulary>(inner: Protocol<P>): Protocol<P> => {
   const last = new Map<NodeId, Sent>()
+  let now = 0
+  let beat: number | undefined
   const passes = (to: NodeId, message: Payload): boolean => {
-    const size = sizeOf(message)
-    if (size < largeBytes) return true
-    const longest = Math.min(longestWait, size / bytesPerWait)
+    const size = payloadBytesOf(message)
+    if (size < largeBytes || message.request !== undefined) return true // the client repeats a request
     const { _tag, ballot, index, offset, prevIndex, term } = message
     const [key, sent] = [`${_tag} ${ballot ?? term} ${prevIndex ?? index} ${offset}`, last.get(to)]
-    if (sent?.key !== key) {
-      // if the last copy was answered at once, the link is fast, and earlier ones were lost
-      const wait = sent === undefined || sent.age === 0 ? 1 : Math.min(longest, Math.max(sent.wait, 2 * sent.age))
-      last.set(to, { key, wait, dropped: 0, age: 0, silent: 1, isLost: false })
-      return true
-    }
-    sent.age++
-    if (sent.silent++ > 0 || (!sent.isLost && sent.dropped++ < sent.wait)) return false
-    Object.assign(sent, { wait: Math.min(longest, 2 * sent.wait), dropped: 0, age: 0, isLost: false })
+    if (sent?.key === key && now < sent.due) return false
+    const copies = sent?.key === key ? sent.copies + 1 : 1
+    const wait = Math.max(fewestHeartbeats, size / bytesPerHeartbeat) * 2 ** (copies - 1)
+    const mark = beat === undefined ? (sent?.mark ?? 0) % (marks - 1) + 1 : beat + 1
+    if (last.size >= maxPeers) last.clear()
+    last.set(to, { key, copies, mark, due: now + Math.min(wait, mostHeartbeats) })
     return true
   }
-  return relayed<P, P["message"]>(inner, {
-    outgoing: (to, message) => passes(to, message as Payload) ? message : undefined, // see `Payload`
-    incoming: (_, from, message) => {
-      const sent = last.get(from)
-      if (sent !== undefined) {
-        sent.isLost ||= sent.silent > silentCopies
-        sent.silent = 0
+  /** The answer to the message itself may still wait for the disk of the peer, or for its restoring of a snapshot. */
+  const overtaken = (sent: Sent): void => {
+    sent.due = Math.min(sent.due, now + Math.min(1 + sent.copies, fewestHeartbeats))
+  }
+  const timed: Protocol<P> = {
+    ...inner,
+    onTimer: (state, timer, out) => {
+      if (timer === "heartbeat" || timer === "beat") now++
+      return inner.onTimer!(state, timer, out) // both algorithms have timers and take requests
+    },
+    onRequest: (state, id, request, out) =>
+      isUnderWay(state, request) ? state : inner.onRequest!(state, id, request, out)
+  }
+  return relayed<P, P["message"]>(timed, {
+    outgoing: (to, given) => {
+      const message = given as Payload // see `Payload`
+      if (message._tag === "Beat") beat = message.beat
+      if (message._tag !== "Heartbeat") return passes(to, message) ? message : undefined
+      return { ...message, position: marks * message.position! + (last.get(to)?.mark ?? 0) }
+    },
+    incoming: (state, from, given) => {
+      const message = given as Payload // see `Payload`
+      if (message._tag !== "Alive") return isUnderWay(state, message.request) ? undefined : message
+      const [{ beat, position }, sent] = [message, last.get(from)]
+      if (sent !== undefined && (position === undefined ? beat! >= sent.mark : position % marks === sent.mark)) {
+        overtaken(sent)
       }
-      return message
+      return position === undefined ? message : { ...message, position: Math.floor(position / marks) }
     }
   }) as unknown as Protocol<P> // it has the same vocabulary
 }

@@ -46,6 +46,9 @@ const slowedMillis = 10_000
 /** Small batches overtake another one at most so often. Its session would drop it after `maxReplies` later results. */
 const maxOvertakes = 2_048
 
+/** From this number of unanswered bytes on, a batch is repeated only after a read. */
+const probedBytes = 16_384
+
 // How commands end that have no result.
 
 /** The defect of a command whose `apply` or result failed. */
@@ -113,7 +116,11 @@ export class Client<S, C, R> {
       read: (onAnswer) =>
         void (this.isStopped || port.request({ _tag: "Read" }, (reply) => reply?._tag === "Readable" && onAnswer()))
     })
-    this.reads = new Reads(port, options, () => this.recording === undefined ? state() : this.recording.recorder.shown)
+    this.reads = new Reads(
+      port,
+      options,
+      () => this.recording === undefined ? state() : this.recording.recorder.readable
+    )
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
     this.proposalOf = proposals(command)
@@ -336,8 +343,28 @@ export class Client<S, C, R> {
     return refusal
   }
 
+  /**
+   * Large batches may still be on a slow link, where copies would pile up behind them. So a read is sent first. It
+   * follows them on every link, and its answer shows that they have arrived or are lost.
+   */
+  private repeat(flight: Flight<C, R>, now: number): void {
+    const bytes = this.flights.reduce((sum, { batch }) => sum + batch.bytes.length, 0)
+    const kept = bytes < probedBytes ? undefined : this.keptFor(flight)
+    if (kept !== undefined) return this.applied(flight, kept.index, kept.result) // only the reply is missing
+    if (flight.unanswered === 0 || flight.isOverdue || bytes < probedBytes) return this.attempt(flight)
+    const { attempts } = flight
+    flight.due = now + this.patience.of(++flight.unanswered)
+    this.port.request({ _tag: "Read" }, (reply) => {
+      if (flight.attempts !== attempts || flight.isOverdue || flight.unanswered === 0) return
+      flight.isOverdue = reply?._tag === "Readable" || reply?._tag === "Overloaded"
+      flight.unanswered = 1
+      flight.due = this.port.now() + this.patience.of(1)
+    })
+  }
+
   private attempt(flight: Flight<C, R>): void {
     const now = this.port.now()
+    flight.isOverdue = false
     const number = ++flight.attempts
     if (number > 1) this.counters.retries++
     flight.due = now + this.patience.of(++flight.unanswered)
@@ -495,7 +522,7 @@ export class Client<S, C, R> {
     const now = this.port.now()
     for (const flight of this.flights) {
       if (!flight.isDone && flight.deadline <= now) this.expire(flight, now)
-      if (!flight.isDone && flight.due <= now) this.attempt(flight)
+      if (!flight.isDone && flight.due <= now) this.repeat(flight, now)
     }
     for (const flight of this.recording?.flights ?? []) if (flight.deadline <= now) this.expire(flight, now)
     if (this.recording !== undefined) this.showRecorded(this.recording)

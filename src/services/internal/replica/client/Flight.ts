@@ -21,6 +21,8 @@ export class Flight<C, R> {
   attempts = 0
   /** The attempts since the last reply. */
   unanswered = 0
+  /** True if a read that was sent after the last attempt has been answered. */
+  isOverdue = false
   /** The time of the next attempt. */
   due = 0
   isDone = false

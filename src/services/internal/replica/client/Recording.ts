@@ -19,6 +19,8 @@ export interface Voting {
   readonly electorate: Electorate
   /** True while the release of a member may decide a command in another way than this one. */
   readonly isNeeded: () => boolean
+  /** True if this node has a migration that it has not run. The leader may have run its own, with another result. */
+  readonly isBeforeMigration: () => boolean
   /** Crashes the node, so that its supervisor starts it again from its journal. */
   readonly restart: (cause: Error) => void
 }
@@ -75,7 +77,7 @@ export class Recording<S, C, R> {
 
   /** True if the replicas may vote on a batch with this reply of the leader, which can come before this node has executed it. */
   mayBeVoted({ results }: Results<R>): boolean {
-    return results.some((one) => one instanceof Thrown) || this.voting.isNeeded()
+    return results.some((one) => one instanceof Thrown) || this.voting.isBeforeMigration() || this.voting.isNeeded()
   }
 
   get hasWork(): boolean {

@@ -16,7 +16,7 @@ import { needsVoteWith } from "../outcomes/voting.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import type { Layout } from "../upgrade/layout.js"
 import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
-import { stageAt, stagesOf } from "../upgrade/stages.js"
+import { machinesOf, stageAt } from "../upgrade/stages.js"
 import { firstChecking, needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
 import type { Capacity } from "./Capacity.js"
@@ -99,7 +99,8 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   { alarm, now, onDoubt }: Port
 ): Client<S, C, R> => {
   const recentMembers = remembered(now, host.members)
-  const machines = [machine, ...stagesOf(machine).map((stage) => stage.machine)]
+  const machines = machinesOf(machine)
+  const isFixed = machine.isInitialFixed === true // Synod or a disk has the state, so only a migration needs a vote
   const isCheckNeeded = machines.map(needsCheck).includes(true)
   /** `growth` knows neither the earlier state, nor does the earlier one know the commands of this node. */
   const beforeMigration = { ...machine, growth: undefined }
@@ -131,7 +132,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       soon: (turn) => AsyncContext.scheduleOutside(queueMicrotask, turn),
       busy: () => alarm.ring(),
       isRestarting: () => host.state() === undefined,
-      voting: machine.isInitialFixed === true ? undefined : {
+      voting: isFixed && machine.migration === undefined ? undefined : {
         outcomes,
         electorate: new Electorate(settings.node, {
           members: recentMembers,
@@ -139,7 +140,8 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
           now,
           faults: outcomes.port.signers?.faults
         }),
-        isNeeded: () => declarations().some(([, declaration]) => needsVote(declaration)),
+        isNeeded: () => !isFixed && declarations().some(([, declaration]) => needsVote(declaration)),
+        isBeforeMigration: () => stageAt(machine, host.state()?.machine.version ?? 1) !== undefined,
         restart: host.crashNode
       },
       isChecked: () => {

@@ -16,6 +16,7 @@ import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import { Buffer } from "node:buffer"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
 import { makeMutex } from "../../../../edition/Waits.js"
@@ -25,7 +26,7 @@ import { codeOf } from "../../../../storage/internal/FileSystem.js"
 import type { Journal } from "../../../../storage/Storage.js"
 import { type OpenError, StorageClosed, StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
 import type { CatchUp, Sizes } from "../../../ReplicaStatus.js"
-import type { Results } from "../batch.js"
+import { Results } from "../batch.js"
 import type { Disk, Received } from "../machine.js"
 import type { Making } from "../snapshot/writer.js"
 import { asDamage, StateDamaged } from "./damage.js"
@@ -294,6 +295,21 @@ export class DiskHost<T> implements Disk<Held<T>> {
     } catch (error) {
       throw error instanceof StorageCorrupt ? this.condemn(held.folder, error) : error
     }
+  }
+
+  /** A replay skips the entry, and must still vote as before. So the digest is stored in the same transaction. */
+  migrate<R>(held: Held<T>, index: number, codec: Codec<Results<R>>, run: () => void): void {
+    this.execute(held, index, 0, codec, () => {
+      run()
+      const { state } = held.ledger
+      state.setNote(`migration ${index}`, state.digest && Buffer.from(state.digest()))
+      return new Results<R>(0, 0, [])
+    })
+  }
+
+  migratedDigest(held: Held<T>, index: number): string | undefined {
+    const note = held.ledger.state.note(`migration ${index}`)
+    return note && Buffer.from(note).toString()
   }
 
   marked(held: Held<T>, index: number): Held<T> | undefined {

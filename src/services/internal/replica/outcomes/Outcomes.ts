@@ -78,6 +78,7 @@ interface Port {
   /** True if it has one, or if a class has any filter of the application, which its constructor runs in `apply`. */
   readonly votesAlways: boolean
   readonly isOnSharedLog: boolean
+  readonly isOnDisk?: boolean
   /** A release can follow only the votes of those with the same number (`choicesOf`). */
   readonly choices: number
   /** The hashes of the Schemas to which this release migrates. */
@@ -232,7 +233,10 @@ export class Outcomes {
     if (plain !== undefined && plain.voters === undefined && plain.isGuess !== true) return plain
     const own = outcomeOf(() => plain ?? apply(), new Verdicts(this.port.signers === undefined ? "list" : "decide"))
     const isRight = recorded?.some(({ digest }) => agree(digest, own.digest)) ?? true
-    const mayFollow = this.port.signers === undefined || own.applied.isGuess === true
+    const { hasKeyFilter, isOnSharedLog, signers } = this.port
+    // no list of keys explains such a difference, and an outvoted leader must not answer the commands of the others
+    const isPlainMigration = own.applied.schema !== undefined && !hasKeyFilter && !isOnSharedLog
+    const mayFollow = signers === undefined ? !isPlainMigration : own.applied.isGuess === true
     const followed = isRight ? own : mayFollow ? this.follow(index, recorded![0]!, apply) : undefined
     const isHeld = (isVoting || own.applied.voters !== undefined) && before !== undefined
     this.hasGuessed ||= !isHeld && recorded === undefined
@@ -329,7 +333,8 @@ export class Outcomes {
     }
   }
 
-  private refuse(index: number, { voter }: Decision): void {
+  private refuse(index: number, { schema, voter }: Decision): void {
+    if (schema !== undefined && !this.port.votesAlways) throw otherMigration(this.port, index, voter)
     const advice = `${cause} Start this node with the release of the nodes that still serve, or else with the one ` +
       "that they had before. Then stop all nodes cleanly before you deploy again" +
       (this.port.isOnSharedLog ? "" : orWithoutJournal)
@@ -355,6 +360,16 @@ export class Outcomes {
     throw new NodeHalted({ detail: `machine ${machine}: ${problem}${advice}.${accepting}` })
   }
 }
+
+const otherMigration = ({ isOnDisk, machine }: Port, index: number, voter: string): NodeHalted =>
+  new NodeHalted({
+    detail: `machine ${machine}: the migration at log index ${index} has given another state than at the nodes that ` +
+      `have recorded it, such as ${voter}. No caller has seen it. Start this node with their release` +
+      (isOnDisk === true
+        ? ". Its data were converted in place, so first move the folder of this machine's journal out of its data " +
+          "folder. It then copies their state"
+        : "")
+  })
 
 const orWithoutJournal = ". If a majority serves and this node starts with no release, move the folder of this " +
   "machine's journal out of its data folder, and it copies their state"

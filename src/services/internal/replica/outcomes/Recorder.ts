@@ -31,6 +31,12 @@ export class Recorder<S> {
     return recorded
   }
 
+  /** The same for readers, who wait during the vote on a migration. They expect the new type, and a state on disk has changed in place. */
+  get readable(): Executed<S> | undefined {
+    const { shown } = this
+    return shown?.machine.version === this.state()?.machine.version ? shown : undefined
+  }
+
   get isHolding(): boolean {
     return this.events.length > 0 || this.floor !== undefined
   }

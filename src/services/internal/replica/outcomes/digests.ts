@@ -1,8 +1,8 @@
 /**
  * The digest of an outcome (`Outcomes.ts`). Its low 32 bits cover the failed commands and the verdicts on keys. The higher ones cover
- * the instances of the classes that contain a filter of the application (`codec/conformance/classValues.ts`), or the whole
- * state after a migration. A release whose classes differ
- * from those of the batch would count other values, so it leaves these bits empty, and they are then not compared.
+ * the instances of the classes that contain a filter of the application (`codec/conformance/classValues.ts`), or the whole state
+ * after a migration. A release whose classes differ from those of the batch would count other values, so it leaves these bits
+ * empty, and they are then not compared.
  *
  * @internal
  */
@@ -12,9 +12,10 @@ import { weightOf } from "../../../../codec/conformance/keyLosses.js"
 import { nothing } from "../../../../codec/conformance/Walk.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { type Results, Thrown, type Versioned } from "../batch.js"
+import { lenientDigestOf } from "../divergence/digest.js"
 import type { Machine } from "../machine.js"
 import { describe } from "../upgrade/otherSchema.js"
-import { machineAt, stagesOf } from "../upgrade/stages.js"
+import { machineAt, machinesOf, stageAt } from "../upgrade/stages.js"
 import { mixed, type Verdicts } from "./verdicts.js"
 
 const [low, high] = [2 ** 32, 2 ** 21]
@@ -33,22 +34,39 @@ export const digestOf = (
 export const agree = (one: number, other: number): boolean =>
   one === other || (one % low === other % low && Math.min(one, other) < low)
 
-const allOf = <S, C, R>(machine: Machine<S, C, R>) => [machine, ...stagesOf(machine).map((stage) => stage.machine)]
-
 /** True if a class in the state or the result has a filter of the application. */
 export const hasClassValues = <S, C, R>(machine: Machine<S, C, R>): boolean =>
-  allOf(machine).some(({ result, state }) => hasFilteredClass(state) || hasFilteredClass(result))
+  machinesOf(machine).some(({ result, state }) => hasFilteredClass(state) || hasFilteredClass(result))
 
 export const withoutValues = (digest: number): number => digest % low
 
-/** A later release may migrate to another Schema, and so get other values from the same state. */
-export const schemaHashOf = <S>(state: Codec<S>): number => weightOf(describe(state))
+/**
+ * Identifies the layout of the state in a version. A later release may migrate to another one, and so get other values from the same
+ * state. A codec without a description may change with each version.
+ */
+export const schemaHashOf = <S, C, R>(machine: Machine<S, C, R>, version: number): number =>
+  weightOf(describe(machineAt(machine, version).state) ?? (stageAt(machine, version)?.step.from ?? machine).version)
 
-/** Measures the whole state after a migration, because the code of two migrations cannot be compared. */
-export const measureOfMigrated = <S, C, R>(machine: Machine<S, C, R>, { state, version }: Versioned<S>) => {
-  const codec = machineAt(machine, version).state
-  const sum = valueChangeOf(codec, state, nothing, true)
-  return { values: sum === undefined ? undefined : mixed(1, sum), schema: schemaHashOf(codec) }
+const hashOfOpaque = (codec: Codec<unknown>, value: unknown): number => {
+  const steps = lenientDigestOf(codec, value)
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return weightOf(step.value.toString())
+  }
+}
+
+/** Measures the whole state after the migration at `index`, because the code of two migrations cannot be compared. */
+export const measureOfMigrated = <S, C, R>(
+  machine: Machine<S, C, R>,
+  { state, version }: Versioned<S>,
+  index: number
+): { readonly values: number | undefined; readonly schema: number } => {
+  const schema = schemaHashOf(machine, version)
+  if (machine.disk === undefined) {
+    return { values: mixed(1, valueChangeOf(machineAt(machine, version).state, state, nothing, hashOfOpaque)), schema }
+  }
+  const digest = machine.disk.migratedDigest(state, index)
+  return { values: digest === undefined ? undefined : mixed(1, weightOf(digest)), schema }
 }
 
 type Measure<S, R> = (before: Versioned<S>, after: Versioned<S>, results: Results<R>) => number | undefined
@@ -56,13 +74,12 @@ type Measure<S, R> = (before: Versioned<S>, after: Versioned<S>, results: Result
 /** Returns the function that measures the values of a batch. A release may return other results, so of those it only counts which have any. */
 export const measureOf = <S, C, R>(machine: Machine<S, C, R>): Measure<S, R> | undefined => {
   if (!hasClassValues(machine)) return undefined
-  const isInResults = allOf(machine).some(({ result }) => hasFilteredClass(result))
+  const isInResults = machinesOf(machine).some(({ result }) => hasFilteredClass(result))
   return (before, after, { results }) => {
     const stage = machineAt(machine, after.version)
     if (isInResults && stage !== machine) return undefined // its results are converted already
     const change = valueChangeOf(stage.state, after.state, before.state)
     const hasValues = (one: R | Thrown) => !(one instanceof Thrown) && valueChangeOf(machine.result, one, nothing) !== 0
-    if (change === undefined) return undefined
     return results.reduce<number>(
       (hash, one, i) => isInResults && hasValues(one) ? mixed(hash, i + 1) : hash,
       mixed(1, change)

@@ -144,7 +144,9 @@ export const executorOf = <S, C, R>(
       if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
       return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
         const applied = execute()
-        if (applied.state.version > before.version) return { ...applied, ...measureOfMigrated(machine, applied.state) }
+        if (applied.state.version > before.version) {
+          return { ...applied, ...measureOfMigrated(machine, applied.state, at) }
+        }
         const hasOtherClasses = applied.isGuess === true || (constructors?.classEdits.length ?? 0) > 0
         if (measure === undefined || hasOtherClasses) return applied
         return { ...applied, values: measure(before, applied.state, applied.result) }

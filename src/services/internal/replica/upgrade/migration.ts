@@ -11,7 +11,7 @@ import type { Codec } from "../../../../network/Codec.js"
 import { encodeSync } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
-import { Results, resultsCodec, type Versioned } from "../batch.js"
+import { resultsCodec, type Versioned } from "../batch.js"
 import { caught } from "../caught.js"
 import type { Control } from "../controlEntries.js"
 import type { Machine } from "../machine.js"
@@ -113,10 +113,8 @@ const run = <S, C, R>(
   index: number
 ): S => {
   if (machine.disk !== undefined) {
-    // one transaction with the position in the log, so a replay skips it
-    machine.disk.execute(before.state, index, 0, resultsCodec(machine.result), () => {
+    machine.disk.migrate(before.state, index, resultsCodec(machine.result), () => {
       for (const { step } of stages) step.state(before.state)
-      return new Results<R>(0, 0, [])
     })
     return before.state
   }

@@ -40,7 +40,7 @@ import type { Layout, Loss } from "./layout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { SchemaTags } from "./SchemaTags.js"
-import { machineAt, stagesOf } from "./stages.js"
+import { machineAt, machinesOf, stagesOf } from "./stages.js"
 
 export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
@@ -101,7 +101,7 @@ export class SchemaReader<S, C, R> implements Layout {
       warn: (warning) => this.kept.warn(warning),
       editsUnder: (text) => this.reader.classEditsUnder(text)
     })
-    const states = [machine, ...stagesOf(machine).map((stage) => stage.machine)].map(({ state }) => state)
+    const states = machinesOf(machine).map(({ state }) => state)
     const isFiltered = machine.isInitialFixed !== true && states.some(hasKeyFilter)
     this.outcomes = new Outcomes({
       machine: machine.name,
@@ -109,7 +109,8 @@ export class SchemaReader<S, C, R> implements Layout {
       votesAlways: isFiltered || (machine.isInitialFixed !== true && hasClassValues(machine)),
       isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
-      schemas: states.map(schemaHashOf),
+      schemas: stagesOf(machine).map(({ until }) => schemaHashOf(machine, until)),
+      isOnDisk: machine.disk !== undefined,
       signers,
       tokenAt: (index) => this.replayToken(index),
       warn: (warning) => this.kept.warn(warning),

@@ -44,6 +44,12 @@ export const stagesOf = <S, C, R>(latest: Machine<S, C, R>): ReadonlyArray<Stage
   return stages
 }
 
+/** Returns a machine and those of its earlier stages. */
+export const machinesOf = <S, C, R>(latest: Machine<S, C, R>): ReadonlyArray<Machine<S, C, R>> => [
+  latest,
+  ...stagesOf(latest).map(({ machine }) => machine)
+]
+
 /** Returns the stage that serves a version, or `undefined` if the latest machine does. */
 export const stageAt = <S, C, R>(latest: Machine<S, C, R>, version: number): Stage<S, C, R> | undefined =>
   latest.migration === undefined ? undefined : stagesOf(latest).find(({ until }) => version < until)

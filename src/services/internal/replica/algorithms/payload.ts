@@ -1,0 +1,36 @@
+/**
+ * The messages of Raft and Multi-Paxos that carry commands or a part of a snapshot.
+ *
+ * @internal
+ */
+import type { Batch } from "../batch.js"
+
+/** An entry or a request. */
+export interface Carrier {
+  readonly session?: number
+  readonly sequence?: number
+  readonly command?: Batch<unknown>
+}
+
+/** The fields that these messages have in both algorithms. */
+export interface Payload {
+  readonly _tag: string
+  readonly term?: unknown
+  readonly ballot?: unknown
+  readonly prevIndex?: number
+  readonly entries?: ReadonlyArray<Carrier>
+  readonly index?: number
+  readonly offset?: number
+  readonly data?: Uint8Array
+  readonly request?: Carrier
+  /** Of a heartbeat and its answer, in Raft and in Multi-Paxos. */
+  readonly position?: number
+  readonly beat?: number
+}
+
+/** Takes any message, and returns 0 for those of other kinds. */
+export const payloadBytesOf = (message: unknown): number => {
+  const { data, entries, request } = message as Payload // all fields that it reads are optional
+  return data?.length ?? request?.command?.bytes.length ??
+    entries?.reduce((sum, { command }) => sum + (command?.bytes.length ?? 0) + 16, 0) ?? 0
+}
