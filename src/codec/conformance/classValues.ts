@@ -41,8 +41,6 @@ export class ValueCensus extends KeyCensus {
   values = 0
   /** True within a class that contains a filter of the application. */
   isInside = false
-  /** Set if the values of codecs without a Schema count too. */
-  hashOfOpaque: ((codec: Codec<unknown>, value: unknown) => number) | undefined
   private depth = 0
 
   addHash(hash: number): void {
@@ -179,13 +177,6 @@ export const countingValues = (ast: AST.AST, makeWalk: () => Conform): Conform =
     census.isInside = isInside
     return value
   }
-}
-
-/** The same for a codec without a Schema. */
-export const countingOpaque = (codec: Codec<unknown>): Conform => (value, _, walk) => {
-  const census = walk.census as ValueCensus // see `valueChangeOf`
-  census.addHash(census.hashOfOpaque?.(codec, value) ?? 0)
-  return value
 }
 
 /** True if no compatible edit of a Schema changes its bytes, so that a census may count those. */

@@ -21,7 +21,7 @@ import type { Values } from "../pages/mapEntries.js"
 import { stored } from "../schema/schemaCodec.js"
 import type { Codec } from "../types.js"
 import { filterRanksOf, hasClassFilter } from "./classKeys.js"
-import { countingOpaque, countingValues, ValueCensus } from "./classValues.js"
+import { countingValues, ValueCensus } from "./classValues.js"
 import { persistentMap } from "./collections.js"
 import { hasKeyFilterIn } from "./keyLosses.js"
 import { hasReferee, refereed } from "./keyReferee.js"
@@ -99,19 +99,11 @@ const surveyBy = (conformer: Conform, value: unknown, warn: Warn, root: string):
 
 type ConformerOf = <A>(codec: Codec<A>) => Conform
 
-const checkOfOpaque = (codec: Codec<unknown>): Conform =>
-  isTrusted(codec) || codec.steps !== undefined || codec.paged !== undefined || codec.digest !== undefined
-    ? unchecked
-    : shortRoundTrip(codec)
-
-/** Returns the conformers of codecs. `ofSchema` makes them for each Schema, and `ofOpaque` for the parts without one. */
-const conformersBy = (
-  ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform,
-  ofOpaque = checkOfOpaque
-): ConformerOf => {
+/** Returns the conformers of codecs, which `ofSchema` makes for each of their Schemas. */
+const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform): ConformerOf => {
   const conformers = new WeakMap<object, Conform>()
   const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
-    if (isTrusted(codec)) return ofOpaque(codec)
+    if (isTrusted(codec)) return unchecked
     const derivation = derivations.get(originalOf(codec))
     if (derivation?.ast !== undefined) {
       stored(derivation.node) // the codec must encode whatever conforms
@@ -120,7 +112,8 @@ const conformersBy = (
     if (codec.values?.codec !== undefined) return persistentMap(of(codec.values.codec))
     const combination = combinations.get(codec.encode)
     if (combination !== undefined) return combined(combination, combination.codecs.map(of))
-    return ofOpaque(codec)
+    const isLarge = codec.steps !== undefined || codec.paged !== undefined || codec.digest !== undefined
+    return isLarge ? unchecked : shortRoundTrip(codec)
   }
   const of: ConformerOf = (codec) => {
     const known = conformers.get(codec)
@@ -135,7 +128,7 @@ const conformersBy = (
 const conformerOf = conformersBy(conformerOfSchema)
 const refereedOf = conformersBy((ast, ofCodec) => conformerOfSchema(refereed(ast), ofCodec))
 const censusOf = conformersBy(censusOfSchema((ast, makeWalk) => hasKeyFilterIn(ast) ? makeWalk() : unchecked))
-const valueCensusOf = conformersBy(censusOfSchema(countingValues), countingOpaque)
+const valueCensusOf = conformersBy(censusOfSchema(countingValues))
 
 /** What a command has done to the keys of the filtered records (`classKeys.ts`). */
 export interface KeyChange {
@@ -163,20 +156,15 @@ export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof not
   }
 }
 
-/**
- * What commands have done to the instances of classes with filters (`classValues.ts`). With `hashOfOpaque`, all values count, also
- * those of codecs without a Schema. All states that have no encoding give the same number.
- */
+/** What commands have done to the instances of classes with filters (`classValues.ts`). All states without an encoding give one number. */
 export const valueChangeOf = <A>(
   codec: Codec<A>,
   after: A,
-  before: A | typeof nothing,
-  hashOfOpaque?: ValueCensus["hashOfOpaque"]
+  before: A | typeof nothing
 ): number => {
   const sum = (value: unknown, other: unknown): number => {
     const walk = new Walk("state").keepingKeys()
     const census = walk.census = new ValueCensus()
-    Object.assign(census, { hashOfOpaque, isInside: hashOfOpaque !== undefined })
     if (value !== nothing && !Object.is(value, other)) valueCensusOf(codec)(value, other, walk)
     return census.values
   }

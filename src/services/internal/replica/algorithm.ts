@@ -21,6 +21,7 @@ import type { Guard } from "./repair/Guard.js"
 import type { PacingPort } from "./snapshot/Pacing.js"
 import type { PagedImages } from "./snapshot/pagedImages.js"
 import type { Waiting } from "./status/obstacle.js"
+import type { BackoffPort } from "./timeouts/Backoff.js"
 import type { Shelf, ShelfError } from "./upgrade/KeptStates.js"
 import type { Layout } from "./upgrade/layout.js"
 
@@ -73,8 +74,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly onLoss?: OnLoss<P>
   /** Adds the precautions against data that are older than what the node has acknowledged. */
   readonly withOlderData?: (protocol: Protocol<P>, warn: (text: string) => void) => Protocol<P>
-  /** Slows the writes while a member could otherwise not catch up. */
-  readonly paced?: (protocol: Protocol<P>, port: PacingPort) => Protocol<P>
+  /** Slows the writes while a member could otherwise not catch up, and extends the election timeout on slow links. */
+  readonly paced?: (protocol: Protocol<P>, port: BackoffPort & PacingPort) => Protocol<P>
   readonly codecs: Node.NodeOptions<P>["codecs"]
   /** The layout of the machine's values in the data. */
   readonly layout: Layout

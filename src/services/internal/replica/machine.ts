@@ -35,10 +35,15 @@ export interface Disk<S> {
     codec: Codec<Results<R>>,
     run: () => Results<R>
   ) => Results<R>
+  /** Reports the state of the node as damaged, although it can be read. */
+  readonly reject: (reason: string) => StateDamaged
   /** Runs the migration at `index`, unless the state has it. */
   readonly migrate: <R>(state: S, index: number, codec: Codec<Results<R>>, run: () => void) => void
-  /** Returns the digest that the data had after the migration at `index`, if it was noted. Later commands do not change it. */
-  readonly migratedDigest: (state: S, index: number) => string | undefined
+  /**
+   * Returns the digest that the data had after the migration at `index`, if it was noted. `isCopied` says that another member has
+   * run that migration.
+   */
+  readonly migrated: (state: S, index: number) => { readonly digest: string; readonly isCopied: boolean } | undefined
   /**
    * Returns the state for the mark at `index`, whose digest later commands do not change. `undefined` if the state
    * already has later commands.

@@ -31,6 +31,7 @@ import type { PacingPort } from "./snapshot/Pacing.js"
 import { withPages } from "./snapshot/pageMessages.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import type { Readiness } from "./status/Readiness.js"
+import type { BackoffPort } from "./timeouts/Backoff.js"
 import type { DropGate } from "./upgrade/DropGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
@@ -42,7 +43,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   /** `undefined` if the protocol compares the states itself. */
   readonly divergence: DivergenceCheck<S, C, R> | undefined
   readonly liveMajority: LiveMajority
-  readonly pacing: PacingPort
+  readonly pacing: BackoffPort & PacingPort
   readonly readiness: Pick<Readiness, "heard">
   readonly repair: Repair<S, C, R, P> | undefined
   readonly separation: Separation<P> | undefined

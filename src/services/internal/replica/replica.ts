@@ -61,6 +61,7 @@ import { RivalNotice, withRivalry } from "./status/rivalNotice.js"
 import { StatusSource } from "./status/status.js"
 import { StopNotice } from "./status/stopNotice.js"
 import { storedReader } from "./storedReplica.js"
+import { siblingsOf } from "./timeouts/Backoff.js"
 import { guarded } from "./upgrade/callGate.js"
 import { DropGate } from "./upgrade/DropGate.js"
 import { keptByReplica } from "./upgrade/KeptStates.js"
@@ -129,7 +130,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
       founding,
-      pacing: { now, isReachable: (id) => host.links()?.reachable(id) === true, warn: (text) => statusLog.warn(text) },
+      pacing: yield* pacingOf(port, host),
       onBatch: (state) => {
         repair?.see()
         if (repair?.isDamaged() !== true) client.advanced(state.applied)
@@ -167,8 +168,20 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
     const replica = replicaOf(settings, algorithm, { ...listeners, changes, node, rest, status, stored, tail })
     keptByReplica.set(replica.status, keeping.all)
-    return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, rivalry, skip, status, now })
+    const obstacles = { isSaving: keeper.isSaving, outcomes: algorithm.layout.outcomes, rivalry, skip }
+    return yield* guarded(replica, machine, settings, { ...obstacles, host, status, now })
   })
+
+const pacingOf = <S, C, R, P extends Replicating<S, C, R>>(
+  { node, now, statusLog }: { readonly node: NodeId; readonly now: () => number; readonly statusLog: StatusLog },
+  host: Host<P>
+) =>
+  Effect.map(Network, (network) => ({
+    now,
+    isReachable: (id: NodeId) => host.links()?.reachable(id) === true,
+    warn: (text: string) => statusLog.warn(text),
+    siblings: siblingsOf(network, node)
+  }))
 
 const troublesOf = <S, C, R, P extends Replicating<S, C, R>>(
   repair: Repair<S, C, R, P> | undefined,

@@ -1,5 +1,5 @@
 /** Over slow links, a cluster works only if it sends few copies of each large message, and waits for them. */
-import { Duration, Effect, Schema } from "effect"
+import { Duration, Effect, Fiber, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { Shared } from "synod/node/internal/Incarnation"
 import { expect, vi } from "vitest"
@@ -11,6 +11,14 @@ const texts = ReplicatedStateMachine.machine("texts", {
   state: Schema.Array(Schema.String),
   initial: [],
   apply: (all, text) => [text.startsWith("-") ? all : [...all, text], undefined]
+})
+
+const echoes = ReplicatedStateMachine.machine("echoes", {
+  command: Schema.String,
+  result: Schema.Uint8ArrayFromSelf,
+  state: Schema.Void,
+  initial: undefined,
+  apply: (_, size) => [undefined, new Uint8Array(Number(size) || 0)]
 })
 
 /** The bytes in a message. A batch also has its commands as values, which are not sent. */
@@ -67,9 +75,10 @@ const statusAt = (nodes, node) => Effect.suspend(() => nodes.at(node).status)
 const failover = (nodes) =>
   Effect.gen(function*() {
     const { leader } = yield* statusAt(nodes, "a")
-    yield* nodes.kill(leader)
+    const killing = yield* Effect.fork(nodes.kill(leader))
+    yield* Effect.sleep(1)
     const [time] = yield* Effect.timed(nodes.at(leader === "a" ? "b" : "a").propose("-", { timeout: 100_000 }))
-    yield* nodes.start(leader, texts)
+    yield* Effect.zipRight(Fiber.join(killing), nodes.start(leader, texts))
     return Duration.toMillis(time)
   })
 
@@ -100,6 +109,15 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     }
   }
 
+  story("a machine keeps its leader while another one fills the links of its node", function*(nodes) {
+    yield* nodes.startAll(() => texts)
+    const [other] = yield* Effect.forEach(["a", "b", "c"], (node) => nodes.add(node, echoes))
+    yield* Effect.zipRight(other.propose(""), slowDown(nodes, 100))
+    const round = Effect.zipRight(proposeAll(nodes, "a", 1, 150_000), Effect.delay(other.status, 1_000))
+    const { term } = yield* Effect.repeatN(round, 2)
+    expect((yield* Effect.repeatN(round, 1)).term).toBe(term)
+  })
+
   story("the election timeout returns to its setting when the links are fast again", function*(nodes) {
     yield* Effect.all([nodes.startAll(() => texts), slowDown(nodes, 100)])
     yield* Effect.repeatN(proposeAll(nodes, "a", 1, 300_000), 2)
@@ -115,6 +133,58 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       expect(yield* failover(nodes)).toBeLessThan(1_500)
       yield* Effect.sleep(2_000)
     }
+  })
+
+  for (const fate of ["lost", "delivered later"]) {
+    story(`short partitions of leaders, whose messages are ${fate}, do not lengthen the timeout`, function*(nodes) {
+      const [clock, cut, lastAt] = [yield* Effect.clock, { node: "", until: 0 }, {}]
+      yield* nodes.startAll(() => texts)
+      nodes.link.delay = (from, to) => {
+        const now = clock.unsafeCurrentTimeMillis()
+        const isCut = now < cut.until && [from, to].includes(cut.node)
+        if (isCut && fate === "lost") return Infinity
+        return (lastAt[from + to] = Math.max(lastAt[from + to] ?? 0, isCut ? cut.until : now) + 1) - now
+      }
+      const call = (node) => Effect.suspend(() => nodes.at(node).propose("-".repeat(5_000), { timeout: 1_000 }))
+      for (const node of ["a", "b", "c"]) {
+        yield* Effect.fork(Effect.forever(Effect.delay(Effect.ignore(call(node)), 250)))
+      }
+      for (let i = 0; i < 4; i++) {
+        const { leader } = yield* Effect.delay(statusAt(nodes, "a"), 2_000)
+        Object.assign(cut, { node: leader, until: clock.unsafeCurrentTimeMillis() + 4_000 })
+        yield* Effect.sleep(5_000)
+      }
+      expect(yield* Effect.delay(failover(nodes), 2_000)).toBeLessThan(1_500)
+    })
+  }
+
+  story("a follower does not ask again for large results that are on their way", function*(nodes) {
+    yield* nodes.startAll(() => echoes)
+    const follower = (yield* statusAt(nodes, "a")).leader === "a" ? "b" : "a"
+    const sent = yield* slowDown(nodes, 100)
+    const times = Array.from({ length: 30 }, (_, i) => i < 10 ? i : 1_000 * (i - 9))
+    const call = nodes.at(follower).propose("50000", { timeout: 60_000 })
+    yield* Effect.forEach(times, (time) => Effect.delay(call, time), { concurrency: "unbounded" })
+    expect(sent.bytes).toBeLessThan(2 * 30 * 50_000)
+  })
+
+  story("two members keep a leader for large results", function*(nodes) {
+    yield* Effect.all([nodes.startAll(() => echoes), nodes.kill("c"), slowDown(nodes, 100)])
+    const calls = Effect.forEach(["a", "b"], (node) => nodes.at(node).propose("150000", { timeout: 60_000 }))
+    const round = Effect.zipRight(calls, Effect.delay(statusAt(nodes, "a"), 1_000))
+    const { term } = yield* Effect.repeatN(round, 4)
+    expect((yield* Effect.repeatN(round, 1)).term).toBe(term)
+  })
+
+  story("a follower that gets no entries repeats a large command that was lost", function*(nodes) {
+    yield* nodes.startAll(() => texts)
+    const { leader } = yield* statusAt(nodes, "a")
+    const follower = leader === "a" ? "b" : "a"
+    let losses = 1
+    nodes.link.delay = (_, to, message) =>
+      (to === follower && message.entries?.length > 0) || (bytesIn(message) > 10_000 && losses-- > 0) ? Infinity : 0
+    yield* nodes.at(leader).propose("-")
+    yield* nodes.at(follower).propose("-".repeat(20_000), { timeout: 5_000 })
   })
 
   story("a large command that is lost on its way to the leader is repeated", function*(nodes) {

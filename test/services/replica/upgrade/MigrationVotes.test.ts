@@ -6,7 +6,7 @@ import { controlBatch } from "synod/services/internal/replica/controlEntries"
 import { diskMachine } from "synod/services/internal/replica/disk/machine"
 import { Ballots } from "synod/services/internal/replica/outcomes/Ballots"
 import { agree, digestOf } from "synod/services/internal/replica/outcomes/digests"
-import { expect, it } from "vitest"
+import { expect, it, vi } from "vitest"
 import { storyOn } from "./mixedClusters.js"
 
 const from = ReplicatedStateMachine.machine("count", {
@@ -46,6 +46,16 @@ const releases = {
     encode: ({ count }, writer) => writer.varint(count),
     decode: (reader) => ({ count: reader.varint() })
   }),
+  "the order of a map": (factor) =>
+    ReplicatedStateMachine.machine("count", {
+      command: Schema.String,
+      result: Schema.Void,
+      state: Schema.ReadonlyMapFromSelf({ key: Schema.String, value: Schema.Int }),
+      initial: new Map(),
+      version: 2,
+      migration: { from, state: (count) => new Map((factor > 1 ? ["x", "y"] : ["y", "x"]).map((key) => [key, count])) },
+      apply: (state) => [state, undefined]
+    }),
   "such a codec for a field": withCodec(Codec.combine([byHand], ({ count }) => [count], (count) => ({ count })))
 }
 
@@ -118,6 +128,16 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     })
   }
 
+  story("an outvoted member that restarts answers no read through its migration", function*(nodes) {
+    yield* nodes.startAll(() => from)
+    for (const [node, factor] of [["a", 1], ["c", 100], ["b", 1]]) yield* nodes.restart(node, release(factor))
+    expect(yield* nodes.stopped).toEqual({ c: expect.stringContaining(otherState) })
+    nodes.link.delay = (_, to) => to === "c" ? 200 : 0
+    const seen = yield* watching(nodes, "c", ({ count }) => count)
+    yield* Effect.zipRight(Effect.ignore(nodes.restart("c", release(100))), Effect.sleep(1_000))
+    expect([...seen]).toEqual([])
+  })
+
   story("a stale read during the vote gets the new type", function*(nodes) {
     yield* nodes.startAll(() => from)
     nodes.link.delay = () => 10
@@ -133,7 +153,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       yield* nodes.startAll(() => onDisk())
       yield* Effect.all([nodes.restart("a", onDisk(100)), nodes.restart("b", onDisk(2)), Effect.sleep(1_000)])
       const leader = role === "leader" ? "a" : "b"
-      if ((yield* nodes.at("a").status).leader !== leader) yield* nodes.at("c").transferLeadership(leader)
+      if ((yield* nodes.at("a").status).leader !== leader) yield* nodes.at("c").transferLeadership({ to: leader })
       nodes.link.delay = () => 10
       const [seen, results] = [yield* watching(nodes, "a", (held) => held.data.get("count")), []]
       // these are on their way when the migration begins
@@ -145,32 +165,34 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       )
       yield* nodes.stop("c")
       yield* Effect.all([calls, Effect.delay(nodes.start("c", onDisk(2)), 100)], { concurrency: 2 })
-      const advice = expect.stringMatching(/has given another state.*move the folder/)
-      expect(yield* nodes.stopped).toEqual({ a: advice })
-      expect([[...seen], results.filter((one) => one > 200)]).toEqual([[], []])
-      // also under the right release, it stops or copies the state of the others
-      yield* Effect.zipRight(Effect.ignore(nodes.restart("a", onDisk(2))), Effect.sleep(3_000))
-      expect([...seen].filter((one) => Number(one) > 200)).toEqual([])
-      yield* Effect.all([nodes.stop("a"), nodes.wipe("a"), nodes.start("a", onDisk(2)), Effect.sleep(3_000)])
-      expect(new Set(yield* diskCounts(nodes)).size).toBe(1)
+      expect(yield* nodes.stopped).toEqual({})
+      expect([...seen, ...results].filter((one) => Number(one) > 200)).toEqual([])
+      expect(yield* diskCounts(nodes)).toEqual(Array(3).fill(String(Math.max(...results))))
+      expect((yield* nodes.at("a").status).repair).toMatchObject({ isComplete: true, setAside: [expect.any(String)] })
     })
   }
 
-  story(
-    "on disk, three different migrations serve nothing until a member copies the state of another",
-    function*(nodes) {
-      nodes.useDisks()
-      yield* nodes.startAll(() => onDisk())
-      for (const [node, factor] of [["a", 2], ["b", 3], ["c", 4]]) yield* nodes.restart(node, onDisk(factor))
-      expect(yield* Effect.flip(Effect.delay(diskCounts(nodes), 3_000))).toMatchObject({ _tag: "Unavailable" })
-      const { leader } = yield* nodes.at("a").status
-      const factor = 2 + "abc".indexOf(leader)
-      for (const node of ["a", "b", "c"].filter((one) => one !== leader)) {
-        yield* Effect.all([nodes.stop(node), nodes.wipe(node), nodes.start(node, onDisk(factor)), Effect.sleep(5_000)])
+  for (const leader of ["a", "b"]) {
+    story(
+      `on disk, a copy of the state of ${leader} does not outvote another member, and an operator decides`,
+      function*(nodes) {
+        nodes.useDisks()
+        yield* nodes.startAll(() => onDisk())
+        yield* Effect.addFinalizer(() => Effect.sync(vi.unstubAllEnvs))
+        yield* Effect.all([nodes.stop("c"), nodes.wipe("c")])
+        // after a long log and a clean stop, the others no longer have the first entries
+        for (let i = 0; i < 150; i++) yield* nodes.at("a").propose(i < 50 ? "-".repeat(50_000) : "")
+        yield* Effect.all([nodes.restart("a", onDisk(100)), Effect.sleep(2_000), nodes.restart("b", onDisk(2))])
+        yield* Effect.delay(nodes.at("b").transferLeadership({ to: leader }), 2_000)
+        nodes.link.delay = (_, to) => to === "c" ? 100 : 0
+        yield* nodes.start("c", onDisk(2))
+        expect(yield* Effect.flip(Effect.delay(diskCounts(nodes), 8_000))).toMatchObject({ _tag: "Unavailable" })
+        vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=(\S+)/.exec((yield* nodes.stopped).b)[1])
+        expect(yield* Effect.delay(nodes.stopped, 6_000)).toEqual({})
+        expect(yield* diskCounts(nodes)).toEqual(["306", "306", "306"])
       }
-      expect(yield* diskCounts(nodes)).toEqual(Array(3).fill(String(3 * factor)))
-    }
-  )
+    )
+  }
 }
 
 it("only a release that migrates to the same Schema compares its values with those of a vote", () => {

@@ -79,6 +79,7 @@ export const cluster = <S = Account, C = Command, R = Account>(
   Effect.map(Effect.scope, (scope) => {
     const scopes = new Map<string, Scope.CloseableScope>()
     const replicas = new Map<string, ReplicatedStateMachine.Replica<S, C, R>>()
+    const adders = new Map()
     const stop = (node: string) => Effect.suspend(() => Scope.close(scopes.get(node)!, Exit.void))
     const start = (node: string, machine: ReplicatedStateMachine.Machine<S, C, R>) =>
       Effect.gen(function*() {
@@ -95,16 +96,17 @@ export const cluster = <S = Account, C = Command, R = Account>(
           ),
           own
         )
-        const replica = yield* Scope.extend(
-          Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine),
-          own
-        )
+        const { replicate } = Context.get(built, ReplicatedStateMachine.Consensus)
+        const replica = yield* Scope.extend(replicate(machine), own)
+        adders.set(node, (other) => Scope.extend(replicate(other), own))
         replicas.set(node, replica)
         return replica
       })
     const restart = (node: string, machine: ReplicatedStateMachine.Machine<S, C, R>) =>
       Effect.zipRight(stop(node), start(node, machine))
-    return { at: (node: string) => replicas.get(node)!, restart, start, stop }
+    /** Starts a further machine at a running node. */
+    const add = (node: string, machine) => adders.get(node)(machine)
+    return { add, at: (node: string) => replicas.get(node)!, restart, start, stop }
   })
 
 /** A network and disks that survive the nodes. On a `newNetwork`, no node knows another one. */

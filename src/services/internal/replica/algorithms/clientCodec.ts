@@ -10,6 +10,7 @@ import { isNodeId } from "../../../../core/NodeId.js"
 import type { RequestId } from "../../../../core/Protocol.js"
 import { requestId } from "../../../../core/Protocol.js"
 import type { Operation, Reply, Request } from "../../../../protocols/replication/Types.js"
+import { noteReplyBytes } from "./payload.js"
 
 /** No node has an empty id. */
 export const nodeOrNone = refine(
@@ -56,11 +57,17 @@ export const replyCodec = <R>(result: Layout<R>, maxBytes = Infinity): Layout<Re
     encode: (reply, writer) => {
       const start = writer.length
       whole.encode(reply, writer)
-      if (reply._tag !== "Applied" || writer.length - start <= maxBytes) return
+      if (reply._tag !== "Applied") return
+      if (writer.length - start <= maxBytes) return noteReplyBytes(reply, writer.length - start)
       writer.truncate(start)
       whole.encode({ _tag: "Readable", index: reply.index }, writer)
     },
-    decode: whole.decode
+    decode: (reader) => {
+      const start = reader.offset
+      const reply = whole.decode(reader)
+      noteReplyBytes(reply, reader.offset - start)
+      return reply
+    }
   }
 }
 

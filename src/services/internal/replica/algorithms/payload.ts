@@ -1,5 +1,5 @@
 /**
- * The messages of Raft and Multi-Paxos that carry commands or a part of a snapshot.
+ * The messages of Raft and Multi-Paxos that carry commands, results or a part of a snapshot.
  *
  * @internal
  */
@@ -23,14 +23,23 @@ export interface Payload {
   readonly offset?: number
   readonly data?: Uint8Array
   readonly request?: Carrier
+  readonly reply?: object
   /** Of a heartbeat and its answer, in Raft and in Multi-Paxos. */
   readonly position?: number
   readonly beat?: number
 }
 
+/** A reply has a size only once its codec has written or read it. Small ones are not noted. */
+const replyBytes = new WeakMap<object, number>()
+
+export const noteReplyBytes = (reply: object, bytes: number): void => {
+  if (bytes >= 1_024) replyBytes.set(reply, bytes)
+}
+
 /** Takes any message, and returns 0 for those of other kinds. */
 export const payloadBytesOf = (message: unknown): number => {
-  const { data, entries, request } = message as Payload // all fields that it reads are optional
+  const { data, entries, reply, request } = message as Payload // all fields that it reads are optional
+  if (reply !== undefined) return replyBytes.get(reply) ?? 0
   return data?.length ?? request?.command?.bytes.length ??
     entries?.reduce((sum, { command }) => sum + (command?.bytes.length ?? 0) + 16, 0) ?? 0
 }

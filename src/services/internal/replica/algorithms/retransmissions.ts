@@ -65,7 +65,7 @@ export const withFewerRetransmissions = <P extends Vocabulary>(inner: Protocol<P
   let beat: number | undefined
   const passes = (to: NodeId, message: Payload): boolean => {
     const size = payloadBytesOf(message)
-    if (size < largeBytes || message.request !== undefined) return true // the client repeats a request
+    if (size < largeBytes || (message.request ?? message.reply) !== undefined) return true // the client paces those
     const { _tag, ballot, index, offset, prevIndex, term } = message
     const [key, sent] = [`${_tag} ${ballot ?? term} ${prevIndex ?? index} ${offset}`, last.get(to)]
     if (sent?.key === key && now < sent.due) return false

@@ -31,6 +31,7 @@ import { earliest, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
 import { Reads } from "./Reads.js"
 import { Recording } from "./Recording.js"
+import { Repeats } from "./Repeats.js"
 import { backoff, oncePerTurn, Patience } from "./timing.js"
 import { Waiting } from "./Waiting.js"
 
@@ -45,9 +46,6 @@ const slowedMillis = 10_000
 
 /** Small batches overtake another one at most so often. Its session would drop it after `maxReplies` later results. */
 const maxOvertakes = 2_048
-
-/** From this number of unanswered bytes on, a batch is repeated only after a read. */
-const probedBytes = 16_384
 
 // How commands end that have no result.
 
@@ -99,6 +97,7 @@ export class Client<S, C, R> {
   private readonly decode: (bytes: Uint8Array, size: number) => ReadonlyArray<C>
   private readonly proposalOf: (command: C) => Proposal<C>
   private readonly patience: Patience
+  private readonly repeats: Repeats<S, C, R> | undefined
   private pending = 0
   private refusal: Unavailable["reason"] = "NoLeader"
   private appliedAt = -Infinity
@@ -122,6 +121,7 @@ export class Client<S, C, R> {
       () => this.recording === undefined ? state() : this.recording.recorder.readable
     )
     this.patience = new Patience(options.attemptMillis)
+    this.repeats = options.isForwarding === true ? new Repeats(port, this.patience) : undefined
     this.decode = commandsOf(command)
     this.proposalOf = proposals(command)
   }
@@ -343,28 +343,16 @@ export class Client<S, C, R> {
     return refusal
   }
 
-  /**
-   * Large batches may still be on a slow link, where copies would pile up behind them. So a read is sent first. It
-   * follows them on every link, and its answer shows that they have arrived or are lost.
-   */
   private repeat(flight: Flight<C, R>, now: number): void {
-    const bytes = this.flights.reduce((sum, { batch }) => sum + batch.bytes.length, 0)
-    const kept = bytes < probedBytes ? undefined : this.keptFor(flight)
-    if (kept !== undefined) return this.applied(flight, kept.index, kept.result) // only the reply is missing
-    if (flight.unanswered === 0 || flight.isOverdue || bytes < probedBytes) return this.attempt(flight)
-    const { attempts } = flight
-    flight.due = now + this.patience.of(++flight.unanswered)
-    this.port.request({ _tag: "Read" }, (reply) => {
-      if (flight.attempts !== attempts || flight.isOverdue || flight.unanswered === 0) return
-      flight.isOverdue = reply?._tag === "Readable" || reply?._tag === "Overloaded"
-      flight.unanswered = 1
-      flight.due = this.port.now() + this.patience.of(1)
-    })
+    const kept = this.repeats && this.keptFor(flight)
+    if (kept !== undefined) this.applied(flight, kept.index, kept.result) // only the reply is missing
+    else if (this.repeats?.postpones(flight, this.flights, now) !== true) this.attempt(flight)
   }
 
   private attempt(flight: Flight<C, R>): void {
     const now = this.port.now()
     flight.isOverdue = false
+    flight.sentAt = now
     const number = ++flight.attempts
     if (number > 1) this.counters.retries++
     flight.due = now + this.patience.of(++flight.unanswered)
@@ -398,6 +386,7 @@ export class Client<S, C, R> {
     flight.unanswered = 0
     switch (reply?._tag) {
       case "Applied":
+        if (attempt === 1) this.repeats?.answered(flight.begun)
         return this.applied(flight, reply.index, reply.result)
       case "Readable": // the result was too large for a message, and this node has executed the command
         return this.appliedHere(flight)

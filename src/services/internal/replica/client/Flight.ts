@@ -23,7 +23,8 @@ export class Flight<C, R> {
   unanswered = 0
   /** True if a read that was sent after the last attempt has been answered. */
   isOverdue = false
-  /** The time of the next attempt. */
+  /** The times of the last attempt and of the next one. */
+  sentAt = 0
   due = 0
   isDone = false
   /** The bytes that its commands may add to the state. */

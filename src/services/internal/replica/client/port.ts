@@ -53,6 +53,8 @@ export type Refusals<C> = ((bytes: Reader, command: C, reserved: number) => Unav
 
 /** @internal */
 export interface ClientOptions {
+  /** True if each attempt crosses the links to the leader and its followers again. */
+  readonly isForwarding?: boolean
   readonly timeoutMillis: number
   /** Maximum time of an attempt without an answer. Then the next attempt starts. */
   readonly attemptMillis: number

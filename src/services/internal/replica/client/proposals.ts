@@ -93,7 +93,7 @@ const marksOf = <C>(layout: Layout, { declarations, hasUnmet, isCheckNeeded, sta
 export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
-  { keep, layout }: Pick<Algorithm<P>, "keep" | "layout">,
+  { isAdministrable, keep, layout }: Pick<Algorithm<P>, "isAdministrable" | "keep" | "layout">,
   capacity: Capacity,
   host: Host<P>,
   { alarm, now, onDoubt }: Port
@@ -176,6 +176,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
     },
     machine.command,
     {
+      isForwarding: isAdministrable === true, // Raft and Multi-Paxos
       timeoutMillis: settings.timeout,
       attemptMillis: settings.attemptMillis,
       maxInflight: settings.maxInflight,

@@ -16,11 +16,10 @@ import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
-import { Buffer } from "node:buffer"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
 import { makeMutex } from "../../../../edition/Waits.js"
-import type { Codec, Reader } from "../../../../network/Codec.js"
+import { type Codec, Reader, Writer } from "../../../../network/Codec.js"
 import { statesName } from "../../../../storage/internal/FileStorage.js"
 import { codeOf } from "../../../../storage/internal/FileSystem.js"
 import type { Journal } from "../../../../storage/Storage.js"
@@ -206,6 +205,9 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return damage
   }
 
+  readonly reject = (detail: string): StateDamaged =>
+    this.condemn(this.current, new StateDamaged({ file: `${this.root}/${this.current}`, offset: 0, detail }))
+
   setAside({ folder }: Held<T>): Effect.Effect<string | undefined, StorageFailed> {
     return Effect.gen(this, function*() {
       const state = this.opened.get(folder)
@@ -302,14 +304,17 @@ export class DiskHost<T> implements Disk<Held<T>> {
     this.execute(held, index, 0, codec, () => {
       run()
       const { state } = held.ledger
-      state.setNote(`migration ${index}`, state.digest && Buffer.from(state.digest()))
+      const writer = new Writer()
+      for (const text of [state.digest?.() ?? "", this.node]) writer.string(text)
+      state.setNote(`migration ${index}`, state.digest && writer.finish())
       return new Results<R>(0, 0, [])
     })
   }
 
-  migratedDigest(held: Held<T>, index: number): string | undefined {
+  migrated(held: Held<T>, index: number): { readonly digest: string; readonly isCopied: boolean } | undefined {
     const note = held.ledger.state.note(`migration ${index}`)
-    return note && Buffer.from(note).toString()
+    const reader = note && new Reader(note)
+    return reader && { digest: reader.string(), isCopied: reader.string() !== this.node }
   }
 
   marked(held: Held<T>, index: number): Held<T> | undefined {

@@ -52,6 +52,7 @@ interface Executed {
   /** The measure of `digests.ts`. */
   readonly values?: number | undefined
   readonly schema?: number | undefined
+  readonly isCopied?: boolean
 }
 
 const outcomeOf = <A extends Executed>(apply: () => A, verdicts: Verdicts) => {
@@ -78,7 +79,8 @@ interface Port {
   /** True if it has one, or if a class has any filter of the application, which its constructor runs in `apply`. */
   readonly votesAlways: boolean
   readonly isOnSharedLog: boolean
-  readonly isOnDisk?: boolean
+  /** Set for a state on disk. Starts its repair, and returns the error that ends the present step. */
+  readonly reject?: ((reason: string) => Error) | undefined
   /** A release can follow only the votes of those with the same number (`choicesOf`). */
   readonly choices: number
   /** The hashes of the Schemas to which this release migrates. */
@@ -99,6 +101,8 @@ export interface Unrecorded extends BatchOutcome {
   /** True if no other member is expected to vote on it. */
   readonly isAlone: boolean
   readonly mayFollow: boolean
+  /** True if the outcome has come with a copy of a state on disk. A vote for it would count its source twice. */
+  readonly isCopied: boolean
 }
 
 export class Outcomes {
@@ -153,6 +157,17 @@ export class Outcomes {
   /** True if this node votes on a batch with this request. */
   votesOn(vote: Vote): boolean {
     return vote === "required" || (vote === "unspecified" && this.port.hasKeyFilter)
+  }
+
+  /** A migration on disk cannot run again. So if no result has a majority, an operator chooses one with this token. */
+  tokenToChoose({ digest, index, schema }: BatchOutcome): string | undefined {
+    if (schema === undefined || this.port.reject === undefined) return undefined
+    return `migration-${index}-${digest.toString(36)}`
+  }
+
+  /** True if the journal says that the members have decided a migration after this index. */
+  hasMigrationAfter(applied: number): boolean {
+    return [...this.recorded].some(([index, [decided]]) => index > applied && decided?.schema !== undefined)
   }
 
   isRecorded(index: number): boolean {
@@ -248,7 +263,7 @@ export class Outcomes {
       while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
       const missed = followed === undefined ? recorded![0]!.digest : undefined
       const isAlone = !isVoting && own.applied.voters === "alone"
-      const { schema } = applied
+      const { isCopied = false, schema } = applied
       this.unrecorded.push({
         index,
         digest,
@@ -257,6 +272,7 @@ export class Outcomes {
         before,
         missed,
         isAlone,
+        isCopied,
         mayFollow,
         tally: new Tally(index)
       })
@@ -334,7 +350,10 @@ export class Outcomes {
   }
 
   private refuse(index: number, { schema, voter }: Decision): void {
-    if (schema !== undefined && !this.port.votesAlways) throw otherMigration(this.port, index, voter)
+    if (schema !== undefined && !this.port.votesAlways) {
+      this.onOverruled(index) // a node that repairs its state continues, and must not show what it has held back
+      throw otherMigration(this.port, index, voter)
+    }
     const advice = `${cause} Start this node with the release of the nodes that still serve, or else with the one ` +
       "that they had before. Then stop all nodes cleanly before you deploy again" +
       (this.port.isOnSharedLog ? "" : orWithoutJournal)
@@ -361,15 +380,13 @@ export class Outcomes {
   }
 }
 
-const otherMigration = ({ isOnDisk, machine }: Port, index: number, voter: string): NodeHalted =>
-  new NodeHalted({
-    detail: `machine ${machine}: the migration at log index ${index} has given another state than at the nodes that ` +
-      `have recorded it, such as ${voter}. No caller has seen it. Start this node with their release` +
-      (isOnDisk === true
-        ? ". Its data were converted in place, so first move the folder of this machine's journal out of its data " +
-          "folder. It then copies their state"
-        : "")
-  })
+/** A state in memory is executed again at the next start. One on disk was converted in place, so only a copy can replace it. */
+const otherMigration = ({ machine, reject }: Port, index: number, voter: string): Error => {
+  const reason = `the migration at log index ${index} has given another state than at the nodes that have recorded ` +
+    `it, such as ${voter}`
+  return reject?.(reason) ??
+    new NodeHalted({ detail: `machine ${machine}: ${reason}. Nothing was lost. Start this node with their release` })
+}
 
 const orWithoutJournal = ". If a majority serves and this node starts with no release, move the folder of this " +
   "machine's journal out of its data folder, and it copies their state"

@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import { acceptance, acceptedTokens } from "../../../../node/internal/identity/policy.js"
 import type { Batch } from "../batch.js"
 import { type BatchOutcome, controlBatch } from "../controlEntries.js"
 import type { Electorate } from "./Electorate.js"
@@ -110,7 +111,14 @@ export class Voter {
     if (first?.index !== this.oldest.index || this.outcomes.port.isOnSharedLog) return undefined
     const opponents = this.port.now() - this.oldest.since < disputeMillis ? [] : first.tally.opponentsOf(first.digest)
     if (opponents.length === 0) return undefined
-    const names = opponents.join(", ")
+    const [names, token] = [opponents.join(", "), this.outcomes.tokenToChoose(first)]
+    if (first.schema !== undefined) {
+      return `the migration at log index ${first.index} has given this node another state than ${names}, and no ` +
+        "state has a majority yet. If that lasts, start the members that are down, or " +
+        (token === undefined
+          ? "give all members one release"
+          : `choose a member whose migration is right. To keep the state of this one, start it once with ${acceptance}=${token}`)
+    }
     return `this node decides the commands at log index ${first.index} in another way than ${names}, so a filter ` +
       "of the Schemas or `apply` has changed. No outcome has a majority yet. If that lasts, start the members " +
       "that are down, or give all members one release"
@@ -119,12 +127,13 @@ export class Voter {
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
   advance(): void {
     const first = this.outcomes.unrecorded[0]
-    // an overruled node does not read its own entries, and would send them without end
-    const mustShowUp = this.hasMissedVote && !this.isVoting && !this.outcomes.isOverruled
+    // a node that is overruled or under repair does not read its own entries, and would send them without end
+    const isReading = !this.outcomes.isOverruled && this.port.applied() !== undefined
+    const mustShowUp = this.hasMissedVote && !this.isVoting && isReading
     if (first === undefined) return void (mustShowUp && this.send([], 1))
     const [{ isOverruled, port: { isOnSharedLog } }, now] = [this.outcomes, this.port.now()]
     if (isOnSharedLog && (isOverruled || first.tally.opponentsOf(first.digest).length > 0)) this.disputedAt = now
-    if (isOverruled) return
+    if (!isReading) return
     if (this.oldest.index !== first.index) {
       this.oldest = { index: first.index, since: now, votedAt: now, rounds: 0, waits: 0 }
     }
@@ -132,7 +141,8 @@ export class Voter {
     else this.vote(first, now - this.oldest.votedAt >= patienceMillis)
   }
 
-  private vote({ digest, index, isAlone, tally }: Unrecorded, isOverdue: boolean): void {
+  private vote(first: Unrecorded, isOverdue: boolean): void {
+    const { digest, index, isAlone, isCopied, tally } = first
     const { electorate, electorate: { self: voter }, oldest, outcomes } = this
     const isDisputed = tally.opponentsOf(digest).length > 0
     const isStuck = isDisputed && !outcomes.port.isOnSharedLog
@@ -144,10 +154,14 @@ export class Voter {
     // the first voter by name wins a tie, so that one release decides all ties. The next ones follow if it has died
     const rank = isDisputed && !isStuck ? tally.leaders.indexOf(voter) : -1
     const winsTie = rank >= 0 && (oldest.waits > rank || (rank === 0 && electorate.isComplete(tally.voters)))
+    const token = outcomes.tokenToChoose(first)
+    const isChosen = token !== undefined && acceptedTokens().includes(token)
+    // a copy first waits for the members that have run the migration themselves, and never takes sides
+    const abstains = isCopied && !isChosen && (isDisputed || oldest.waits === 0)
     const decidesAlone = isAlone && !isDisputed && this.hasHeardOthers(index)
-    const quorum = winsTie || decidesAlone ? 1 : electorate.quorum
+    const quorum = abstains ? undefined : winsTie || decidesAlone || isChosen ? 1 : electorate.quorum
     // in a dispute, the votes of each side on later batches would only void those of the other
-    const oldestOnes = outcomes.unrecorded.slice(0, isDisputed && !winsTie ? 1 : maxOutcomesInEntry)
+    const oldestOnes = outcomes.unrecorded.slice(0, isChosen || (isDisputed && !winsTie) ? 1 : maxOutcomesInEntry)
     const shared = decidesAlone
       ? oldestOnes.findIndex((one) =>
         !one.isAlone || one.index > this.hearing.through || one.tally.opponentsOf(one.digest).length > 0

@@ -47,7 +47,8 @@ export const withoutValues = (digest: number): number => digest % low
 export const schemaHashOf = <S, C, R>(machine: Machine<S, C, R>, version: number): number =>
   weightOf(describe(machineAt(machine, version).state) ?? (stageAt(machine, version)?.step.from ?? machine).version)
 
-const hashOfOpaque = (codec: Codec<unknown>, value: unknown): number => {
+/** The digest by which replicas are compared, so it covers the order of maps too. */
+const hashOf = <S>(codec: Codec<S>, value: S): number => {
   const steps = lenientDigestOf(codec, value)
   for (;;) {
     const step = steps.next()
@@ -60,13 +61,13 @@ export const measureOfMigrated = <S, C, R>(
   machine: Machine<S, C, R>,
   { state, version }: Versioned<S>,
   index: number
-): { readonly values: number | undefined; readonly schema: number } => {
+): { readonly values: number | undefined; readonly schema: number; readonly isCopied?: boolean } => {
   const schema = schemaHashOf(machine, version)
   if (machine.disk === undefined) {
-    return { values: mixed(1, valueChangeOf(machineAt(machine, version).state, state, nothing, hashOfOpaque)), schema }
+    return { values: mixed(1, hashOf(machineAt(machine, version).state, state)), schema }
   }
-  const digest = machine.disk.migratedDigest(state, index)
-  return { values: digest === undefined ? undefined : mixed(1, weightOf(digest)), schema }
+  const noted = machine.disk.migrated(state, index)
+  return { values: noted && mixed(1, weightOf(noted.digest)), schema, isCopied: noted?.isCopied === true }
 }
 
 type Measure<S, R> = (before: Versioned<S>, after: Versioned<S>, results: Results<R>) => number | undefined

@@ -27,6 +27,7 @@ import type { Versioned } from "../batch.js"
 import { caught } from "../caught.js"
 import type { BriefOptions } from "../client/Reads.js"
 import type { Machine } from "../machine.js"
+import type { Outcomes } from "../outcomes/Outcomes.js"
 import type { RevisionSkip } from "../revisionSkip.js"
 import type { Rivalry } from "../status/rivalNotice.js"
 import { copier } from "../values/copies.js"
@@ -95,9 +96,10 @@ export interface Port<S> {
   readonly isSaving: () => boolean
   readonly skip: Pick<RevisionSkip, "isDue"> | undefined
   readonly host: {
-    readonly state: () => { readonly machine: Versioned<S> } | undefined
+    readonly state: () => { readonly applied: number; readonly machine: Versioned<S> } | undefined
     readonly disks: () => { readonly hasCompared: boolean } | undefined
   }
+  readonly outcomes: Pick<Outcomes, "hasMigrationAfter">
   readonly rivalry: Rivalry | undefined
   readonly status: () => Status
   readonly now: () => number
@@ -182,7 +184,10 @@ const converting = <S, C, R>(
   }
 }
 
-const obstaclesOfMigration = <S, C, R>(machine: Machine<S, C, R>, { host, now, status }: Port<S>): Obstacles<C> => {
+const obstaclesOfMigration = <S, C, R>(
+  machine: Machine<S, C, R>,
+  { host, now, outcomes, status }: Port<S>
+): Obstacles<C> => {
   const losses = stagesOf(machine).map(({ command, machine: earlier, until }) => ({
     until,
     lossOf: command === undefined
@@ -198,6 +203,8 @@ const obstaclesOfMigration = <S, C, R>(machine: Machine<S, C, R>, { host, now, s
     const { leader, role, versionChange } = status()
     if (role === "stopped") return undefined // the replica reports it
     if (version === undefined || versionChange === undefined) return noLeader
+    // the members may have rejected the result of this node's migration, through which it would answer reads
+    if (outcomes.hasMigrationAfter(host.state()?.applied ?? 0)) return noLeader
     const { problem, waitsFor: nodes } = versionChange
     const reason = need(version)
     if (leader === undefined) return mayWait || reason !== undefined ? noLeader : undefined
@@ -205,7 +212,7 @@ const obstaclesOfMigration = <S, C, R>(machine: Machine<S, C, R>, { host, now, s
     if (reason === undefined && !(mayWait && dueSince !== undefined && now() - dueSince < dueMillis)) return undefined
     const cause = nodes.length > 0
       ? `it waits for ${nodes.join(", ")} to know that version`
-      : problem ?? "see the log of the leader"
+      : problem ?? "it may be running, or else the log of the leader has the cause"
     const detail = `the migration to version ${versionChange.version} has not run: ${cause}${
       reason ? `; ${reason}` : ""
     }`

@@ -110,7 +110,7 @@ export class SchemaReader<S, C, R> implements Layout {
       isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
       schemas: stagesOf(machine).map(({ until }) => schemaHashOf(machine, until)),
-      isOnDisk: machine.disk !== undefined,
+      reject: machine.disk?.reject,
       signers,
       tokenAt: (index) => this.replayToken(index),
       warn: (warning) => this.kept.warn(warning),

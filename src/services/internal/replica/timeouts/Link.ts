@@ -1,0 +1,60 @@
+/**
+ * What a node knows of the traffic to and from one peer (`Backoff.ts`).
+ *
+ * @internal
+ */
+import { payloadBytesOf } from "../algorithms/payload.js"
+
+/** Traffic explains a delay only down to this rate, in bytes per millisecond. */
+export const slowestRate = 8
+
+/** The entries, results and parts of snapshots that may be queued between this node and a peer. */
+export class Link {
+  heardAt: number | undefined
+  /** The first message that the peer has not answered. */
+  asked: { readonly at: number; readonly term: number } | undefined
+  /** The bytes before a position, which is a log index or a beat, and those after it. */
+  private earlier = { bytes: 0, position: 0 }
+  private laterBytes = 0
+  /** Replies that were sent since the last message of the peer. Their sizes are known once they have been encoded. */
+  private readonly replies: Array<object> = []
+  private silence = { bytes: 0, until: -Infinity }
+  /** The answers to the beats up to this one are late because of an outage. */
+  outageBeat = 0
+
+  get bytes(): number {
+    return this.earlier.bytes + this.laterBytes
+  }
+
+  sent(message: { readonly _tag: string }): void {
+    if (message._tag === "Forwarded") this.replies.push(message)
+    else this.laterBytes += payloadBytesOf(message)
+  }
+
+  /** Call it for each message of the peer, with those of its bytes that count. */
+  received(bytes: number): void {
+    this.laterBytes += bytes
+    while (this.replies.length > 0) this.laterBytes += payloadBytesOf(this.replies.pop())
+  }
+
+  /**
+   * Takes a message of a peer that sends all the time. Returns true if its last silence was an outage: the message that ended it
+   * is too small to explain it, or as many bytes have followed at once.
+   */
+  endsOutage(now: number, bytes: number, shortestMillis: number): boolean {
+    const millis = now - (this.heardAt ?? now)
+    this.heardAt = now
+    if (millis > shortestMillis) {
+      this.silence = { bytes, until: now + millis / 4 }
+      return millis - bytes / slowestRate > shortestMillis
+    }
+    return now < this.silence.until && (this.silence.bytes -= bytes) < 0
+  }
+
+  /** Everything up to `position` has arrived in time. `latest` is the present position of this node. */
+  passed(position: number, latest: number): void {
+    if (position < this.earlier.position && this.earlier.position <= latest) return
+    this.earlier = { bytes: this.laterBytes, position: latest }
+    this.laterBytes = 0
+  }
+}
