@@ -168,8 +168,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
     const replica = replicaOf(settings, algorithm, { ...listeners, changes, node, rest, status, stored, tail })
     keptByReplica.set(replica.status, keeping.all)
-    const obstacles = { isSaving: keeper.isSaving, outcomes: algorithm.layout.outcomes, rivalry, skip }
-    return yield* guarded(replica, machine, settings, { ...obstacles, host, status, now })
+    return yield* guarded(replica, machine, settings, { algorithm, keeper, host, rivalry, skip, status, now })
   })
 
 const pacingOf = <S, C, R, P extends Replicating<S, C, R>>(

@@ -27,10 +27,10 @@ import type { Versioned } from "../batch.js"
 import { caught } from "../caught.js"
 import type { BriefOptions } from "../client/Reads.js"
 import type { Machine } from "../machine.js"
-import type { Outcomes } from "../outcomes/Outcomes.js"
 import type { RevisionSkip } from "../revisionSkip.js"
 import type { Rivalry } from "../status/rivalNotice.js"
 import { copier } from "../values/copies.js"
+import type { Layout } from "./layout.js"
 import { converted } from "./migration.js"
 import { describe, lossOf } from "./otherSchema.js"
 import { stageAt, stagesOf } from "./stages.js"
@@ -92,14 +92,14 @@ class HeldCalls {
 
 /** The functions of its replica that it uses. */
 export interface Port<S> {
-  /** Whether converted values wait for their snapshot. */
-  readonly isSaving: () => boolean
+  /** `isSaving` is true while converted values wait for their snapshot. */
+  readonly keeper: { readonly isSaving: () => boolean }
   readonly skip: Pick<RevisionSkip, "isDue"> | undefined
   readonly host: {
     readonly state: () => { readonly applied: number; readonly machine: Versioned<S> } | undefined
     readonly disks: () => { readonly hasCompared: boolean } | undefined
   }
-  readonly outcomes: Pick<Outcomes, "hasMigrationAfter">
+  readonly algorithm: { readonly layout: Pick<Layout, "outcomes"> }
   readonly rivalry: Rivalry | undefined
   readonly status: () => Status
   readonly now: () => number
@@ -138,7 +138,7 @@ export const guarded = <S, C, R>(
     const isComparing = () =>
       rivalry !== undefined && port.host.disks()?.hasCompared === false && port.status().role !== "stopped"
     // a node that has halted saves no snapshot, and its replica reports the halt
-    const isSaving = () => !isFixed && port.isSaving() && port.status().role !== "stopped"
+    const isSaving = () => !isFixed && port.keeper.isSaving() && port.status().role !== "stopped"
     const saving = () => port.skip?.isDue() === true || isComparing() ? unskipped : isSaving() ? unsaved : undefined
     const rivalled = () => {
       const detail = rivalry?.check()
@@ -186,7 +186,7 @@ const converting = <S, C, R>(
 
 const obstaclesOfMigration = <S, C, R>(
   machine: Machine<S, C, R>,
-  { host, now, outcomes, status }: Port<S>
+  { algorithm, host, now, status }: Port<S>
 ): Obstacles<C> => {
   const losses = stagesOf(machine).map(({ command, machine: earlier, until }) => ({
     until,
@@ -204,7 +204,7 @@ const obstaclesOfMigration = <S, C, R>(
     if (role === "stopped") return undefined // the replica reports it
     if (version === undefined || versionChange === undefined) return noLeader
     // the members may have rejected the result of this node's migration, through which it would answer reads
-    if (outcomes.hasMigrationAfter(host.state()?.applied ?? 0)) return noLeader
+    if (algorithm.layout.outcomes.hasMigrationAfter(host.state()?.applied ?? 0)) return noLeader
     const { problem, waitsFor: nodes } = versionChange
     const reason = need(version)
     if (leader === undefined) return mayWait || reason !== undefined ? noLeader : undefined
