@@ -202,7 +202,8 @@ export const handedOver = <S, C, R>(draft: Draft<S, C, R>, to: NodeId, out: Out<
  *
  * @internal
  */
-export const forgetSource = <S, C, R>({ patience }: Config<S, C, R>, draft: Draft<S, C, R>): void => {
+export const forgetSource = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>): void => {
+  const patience = Math.max(config.patience, config.sourcePatience ?? 0)
   if (draft.source !== undefined && draft.election.beat - draft.source.since > patience) draft.source = undefined
 }
 

@@ -23,6 +23,12 @@ export interface Config<S, C, R> extends Limits.Limits<C> {
   /** The number of beats without an answer after which a node counts as lost. Defaults to 4. */
   readonly patience: number
   /**
+   * The number of beats for which a node waits for a part of an earlier configuration's log, if that is above `patience`.
+   *
+   * @internal
+   */
+  readonly sourcePatience?: number
+  /**
    * The sizes of the quorums that elect and that decide. Their sum must exceed the number of nodes. Defaults to
    * majorities.
    */

@@ -168,7 +168,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
     const replica = replicaOf(settings, algorithm, { ...listeners, changes, node, rest, status, stored, tail })
     keptByReplica.set(replica.status, keeping.all)
-    return yield* guarded(replica, machine, settings, { algorithm, keeper, host, rivalry, skip, status, now })
+    return yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
   })
 
 const pacingOf = <S, C, R, P extends Replicating<S, C, R>>(

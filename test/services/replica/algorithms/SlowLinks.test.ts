@@ -109,6 +109,13 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     }
   }
 
+  story("a member with an empty disk gets the state over slow links", function*(nodes) {
+    yield* Effect.all([nodes.startAll(() => texts), nodes.stop("c"), nodes.wipe("c")])
+    for (let i = 0; i < 4; i++) yield* nodes.at("a").propose(String(i).repeat(100_000))
+    yield* Effect.all([slowDown(nodes, 100), nodes.start("c", texts)])
+    expect(yield* nodes.at("c").read((all) => all.length, { timeout: 30_000 })).toBe(7)
+  })
+
   story("a machine keeps its leader while another one fills the links of its node", function*(nodes) {
     yield* nodes.startAll(() => texts)
     const [other] = yield* Effect.forEach(["a", "b", "c"], (node) => nodes.add(node, echoes))
@@ -208,4 +215,13 @@ storyOn("Raft")("requests that were lost on their way to the leader do not stay 
   const waiting = [...new Set(reply.mock.contexts)].map(({ questions }) => questions.size)
   reply.mockRestore()
   expect(waiting).toEqual([0, 0, 0])
+})
+
+storyOn("Raft")("the mark in an old answer to a heartbeat confirms no later read", function*(nodes) {
+  yield* nodes.startAll(() => texts)
+  const { leader } = yield* statusAt(nodes, "a")
+  nodes.link.delay = (from) => from === leader ? 0 : 100
+  yield* Effect.zipRight(nodes.at(leader).propose("-".repeat(20_000)), Effect.sleep(200))
+  nodes.link.delay = () => Infinity // some answers are still on their way
+  expect(yield* Effect.flip(nodes.at(leader).read(() => 0, { timeout: 150 }))).toMatchObject({ _tag: "Unavailable" })
 })

@@ -77,7 +77,7 @@ const onDisk = (factor?: number) =>
     }
   )
 
-const otherState = "has given another state than at the nodes that have recorded it"
+const otherState = "and the members that agree with it, so their code differs"
 
 /** Collects what stale reads at a node return, one in each millisecond. */
 const watching = (nodes, node, f) =>
@@ -110,6 +110,7 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     yield* nodes.newNetwork ?? Effect.void
     const later = release(1, { tier: Schema.optionalWith(Schema.Int, { default: () => 7 }) }, { tier: 7 })
     yield* Effect.forEach(["a", "b", "c"], (node) => nodes.start(node, later), { concurrency: 3 })
+    yield* Effect.sleep(5_000) // on a shared log, the members first wait for a sign of their leader
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
   })
 }
@@ -171,6 +172,20 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       expect((yield* nodes.at("a").status).repair).toMatchObject({ isComplete: true, setAside: [expect.any(String)] })
     })
   }
+
+  story("on disk, members without snapshots copy the state that an operator has chosen", function*(nodes) {
+    nodes.useDisks()
+    yield* Effect.addFinalizer(() => Effect.sync(vi.unstubAllEnvs))
+    yield* nodes.startAll(() => onDisk())
+    yield* Effect.forEach(["a", "b", "c"], nodes.kill, { concurrency: 3 })
+    yield* Effect.forEach(["a", "b", "c"], (node, i) => nodes.start(node, onDisk(2 + i)), { concurrency: 3 })
+    const refusal = yield* Effect.flip(Effect.delay(nodes.at("b").read(() => 0, { timeout: 100 }), 4_000))
+    yield* nodes.stop("b")
+    vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=([\w-]+)/.exec(refusal.message)[1])
+    yield* nodes.start("b", onDisk(3))
+    expect(yield* Effect.delay(nodes.stopped, 3_000)).toEqual({})
+    expect(yield* diskCounts(nodes)).toEqual(["9", "9", "9"])
+  })
 
   for (const leader of ["a", "b"]) {
     story(

@@ -65,7 +65,7 @@ export const multiPaxos = <S, C, R>(
   return {
     name: quorums === undefined ? "multi-paxos" : `multi-paxos with quorums of ${quorums.elect} and ${quorums.commit}`,
     configurations: knownTo,
-    protocol: admitting(config, adopting(guard.protocol(protocol), guard.isLost)),
+    protocol: admitting(adapted, adopting(guard.protocol(protocol), guard.isLost)),
     onLoss: ofMultiPaxos(),
     paced: (protocol, port) => paced(withMultiPaxosBackoff(protocol, config, adapted, port), config, port),
     codecs: {

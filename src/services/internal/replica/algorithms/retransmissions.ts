@@ -10,6 +10,7 @@
 import type { Log } from "../../../../core/Log.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
+import { type Ballot, configurationOf } from "../../../../protocols/paxos/Ballot.js"
 import { type Carrier, type Payload, payloadBytesOf } from "./payload.js"
 import { relayed } from "./relay.js"
 
@@ -39,6 +40,8 @@ interface Sent {
 interface Leading {
   readonly role: { readonly _tag: string }
   readonly applied: number
+  /** Only in Multi-Paxos. */
+  readonly epoch?: { readonly number: number }
   readonly durable: { readonly log: Log<Carrier & { readonly term: number }> }
 }
 
@@ -98,6 +101,10 @@ export const withFewerRetransmissions = <P extends Vocabulary>(inner: Protocol<P
     },
     incoming: (state, from, given) => {
       const message = given as Payload // see `Payload`
+      // a node of an earlier configuration answers no beat, and asks again only after a wait of its own
+      if (message._tag === "Pull" && configurationOf(message.ballot as Ballot) < (state as Leading).epoch!.number) {
+        last.delete(from)
+      }
       if (message._tag !== "Alive") return isUnderWay(state, message.request) ? undefined : message
       const [{ beat, position }, sent] = [message, last.get(from)]
       if (sent !== undefined && (position === undefined ? beat! >= sent.mark : position % marks === sent.mark)) {

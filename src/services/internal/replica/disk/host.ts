@@ -28,7 +28,7 @@ import type { CatchUp, Sizes } from "../../../ReplicaStatus.js"
 import { Results } from "../batch.js"
 import type { Disk, Received } from "../machine.js"
 import type { Making } from "../snapshot/writer.js"
-import { asDamage, StateDamaged } from "./damage.js"
+import { asDamage, StateDamaged, StateOutvoted } from "./damage.js"
 import type { Engine, OpenState } from "./engine.js"
 import { DiskExchange } from "./exchange.js"
 import { DiskLedger } from "./ledger.js"
@@ -206,7 +206,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   }
 
   readonly reject = (detail: string): StateDamaged =>
-    this.condemn(this.current, new StateDamaged({ file: `${this.root}/${this.current}`, offset: 0, detail }))
+    this.condemn(this.current, new StateOutvoted({ file: `${this.root}/${this.current}`, offset: 0, detail }))
 
   setAside({ folder }: Held<T>): Effect.Effect<string | undefined, StorageFailed> {
     return Effect.gen(this, function*() {

@@ -382,8 +382,8 @@ export class Outcomes {
 
 /** A state in memory is executed again at the next start. One on disk was converted in place, so only a copy can replace it. */
 const otherMigration = ({ machine, reject }: Port, index: number, voter: string): Error => {
-  const reason = `the migration at log index ${index} has given another state than at the nodes that have recorded ` +
-    `it, such as ${voter}`
+  const reason = `the migration at log index ${index} has given this node another state than ${voter} and the ` +
+    "members that agree with it, so their code differs or is not deterministic"
   return reject?.(reason) ??
     new NodeHalted({ detail: `machine ${machine}: ${reason}. Nothing was lost. Start this node with their release` })
 }

@@ -28,7 +28,7 @@ import { StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.
 import type { RepairStatus } from "../../../ReplicaStatus.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
 import type { Versioned } from "../batch.js"
-import { StateDamaged } from "../disk/damage.js"
+import { StateDamaged, StateOutvoted } from "../disk/damage.js"
 import type { Host } from "../host.js"
 import type { Limits } from "../limits.js"
 import type { Disk } from "../machine.js"
@@ -76,6 +76,8 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   private found: { readonly damage: Damage; readonly state: S } | undefined
   /** The damage with which the present lifetime began. */
   private lost: Damage | undefined
+  /** Set if the state was outvoted. A node without a snapshot then needs one of another member, up to this index. */
+  private outvotedAt: number | undefined
   /** Whether the files of the lost state were set aside. */
   private isSetAside = false
   /** Why the present lifetime ends, and whether the node was told. */
@@ -137,7 +139,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   }
 
   private hasWholeLog(): boolean {
-    return this.offers !== undefined && this.adopter()?.durable.snapshot === undefined
+    return this.offers !== undefined && this.outvotedAt === undefined && this.adopter()?.durable.snapshot === undefined
   }
 
   /** Called when the pages and the states on disk of a lifetime were opened. */
@@ -211,7 +213,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   }
 
   private complete(): void {
-    this.lost = undefined
+    this.lost = this.outvotedAt = undefined
     this.isSetAside = false
     this.attempts = 0
     this.refusals.clear()
@@ -224,6 +226,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     const { statusLog, now } = this.port
     const machine = this.host.protocolState()?.machine
     if (this.ending !== undefined || machine === undefined) return
+    if (damage instanceof StateOutvoted) this.outvotedAt ??= Math.max(1, this.host.protocolState()?.applied ?? 0)
     if (!this.isPossible()) {
       if (this.warned !== damage.message) statusLog.alarm(`${damage.message}; ${alone}`)
       this.warned = damage.message
@@ -328,13 +331,15 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   private search(offers: Offers, before: Adopter<unknown>): Effect.Effect<void> {
     return Effect.gen(this, function*() {
       const own = before.durable.snapshot
-      const others = this.others()
-      if (own === undefined || (before.arrived !== undefined && before.arrived !== this.own && !this.host.isLeader())) {
+      const [least, others] = [own?.index ?? this.outvotedAt, this.others()]
+      if (
+        least === undefined || (before.arrived !== undefined && before.arrived !== this.own && !this.host.isLeader())
+      ) {
         return
       }
       const turn = this.attempts % Math.max(1, others.length) // a failed transfer is repeated with another member
       const members = [...others.slice(turn), ...others.slice(0, turn)]
-      const answers = yield* Effect.forEach(members, (member) => offers.snapshotOf(member, own.index), {
+      const answers = yield* Effect.forEach(members, (member) => offers.snapshotOf(member, least), {
         concurrency: "unbounded"
       })
       this.refusals = new Map(members.flatMap((node, i) => typeof answers[i] === "string" ? [[node, answers[i]]] : []))
@@ -355,7 +360,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
         this.ownAt = this.port.now() + gapMillis
         if (offered.length > 0) this.host.request({ _tag: "SnapshotLost", index: arrived.snapshot.index }, () => {})
       }
-      if (offered.length > 0 || this.port.now() < this.ownAt) return
+      if (own === undefined || offered.length > 0 || this.port.now() < this.ownAt) return
       // Damaged members have pages too. Synod 0.2.0 gives its state on disk, which may continue the own snapshot.
       const from = this.port.disk === undefined
         ? members.find((node) => this.refusals.get(node) !== "not connected")

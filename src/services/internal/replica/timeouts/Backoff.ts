@@ -25,9 +25,11 @@ interface Delay {
   readonly millis: number
   /** The timeout that it calls for. */
   readonly timeout: number
+  /** When it has ended. */
+  readonly at: number
 }
 
-const noDelay: Delay = { bytes: 0, millis: 0, timeout: 0 }
+const noDelay: Delay = { bytes: 0, millis: 0, timeout: 0, at: Infinity }
 
 export interface BackoffPort {
   readonly now: () => number
@@ -54,6 +56,7 @@ export class Backoff {
   private step = 2
   private isAfterElection = false
   private isNeeded = false
+  private hasWarned = false
   /** The longest delay since the last increase, and the one that has caused that. */
   private longest = noDelay
   private cause = noDelay
@@ -90,7 +93,7 @@ export class Backoff {
     // the present timeout is still needed, so the period begins again
     if (this.factor > 1 && 2 * timeout >= this.factor * this.base) this.isNeeded = true
     else this.period.timeout = Math.max(this.period.timeout, timeout)
-    if (!isHarmless && timeout > this.longest.timeout) this.longest = { bytes, millis, timeout }
+    if (!isHarmless && timeout > this.longest.timeout) this.longest = { bytes, millis, timeout, at: this.port.now() }
     return true
   }
 
@@ -99,9 +102,13 @@ export class Backoff {
     if (term !== (this.term ?? term)) this.isAfterElection = this.period.hasElection = true
     this.term = term
     if (this.isNeeded) this.beginPeriod(now)
+    // an election that comes much later has another cause
+    if (now - this.longest.at > (this.factor + 4) * this.base) this.longest = noDelay
     if (bytes > 0 && this.factor > 1) this.measureRate(now, bytes)
     if (this.isAfterElection && this.longest.timeout > 1.25 * this.factor * this.base) this.increase(now)
     else if (now >= this.period.end) this.endPeriod(now)
+    if (this.hasWarned && this.factor === 1) this.port.warn(`its election timeout is ${this.base} ms again`)
+    this.hasWarned &&= this.factor > 1
   }
 
   /** The message that opens a window does not count, because it was on the link before. */
@@ -116,6 +123,7 @@ export class Backoff {
     const { millis, timeout } = this.cause = this.longest
     this.factor = Math.min(this.factor * this.step, timeout / this.base)
     if (this.step >= 8 && this.factor > 4) {
+      this.hasWarned = true
       this.port.warn(
         `the leader has changed repeatedly, and messages were about ${Math.round(millis)} ms late, because a link is ` +
           `slow or a member is busy. This node extends its election timeout from ${this.base} to ` +
@@ -135,7 +143,6 @@ export class Backoff {
     const { hasElection, timeout } = this.period
     this.factor = Math.max(1, Math.min(this.factor, timeout / this.base))
     if (!hasElection) Object.assign(this, { step: 2, isAfterElection: false })
-    if (timeout < this.longest.timeout) this.longest = noDelay
     this.period.hasElection = false
     this.beginPeriod(now)
   }

@@ -5,10 +5,12 @@
  */
 import type { Protocol } from "../../../../core/Protocol.js"
 import type { MultiPaxos } from "../../../../protocols/multi-paxos/Types.js"
+import { configurationOf } from "../../../../protocols/paxos/Ballot.js"
 import type { Raft } from "../../../../protocols/raft/Types.js"
 import { payloadBytesOf } from "../algorithms/payload.js"
 import { relayed } from "../algorithms/relay.js"
 import { Backoff, type BackoffPort } from "./Backoff.js"
+import { slowestRate } from "./Link.js"
 
 /** Raft times out after silence. A follower measures it before entries, and a leader before an answer. */
 export const withRaftBackoff = <S, C, R>(
@@ -49,17 +51,29 @@ export const withRaftBackoff = <S, C, R>(
 export const withMultiPaxosBackoff = <S, C, R>(
   inner: Protocol<MultiPaxos<S, C, R>>,
   { beatInterval, patience }: { readonly beatInterval: number; readonly patience: number },
-  settings: { patience: number },
+  settings: { patience: number; sourcePatience?: number },
   port: BackoffPort
 ): Protocol<MultiPaxos<S, C, R>> => {
   const backoff = new Backoff(beatInterval * patience, port)
   return relayed(inner, {
     outgoing: (to, message) => {
-      backoff.linkTo(to).sent(message)
+      const link = backoff.linkTo(to)
+      link.sent(message)
+      if (message._tag === "Pull" && link.asked?.term !== message.ballot) {
+        link.asked = { at: port.now(), term: message.ballot }
+      }
       return message
     },
-    incoming: ({ durable, election }, from, message) => {
+    incoming: ({ durable, election, epoch, source }, from, message) => {
       const [time, bytes, link] = [port.now(), payloadBytesOf(message), backoff.linkTo(from)]
+      const isCatchUp = (message._tag === "Suffix" || message._tag === "Image") &&
+        configurationOf(message.ballot) > epoch.number
+      if (isCatchUp) {
+        // a node that gives up on such an answer too early asks another one from the start, without end
+        const millis = Math.min(2 * (time - (link.asked?.at ?? time)), bytes / slowestRate)
+        settings.sourcePatience = Math.max(settings.sourcePatience ?? 0, millis / beatInterval)
+        link.asked = undefined
+      } else if (message._tag === "Alive" && source === undefined) settings.sourcePatience = 0
       link.received(bytes)
       if (link.endsOutage(time, bytes, beatInterval * patience) || link.outageBeat > election.beat) {
         link.outageBeat = election.beat

@@ -100,6 +100,8 @@ export interface Port<S> {
     readonly disks: () => { readonly hasCompared: boolean } | undefined
   }
   readonly algorithm: { readonly layout: Pick<Layout, "outcomes"> }
+  /** The snapshot waits while the vote on a migration has this problem. */
+  readonly client: { readonly recording: { readonly problem: string | undefined } | undefined }
   readonly rivalry: Rivalry | undefined
   readonly status: () => Status
   readonly now: () => number
@@ -128,10 +130,12 @@ export const guarded = <S, C, R>(
     if (isFixed && port.skip === undefined && rivalry === undefined) return replica
     const held = new HeldCalls(yield* makeFork, port.now, settings.maxPending)
     yield* Effect.addFinalizer(() => Effect.sync(() => held.stop()))
-    const unsaved = new Unavailable({
+    const usual = new Unavailable({
       reason: "NoLeader",
       detail: "this node has read data of another release, and serves once it has reached a leader and saved a snapshot"
     })
+    const unsaved = (detail = port.client.recording?.problem) =>
+      detail === undefined ? usual : new Unavailable({ reason: "NoLeader", detail })
     const migrating = migration && obstaclesOfMigration(machine, port)
     const unskipped = new Unavailable({ reason: "NoLeader" })
     // a node that is alone would otherwise take calls before its peers have had the time to declare their histories
@@ -139,7 +143,7 @@ export const guarded = <S, C, R>(
       rivalry !== undefined && port.host.disks()?.hasCompared === false && port.status().role !== "stopped"
     // a node that has halted saves no snapshot, and its replica reports the halt
     const isSaving = () => !isFixed && port.keeper.isSaving() && port.status().role !== "stopped"
-    const saving = () => port.skip?.isDue() === true || isComparing() ? unskipped : isSaving() ? unsaved : undefined
+    const saving = () => port.skip?.isDue() === true || isComparing() ? unskipped : isSaving() ? unsaved() : undefined
     const rivalled = () => {
       const detail = rivalry?.check()
       return detail === undefined ? undefined : new Unavailable({ reason: "NoLeader", detail })
