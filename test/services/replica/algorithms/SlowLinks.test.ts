@@ -119,7 +119,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   story("a machine keeps its leader while another one fills the links of its node", function*(nodes) {
     yield* nodes.startAll(() => texts)
     const [other] = yield* Effect.forEach(["a", "b", "c"], (node) => nodes.add(node, echoes))
-    yield* Effect.zipRight(other.propose(""), slowDown(nodes, 100))
+    yield* Effect.all([other.propose(""), nodes.kill("c"), slowDown(nodes, 100)])
     const round = Effect.zipRight(proposeAll(nodes, "a", 1, 150_000), Effect.delay(other.status, 1_000))
     const { term } = yield* Effect.repeatN(round, 2)
     expect((yield* Effect.repeatN(round, 1)).term).toBe(term)
@@ -152,14 +152,16 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
         if (isCut && fate === "lost") return Infinity
         return (lastAt[from + to] = Math.max(lastAt[from + to] ?? 0, isCut ? cut.until : now) + 1) - now
       }
-      const call = (node) => Effect.suspend(() => nodes.at(node).propose("-".repeat(5_000), { timeout: 1_000 }))
+      const call = (node) =>
+        Effect.suspend(() => nodes.at(node).propose("-".repeat(5_000), { timeout: fate === "lost" ? 5_000 : 1_000 }))
       for (const node of ["a", "b", "c"]) {
         yield* Effect.fork(Effect.forever(Effect.delay(Effect.ignore(call(node)), 250)))
       }
       for (let i = 0; i < 4; i++) {
         const { leader } = yield* Effect.delay(statusAt(nodes, "a"), 2_000)
-        Object.assign(cut, { node: leader, until: clock.unsafeCurrentTimeMillis() + 4_000 })
-        yield* Effect.sleep(5_000)
+        Object.assign(cut, { node: leader, until: clock.unsafeCurrentTimeMillis() + (fate === "lost" ? 8_000 : 4_000) })
+        const call = nodes.at(leader === "a" ? "b" : "a").propose("-", { timeout: 2_000 })
+        yield* Effect.all([call, Effect.sleep(cut.until - clock.unsafeCurrentTimeMillis() + 3_000)], { concurrency: 2 })
       }
       expect(yield* Effect.delay(failover(nodes), 2_000)).toBeLessThan(1_500)
     })
@@ -192,6 +194,17 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       (to === follower && message.entries?.length > 0) || (bytesIn(message) > 10_000 && losses-- > 0) ? Infinity : 0
     yield* nodes.at(leader).propose("-")
     yield* nodes.at(follower).propose("-".repeat(20_000), { timeout: 5_000 })
+  })
+
+  story("a leader appends a large command once, although its followers are slow to store it", function*(nodes) {
+    yield* nodes.startAll(() => texts)
+    const { commitIndex, leader } = yield* statusAt(nodes, "a")
+    const clock = yield* Effect.clock
+    const until = clock.unsafeCurrentTimeMillis() + 3_000
+    const isHeld = ({ match }) => match > commitIndex && clock.unsafeCurrentTimeMillis() < until
+    nodes.link.delay = (_, __, message) => isHeld(message) ? Infinity : 0
+    yield* Effect.zipRight(nodes.at(leader).propose("-".repeat(10_000)), Effect.sleep(500))
+    expect((yield* statusAt(nodes, "a")).commitIndex).toBe(commitIndex + 1)
   })
 
   story("a large command that is lost on its way to the leader is repeated", function*(nodes) {

@@ -110,7 +110,7 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     yield* nodes.newNetwork ?? Effect.void
     const later = release(1, { tier: Schema.optionalWith(Schema.Int, { default: () => 7 }) }, { tier: 7 })
     yield* Effect.forEach(["a", "b", "c"], (node) => nodes.start(node, later), { concurrency: 3 })
-    yield* Effect.sleep(5_000) // on a shared log, the members first wait for a sign of their leader
+    yield* Effect.sleep(5_000) // on a shared log, a member may learn of its leader only at its next look
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
   })
 }
@@ -155,9 +155,10 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       yield* Effect.all([nodes.restart("a", onDisk(100)), nodes.restart("b", onDisk(2)), Effect.sleep(1_000)])
       const leader = role === "leader" ? "a" : "b"
       if ((yield* nodes.at("a").status).leader !== leader) yield* nodes.at("c").transferLeadership({ to: leader })
-      nodes.link.delay = () => 10
+      nodes.link.delay = (_, to, { _tag }) => _tag === "Forwarded" ? 1 : to === "b" ? 40 : 10
       const [seen, results] = [yield* watching(nodes, "a", (held) => held.data.get("count")), []]
-      // these are on their way when the migration begins
+      // b does not know that the migration is due, so its commands follow that entry closely
+      nodes.link.isUnmet = (node, other) => role === "leader" && node === "b" && other === "c"
       const propose = (node) => Effect.map(nodes.at(node).propose("", { timeout: 20_000 }), (one) => results.push(one))
       const calls = Effect.forEach(
         Array.from({ length: 60 }, (_, i) => i),
@@ -166,6 +167,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       )
       yield* nodes.stop("c")
       yield* Effect.all([calls, Effect.delay(nodes.start("c", onDisk(2)), 100)], { concurrency: 2 })
+      nodes.link.isUnmet = undefined
       expect(yield* nodes.stopped).toEqual({})
       expect([...seen, ...results].filter((one) => Number(one) > 200)).toEqual([])
       expect(yield* diskCounts(nodes)).toEqual(Array(3).fill(String(Math.max(...results))))
