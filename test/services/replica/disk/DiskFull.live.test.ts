@@ -64,9 +64,11 @@ it.scopedLive.skipIf(process.getuid?.() !== 0)("a full disk", (context) =>
     }))
     expect(["OutcomeUnknown", "Unavailable"]).toContain(error._tag)
     expect(problem).toContain("ENOSPC")
-    const again = yield* Effect.exit(
-      Effect.scoped(Effect.flatMap(start(directory), (store) => store.put("x", "y".repeat(100_000))))
-    )
+    // a start may free some room, so it gets more than the whole disk holds
+    const keys = Array.from({ length: 100 }, (_, i) => `more ${i}`)
+    const again = yield* Effect.exit(Effect.scoped(
+      Effect.flatMap(start(directory), (store) => Effect.forEach(keys, (key) => store.put(key, "y".repeat(100_000))))
+    ))
     expect(again._tag).toBe("Failure")
     mount("-o", "remount,size=100m", "tmpfs", folder)
     const store = yield* start(directory)
