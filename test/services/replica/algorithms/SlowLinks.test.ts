@@ -238,3 +238,15 @@ storyOn("Raft")("the mark in an old answer to a heartbeat confirms no later read
   nodes.link.delay = () => Infinity // some answers are still on their way
   expect(yield* Effect.flip(nodes.at(leader).read(() => 0, { timeout: 150 }))).toMatchObject({ _tag: "Unavailable" })
 })
+
+storyOn("Raft")("a leader with a quorum does not extend its timeout for a member that was away", function*(nodes) {
+  yield* nodes.startAll(() => texts)
+  const { leader } = yield* statusAt(nodes, "a")
+  nodes.link.delay = (_, to) => to === (leader === "c" ? "b" : "c") ? Infinity : 0
+  yield* Effect.zipRight(nodes.at(leader).propose("-".repeat(100_000)), Effect.sleep(5_000))
+  nodes.link.delay = () => 0
+  yield* Effect.sleep(1_000)
+  nodes.link.delay = () => Infinity
+  // it checks its quorum every 300 ms, and steps down at the second check
+  expect((yield* Effect.delay(statusAt(nodes, leader), 610)).role).not.toBe("leader")
+})
