@@ -19,7 +19,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
-import * as Scope from "effect/Scope"
+import type * as Scope from "effect/Scope"
 import * as Actor from "../actor/Actor.js"
 import type { SpawnError } from "../actor/ActorError.js"
 import { unsafeTell } from "../actor/ActorRef.js"
@@ -37,6 +37,7 @@ import { StorageCorrupt, StorageFailed, StorageForeign } from "../storage/Storag
 import { HaltListener } from "./internal/HaltListener.js"
 import type { DiskCheck } from "./internal/identity/DiskCheck.js"
 import { Crash, Deliver, Durable, open, Question, Shared, Tick } from "./internal/Incarnation.js"
+import { Lifetimes } from "./internal/Lifetimes.js"
 import type { NodeOptions } from "./internal/NodeOptions.js"
 import { NodeHalted, RecoveryFailed, RequestLost, RequestRefused } from "./NodeError.js"
 
@@ -103,12 +104,13 @@ export interface ProtocolNode<P extends Vocabulary> {
   readonly stats: Effect.Effect<NodeStats>
   /** Crashes the node's actor with a defect. */
   readonly crash: (defect: unknown) => Effect.Effect<void>
-  /** Waits until the node has ended and will not restart. */
+  /** Waits until the node has ended and will not restart, and has closed its journal. */
   readonly await: Effect.Effect<Terminated>
 }
 
 /**
- * Starts a node. When the Scope closes, it leaves the network, closes its journal and ends.
+ * Starts a node. When the Scope closes, it leaves the network, closes its journal and ends. If the disk needs more than 25
+ * seconds for that, the Scope closes with a warning, and the journal stays locked until the disk has answered.
  *
  * @example
  * ```ts
@@ -150,8 +152,10 @@ export const make = <P extends Vocabulary>(
     const system = yield* ActorSystem
     const seed = options.seed ?? (yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
     const shared = new Shared(options)
+    const lifetimes = new Lifetimes(`${options.node}, ${options.channel ?? options.protocol.name}`)
+    yield* Effect.addFinalizer(() => lifetimes.finalizer)
     const ref = yield* Effect.acquireRelease(
-      system.spawn(behavior(shared, seed), {
+      system.spawn(behavior(shared, lifetimes, seed), {
         name: `${options.protocol.name}:${encodeURIComponent(options.channel ?? "main")}:${
           encodeURIComponent(options.node)
         }`,
@@ -194,16 +198,15 @@ export const make = <P extends Vocabulary>(
       unsafePosition: () => shared.incarnation?.sequenceNoted,
       stats: Effect.sync(() => statsOf(shared)),
       crash: (defect) => Effect.sync(() => void unsafeTell(ref, new Crash(defect))),
-      await: system.await(ref)
+      await: Effect.zipLeft(system.await(ref), lifetimes.awaitClosed)
     }
   })
 
-const behavior = <P extends Vocabulary>(shared: Shared<P>, seed: number) => {
+const behavior = <P extends Vocabulary>(shared: Shared<P>, lifetimes: Lifetimes, seed: number) => {
   const { onBatch } = shared.options
-  const inTurn = oneAtATime()
   return Actor.make(shared.options.protocol.name, {
     messages: [Deliver<P>, Question<P>, Durable<P>, Tick<P>, Crash],
-    initial: (self) => inTurn(open(shared, self, seed)),
+    initial: (self) => lifetimes.begin(open(shared, self, seed)),
     afterBatch: (incarnation) => {
       incarnation.settle()
       onBatch?.(incarnation.driver.state)
@@ -239,20 +242,6 @@ const behavior = <P extends Vocabulary>(shared: Shared<P>, seed: number) => {
       throw defect
     }
   })
-}
-
-/**
- * Returns a function that gives each lifetime a Scope, after that of the previous one has closed. An actor interrupts
- * finalizers that are late. After a slow disk, the journal would then keep its lock for as long as the process runs.
- */
-const oneAtATime = () => {
-  const closed = Effect.unsafeMakeLatch(true)
-  const scoped = Effect.acquireRelease(
-    Effect.zipRight(closed.close, Scope.make()),
-    (scope, exit) => Effect.uninterruptible(Effect.ensuring(Scope.close(scope, exit), closed.open))
-  )
-  return <A, E, R>(lifetime: Effect.Effect<A, E, R>) =>
-    closed.whenOpen(Effect.flatMap(scoped, (scope) => Scope.extend(lifetime, scope)))
 }
 
 /**

@@ -1,12 +1,14 @@
-/** A restart outlives a slow disk, and a node that cannot restart says why. */
-import { assert, it } from "@effect/vitest"
+/** A restart and a stop wait for a slow disk, and a node that cannot restart says why. */
+import { assert, describe, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Protocol from "synod/core/Protocol"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
+import { NodeHalted } from "synod/node/NodeError"
 import * as ProtocolNode from "synod/node/ProtocolNode"
 import { haltOf } from "synod/services/internal/replica/status/obstacle"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
@@ -48,6 +50,73 @@ it.scoped.each([6, 60])("a node restarts after its pages took %i seconds to clos
       Effect.provide(Network.layerMemory())
     )
   )))
+
+/** Runs a story with one disk and one actor system. Returns the warnings. */
+const onOneDisk = (story) => {
+  const warnings: Array<string> = []
+  const logger = Logger.make(({ message }) => void warnings.push(String(message)))
+  return going(story.pipe(
+    Effect.provide(ActorSystem.layer({ node: a })),
+    Effect.provideService(Storage.Storage, MemoryDisk.make().storage),
+    Effect.provide(Network.layerMemory()),
+    Effect.provide(Logger.replace(Logger.defaultLogger, logger)),
+    Effect.as(warnings)
+  ))
+}
+
+const start = (onOpen?) => ProtocolNode.make({ protocol, node: a, nodes: [a], cluster: "test", codecs, onOpen })
+const closingFor = (millis: number) => () => Effect.addFinalizer(() => Effect.sleep(millis))
+const add = (by: number, onOpen?) => Effect.scoped(Effect.flatMap(start(onOpen), (node) => node.request(by)))
+
+describe("a node can start again at once, although its files took 20 seconds to close", () => {
+  it.scoped("after its Scope has closed", () =>
+    onOneDisk(Effect.gen(function*() {
+      yield* add(3, closingFor(20_000))
+      assert.strictEqual(yield* add(4), 7)
+    })))
+
+  it.scoped("after a start that has failed", () =>
+    onOneDisk(Effect.gen(function*() {
+      yield* Effect.flip(add(3, () => Effect.zipRight(closingFor(20_000)(), Effect.die("told to"))))
+      assert.strictEqual(yield* add(4), 4)
+    })))
+
+  it.scoped("after it has ended by itself", () =>
+    onOneDisk(Effect.scoped(Effect.gen(function*() {
+      const node = yield* start(closingFor(20_000))
+      yield* node.request(3)
+      yield* node.crash(new NodeHalted({ detail: "told to" }))
+      yield* node.await
+      assert.strictEqual(yield* add(4), 7)
+    }))))
+
+  it.scoped("after a stop that came while a restart was opening the journal", () =>
+    onOneDisk(Effect.gen(function*() {
+      const storage = yield* Storage.Storage
+      let millis = 0
+      // like the journal of a file, it holds the lock before the Scope of the node knows of it
+      const recovery = (whose) => Effect.scoped(Effect.tap(storage.open(whose), () => Effect.sleep(millis)))
+      const open = (whose) => Effect.uninterruptible(Effect.zipRight(recovery(whose), storage.open(whose)))
+      yield* Effect.scoped(Effect.gen(function*() {
+        const node = yield* Effect.provideService(start(), Storage.Storage, { ...storage, open })
+        yield* node.request(3)
+        millis = 20_000
+        yield* node.crash(new Error("told to"))
+        yield* Effect.sleep(100)
+      }))
+      assert.strictEqual(yield* add(4), 7)
+    })))
+})
+
+it.scoped("a stop gives up on files that do not close, and says so", () =>
+  onOneDisk(Effect.gen(function*() {
+    yield* add(3, closingFor(60_000))
+    assert.strictEqual((yield* Effect.flip(add(4)))._tag, "StorageLocked")
+    yield* Effect.sleep(40_000)
+    assert.strictEqual(yield* add(4), 7)
+  })).pipe(
+    Effect.map((warnings) => assert.match(warnings.join("\n"), /a, sum has stopped, but its disk has not closed/))
+  ))
 
 it("the problem of a node names the failure that has ended its restarts", () => {
   const locked = new StorageLocked({ file: "data", pid: 1 })
