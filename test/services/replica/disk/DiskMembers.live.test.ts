@@ -195,6 +195,9 @@ describe("a copy of rows that had no checksums", () => {
       }))
   }
 
+  /** The log is kept, so a member that falls behind needs no copy of a state. */
+  const withoutCopies = { snapshotEvery: 1_000_000 }
+
   /** Member a becomes a copy of b, and then all members are upgraded. `marker` damages a row of b. */
   const upgrade = (marker: string, copier: Member) =>
     Effect.gen(function*() {
@@ -218,7 +221,6 @@ describe("a copy of rows that had no checksums", () => {
       yield* stop("a")
       for (let i = 0; i < 12; i++) yield* old.propose([`k${i}`, 0])
       fs.rmSync(`${directory}/a`, { recursive: true })
-      const { leader, term } = yield* old.status
       const copy = yield* run("a", copier)
       yield* until(
         Effect.map(old.status, ({ members }) => members.some(({ role }) => role === "learner")).pipe(
@@ -226,10 +228,13 @@ describe("a copy of rows that had no checksums", () => {
         )
       )
       yield* copy.propose(["last", 0])
-      const hasLed = leader === "b" && (yield* old.status).term === term
       for (const node of scopes.keys()) yield* stop(node)
-      if (!hasLed) return yield* upgrade(marker, copier) // after an election on a busy machine, a may be a copy of c
-      return { a: yield* run("a", {}), b: yield* run("b", {}), c: yield* run("c", {}), run }
+      const [a, b, c] = yield* Effect.forEach(["a", "b", "c"], (node) => run(node, withoutCopies))
+      // On a busy machine, any member may have led, or have fallen behind and become a copy. That is another story.
+      const rows = yield* Effect.forEach([a, b, c], (member) => member.read((map) => map.get("first")))
+      if (rows.every((row, i) => row === `${i < 2 ? marker : ""}text of first`)) return { a, c, run }
+      for (const node of scopes.keys()) yield* stop(node)
+      return yield* upgrade(marker, copier)
     })
 
   it.scopedLive.each([["an upgraded member", {}], ["a member of 0.2.0", { engine: earlier }]] as const)(
@@ -237,7 +242,6 @@ describe("a copy of rows that had no checksums", () => {
     ([, copier]) =>
       quiet(Effect.gen(function*() {
         const { a, c } = yield* upgrade("damaged ", copier)
-        assert.strictEqual(yield* a.read((map) => map.get("first")), "damaged text of first")
         yield* until(Effect.zipRight(
           a.propose(["later", 0]),
           Effect.map(c.status, ({ divergence, role }) =>
@@ -254,7 +258,7 @@ describe("a copy of rows that had no checksums", () => {
       const { a, run } = yield* upgrade("", {})
       // a comparison follows a command, and one that a busy machine delays needs another chance
       for (let i = 0; i < 6; i++) yield* Effect.zipRight(a.propose(["equal", 0]), Effect.sleep("11 seconds"))
-      const c = yield* run("c", { marker: "other " })
+      const c = yield* run("c", { ...withoutCopies, marker: "other " })
       yield* until(Effect.zipRight(
         a.propose(["different", 0]),
         Effect.map(c.status, ({ problem }) => problem?.startsWith("its state differs") === true)
