@@ -75,7 +75,7 @@ export interface Algorithm<P extends Vocabulary> {
   /** Adds the precautions against data that are older than what the node has acknowledged. */
   readonly withOlderData?: (protocol: Protocol<P>, warn: (text: string) => void) => Protocol<P>
   /** Slows the writes while a member could otherwise not catch up, and extends the election timeout on slow links. */
-  readonly paced?: (protocol: Protocol<P>, port: BackoffPort & PacingPort) => Protocol<P>
+  readonly withFlowControl?: (protocol: Protocol<P>, port: BackoffPort & PacingPort) => Protocol<P>
   readonly codecs: Node.NodeOptions<P>["codecs"]
   /** The layout of the machine's values in the data. */
   readonly layout: Layout
@@ -113,6 +113,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly waiting?: (state: P["state"]) => Waiting | undefined
   /** Whether the node started blank, and is not known to have the state of the others yet. */
   readonly lacksState?: (state: P["state"]) => boolean
+  /** Set if a follower forwards requests to its leader, over the link that also carries its reads. */
+  readonly isForwarding?: true
   /** Set if it can change its members and transfer the leadership. */
   readonly isAdministrable?: true
   /**

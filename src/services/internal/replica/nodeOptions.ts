@@ -43,7 +43,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   /** `undefined` if the protocol compares the states itself. */
   readonly divergence: DivergenceCheck<S, C, R> | undefined
   readonly liveMajority: LiveMajority
-  readonly pacing: BackoffPort & PacingPort
+  readonly flowControl: BackoffPort & PacingPort
   readonly readiness: Pick<Readiness, "heard">
   readonly repair: Repair<S, C, R, P> | undefined
   readonly separation: Separation<P> | undefined
@@ -61,7 +61,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   const { divergence, feed, founding, gate, keeper, liveMajority, readiness, repair, separation, skip } = parts
   const { images, onEvent } = algorithm
   const protocol = separation?.protocol(algorithm) ?? algorithm.protocol
-  const hosted = withOrigin({ ...algorithm, protocol: algorithm.paced?.(protocol, parts.pacing) ?? protocol }, settings)
+  const controlled = algorithm.withFlowControl?.(protocol, parts.flowControl) ?? protocol
+  const hosted = withOrigin({ ...algorithm, protocol: controlled }, settings)
   const { codecs } = hosted
   const hasPages = images !== undefined && images.threshold < Infinity
   return {

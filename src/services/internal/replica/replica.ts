@@ -130,7 +130,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
       founding,
-      pacing: yield* pacingOf(port, host),
+      flowControl: yield* flowControlOf(port, host),
       onBatch: (state) => {
         repair?.see()
         if (repair?.isDamaged() !== true) client.advanced(state.applied)
@@ -171,7 +171,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     return yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
   })
 
-const pacingOf = <S, C, R, P extends Replicating<S, C, R>>(
+const flowControlOf = <S, C, R, P extends Replicating<S, C, R>>(
   { node, now, statusLog }: { readonly node: NodeId; readonly now: () => number; readonly statusLog: StatusLog },
   host: Host<P>
 ) =>

@@ -67,7 +67,7 @@ export const multiPaxos = <S, C, R>(
     configurations: knownTo,
     protocol: admitting(adapted, adopting(guard.protocol(protocol), guard.isLost)),
     onLoss: ofMultiPaxos(),
-    paced: (protocol, port) => paced(withMultiPaxosBackoff(protocol, config, adapted, port), config, port),
+    withFlowControl: (protocol, port) => paced(withMultiPaxosBackoff(protocol, config, adapted, port), config, port),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)
@@ -109,6 +109,7 @@ export const multiPaxos = <S, C, R>(
     }),
     waiting: ({ nodes, role }) =>
       role._tag === "Newcomer" ? waitingOf(role, nodes.length > 0, largestQuorum(quorums)) : undefined,
+    isForwarding: true,
     isAdministrable: true
   }
 }

@@ -1,9 +1,16 @@
 /**
- * The messages of Raft and Multi-Paxos that carry commands, results or a part of a snapshot.
+ * The messages of Raft and Multi-Paxos that carry commands, results or a part of a snapshot, and what is assumed of their
+ * links.
  *
  * @internal
  */
 import type { Batch } from "../batch.js"
+
+/** A link carries at least this many bytes in a millisecond. A longer delay counts as an outage or a loss. */
+export const slowestRate = 8
+
+/** The size at which a table of peers is cleared, because it may contain former members. */
+export const maxPeers = 256
 
 /** An entry or a request. */
 export interface Carrier {

@@ -72,7 +72,7 @@ export const raft = <S, C, R>(
     }),
     onLoss,
     withOlderData: (protocol, warn) => withOlderData(protocol, onLoss, warn),
-    paced: (protocol, port) => paced(withRaftBackoff(protocol, electionTimeout, port), config, port),
+    withFlowControl: (protocol, port) => paced(withRaftBackoff(protocol, electionTimeout, port), config, port),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)
@@ -109,6 +109,7 @@ export const raft = <S, C, R>(
       peers: peersOf(state)
     }),
     waiting: ({ peers, role }) => role._tag === "Newcomer" ? waitingOf(role, peers.length > 0) : undefined,
+    isForwarding: true,
     isAdministrable: true
   }
 }

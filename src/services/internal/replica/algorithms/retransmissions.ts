@@ -11,7 +11,7 @@ import type { Log } from "../../../../core/Log.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
 import { type Ballot, configurationOf } from "../../../../protocols/paxos/Ballot.js"
-import { type Carrier, type Payload, payloadBytesOf } from "./payload.js"
+import { type Carrier, maxPeers, type Payload, payloadBytesOf } from "./payload.js"
 import { relayed } from "./relay.js"
 
 const largeBytes = 8_192
@@ -21,9 +21,6 @@ const [bytesPerHeartbeat, fewestHeartbeats, mostHeartbeats] = [1_024, 16, 4_096]
 
 /** A follower of Raft returns the read position of a heartbeat unchanged. So the position also carries a mark below this number. */
 const marks = 1_024
-
-/** The table may contain former members. */
-const maxPeers = 256
 
 /** The last large message to a peer. Times are counted in heartbeats. */
 interface Sent {

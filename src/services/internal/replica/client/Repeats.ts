@@ -5,12 +5,13 @@
  *
  * @internal
  */
+import { slowestRate } from "../algorithms/payload.js"
 import type { Flight } from "./Flight.js"
 import type { Port } from "./port.js"
 import type { Patience } from "./timing.js"
 
-/** From this number of unanswered bytes on, a link may be slow. It carries at least `slowestRate` bytes in a millisecond. */
-const [fewestBytes, slowestRate] = [16_384, 8]
+/** From this number of unanswered bytes on, a link may be slow. */
+const fewestBytes = 16_384
 
 /** The longest response time is kept for this time. */
 const memoryMillis = 30_000

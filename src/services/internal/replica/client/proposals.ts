@@ -93,7 +93,7 @@ const marksOf = <C>(layout: Layout, { declarations, hasUnmet, isCheckNeeded, sta
 export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
-  { isAdministrable, keep, layout }: Pick<Algorithm<P>, "isAdministrable" | "keep" | "layout">,
+  { isForwarding, keep, layout }: Pick<Algorithm<P>, "isForwarding" | "keep" | "layout">,
   capacity: Capacity,
   host: Host<P>,
   { alarm, now, onDoubt }: Port
@@ -176,7 +176,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
     },
     machine.command,
     {
-      isForwarding: isAdministrable === true, // Raft and Multi-Paxos
+      isForwarding: isForwarding === true,
       timeoutMillis: settings.timeout,
       attemptMillis: settings.attemptMillis,
       maxInflight: settings.maxInflight,

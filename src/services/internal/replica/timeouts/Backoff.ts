@@ -9,15 +9,13 @@
  * @internal
  */
 import type { NodeId } from "../../../../core/NodeId.js"
-import { Link, slowestRate } from "./Link.js"
+import { maxPeers, slowestRate } from "../algorithms/payload.js"
+import { Link } from "./Link.js"
 
 const longestMillis = 120_000
 
 /** Elections and delays are forgotten after this time and one timeout. */
 const memoryMillis = 30_000
-
-/** The table may contain former members. */
-const maxPeers = 256
 
 /** A message has waited for this time, behind at most these bytes. */
 interface Delay {

@@ -3,10 +3,7 @@
  *
  * @internal
  */
-import { payloadBytesOf } from "../algorithms/payload.js"
-
-/** Traffic explains a delay only down to this rate, in bytes per millisecond. */
-export const slowestRate = 8
+import { payloadBytesOf, slowestRate } from "../algorithms/payload.js"
 
 /** The entries, results and parts of snapshots that may be queued between this node and a peer. */
 export class Link {

@@ -7,10 +7,9 @@ import type { Protocol } from "../../../../core/Protocol.js"
 import type { MultiPaxos } from "../../../../protocols/multi-paxos/Types.js"
 import { configurationOf } from "../../../../protocols/paxos/Ballot.js"
 import type { Raft } from "../../../../protocols/raft/Types.js"
-import { payloadBytesOf } from "../algorithms/payload.js"
+import { payloadBytesOf, slowestRate } from "../algorithms/payload.js"
 import { relayed } from "../algorithms/relay.js"
 import { Backoff, type BackoffPort } from "./Backoff.js"
-import { slowestRate } from "./Link.js"
 
 /** Raft times out after silence. A follower measures it before entries, and a leader before an answer. */
 export const withRaftBackoff = <S, C, R>(
