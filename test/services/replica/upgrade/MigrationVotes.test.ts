@@ -104,6 +104,25 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
   })
 
+  for (const way of ["a third member", "one release"]) {
+    story(`two members with different migrations say so, and wait for ${way}`, function*(nodes) {
+      yield* nodes.startAll(() => from)
+      yield* Effect.all([nodes.restart("a", release(100)), nodes.restart("b", release(2)), Effect.sleep(1_000)])
+      // a shared log forgets a member that has stopped, whereas the others need its new release before they migrate
+      if (foundation === "a shared log") yield* nodes.stop("c")
+      else {
+        nodes.link.delay = (_, to, { _tag }) => to === "c" && (_tag === "Append" || _tag === "Accept") ? Infinity : 0
+        yield* nodes.restart("c", release(2))
+      }
+      const tie = expect.stringContaining("no state has a majority yet")
+      expect(yield* nodes.stopped).toMatchObject({ a: tie, b: tie })
+      if (way === "one release") yield* nodes.restart("a", release(2))
+      else if (foundation === "a shared log") yield* nodes.start("c", release(2))
+      else nodes.link.delay = () => 0
+      expect(yield* Effect.delay(countsAt(nodes, ["b"]), 8_000)).toEqual([6])
+    })
+  }
+
   story("a later release with a new default starts after a migration and a kill", function*(nodes) {
     yield* Effect.all([nodes.startAll(() => from), nodes.deploy(release(1)), Effect.sleep(2_000)])
     yield* Effect.forEach(["a", "b", "c"], nodes.kill, { concurrency: "unbounded" })

@@ -105,10 +105,15 @@ export class Voter {
     return this.outcomes.unrecorded.length > 0 || this.outcomes.needsRestart || this.hasMissedVote
   }
 
-  /** Why the node takes no commands, if outcomes stay undecided. The nodes of a shared log settle a tie themselves. */
+  /** True if the nodes settle a tie by their names. A wrong migration would change the whole state, so it needs a majority. */
+  private settlesTie({ schema }: Unrecorded): boolean {
+    return this.outcomes.port.isOnSharedLog && schema === undefined
+  }
+
+  /** Why the node takes no commands, if outcomes stay undecided. */
   get problem(): string | undefined {
     const first = this.outcomes.unrecorded[0]
-    if (first?.index !== this.oldest.index || this.outcomes.port.isOnSharedLog) return undefined
+    if (first?.index !== this.oldest.index || this.settlesTie(first)) return undefined
     const opponents = this.port.now() - this.oldest.since < disputeMillis ? [] : first.tally.opponentsOf(first.digest)
     if (opponents.length === 0) return undefined
     const [names, token] = [opponents.join(", "), this.outcomes.tokenToChoose(first)]
@@ -145,7 +150,7 @@ export class Voter {
     const { digest, index, isAlone, isCopied, tally } = first
     const { electorate, electorate: { self: voter }, oldest, outcomes } = this
     const isDisputed = tally.opponentsOf(digest).length > 0
-    const isStuck = isDisputed && !outcomes.port.isOnSharedLog
+    const isStuck = isDisputed && !this.settlesTie(first)
     if (!isStuck && oldest.rounds >= maxRounds && this.port.now() - oldest.since >= maxRounds * patienceMillis) {
       electorate.noteSilence((node) => tally.voters.includes(node))
       oldest.rounds = 0
