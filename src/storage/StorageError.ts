@@ -74,7 +74,8 @@ export class StorageLocked extends Data.TaggedError("StorageLocked")<{
     if (this.detail !== undefined) return `${this.file} may be held by process ${this.pid}: ${this.detail}`
     const holder = this.pid === 0 ? "another process" : `process ${this.pid}`
     const advice = this.pid === process.pid || this.file.startsWith("memory:")
-      ? ". If a state machine of yours has the name of another service of this node, give it another name"
+      ? ". If its node has just stopped, wait until the disk has closed its files. If a state machine of yours has " +
+        "the name of another service of this node, give it another name"
       : ""
     return `${this.file} is held by ${holder}: a journal can be open only once${advice}`
   }

@@ -5,6 +5,8 @@
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
+import { isAbsolute, resolve } from "node:path"
+import * as process from "node:process"
 import * as Metrics from "../../edition/Metrics.js"
 import {
   type AppendError,
@@ -175,6 +177,19 @@ const openError = (directory: string) => (error: unknown): OpenError =>
 
 const isCheckpointError = (error: unknown): error is CheckpointError =>
   error instanceof StorageFailed || error instanceof StorageClosed || error instanceof StorageTooLarge
+
+/** Makes relative paths absolute, so that a later `process.chdir` does not lead an open journal to another folder. */
+export const anchored = (options: FileOptions): FileOptions => {
+  const { directory } = options
+  if (typeof directory === "string" && isAbsolute(directory)) return options
+  const base = process.cwd()
+  const whole = (path: string): string => {
+    if (path === "" || isAbsolute(path)) return path
+    // elsewhere, a ".." after a link leads to the parent of its target, which `resolve` does not know
+    return process.platform === "win32" || !path.includes("..") ? resolve(base, path) : `${base}/${path}`
+  }
+  return { ...options, directory: typeof directory === "string" ? whole(directory) : (node) => whole(directory(node)) }
+}
 
 /** Creates the service on any file system. Tests pass one that fails at the nth operation. */
 export const makeFile = (options: FileOptions, files: FileSystem): StorageService => {

@@ -13,6 +13,7 @@
  * Limit of this second check: a process that is paused between the check and its write, until the next holder has
  * written, can damage the data of that holder.
  */
+import { Buffer } from "node:buffer"
 import { randomBytes } from "node:crypto"
 import { dirname } from "node:path"
 import * as process from "node:process"
@@ -66,11 +67,13 @@ export const acquire = async (files: FileSystem, directory: string): Promise<Cla
     const isLocked = await files.tryLock(fd)
     // the holder is checking whether it may remove this file
     if (isLocked === false) throw new StorageLocked({ file: folder, pid: 0 })
-    await writePromise(files, fd, contentOf(files, isLocked === true), 0)
+    const content = contentOf(files, isLocked === true)
+    await writePromise(files, fd, content, 0)
     endBeats = beat(files, fd)
-    const path = await take(files, folder, own)
+    // the journal reaches its files through `directory`, which may be a link that another program switches
+    const path = `${directory}/${await take(files, folder, own)}`
     await files.unlink(own)
-    return { files: guarded(files, path), release: () => endBeats!().then(() => release(files, folder, fd!)) }
+    return { files: guarded(files, path, content), release: () => endBeats!().then(() => release(files, folder, fd!)) }
   } catch (error) {
     heldHere.delete(folder)
     await endBeats?.()
@@ -80,7 +83,7 @@ export const acquire = async (files: FileSystem, directory: string): Promise<Cla
   }
 }
 
-/** Makes this process's file the newest generation, and returns its path. */
+/** Makes this process's file the newest generation, and returns its name. */
 const take = async (files: FileSystem, folder: string, own: string): Promise<string> => {
   let looks = 0
   let beating: string | undefined
@@ -117,7 +120,7 @@ const take = async (files: FileSystem, folder: string, own: string): Promise<str
     // is then read
     for (const old of now) if (old < mine) await removeIfThere(files, `${folder}/${lockName(old)}`)
     await sweep(files, folder, own)
-    return path
+    return lockName(mine)
   }
   throw new StorageLocked({ file: folder, pid: 0 })
 }
@@ -147,7 +150,8 @@ const sweep = async (files: FileSystem, folder: string, own: string): Promise<vo
  * Checks before each change that the lock file exists, and after each commit that its file still has its name. A check
  * takes a few microseconds, and a commit at least 100.
  */
-const guarded = (files: FileSystem, path: string): FileSystem => {
+const guarded = (files: FileSystem, path: string, content: Uint8Array): FileSystem => {
+  const lockInode = files.inodeOf?.(path)
   const lost = (): Error | null => {
     try {
       if (files.exists(path)) return null
@@ -159,9 +163,15 @@ const guarded = (files: FileSystem, path: string): FileSystem => {
       return error instanceof Error ? error : new Error(String(error))
     }
   }
-  const whileHeld = (change: () => Promise<void>): Promise<void> => {
+  /** Another store may have been moved into the place of the folder, with a lock file of the same name. */
+  const assertNotReplaced = async (): Promise<void> => {
+    if (Buffer.compare(await files.readFile(path), content) === 0) return // a copy of this folder
+    throw Object.assign(new Error(`another program has replaced the folder ${dirname(path)}`), { code: "ELOCKED" })
+  }
+  const whileHeld = <A>(change: () => Promise<A>): Promise<A> => {
     const error = lost()
-    return error === null ? change() : Promise.reject(error)
+    if (error !== null) return Promise.reject(error)
+    return files.inodeOf?.(path) === lockInode ? change() : assertNotReplaced().then(change)
   }
   const opened = new Map<number, { readonly name: string; readonly inode: bigint | undefined }>()
   const unlinked = (fd: number) => {
@@ -171,9 +181,10 @@ const guarded = (files: FileSystem, path: string): FileSystem => {
   return {
     ...files,
     open: async (name, flags) => {
-      if (flags !== "r+d") return files.open(name, flags)
+      if (flags === "r") return files.open(name, flags)
+      if (flags !== "r+d") return whileHeld(() => files.open(name, flags))
       const inode = files.inodeOf?.(name)
-      const fd = await files.open(name, flags)
+      const fd = await whileHeld(() => files.open(name, flags))
       opened.set(fd, { name, inode })
       return fd
     },

@@ -191,7 +191,8 @@ export interface OpenOptions {
 export interface FileOptions {
   /**
    * The folder of the node, or a function that returns it if a process hosts several nodes. It is created if it does
-   * not exist. A journal with a name gets a subfolder.
+   * not exist. A journal with a name gets a subfolder. A relative path starts at the working directory that the process
+   * has when the layer is built.
    */
   readonly directory: string | ((node: NodeId) => string)
   /** Size of a preallocated segment file in bytes. Defaults to 16 MiB, and is at least 4 KiB. */

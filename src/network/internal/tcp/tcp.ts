@@ -8,6 +8,7 @@ import * as FiberMap from "effect/FiberMap"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { resolve } from "node:path"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import { timeOfDay } from "../../../edition/Clocks.js"
 import { makeStopwatch } from "../../../time/Durations.js"
@@ -136,7 +137,7 @@ export const makeLinked = <E>(
         )
       yield* Effect.forkScoped(Stream.runForEach(options.newTls, renew))
     }
-    const { addressFile: file } = options
+    const file = options.addressFile && resolve(options.addressFile) // the working directory may change
     if (file !== undefined && options.meetsStrangers === true) {
       host.book.restore(yield* Remembered.read(file))
       for (const [peer] of host.book.entries()) host.toDial(peer)

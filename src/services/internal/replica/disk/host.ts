@@ -146,7 +146,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       }
       this.root = `${folder}/${statesName}`
       this.node = node
-      const medium = this.medium = isReadOnly ? unchanging(mediumOf(journal)) : mediumOf(journal)
+      const medium = this.medium = isReadOnly ? unchanging(mediumOf(journal, folder)) : mediumOf(journal, folder)
       this.stamp = yield* this.files(() => medium.stampOf(folder, journal))
       const created = (yield* this.files(async () => medium.exists(this.root))) ? `${this.root}/0` : this.root
       this.found = yield* this.files(async () => {

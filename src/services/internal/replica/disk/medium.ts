@@ -53,4 +53,20 @@ export const onMedium = (journal: Journal, folder: string, medium: Medium): Plac
   [key]: medium
 })
 
-export const mediumOf = (journal: Placed): Medium => journal[key] ?? fileMedium
+/** Deletes and moves nothing after another program has put another folder, with its own states, in the place of this one. */
+const inFolder = (folder: string): Medium => {
+  const inode = nodeFileSystem.inodeOf?.(folder)
+  const whileOwn = <A>(change: () => Promise<A>): Promise<A> =>
+    (nodeFileSystem.inodeOf?.(folder) ?? inode) === inode
+      ? change()
+      : Promise.reject(
+        Object.assign(new Error(`another program has replaced the folder ${folder}`), { code: "ELOCKED" })
+      )
+  return {
+    ...fileMedium,
+    removeAll: (path) => whileOwn(() => fileMedium.removeAll(path)),
+    setAside: (path, stem) => whileOwn(() => fileMedium.setAside(path, stem))
+  }
+}
+
+export const mediumOf = (journal: Placed, folder: string): Medium => journal[key] ?? inFolder(folder)

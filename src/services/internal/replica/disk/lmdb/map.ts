@@ -328,7 +328,8 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     const closed = this.trees.root.close()
     if (!(this.failure instanceof StorageFailed)) await closed
     else closed.catch(() => undefined) // LMDB may wait for the disk forever
-    if (this.device === fileDevice && !(this.failure instanceof StateDamaged)) await noteClosed(this.file)
+    const isSound = !(this.failure instanceof StateDamaged) && !this.isUnlinked() // another file has its own marks
+    if (this.device === fileDevice && isSound) await noteClosed(this.file)
   }
 }
 
