@@ -31,7 +31,7 @@ import type { NodeId } from "../core/NodeId.js"
 import type { Vocabulary } from "../core/Protocol.js"
 import * as Callers from "../edition/Callers.js"
 import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
-import type { Storage } from "../storage/Storage.js"
+import { Storage } from "../storage/Storage.js"
 import type { OpenError } from "../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed, StorageForeign } from "../storage/StorageError.js"
 import { HaltListener } from "./internal/HaltListener.js"
@@ -104,7 +104,7 @@ export interface ProtocolNode<P extends Vocabulary> {
   readonly stats: Effect.Effect<NodeStats>
   /** Crashes the node's actor with a defect. */
   readonly crash: (defect: unknown) => Effect.Effect<void>
-  /** Waits until the node has ended and will not restart, and has closed its journal. */
+  /** Waits until the node has ended and will not restart. */
   readonly await: Effect.Effect<Terminated>
 }
 
@@ -152,8 +152,11 @@ export const make = <P extends Vocabulary>(
     const system = yield* ActorSystem
     const seed = options.seed ?? (yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
     const shared = new Shared(options)
-    const lifetimes = new Lifetimes(`${options.node}, ${options.channel ?? options.protocol.name}`)
-    yield* Effect.addFinalizer(() => lifetimes.finalizer)
+    const lifetimes = new Lifetimes(
+      `${options.channel ?? options.protocol.name} on node ${options.node}`,
+      yield* Storage
+    )
+    yield* Effect.addFinalizer(() => lifetimes.awaitClosed)
     const ref = yield* Effect.acquireRelease(
       system.spawn(behavior(shared, lifetimes, seed), {
         name: `${options.protocol.name}:${encodeURIComponent(options.channel ?? "main")}:${
@@ -198,7 +201,7 @@ export const make = <P extends Vocabulary>(
       unsafePosition: () => shared.incarnation?.sequenceNoted,
       stats: Effect.sync(() => statsOf(shared)),
       crash: (defect) => Effect.sync(() => void unsafeTell(ref, new Crash(defect))),
-      await: Effect.zipLeft(system.await(ref), lifetimes.awaitClosed)
+      await: system.await(ref)
     }
   })
 

@@ -1,6 +1,7 @@
 /** A restart and a stop wait for a slow disk, and a node that cannot restart says why. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
@@ -8,7 +9,6 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Protocol from "synod/core/Protocol"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
-import { NodeHalted } from "synod/node/NodeError"
 import * as ProtocolNode from "synod/node/ProtocolNode"
 import { haltOf } from "synod/services/internal/replica/status/obstacle"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
@@ -64,7 +64,8 @@ const onOneDisk = (story) => {
   ))
 }
 
-const start = (onOpen?) => ProtocolNode.make({ protocol, node: a, nodes: [a], cluster: "test", codecs, onOpen })
+const start = (onOpen?, channel?) =>
+  ProtocolNode.make({ protocol, node: a, nodes: [a], cluster: "test", codecs, onOpen, channel })
 const closingFor = (millis: number) => () => Effect.addFinalizer(() => Effect.sleep(millis))
 const add = (by: number, onOpen?) => Effect.scoped(Effect.flatMap(start(onOpen), (node) => node.request(by)))
 
@@ -80,15 +81,6 @@ describe("a node can start again at once, although its files took 20 seconds to 
       yield* Effect.flip(add(3, () => Effect.zipRight(closingFor(20_000)(), Effect.die("told to"))))
       assert.strictEqual(yield* add(4), 4)
     })))
-
-  it.scoped("after it has ended by itself", () =>
-    onOneDisk(Effect.scoped(Effect.gen(function*() {
-      const node = yield* start(closingFor(20_000))
-      yield* node.request(3)
-      yield* node.crash(new NodeHalted({ detail: "told to" }))
-      yield* node.await
-      assert.strictEqual(yield* add(4), 7)
-    }))))
 
   it.scoped("after a stop that came while a restart was opening the journal", () =>
     onOneDisk(Effect.gen(function*() {
@@ -115,8 +107,20 @@ it.scoped("a stop gives up on files that do not close, and says so", () =>
     yield* Effect.sleep(40_000)
     assert.strictEqual(yield* add(4), 7)
   })).pipe(
-    Effect.map((warnings) => assert.match(warnings.join("\n"), /a, sum has stopped, but its disk has not closed/))
+    Effect.map((warnings) =>
+      assert.match(warnings.join("\n"), /sum on node a has stopped, but its disk has not closed/)
+    )
   ))
+
+it.scoped("the journals of one disk share the wait of a stop", () =>
+  onOneDisk(Effect.gen(function*() {
+    const three = Effect.scoped(Effect.forEach(["x", "y", "z"], (channel) => start(closingFor(40_000), channel)))
+    const [time] = yield* Effect.timed(three)
+    assert.closeTo(Duration.toSeconds(time), 25 + 5 + 5, 1)
+    yield* Effect.sleep(40_000)
+    yield* add(3, closingFor(20_000))
+    assert.strictEqual(yield* add(4), 7)
+  })))
 
 it("the problem of a node names the failure that has ended its restarts", () => {
   const locked = new StorageLocked({ file: "data", pid: 1 })

@@ -9,14 +9,17 @@ import * as Scope from "effect/Scope"
 import { shielded } from "../../edition/Waits.js"
 import * as Standstill from "../../time/Standstill.js"
 
-/** With the 5 seconds of the actor, a stop stays below the 30 seconds after which Kubernetes kills a pod. */
+/** It follows the 5 seconds that the actor gives its finalizers. */
 const closingMillis = 20_000
+
+/** The storages that have a journal on which a stop has given up. The stops of their other journals do not wait as long again. */
+const stuck = new WeakSet<object>()
 
 export class Lifetimes {
   private isOpen = false
   private readonly closed = Effect.unsafeMakeLatch(true)
 
-  constructor(private readonly name: string) {}
+  constructor(private readonly name: string, private readonly storage: object) {}
 
   /** Runs `start` in a new Scope, once that of the previous lifetime has closed. */
   begin<A, E, R>(start: Effect.Effect<A, E, R>): Effect.Effect<A, E, Exclude<R, Scope.Scope> | Scope.Scope> {
@@ -33,22 +36,24 @@ export class Lifetimes {
     ))
   }
 
-  /** Waits until the last lifetime has closed its files, or warns that it has not. Run it after the actor has ended. */
+  /** Waits until the last lifetime has closed its files, or warns that it has not. It is a finalizer after that of the actor. */
   readonly awaitClosed: Effect.Effect<void> = Effect.suspend(() => {
     if (!this.isOpen) return Effect.void
-    const warning = Effect.logWarning(
-      `${this.name} has stopped, but its disk has not closed its files yet. Until it has, a new start in this process ` +
-        "fails with StorageLocked"
-    )
-    return Effect.raceFirst(this.closed.await, Effect.zipRight(Standstill.deadline(closingMillis), warning))
+    const givingUp = Effect.suspend(() => {
+      stuck.add(this.storage)
+      return Effect.logWarning(
+        `${this.name} has stopped, but its disk has not closed its files yet. Until it has, a new start ` +
+          "fails with StorageLocked, and the folder must not be copied or moved"
+      )
+    })
+    if (stuck.has(this.storage)) return givingUp
+    return shielded(Effect.raceFirst(this.closed.await, Effect.zipRight(Standstill.deadline(closingMillis), givingUp)))
   })
-
-  /** The same wait for a finalizer, which cannot be interrupted. */
-  readonly finalizer: Effect.Effect<void> = Effect.suspend(() => this.isOpen ? shielded(this.awaitClosed) : Effect.void)
 
   private setOpen(isOpen: boolean): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.isOpen = isOpen
+      if (!isOpen) stuck.delete(this.storage)
       return isOpen ? this.closed.close : this.closed.open
     })
   }
