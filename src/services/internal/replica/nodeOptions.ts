@@ -18,7 +18,7 @@ import type { Feed } from "./client/Feed.js"
 import { withPieces } from "./disk/messages.js"
 import type { DivergenceCheck } from "./divergence/divergenceCheck.js"
 import { Report, withReports } from "./divergence/messages.js"
-import { refuseCondemned } from "./divergence/verdict.js"
+import { condemnAtClose, refuseCondemned } from "./divergence/verdict.js"
 import type { Separation } from "./history/Separation.js"
 import type { LiveMajority } from "./liveMajority.js"
 import { withProbes } from "./liveMajority.js"
@@ -65,6 +65,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   const hosted = withOrigin({ ...algorithm, protocol: controlled }, settings)
   const { codecs } = hosted
   const hasPages = images !== undefined && images.threshold < Infinity
+  let isLoading = algorithm.isLoaded !== undefined
   return {
     ...hosted,
     protocol: founding?.protocol(hosted.protocol) ?? hosted.protocol,
@@ -100,7 +101,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         toleratingDamage(images?.open(journal) ?? Effect.void),
         machine.disk?.open(journal, settings.node) ?? Effect.void,
         repair?.opened() ?? Effect.void,
-        algorithm.layout.cleanStop.open(journal)
+        algorithm.layout.cleanStop.open(journal),
+        condemnAtClose(journal, settings.node, () => divergence?.verdict)
       ], { discard: true }),
     beforeStart: keeper.keeping.save,
     node: settings.node,
@@ -113,6 +115,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       const { recording } = parts.client
       if (!isApplied(event)) {
         if (isInstalled(event)) recording?.installed(event.index)
+        if (isInstalled(event) && isLoading) feed.loaded()
         const replaced = algorithm.replacedAt?.(event)
         if (replaced !== undefined) recording?.replaced(replaced)
         keeper.heard(event)
@@ -129,7 +132,10 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       } else if (recording === undefined) divergence?.applied(event.index, event.result)
       else recording.recorder.hold(event.index, () => divergence?.applied(event.index, event.result))
     },
-    onBatch: parts.onBatch,
+    onBatch: (state) => {
+      isLoading &&= algorithm.isLoaded?.(state) === false
+      parts.onBatch(state)
+    },
     onLifeEnd: parts.onIncarnationEnd,
     seed: settings.seed,
     hasRandomIds: true,

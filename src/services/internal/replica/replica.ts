@@ -36,7 +36,6 @@ import { comparingLimits, make as makeCapacity } from "./client/Capacity.js"
 import { Feed } from "./client/Feed.js"
 import { Alarm, clientOf, ticking } from "./client/proposals.js"
 import { oversee } from "./divergence/divergenceCheck.js"
-import { condemn } from "./divergence/verdict.js"
 import type { Separation } from "./history/Separation.js"
 import { explained, make as separate } from "./history/Separation.js"
 import { Host } from "./host.js"
@@ -155,12 +154,11 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     )
     host.runs(node, now())
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
-    feed.begin((client.started() ?? node.unsafeState())?.machine.revision ?? 0)
+    feed.begin((client.started() ?? node.unsafeState())?.machine.revision ?? 0, client.reads)
     yield* warnOfStart(settings, machine, algorithm, status(), statusLog)
     const stop = Effect.sync(() => stopServing({ changes, client, feed, statusSource }))
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, gate, client), stop))
-    // a stop waits until the data have the verdict
-    yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
+    yield* afterEnd(node.await, statusSource, stop)
     yield* Effect.forkScoped(ticking(alarm, client))
     const tail = tailReader(machine, algorithm, host.state)
     const stored = yield* storedReader(settings, machine, algorithmOf)
@@ -200,18 +198,16 @@ const stopServing = (parts: {
   parts.changes.publish()
 }
 
-/** When the node has ended, notes why, and runs `finish` without interruption. */
-const afterEnd = <R>(
+/** When the node has ended, notes why, and runs `stop`. */
+const afterEnd = (
   end: Effect.Effect<{ readonly reason: Reason }>,
   statusSource: { halt: Halt | undefined },
-  finish: () => Effect.Effect<void, never, R>
+  stop: Effect.Effect<void>
 ) =>
-  Effect.forkScoped(Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(restore(end), ({ reason }) => {
-      statusSource.halt = haltStatusOf(reason)
-      return finish()
-    })
-  ))
+  Effect.forkScoped(Effect.flatMap(end, ({ reason }) => {
+    statusSource.halt = haltStatusOf(reason)
+    return stop
+  }))
 
 const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(
   { later }: Machine<S, C, R>,
@@ -306,19 +302,4 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
       return seen
     }
   })
-}
-
-/** Writes the verdict about the state of this node into its data, if there is one. */
-const condemned = (
-  settings: Settings,
-  machine: { readonly name: string },
-  divergence: { readonly verdict: string | undefined } | undefined
-): Effect.Effect<void, never, Storage> => {
-  if (divergence?.verdict === undefined) return Effect.void
-  const { node } = settings
-  return Effect.catchAll(
-    condemn(journalOf(settings, machine), divergence.verdict),
-    (error) =>
-      Effect.logError(`${node}: could not mark its data as unusable, so it may start from them again: ${error.message}`)
-  )
 }

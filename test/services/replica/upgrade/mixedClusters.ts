@@ -104,13 +104,17 @@ const signed = () => {
 }
 
 /** After `life.isKilled`, the node writes nothing more. */
-const mortalLog = (service, life) => {
+const mortalLog = (service, life, loads) => {
   const alive = (write) => (...given) => Effect.suspend(() => life.isKilled ? Effect.fail(killed) : write(...given))
   const mortalOf = (log) => ({
     ...log,
     append: alive((...given) => life.holdMillis ? held(log.append(...given), life.holdMillis) : log.append(...given)),
     compact: alive(log.compact),
-    snapshot: { ...log.snapshot, save: alive(log.snapshot.save) }
+    snapshot: {
+      ...log.snapshot,
+      save: alive(log.snapshot.save),
+      load: Effect.suspend(() => loads.millis > 0 ? Effect.delay(log.snapshot.load, loads.millis) : log.snapshot.load)
+    }
   })
   return { ...service, open: (name) => Effect.map(service.open(name), mortalOf) }
 }
@@ -118,8 +122,8 @@ const held = (append, millis) => Effect.flatMap(Effect.forkDaemon(Effect.delay(a
 const killed = new LogUnavailable({ engine: "memory", detail: "killed" })
 
 const logged = () => {
-  const [log, lives] = [MemoryLog.make(), new Map()]
-  const serviceOf = (node) => mortalLog(log.connect(node), lives.set(node, { isKilled: false }).get(node))
+  const [log, lives, loads] = [MemoryLog.make(), new Map(), { millis: 0 }]
+  const serviceOf = (node) => mortalLog(log.connect(node), lives.set(node, { isKilled: false }).get(node), loads)
   return Effect.map(
     cluster(
       ({ node }) => LogConsensus.layer({ node, cluster: "keys" }),
@@ -127,6 +131,8 @@ const logged = () => {
     ),
     (nodes) => ({
       ...nodes,
+      /** A story may set the `millis` that loading a snapshot takes. */
+      loads,
       holdAppends: (node, millis) => lives.get(node).holdMillis = millis,
       kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node)))
     })

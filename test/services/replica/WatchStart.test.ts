@@ -1,0 +1,64 @@
+/** Where a watch without a revision begins, at a node whose state has come from a snapshot. */
+import { Effect, Schema, Stream } from "effect"
+import { ReplicatedStateMachine } from "synod"
+import { expect } from "vitest"
+import { storyOn } from "./upgrade/mixedClusters.js"
+
+const counter = ReplicatedStateMachine.machine("count", {
+  command: Schema.String,
+  result: Schema.Void,
+  state: Schema.Int,
+  initial: 0,
+  apply: (count) => [count + 1, undefined]
+})
+
+/** Collects the revisions, and the tag of the error. */
+const watch = (replica) =>
+  Effect.gen(function*() {
+    const seen = []
+    const watching = Stream.runForEach(replica.watch(), ({ revision }) => Effect.sync(() => seen.push(revision)))
+    yield* Effect.fork(Effect.mapError(watching, ({ _tag }) => seen.push(_tag)))
+    return yield* Effect.as(Effect.sleep(1), seen)
+  })
+
+const propose = (nodes) => Effect.suspend(() => Effect.zipRight(nodes.at("b").propose(""), Effect.sleep(3_000)))
+
+for (const foundation of ["Raft", "Multi-Paxos"]) {
+  storyOn(foundation)("a watch begins after an installed snapshot, and an earlier one fails", function*(nodes) {
+    yield* Effect.all([nodes.startAll(() => counter), nodes.stop("c"), nodes.wipe("c")])
+    // after a long log and a clean stop, the others no longer have the first entries
+    for (let i = 0; i < 150; i++) yield* nodes.at("a").propose(i < 50 ? "-".repeat(50_000) : "")
+    for (const node of ["a", "b"]) yield* Effect.zipRight(nodes.restart(node, counter), Effect.sleep(2_000))
+    nodes.link.delay = (_, to) => to === "c" ? 10 : 0
+    const early = yield* watch(yield* nodes.start("c", counter))
+    yield* Effect.delay(nodes.at("c").read(() => 0), 5_000)
+    const late = yield* watch(nodes.at("c"))
+    yield* propose(nodes)
+    expect({ early, late }).toEqual({ early: ["Compacted"], late: [154] })
+  })
+}
+
+const story = storyOn("a shared log")
+
+/** Restarts node a, whose stop takes a snapshot. It gets that snapshot 100 ms after its start. */
+const restart = (nodes) =>
+  Effect.gen(function*() {
+    yield* Effect.all([nodes.startAll(() => counter), nodes.stop("a")])
+    nodes.loads.millis = 100
+    return yield* nodes.start("a", counter)
+  })
+
+story("a watch begins after the snapshot from which its node starts", function*(nodes) {
+  const early = yield* watch(yield* restart(nodes))
+  expect(yield* nodes.at("a").read((count) => count)).toBe(3)
+  const late = yield* watch(nodes.at("a"))
+  yield* propose(nodes)
+  expect({ early, late }).toEqual({ early: [4], late: [4] })
+})
+
+story("a watch fails if a read has shown the state before that snapshot", function*(nodes) {
+  const seen = yield* watch(yield* restart(nodes))
+  expect(yield* nodes.at("a").read((count) => count, { level: "stale" })).toBe(0)
+  yield* Effect.delay(propose(nodes), 1_000)
+  expect(seen).toEqual(["Compacted"])
+})
