@@ -134,6 +134,56 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
   })
 }
 
+/** Only a and b run, and their migrations differ. */
+const tied = (nodes) =>
+  Effect.all([
+    nodes.startAll(() => from),
+    nodes.restart("a", release(100)),
+    nodes.restart("b", release(2)),
+    nodes.stop("c"),
+    Effect.sleep(4_000)
+  ])
+
+storyOn("a shared log")("a tie outlasts the restarts of a deploy, and the new release migrates", function*(nodes) {
+  yield* tied(nodes)
+  for (const node of ["b", "a"]) {
+    yield* Effect.all([nodes.stop(node), Effect.sleep(3_000), nodes.start(node, release(7))])
+  }
+  expect(yield* countsAt(nodes, ["a", "b"])).toEqual([21, 21])
+})
+
+/** `longest` is the length of the longest key. The release with a `count` migrates to it. */
+const withKeys = (longest: number, count?: number) => {
+  const key = Schema.String.pipe(Schema.filter(({ length }) => length <= longest, { identifier: "Key" }))
+  return ReplicatedStateMachine.machine("count", {
+    command: Schema.String,
+    result: Schema.Void,
+    state: Schema.Struct({ count: Schema.Int, keys: Schema.Record({ key, value: Schema.Int }) }),
+    initial: { count: 0, keys: {} },
+    ...count && { version: 2, migration: { from: withKeys(longest), state: (state) => ({ ...state, count }) } },
+    apply: (state, name) => [{ ...state, keys: { ...state.keys, [name]: 1 } }, undefined]
+  })
+}
+
+storyOn("a shared log")("the winner of a tie on keys does not decide a migration that follows", function*(nodes) {
+  yield* nodes.startAll(() => withKeys(3))
+  yield* Effect.all([nodes.restart("a", withKeys(3, 100)), nodes.restart("b", withKeys(9, 2)), Effect.sleep(1_000)])
+  for (const node of ["a", "b"]) nodes.holdAppends(node, 10)
+  const propose = (i) => Effect.suspend(() => nodes.at("ab"[i % 2]).propose(`long${i % 7}`, { timeout: 3_000 }))
+  const calls = Array.from({ length: 200 }, (_, i) => Effect.exit(Effect.delay(propose(i), 5 * i)))
+  yield* Effect.all([...calls, Effect.delay(nodes.stop("c"), 100)], { concurrency: "unbounded" })
+  const tie = expect.stringContaining("no state has a majority yet")
+  expect(yield* nodes.stopped).toMatchObject({ a: tie, b: tie })
+})
+
+storyOn("a shared log")("an operator decides a tie with a node that is gone", function*(nodes) {
+  yield* Effect.addFinalizer(() => Effect.sync(vi.unstubAllEnvs))
+  yield* Effect.all([tied(nodes), nodes.stop("a")])
+  vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=(\S+)/.exec((yield* nodes.stopped).b)[1])
+  yield* nodes.restart("b", release(2))
+  expect(yield* countsAt(nodes, ["b"])).toEqual([6])
+})
+
 for (const foundation of ["Raft", "Multi-Paxos"]) {
   const story = storyOn(foundation)
   const diskCounts = ({ at }) =>

@@ -159,9 +159,12 @@ export class Outcomes {
     return vote === "required" || (vote === "unspecified" && this.port.hasKeyFilter)
   }
 
-  /** A migration on disk cannot run again. So if no result has a majority, an operator chooses one with this token. */
+  /**
+   * If no result of a migration has a majority, an operator chooses one with this token. A migration on disk cannot run again, and
+   * the opponent on a shared log may be gone for good.
+   */
   tokenToChoose({ digest, index, schema }: BatchOutcome): string | undefined {
-    if (schema === undefined || this.port.reject === undefined) return undefined
+    if (schema === undefined || (this.port.reject === undefined && !this.port.isOnSharedLog)) return undefined
     return `migration-${index}-${digest.toString(36)}`
   }
 

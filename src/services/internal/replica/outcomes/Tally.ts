@@ -53,6 +53,12 @@ export class Tally {
     return this.votes.filter((one) => !agree(one.digest, digest)).map(({ voter }) => voter)
   }
 
+  /** The largest number of votes for one other digest. */
+  oppositionTo(digest: number): number {
+    const others = this.votes.filter((one) => !agree(one.digest, digest))
+    return Math.max(0, ...others.map((one) => this.agreeing(one.digest).length))
+  }
+
   /** The members whose digests have the most votes, by name. */
   get leaders(): ReadonlyArray<string> {
     const most = Math.max(...this.votes.map(({ digest }) => this.agreeing(digest).length))

@@ -118,11 +118,14 @@ export class Voter {
     if (opponents.length === 0) return undefined
     const [names, token] = [opponents.join(", "), this.outcomes.tokenToChoose(first)]
     if (first.schema !== undefined) {
+      const ways = [
+        "start the members that are down",
+        this.outcomes.port.reject === undefined && "give all members one release whose migration is deterministic",
+        token !== undefined &&
+        `choose a member whose migration is right. To keep the state of this one, start it once with ${acceptance}=${token}`
+      ]
       return `the migration at log index ${first.index} has given this node another state than ${names}, and no ` +
-        "state has a majority yet. If that lasts, start the members that are down, or " +
-        (token === undefined
-          ? "give all members one release"
-          : `choose a member whose migration is right. To keep the state of this one, start it once with ${acceptance}=${token}`)
+        `state has a majority yet. If that lasts, ${ways.filter(Boolean).join(", or ")}`
     }
     return `this node decides the commands at log index ${first.index} in another way than ${names}, so a filter ` +
       "of the Schemas or `apply` has changed. No outcome has a majority yet. If that lasts, start the members " +
@@ -164,7 +167,7 @@ export class Voter {
     // a copy first waits for the members that have run the migration themselves, and never takes sides
     const abstains = isCopied && !isChosen && (isDisputed || oldest.waits === 0)
     const decidesAlone = isAlone && !isDisputed && this.hasHeardOthers(index)
-    const quorum = abstains ? undefined : winsTie || decidesAlone || isChosen ? 1 : electorate.quorum
+    const quorum = abstains ? undefined : winsTie || decidesAlone || isChosen ? 1 : this.quorumFor(first)
     // in a dispute, the votes of each side on later batches would only void those of the other
     const oldestOnes = outcomes.unrecorded.slice(0, isChosen || (isDisputed && !winsTie) ? 1 : maxOutcomesInEntry)
     const shared = decidesAlone
@@ -173,6 +176,9 @@ export class Voter {
       )
       : -1
     if (shared >= 0) oldestOnes.length = shared
+    // a ballot has one quorum, and a migration may need a larger one
+    const migration = oldestOnes.findIndex((one, i) => i > 0 && one.schema !== undefined)
+    if (migration >= 0 && outcomes.port.isOnSharedLog) oldestOnes.length = migration
     const ballot = fitting(oldestOnes, this.port.maxBytes - headBytes - 3 * voter.length)
     const batches = oldestOnes.slice(0, ballot.length)
     // a node of a shared log has applied its last vote when that is answered, whereas a follower may have to wait for it
@@ -182,6 +188,13 @@ export class Voter {
     if (isDue) {
       if (this.send(ballot, quorum)) batches.forEach((one) => this.proposed.add(one))
     } else if (isOverdue && !isStuck) this.send([], 1) // it shows that the log works, and that the others could have voted
+  }
+
+  /** A shared log forgets a node that stops. Its vote on a migration must still count, or each restart would let the other side win. */
+  private quorumFor({ digest, schema, tally }: Unrecorded): number | undefined {
+    const { quorum } = this.electorate
+    if (quorum === undefined || schema === undefined || !this.outcomes.port.isOnSharedLog) return quorum
+    return Math.max(quorum, tally.oppositionTo(digest) + 1)
   }
 
   /**
