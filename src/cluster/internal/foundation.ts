@@ -13,6 +13,7 @@ import { StorageFailed } from "../../storage/StorageError.js"
 import * as Durations from "../../time/Durations.js"
 import type { Operated } from "./admin/handlers.js"
 import { tolerateFullLog } from "./fullLog.js"
+import { inOneFolder } from "./oneFolder.js"
 import type { Database, Plan } from "./plan.js"
 import { Services } from "./Services.js"
 import { InvalidSettings } from "./settings.js"
@@ -98,14 +99,19 @@ const noStorage: Storage.StorageService = {
  * and would otherwise warn at each start.
  */
 const folderStorage = (store: Exclude<Plan["store"], Database>) =>
-  Effect.map(built(Storage.Storage, Storage.layerFile({ directory: store.data })), (files): Storage.StorageService => {
+  Effect.gen(function*() {
+    const files = yield* inOneFolder(
+      yield* built(Storage.Storage, Storage.layerFile({ directory: store.data })),
+      store.data
+    )
     let isNew = !hasStore(store.data)
     const warn = Effect.suspend(() => {
       if (!isNew) return Effect.void
       isNew = false
       return Effect.logWarning(`synod: ${creating(describeFolder(store.data), store._tag === "Raft" && store.joins)}`)
     })
-    return { ...files, open: (options) => Effect.zipLeft(files.open(options), warn) }
+    const open: Storage.StorageService["open"] = (options) => Effect.zipLeft(files.open(options), warn)
+    return { ...files, open }
   })
 
 export const foundationOf = (

@@ -23,7 +23,7 @@ import type { Frame, Journal } from "../../storage/Storage.js"
 import { Storage } from "../../storage/Storage.js"
 import type { AppendError, CheckpointError, OpenError } from "../../storage/StorageError.js"
 import * as Durations from "../../time/Durations.js"
-import { NodeHalted, type RecoveryFailed } from "../NodeError.js"
+import { NodeHalted, RecoveryFailed } from "../NodeError.js"
 import { CheckpointPlan } from "./CheckpointPlan.js"
 import { Driver } from "./Driver.js"
 import * as Fragments from "./Fragments.js"
@@ -79,6 +79,7 @@ export type NodeInput<P extends Vocabulary> = Deliver<P> | Question<P> | Durable
 export class Shared<P extends Vocabulary> {
   incarnation: Incarnation<P> | undefined
   isTerminated = false
+  journalId: number | undefined
   /** The number of lifetimes that have begun. */
   lives = 0
   /** The totals of the lifetimes that have ended. */
@@ -117,6 +118,11 @@ export const open = <P extends Vocabulary>(
       cluster: options.cluster,
       journal: options.channel
     })
+    if ((shared.journalId ??= journal.id) !== journal.id) {
+      const detail =
+        "its restart has found another journal than its own, so another program has moved or replaced the folder"
+      return yield* new RecoveryFailed({ node: options.node, detail, isHalted: true })
+    }
     if (options.onOpen !== undefined) yield* options.onOpen(journal)
     const durable = yield* recover(options, journal.recovered)
     const refusal = options.inspect?.(durable)

@@ -181,14 +181,16 @@ const isCheckpointError = (error: unknown): error is CheckpointError =>
 /** Makes relative paths absolute, so that a later `process.chdir` does not lead an open journal to another folder. */
 export const anchored = (options: FileOptions): FileOptions => {
   const { directory } = options
-  if (typeof directory === "string" && isAbsolute(directory)) return options
+  if (typeof directory === "string") return { ...options, directory: absolute(directory) }
   const base = process.cwd()
-  const whole = (path: string): string => {
-    if (path === "" || isAbsolute(path)) return path
-    // elsewhere, a ".." after a link leads to the parent of its target, which `resolve` does not know
-    return process.platform === "win32" || !path.includes("..") ? resolve(base, path) : `${base}/${path}`
-  }
-  return { ...options, directory: typeof directory === "string" ? whole(directory) : (node) => whole(directory(node)) }
+  return { ...options, directory: (node) => absolute(directory(node), base) }
+}
+
+export const absolute = (path: string, base?: string): string => {
+  if (path === "" || isAbsolute(path)) return path
+  const from = base ?? process.cwd()
+  // elsewhere, a ".." after a link leads to the parent of its target, which `resolve` does not know
+  return process.platform === "win32" || !path.includes("..") ? resolve(from, path) : `${from}/${path}`
 }
 
 /** Creates the service on any file system. Tests pass one that fails at the nth operation. */

@@ -20,6 +20,7 @@ import * as process from "node:process"
 import { StorageLocked } from "../StorageError.js"
 import { codeOf, type FileSystem, staleFile, writePromise } from "./FileSystem.js"
 import { beat, contentOf, hasHeartbeat, type Holder, holderOf } from "./LockHolder.js"
+import { replacedFolder } from "./pinnedFolder.js"
 
 /** The folders that journals of this thread have open. */
 const heldHere = new Set<string>()
@@ -151,7 +152,7 @@ const sweep = async (files: FileSystem, folder: string, own: string): Promise<vo
  * takes a few microseconds, and a commit at least 100.
  */
 const guarded = (files: FileSystem, path: string, content: Uint8Array): FileSystem => {
-  const lockInode = files.inodeOf?.(path)
+  const [lockInode, folderInode] = [files.inodeOf?.(path), files.inodeOf?.(dirname(path))]
   const lost = (): Error | null => {
     try {
       if (files.exists(path)) return null
@@ -165,8 +166,9 @@ const guarded = (files: FileSystem, path: string, content: Uint8Array): FileSyst
   }
   /** Another store may have been moved into the place of the folder, with a lock file of the same name. */
   const assertNotReplaced = async (): Promise<void> => {
-    if (Buffer.compare(await files.readFile(path), content) === 0) return // a copy of this folder
-    throw Object.assign(new Error(`another program has replaced the folder ${dirname(path)}`), { code: "ELOCKED" })
+    const isSameFolder = files.inodeOf?.(dirname(path)) === folderInode
+    // if copies have replaced only its files, the journal must still record what these lack
+    if (!isSameFolder || Buffer.compare(await files.readFile(path), content) !== 0) throw replacedFolder(dirname(path))
   }
   const whileHeld = <A>(change: () => Promise<A>): Promise<A> => {
     const error = lost()

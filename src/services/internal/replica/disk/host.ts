@@ -146,7 +146,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
       }
       this.root = `${folder}/${statesName}`
       this.node = node
-      const medium = this.medium = isReadOnly ? unchanging(mediumOf(journal, folder)) : mediumOf(journal, folder)
+      const writable = yield* mediumOf(journal, folder)
+      const medium = this.medium = isReadOnly ? unchanging(writable) : writable
       this.stamp = yield* this.files(() => medium.stampOf(folder, journal))
       const created = (yield* this.files(async () => medium.exists(this.root))) ? `${this.root}/0` : this.root
       this.found = yield* this.files(async () => {

@@ -4,7 +4,10 @@
  *
  * @internal
  */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import { nodeFileSystem, removeAll, setAside, syncDirectory } from "../../../../storage/internal/FileSystem.js"
+import { pinFolder, replacedFolder } from "../../../../storage/internal/pinnedFolder.js"
 import type { Journal } from "../../../../storage/Storage.js"
 import type { Device } from "./lmdb/device.js"
 import { type Stamp, stampOf } from "./stamp.js"
@@ -53,20 +56,15 @@ export const onMedium = (journal: Journal, folder: string, medium: Medium): Plac
   [key]: medium
 })
 
-/** Deletes and moves nothing after another program has put another folder, with its own states, in the place of this one. */
-const inFolder = (folder: string): Medium => {
-  const inode = nodeFileSystem.inodeOf?.(folder)
-  const whileOwn = <A>(change: () => Promise<A>): Promise<A> =>
-    (nodeFileSystem.inodeOf?.(folder) ?? inode) === inode
-      ? change()
-      : Promise.reject(
-        Object.assign(new Error(`another program has replaced the folder ${folder}`), { code: "ELOCKED" })
-      )
-  return {
+/** Changes nothing after another program has put another folder, with its own states, in the place of this one. */
+const inFolder = (folder: string): Effect.Effect<Medium, never, Scope.Scope> =>
+  Effect.map(pinFolder(folder), (isSame) => ({
     ...fileMedium,
-    removeAll: (path) => whileOwn(() => fileMedium.removeAll(path)),
-    setAside: (path, stem) => whileOwn(() => fileMedium.setAside(path, stem))
-  }
-}
+    // it precedes each opening of a state
+    mkdir: (path) => isSame() ? fileMedium.mkdir(path) : Promise.reject(replacedFolder(folder)),
+    removeAll: (path) => isSame() ? fileMedium.removeAll(path) : Promise.reject(replacedFolder(folder)),
+    setAside: (path, stem) => isSame() ? fileMedium.setAside(path, stem) : Promise.reject(replacedFolder(folder))
+  }))
 
-export const mediumOf = (journal: Placed, folder: string): Medium => journal[key] ?? inFolder(folder)
+export const mediumOf = (journal: Placed, folder: string): Effect.Effect<Medium, never, Scope.Scope> =>
+  journal[key] === undefined ? inFolder(folder) : Effect.succeed(journal[key])

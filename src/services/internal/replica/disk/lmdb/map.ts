@@ -264,7 +264,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
         yield bytes
         assertOpen()
       }
-      if (hasFile) await noteChecked(this.file)
+      if (hasFile && !this.isUnlinked()) await noteChecked(this.file)
     } catch (error) {
       if (this.isClosed) return
       throw hasFile && isLoss(error)

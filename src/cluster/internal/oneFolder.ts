@@ -1,0 +1,28 @@
+/**
+ * Keeps a node in the folder in which it has opened its first journal. It opens some journals again for each write. If
+ * the folder was moved meanwhile, that would begin a new store at its path, or write into the one that has taken its place.
+ */
+import * as Effect from "effect/Effect"
+import * as Scope from "effect/Scope"
+import { absolute } from "../../storage/internal/FileStorage.js"
+import { pinFolder, replacedFolder } from "../../storage/internal/pinnedFolder.js"
+import type { StorageService } from "../../storage/Storage.js"
+import { StorageFailed } from "../../storage/StorageError.js"
+
+export const inOneFolder = (storage: StorageService, path: string): Effect.Effect<StorageService, never, Scope.Scope> =>
+  Effect.map(Effect.scope, (scope) => {
+    const file = absolute(path)
+    let isSame: (() => boolean) | undefined
+    const pin = Effect.suspend(() =>
+      isSame === undefined ? Effect.map(Scope.extend(pinFolder(file), scope), (one) => isSame = one) : Effect.void
+    )
+    return {
+      ...storage,
+      open: (options) =>
+        Effect.suspend(() =>
+          isSame?.() === false
+            ? new StorageFailed({ operation: "the opening", file, code: "ELOCKED", cause: replacedFolder(file) })
+            : Effect.zipLeft(storage.open(options), pin)
+        )
+    }
+  })
