@@ -282,8 +282,9 @@ export interface Replica<S, C, R> {
     timeoutMillis?: number
   ) => void
   /**
-   * Executed commands in order, from revision `from` or from the next one on. A consumer that is too slow fails with
-   * `Compacted`.
+   * Executed commands in order, from revision `from` on. Without `from` it begins after the last one that this node has
+   * applied, so a node that is behind also reports earlier commands. A consumer that is too slow fails with `Compacted`. The
+   * stream ends without an error when the replica stops.
    */
   readonly watch: (options?: { readonly from?: number | undefined }) => Stream.Stream<Applied<C, R>, Compacted>
   /**

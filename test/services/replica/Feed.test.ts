@@ -101,7 +101,7 @@ describe("Feed", () => {
   it.effect("without a first revision it begins with the next event; it ends with the node", () =>
     Effect.gen(function*() {
       const feed = new Feed<string, string>(100)
-      feed.begin(41, { shown: () => undefined, served: 0 })
+      feed.begin(41)
       const watcher = yield* Effect.fork(take(feed, undefined, 9))
       yield* settled
       feed.push(batch(42, "z"))

@@ -29,8 +29,9 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     // after a long log and a clean stop, the others no longer have the first entries
     for (let i = 0; i < 150; i++) yield* nodes.at("a").propose(i < 50 ? "-".repeat(50_000) : "")
     for (const node of ["a", "b"]) yield* Effect.zipRight(nodes.restart(node, counter), Effect.sleep(2_000))
-    nodes.link.delay = (_, to) => to === "c" ? 10 : 0
+    nodes.link.delay = (_, to) => to === "c" ? Infinity : 0
     const early = yield* watch(yield* nodes.start("c", counter))
+    nodes.link.delay = () => 0
     yield* Effect.delay(nodes.at("c").read(() => 0), 5_000)
     const late = yield* watch(nodes.at("c"))
     yield* propose(nodes)
@@ -38,27 +39,15 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   })
 }
 
-const story = storyOn("a shared log")
-
-/** Restarts node a, whose stop takes a snapshot. It gets that snapshot 100 ms after its start. */
-const restart = (nodes) =>
-  Effect.gen(function*() {
+storyOn("a shared log")(
+  "a watch begins after the first snapshot of its node, and an earlier one fails",
+  function*(nodes) {
     yield* Effect.all([nodes.startAll(() => counter), nodes.stop("a")])
     nodes.loads.millis = 100
-    return yield* nodes.start("a", counter)
-  })
-
-story("a watch begins after the snapshot from which its node starts", function*(nodes) {
-  const early = yield* watch(yield* restart(nodes))
-  expect(yield* nodes.at("a").read((count) => count)).toBe(3)
-  const late = yield* watch(nodes.at("a"))
-  yield* propose(nodes)
-  expect({ early, late }).toEqual({ early: [4], late: [4] })
-})
-
-story("a watch fails if a read has shown the state before that snapshot", function*(nodes) {
-  const seen = yield* watch(yield* restart(nodes))
-  expect(yield* nodes.at("a").read((count) => count, { level: "stale" })).toBe(0)
-  yield* Effect.delay(propose(nodes), 1_000)
-  expect(seen).toEqual(["Compacted"])
-})
+    const early = yield* watch(yield* nodes.start("a", counter))
+    expect(yield* nodes.at("a").read((count) => count)).toBe(3)
+    const late = yield* watch(nodes.at("a"))
+    yield* propose(nodes)
+    expect({ early, late }).toEqual({ early: ["Compacted"], late: [4] })
+  }
+)

@@ -113,8 +113,6 @@ export interface Algorithm<P extends Vocabulary> {
   readonly waiting?: (state: P["state"]) => Waiting | undefined
   /** Whether the node started blank, and is not known to have the state of the others yet. */
   readonly lacksState?: (state: P["state"]) => boolean
-  /** Set if a node keeps no data, and loads its first state only after its start. Returns whether it has done that. */
-  readonly isLoaded?: (state: P["state"]) => boolean
   /** Set if a follower forwards requests to its leader, over the link that also carries its reads. */
   readonly isForwarding?: true
   /** Set if it can change its members and transfer the leadership. */

@@ -136,7 +136,7 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
       level?: Parameters<Replica<S, C, R>["unsafeRead"]>[2],
       timeoutMillis?: number
     ) => client.reads.read(f, onDone, level, timeoutMillis),
-    watch: (options) => feed.watch(options?.from),
+    watch: (options) => feed.watch(options?.from, () => client.reads.shown()?.machine.revision ?? 0),
     unsafeWatch: (from, onApplied, onEnd) => feed.listen(from, onApplied, onEnd),
     changeMembership: (changes, options) =>
       Effect.gen(function*() {

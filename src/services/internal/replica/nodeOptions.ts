@@ -65,7 +65,6 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   const hosted = withOrigin({ ...algorithm, protocol: controlled }, settings)
   const { codecs } = hosted
   const hasPages = images !== undefined && images.threshold < Infinity
-  let isLoading = algorithm.isLoaded !== undefined
   return {
     ...hosted,
     protocol: founding?.protocol(hosted.protocol) ?? hosted.protocol,
@@ -115,7 +114,6 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       const { recording } = parts.client
       if (!isApplied(event)) {
         if (isInstalled(event)) recording?.installed(event.index)
-        if (isInstalled(event) && isLoading) feed.loaded()
         const replaced = algorithm.replacedAt?.(event)
         if (replaced !== undefined) recording?.replaced(replaced)
         keeper.heard(event)
@@ -132,10 +130,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       } else if (recording === undefined) divergence?.applied(event.index, event.result)
       else recording.recorder.hold(event.index, () => divergence?.applied(event.index, event.result))
     },
-    onBatch: (state) => {
-      isLoading &&= algorithm.isLoaded?.(state) === false
-      parts.onBatch(state)
-    },
+    onBatch: parts.onBatch,
     onLifeEnd: parts.onIncarnationEnd,
     seed: settings.seed,
     hasRandomIds: true,

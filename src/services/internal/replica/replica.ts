@@ -154,7 +154,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     )
     host.runs(node, now())
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
-    feed.begin((client.started() ?? node.unsafeState())?.machine.revision ?? 0, client.reads)
+    feed.begin((client.started() ?? node.unsafeState())?.machine.revision ?? 0)
     yield* warnOfStart(settings, machine, algorithm, status(), statusLog)
     const stop = Effect.sync(() => stopServing({ changes, client, feed, statusSource }))
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, gate, client), stop))

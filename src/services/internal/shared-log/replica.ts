@@ -64,7 +64,6 @@ export const sharedLog = <S, C, R>(
       durable: lives
     },
     layout: written,
-    isLoaded: ({ isLoaded }) => isLoaded,
     isBehind: ({ appends, applied, known }) => known > applied || appends.length > 0,
     leadership: (state) => leadershipOf(state),
     progress: ({ known }) => ({

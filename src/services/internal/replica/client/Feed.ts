@@ -29,12 +29,6 @@ interface Kept<C, R> extends Executed<C, R> {
   readonly last: number
 }
 
-/** What the readers of the node have got. */
-interface Readers {
-  readonly shown: () => { readonly machine: { readonly revision: number } } | undefined
-  readonly served: number
-}
-
 /** @internal */
 export class Feed<C, R> {
   private batches: Array<Kept<C, R>> = []
@@ -45,10 +39,6 @@ export class Feed<C, R> {
   private waiting = new Set<() => void>()
 
   private bytes = 0
-
-  private readers: Readers = { shown: () => undefined, served: 0 }
-  /** The snapshot from which the node has started after `begin`: the reads before it, and its revision once that is known. */
-  private start: { readonly served: number; revision?: number } | undefined
 
   private copyOfCommand: (command: C) => C = identity
   private copyOfResult: (result: R) => R = identity
@@ -64,35 +54,28 @@ export class Feed<C, R> {
   }
 
   /** The state of a node that has not reported any command yet. */
-  begin(revision: number, readers: Readers): void {
-    this.readers = readers
+  begin(revision: number): void {
     if (this.batches.length === 0 && revision > this.last) this.floor = this.last = revision
-  }
-
-  /** The node has loaded the snapshot from which it starts. A watch without a revision begins after that. */
-  loaded(): void {
-    this.start = { served: this.readers.served }
   }
 
   /** No command has the revisions up to this one. A watcher that waits for one of them fails. */
   skip(revision: number): void {
     if (revision <= this.last) return
-    this.jump(revision)
-    this.wake()
-  }
-
-  private jump(revision: number): void {
-    if (this.start !== undefined) this.start.revision ??= revision
     this.batches = []
     this.bytes = 0
     this.floor = this.last = revision
+    this.wake()
   }
 
   push({ command, index, result }: Executed<C, R>): void {
     const first = result.revision
     const last = first + result.executed - 1
     if (last <= this.last || last < first) return // a restarted node executes again what it executed before
-    if (first !== this.last + 1 || this.last === 0) this.jump(first - 1)
+    if (first !== this.last + 1) {
+      this.batches = []
+      this.bytes = 0
+      this.floor = first - 1
+    }
     this.batches.push({ index, command, result, first, last })
     this.last = last
     this.bytes += command.bytes.length
@@ -127,15 +110,14 @@ export class Feed<C, R> {
     this.wake()
   }
 
-  /** All commands from revision `from` on, without gaps or repetitions. The stream ends with the node. */
-  watch(from: number | undefined): Stream.Stream<Applied<C, R>, Compacted> {
+  /**
+   * All commands from revision `from` on, without gaps or repetitions. The stream ends with the node. `shown` returns the
+   * revision that readers get. It is ahead after an installed snapshot, which reaches the feed only with the next command.
+   */
+  watch(from: number | undefined, shown = () => 0): Stream.Stream<Applied<C, R>, Compacted> {
     return Stream.suspend(() => {
-      const { served } = this.readers
-      // an installed snapshot moves the state, and reaches the feed only with the next command
-      let next = from ?? Math.max(this.last, this.readers.shown()?.machine.revision ?? 0) + 1
+      let next = from ?? Math.max(this.last, shown()) + 1
       const pull: Effect.Effect<Chunk.Chunk<Applied<C, R>>, Option.Option<Compacted>> = Effect.suspend(() => {
-        // a reader that has got the empty state would miss the commands of the snapshot without notice
-        if (from === undefined && next === 1 && this.start?.served === served) next += this.start.revision ?? 0
         if (next <= this.floor) return Effect.fail(Option.some(new Compacted({ wanted: next, floor: this.floor })))
         if (next <= this.last) {
           const some = this.slice(next)

@@ -57,8 +57,6 @@ export const briefly = (options?: ReadOptions): BriefOptions => ({ ...options, i
 export class Reads<S, C, R> {
   /** The highest index that this node's commands and reads saw. */
   seen = 0
-  /** The number of times that readers have got a state. */
-  served = 0
   private forming: Array<Reader<S>> = []
   private groups: ReadonlyArray<Group<S>> = []
   /** Sequential reads that wait until the local state is recent enough. */
@@ -153,7 +151,6 @@ export class Reads<S, C, R> {
     if (state === undefined) return this.postpone(readers, this.seen)
     const { applied, machine } = state
     this.saw(applied)
-    this.served++
     if (!readers.every(({ isBrief }) => isBrief)) this.port.keep?.()
     for (const [i, reader] of readers.entries()) {
       let outcome: Exit.Exit<unknown>
