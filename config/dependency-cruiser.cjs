@@ -195,7 +195,7 @@ const shared = {
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
     "durable/internal/stores/",
-    "cluster/internal/(storeFolder|unfinishedRestore|fullLog)",
+    "cluster/internal/(storeFolder|oneFolder|unfinishedRestore|fullLog)",
     "cli/internal/admin/",
     "lab/testing/internal/Globals"
   ],
