@@ -213,7 +213,7 @@ export const bugs = [
   {
     name: "restart-overtakes-a-close",
     file: "src/node/ProtocolNode.ts",
-    at: "«inTurn(open(shared, self, seed))»",
+    at: "«lifetimes.begin(open(shared, self, seed))»",
     bug: "open(shared, self, seed)",
     needs: ["state: disk", "crash", "slow disk"]
   },
