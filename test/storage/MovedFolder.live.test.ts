@@ -4,6 +4,7 @@ import { Context, Effect, Layer, Option } from "effect"
 import * as fs from "node:fs"
 import { ActorSystem, KeyValue, Network, ProtocolNode, Raft, Storage } from "synod"
 import { ClusterNode } from "synod/cluster"
+import { inOneFolder } from "synod/cluster/internal/oneFolder"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import { mediumOf } from "synod/services/internal/replica/disk/medium"
 import { haltOf } from "synod/services/internal/replica/status/obstacle"
@@ -88,6 +89,18 @@ it.scopedLive.each(["gone", "another"])(
       expect(fs.existsSync(data) && fs.readdirSync(data)).toEqual(kind === "another" && [])
     }))
 )
+
+it.scopedLive("nor does it use a journal during whose opening the folder was replaced", () =>
+  Effect.gen(function*() {
+    const data = `${yield* temporary}/data`
+    const files = Context.get(yield* Layer.build(Storage.layerFile({ directory: data })), Storage.Storage)
+    const move = Effect.sync(() => fs.renameSync(data, `${data}-old`))
+    const open = (whose) => Effect.zipRight(whose.journal === "later" ? move : Effect.void, files.open(whose))
+    const storage = yield* inOneFolder({ ...files, open }, data)
+    yield* Effect.scoped(storage.open({ node: "a", cluster: "test", journal: "first" }))
+    const { message } = yield* Effect.flip(storage.open({ node: "a", cluster: "test", journal: "later" }))
+    expect(message).toContain("has moved, deleted or replaced the folder")
+  }))
 
 it.scopedLive("a node that restarts after a crash does not go on with an empty journal", () =>
   quiet(Effect.gen(function*() {

@@ -16,13 +16,13 @@ export const inOneFolder = (storage: StorageService, path: string): Effect.Effec
     const pin = Effect.suspend(() =>
       isSame === undefined ? Effect.map(Scope.extend(pinFolder(file), scope), (one) => isSame = one) : Effect.void
     )
-    return {
-      ...storage,
-      open: (options) =>
-        Effect.suspend(() =>
-          isSame?.() === false
-            ? new StorageFailed({ operation: "the opening", file, code: "ELOCKED", cause: replacedFolder(file) })
-            : Effect.zipLeft(storage.open(options), pin)
-        )
-    }
+    const check = Effect.suspend(() =>
+      isSame?.() === false
+        ? new StorageFailed({ operation: "the opening", file, code: "ELOCKED", cause: replacedFolder(file) })
+        : Effect.void
+    )
+    // the folder may also be replaced during the opening. After that, the lock of the journal notices it
+    const open: StorageService["open"] = (options) =>
+      check.pipe(Effect.zipRight(storage.open(options)), Effect.zipLeft(check), Effect.zipLeft(pin))
+    return { ...storage, open }
   })
