@@ -9,6 +9,7 @@ import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import { mediumOf } from "synod/services/internal/replica/disk/medium"
 import { haltOf } from "synod/services/internal/replica/status/obstacle"
 import { anchored } from "synod/storage/internal/FileStorage"
+import { nodeFileSystem } from "synod/storage/internal/FileSystem"
 import { sumOptions } from "../node/sum.js"
 import { quiet } from "../services/support.js"
 import { temporary } from "./support.js"
@@ -27,6 +28,9 @@ const valueIn = (directory: string) => Effect.map(withStore(directory, KeyValue.
 const filesIn = (folder: string) =>
   fs.readdirSync(folder, { recursive: true }).toSorted().map((name) => [name, fs.statSync(`${folder}/${name}`).mtimeMs])
 
+/** A read waits for the first segment. A swap during its creation would leave a temporary file in the other store. */
+const started = KeyValue.get("key")
+
 const ways = {
   "is moved into its place": (root: string) => {
     fs.renameSync(`${root}/first`, `${root}/away`)
@@ -43,7 +47,7 @@ const ways = {
 }
 
 for (const [way, replace] of Object.entries(ways)) {
-  for (const [what, before] of [["is still empty", Effect.void], ["has data", KeyValue.put("key", "first")]]) {
+  for (const [what, before] of [["is still empty", started], ["has data", KeyValue.put("key", "first")]]) {
     it.scopedLive(`the stop of a store that ${what} leaves another one whole, which ${way}`, () =>
       quiet(Effect.gen(function*() {
         const root = yield* temporary
@@ -90,17 +94,25 @@ it.scopedLive.each(["gone", "another"])(
     }))
 )
 
-it.scopedLive("nor does it use a journal during whose opening the folder was replaced", () =>
-  Effect.gen(function*() {
-    const data = `${yield* temporary}/data`
-    const files = Context.get(yield* Layer.build(Storage.layerFile({ directory: data })), Storage.Storage)
-    const move = Effect.sync(() => fs.renameSync(data, `${data}-old`))
-    const open = (whose) => Effect.zipRight(whose.journal === "later" ? move : Effect.void, files.open(whose))
-    const storage = yield* inOneFolder({ ...files, open }, data)
-    yield* Effect.scoped(storage.open({ node: "a", cluster: "test", journal: "first" }))
-    const { message } = yield* Effect.flip(storage.open({ node: "a", cluster: "test", journal: "later" }))
-    expect(message).toContain("has moved, deleted or replaced the folder")
-  }))
+it.scopedLive.each(["gone", "another"])(
+  "nor does it use one during whose opening its folder becomes %s",
+  (kind) =>
+    Effect.gen(function*() {
+      const data = `${yield* temporary}/data`
+      const exists = (path: string) => {
+        if (path.endsWith("later") && !fs.existsSync(`${data}-old`)) {
+          fs.renameSync(data, `${data}-old`)
+          if (kind === "another") fs.mkdirSync(data)
+        }
+        return nodeFileSystem.exists(path)
+      }
+      const storage = yield* inOneFolder(data, { ...nodeFileSystem, exists })
+      yield* Effect.scoped(storage.open({ node: "a", cluster: "test", journal: "first" }))
+      const { message } = yield* Effect.flip(storage.open({ node: "a", cluster: "test", journal: "later" }))
+      expect(message).toContain(kind === "gone" ? "ENOENT" : "has moved, deleted or replaced the folder")
+      expect(fs.existsSync(data)).toBe(kind === "another")
+    })
+)
 
 it.scopedLive("a node that restarts after a crash does not go on with an empty journal", () =>
   quiet(Effect.gen(function*() {

@@ -8,7 +8,7 @@ import * as Stream from "effect/Stream"
 import { join } from "node:path"
 import * as Network from "../../network/Network.js"
 import type { ConsensusService } from "../../services/ReplicatedStateMachine.js"
-import * as Storage from "../../storage/Storage.js"
+import type * as Storage from "../../storage/Storage.js"
 import { StorageFailed } from "../../storage/StorageError.js"
 import * as Durations from "../../time/Durations.js"
 import type { Operated } from "./admin/handlers.js"
@@ -100,10 +100,7 @@ const noStorage: Storage.StorageService = {
  */
 const folderStorage = (store: Exclude<Plan["store"], Database>) =>
   Effect.gen(function*() {
-    const files = yield* inOneFolder(
-      yield* built(Storage.Storage, Storage.layerFile({ directory: store.data })),
-      store.data
-    )
+    const files = yield* inOneFolder(store.data)
     let isNew = !hasStore(store.data)
     const warn = Effect.suspend(() => {
       if (!isNew) return Effect.void

@@ -4,15 +4,29 @@
  */
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
-import { absolute } from "../../storage/internal/FileStorage.js"
+import * as fsp from "node:fs/promises"
+import { dirname } from "node:path"
+import { absolute, makeFile } from "../../storage/internal/FileStorage.js"
+import { codeOf, type FileSystem, nodeFileSystem, syncDirectory } from "../../storage/internal/FileSystem.js"
 import { pinFolder, replacedFolder } from "../../storage/internal/pinnedFolder.js"
 import type { StorageService } from "../../storage/Storage.js"
 import { StorageFailed } from "../../storage/StorageError.js"
 
-export const inOneFolder = (storage: StorageService, path: string): Effect.Effect<StorageService, never, Scope.Scope> =>
+/** Creates no parent, so it fails if the folder of the node is gone. No earlier check could rule that out. */
+const createInside = async (disk: FileSystem, folder: string): Promise<void> => {
+  if (disk.exists(folder)) return
+  await fsp.mkdir(folder).catch((error: unknown) => codeOf(error) === "EEXIST" ? undefined : Promise.reject(error))
+  await syncDirectory(disk, dirname(folder))
+}
+
+/** The storage of `Storage.layerFile` in this folder. */
+export const inOneFolder = (path: string, disk = nodeFileSystem): Effect.Effect<StorageService, never, Scope.Scope> =>
   Effect.map(Effect.scope, (scope) => {
     const file = absolute(path)
     let isSame: (() => boolean) | undefined
+    const mkdir = async (folder: string): Promise<void> =>
+      isSame === undefined ? disk.mkdir(folder) : folder === file ? undefined : createInside(disk, folder)
+    const storage = makeFile({ directory: file }, { ...disk, mkdir })
     const pin = Effect.suspend(() =>
       isSame === undefined ? Effect.map(Scope.extend(pinFolder(file), scope), (one) => isSame = one) : Effect.void
     )
