@@ -4,7 +4,7 @@
 // package.json runs it as `prepack`, and as `preprepare` for an install from git. npm would warn each user of the
 // tarball about a script `prepare`.
 // usage: node scripts/build.mjs
-// Other scripts call `ensureBuilt`, which builds only if src is newer than dist.
+// Other scripts call `ensureBuilt`, which builds only if src is newer than the result.
 import { spawnSync } from "node:child_process"
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
 import { writeFileSync, writeSync } from "node:fs"
@@ -15,8 +15,21 @@ import { showProgress } from "./progress.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const path = (...parts) => join(root, ...parts)
-const main = path("dist", "cli", "main.js")
-const stamp = path("build", "dist.stamp")
+
+/** What can be built. `home` gets the folder dist, which a script of scripts/package writes. */
+const target = (name, home, script) => ({
+  name,
+  dist: join(home, "dist"),
+  main: join(home, "dist", "cli", "main.js"),
+  stamp: path("build", `${script}.stamp`),
+  script: path("scripts", "package", `${script}.mjs`)
+})
+
+export const wholePackage = target("package", root, "dist")
+
+/** The command line without the library and its types. It has its own folder, so that dist is always complete. */
+export const commandOnly = target("command", path("build", "command"), "command")
+
 const lock = path("build", "dist.lock")
 const scripts = readdirSync(path("scripts", "package")).map((name) => `scripts/package/${name}`)
 const inputs = [
@@ -33,8 +46,8 @@ const newestInput = () => {
   return Math.max(...[path("src"), ...below, ...inputs.map((name) => path(name))].map((file) => statSync(file).mtimeMs))
 }
 
-/** Whether dist was built from the present source. */
-export const isCurrent = () =>
+/** Whether a target was built from the present source. */
+export const isCurrent = ({ main, stamp } = wholePackage) =>
   existsSync(main) && existsSync(stamp) && Number(readFileSync(stamp, "utf8")) >= newestInput()
 
 const isAlive = (pid) => {
@@ -71,17 +84,15 @@ const exclusively = (body) => {
   }
 }
 
-const compile = () => {
+const compile = ({ dist, script, stamp }) => {
   if (!existsSync(path("node_modules", "esbuild"))) {
     console.error("the build needs the development dependencies: run npm ci --ignore-scripts first")
     return false
   }
   const newest = newestInput()
-  rmSync(path("dist"), { recursive: true, force: true })
+  rmSync(dist, { recursive: true, force: true })
   rmSync(stamp, { force: true })
-  const { error, status } = spawnSync(process.execPath, [path("scripts", "package", "dist.mjs")], {
-    stdio: ["ignore", 2, 2]
-  })
+  const { error, status } = spawnSync(process.execPath, [script], { stdio: ["ignore", 2, 2] })
   if (error) throw error
   if (status !== 0) return false
   writeFileSync(stamp, String(newest))
@@ -89,9 +100,9 @@ const compile = () => {
 }
 
 /** Runs `body` with the lock file, and says so while it waits for the lock or works. */
-const build = (body) => {
-  console.error("synod: building the package")
-  const stop = showProgress("synod: still building the package")
+const build = ({ name }, body) => {
+  console.error(`synod: building the ${name}`)
+  const stop = showProgress(`synod: still building the ${name}`)
   try {
     return exclusively(body)
   } finally {
@@ -99,7 +110,10 @@ const build = (body) => {
   }
 }
 
-/** Builds if src is newer than dist. Returns false if there were errors, which the compiler has printed. */
-export const ensureBuilt = () => isCurrent() || build(() => isCurrent() || compile())
+/** Builds if src is newer than the target. Returns false if there were errors, which the compiler has printed. */
+export const ensureBuilt = (wanted = wholePackage) =>
+  isCurrent(wanted) || build(wanted, () => isCurrent(wanted) || compile(wanted))
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) process.exitCode = build(compile) ? 0 : 1
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  process.exitCode = build(wholePackage, () => compile(wholePackage)) ? 0 : 1
+}

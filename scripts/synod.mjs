@@ -1,19 +1,21 @@
-// `npm run synod -- ARGUMENTS` runs the command line of this checkout. It builds first if src is newer than dist.
+// `npm run synod -- ARGUMENTS` runs the command line of this checkout. It builds first if src has changed.
 // The command runs in this process, so that it receives signals and sets the exit status itself.
 import { existsSync } from "node:fs"
 import process from "node:process"
-import { fileURLToPath } from "node:url"
-import { ensureBuilt } from "./build.mjs"
+import { pathToFileURL } from "node:url"
+import { commandOnly, ensureBuilt, isCurrent, wholePackage } from "./build.mjs"
 
-const main = new URL("../dist/cli/main.js", import.meta.url)
+// Other commands, and the shop, may load programs that import the library.
+const needsLibrary = process.argv[2] !== "demo" || process.argv.includes("shop")
+const target = needsLibrary || isCurrent(wholePackage) ? wholePackage : commandOnly
 
-if (!ensureBuilt()) {
+if (!ensureBuilt(target)) {
   console.error("synod: the build failed, see above")
   process.exitCode = 2
-} else if (!existsSync(main)) {
-  console.error("synod: the build has no dist/cli/main.js")
+} else if (!existsSync(target.main)) {
+  console.error(`synod: the build has no ${target.main}`)
   process.exitCode = 2
 } else {
-  process.argv[1] = fileURLToPath(main)
-  await import(main.href)
+  process.argv[1] = target.main
+  await import(pathToFileURL(target.main).href)
 }

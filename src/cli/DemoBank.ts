@@ -11,8 +11,8 @@ import { printJson, printLine } from "./Output.js"
 const options = {
   bank: Options.argument("bank").pipe(Options.withDescription("the word bank")),
   accounts: integer("accounts", { min: 1, max: 100_000 }).pipe(
-    Options.withDefault(undefined),
-    Options.withDescription("number of accounts; defaults to 10,000, and to 500 with --inspect")
+    Options.withDefault(500),
+    Options.withDescription("number of accounts; defaults to 500")
   ),
   seed: integer("seed", { min: 0, max: Number.MAX_SAFE_INTEGER }).pipe(
     Options.withDefault(1),
@@ -68,5 +68,5 @@ export const demoBank = Command.make(
   "Run a bank of durable actors on three processes, kill one, pause another, and audit each account",
   options,
   ({ accounts, inspect, json, seed }) =>
-    perform(inspect ? serve(accounts ?? 500, seed, json) : inTime(audit(accounts ?? 10_000, seed, json)), inspect)
+    perform(inspect ? serve(accounts, seed, json) : inTime(audit(accounts, seed, json)), inspect)
 )
