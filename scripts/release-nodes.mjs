@@ -1,4 +1,5 @@
-// Packs `ActorNode` of a released version: stores that it has written, and its code for the test of a rolling upgrade.
+// Packs `ClusterNode` and `ActorNode` of a released version: stores that they have written, and their code for the tests of
+// a rolling upgrade.
 // usage: node scripts/release-nodes.mjs COMMIT    the source of this checkout must be that of COMMIT. It needs PostgreSQL.
 // It writes formats.json.br and durable.mjs.br, which contains no dependency, to test/released/COMMIT.
 import { buildSync } from "esbuild"
@@ -34,21 +35,33 @@ const pack = (name, bytes) => {
   console.log(`${name}: ${packed.length} bytes`)
 }
 
+const zeros = Buffer.alloc(4_096)
+
+/** A segment of a journal ends with megabytes of zeros. */
+const withoutZeros = (bytes) => {
+  let end = bytes.length
+  while (end >= zeros.length && zeros.equals(bytes.subarray(end - zeros.length, end))) end -= zeros.length
+  while (bytes[end - 1] === 0) end--
+  return bytes.subarray(0, end)
+}
+
 await bundle(application, "writer.mjs", ["writeNodes"])
 await node(["writer.mjs"], application, 300_000)
 const data = join(application, "data")
 const files = readdirSync(data, { recursive: true }).filter((name) => statSync(join(data, name)).isFile()).sort()
 const contents = files.map((name) => {
-  // a segment of a journal ends with megabytes of zeros
   const bytes = readFileSync(join(data, name))
-  const start = bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 1)
+  const start = withoutZeros(bytes)
   return [name, { start: start.toString("base64"), length: bytes.length }]
 })
 pack("formats.json.br", JSON.stringify(Object.fromEntries(contents)))
 
 const { outputFiles: [code] } = buildSync({
   stdin: {
-    contents: `export { Actor, ActorNode, DurableActor, DurableActors } from "./durable.js"`,
+    contents: `
+      export { Actor, ActorNode, ClusterNode, DistributedLock, DurableActor, DurableActors } from "./cluster.js"
+      export { KeyValue, ReplicatedStateMachine, TransactionalStore, TwoPhaseCommit } from "./cluster.js"
+      export * as ActorWorkflows from "./durable/ActorWorkflows.js"`,
     resolveDir: join(distOf(application), "modules")
   },
   bundle: true,

@@ -48,7 +48,7 @@ const commands = async () => {
   ok(missing.length === 0, `missing: ${missing.join(", ")}`)
 }
 
-const data = () => openData(application, ["schemas", "machines", "cluster", "actors", "nodes", "server"])
+const data = () => openData(application, ["schemas", "machines", "cluster", "actors", "nodes", "services", "server"])
 
 const compilerOptions = {
   target: "ES2022",

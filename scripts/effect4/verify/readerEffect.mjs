@@ -2,11 +2,14 @@
 // functions of Effect 4, as docs/reference/effect-4.md lists them.
 export * from "effect"
 
-const { Duration, Effect: E, References, Schema: S } = await import("effect")
+const { Context: C, Duration, Effect: E, Layer: L, References, Schema: S } = await import("effect")
 
+export const Context = { ...C, GenericTag: C.Service }
 export const Effect = { ...E, zipRight: E.andThen, zipLeft: E.tap }
-export const LogLevel = { Error: "Error" }
+export const Layer = { ...L, scoped: L.effect, unwrapEffect: L.unwrap }
+export const LogLevel = { Error: "Error", None: "None" }
 export const Logger = {
+  minimumLogLevel: (level) => L.succeed(References.MinimumLogLevel, level),
   withMinimumLogLevel: (effect, level) => E.provideService(effect, References.MinimumLogLevel, level)
 }
 

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { openData } from "../../released/openData.mjs"
 
 /** What an application embeds. The other readers belong to the command and to Effect Cluster. */
-const readers = ["schemas", "machines", "actors"]
+const readers = ["schemas", "machines", "actors", "services"]
 
 export const releasedData = (application) => {
   // The readers get their Effect from this file. Synod gets the plain one of the application.

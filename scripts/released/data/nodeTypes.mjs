@@ -1,12 +1,12 @@
-// The application whose data scripts/release-nodes.mjs writes, and nodes.mjs opens. Its argument is the module
+// The application whose data nodes.mjs opens, and which serviceTypes.mjs extends. Its argument is the module
 // `synod/durable`, so the same program runs on a released version and on this one.
 import { Effect, Layer, Logger, LogLevel, ManagedRuntime, Schema } from "effect"
 
 /**
  * `onCharge` replaces the job, and with `isBroken` a handler crashes. The writer uses both to leave unfinished work in
- * the store.
+ * the store. `layerOf` makes the layer of a node from the types and the settings.
  */
-export const applicationOf = ({ Actor, ActorNode, DurableActor }, { isBroken = false, onCharge } = {}) => {
+export const applicationOf = ({ Actor, ActorNode, DurableActor }, { isBroken = false, layerOf, onCharge } = {}) => {
   class Book extends Actor.Message("Book", { cents: Schema.Int }) {}
   class Entries extends Actor.Request("Entries", { success: Schema.Array(Schema.Int) }) {}
   const Ledger = DurableActor.make("Ledger", {
@@ -64,7 +64,8 @@ export const applicationOf = ({ Actor, ActorNode, DurableActor }, { isBroken = f
   const start = (settings) => {
     const runtime = ManagedRuntime.make(
       Layer.provideMerge(
-        ActorNode.layer([Order, Ledger], { timeout: "90 seconds", ...settings }),
+        layerOf?.([Order, Ledger], settings) ??
+          ActorNode.layer([Order, Ledger], { timeout: "90 seconds", ...settings }),
         Logger.minimumLogLevel(LogLevel.None)
       )
     )

@@ -1,51 +1,124 @@
-// Writes the data that nodes.mjs opens into the folder `data`. scripts/release-nodes.mjs runs it.
+// Writes the data that services.mjs opens into the folder `data`. scripts/release-nodes.mjs runs it.
+import * as Workflows from "@effect/workflow"
 import { Effect, Redacted, Stream } from "effect"
+import { deepStrictEqual } from "node:assert"
 import { execFileSync } from "node:child_process"
 import { cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
-import * as Synod from "synod/durable"
+import process from "node:process"
+import * as Synod from "synod/cluster"
+import { ActorArchive } from "synod/durable"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
-import { applicationOf, members, named, orders } from "./nodeTypes.mjs"
-import { peersOf } from "./support.mjs"
+import { members, named, orders } from "./nodeTypes.mjs"
+import { applicationOf } from "./serviceTypes.mjs"
+import { peersOf, plain } from "./support.mjs"
 
-const { DurableActors } = Synod
+const { DistributedLock, DurableActors, KeyValue } = Synod
 
 /* oxlint-disable no-restricted-properties -- in 2020, a reminder of the next day is overdue for every reader */
 const [now, offset] = [Date.now, Date.UTC(2020, 0, 1) - Date.now()]
 Date.now = () => now() + offset
 
-/** Fills a store through nodes with these settings, and calls `whileRunning` at the end. Returns the keys of the jobs. */
+// a dead letter keeps its stack, which would name the folders of this machine
+Error.stackTraceLimit = 0
+
+const until = (isTrue) => Effect.repeat(Effect.delay(isTrue, 100), { until: (answer) => answer })
+
+/** Fills a store through nodes with these settings, and calls `whileRunning` at the end. Returns what a reader must find. */
 const fill = async (settings, whileRunning = () => {}) => {
-  const jobKeys = {}
-  const onCharge = (order, key) => Effect.zipRight(Effect.sync(() => jobKeys[order] = key), Effect.never)
-  const { add, fragile, ledger, place, start } = applicationOf(Synod, { isBroken: true, onCharge })
-  for (const [round, [id, amounts]] of Object.entries(orders).entries()) {
-    const nodes = settings.map(start)
-    await Promise.all(nodes.map(({ run }) => run(DurableActors.ready)))
+  const recorded = { jobKeys: {} }
+  const hasCommit = settings[0].postgresUrl === undefined
+  const onCharge = (order, key) => Effect.zipRight(Effect.sync(() => recorded.jobKeys[order] = key), Effect.never)
+  const [traps, sprung] = [new Set(), new Set()]
+  const hang = (place) => Effect.suspend(() => traps.has(place) ? (sprung.add(place), Effect.never) : Effect.void)
+  const { add, bill, change, fragile, ledger, move, note, pay, payOut, place, start, token } = applicationOf(
+    { ...Workflows, ...Synod, ActorWorkflows },
+    { author: "writer", hang, isBroken: true, onCharge }
+  )
+
+  function* writeOrder(id, round) {
+    // the sends to a paused actor stay in the store
+    yield* DurableActors.pause(yield* ledger)
+    for (const cents of orders[id]) yield* add(id, cents, `line ${cents}`)
+    yield* place(id)
+    yield* fragile(id)
+    yield* until(Effect.map(Stream.runCount(DurableActors.deadLetters), (n) => n > round && id in recorded.jobKeys))
+  }
+
+  function* writeServices(id) {
+    yield* move(`${id} ann`, `${id} bob`, 30, id)
+    yield* Effect.flip(move(`${id} ann`, `${id} bob`, 71, `${id} too much`))
+    yield* pay(`${id} cid`, `${id} bob`)
+    yield* until(Effect.map(change(`${id} cid`, 0), (balance) => balance > 1_000))
+    yield* payOut(id)
+
+    const store = yield* KeyValue.KeyValue
+    for (const value of ["first", `second \u00e9\u{1F600}`]) yield* store.put(`${id}/changed`, value)
+    yield* Effect.zipRight(store.put(`${id}/deleted`, ""), store.delete(`${id}/deleted`))
+    const { lease } = yield* store.leases.grant("1 hour")
+    yield* store.transact({ success: [{ _tag: "Put", key: `${id}/leased`, value: "", lease }] })
+    recorded.entries = plain((yield* store.list("")).entries)
+    yield* note(id)
+    yield* token("report")
+    if (hasCommit) deepStrictEqual((yield* bill(id, 10))._tag, "Committed")
+  }
+
+  /** Starts some work, and returns when it hangs at a place. */
+  const leaveAt = (trap, work) =>
+    Effect.gen(function*() {
+      traps.add(trap)
+      yield* Effect.forkDaemon(work)
+      yield* until(Effect.sync(() => sprung.has(trap)))
+    })
+
+  function* leaveOpen() {
+    // the parts run in the order of their ids, so the first wallet is locked
+    yield* leaveAt("slow bob", move("open ann", "slow bob", 30, "open"))
+    yield* leaveAt("slow dan", pay("open cid", "slow dan"))
+    yield* leaveAt("working", payOut("working", { discard: true }))
+    for (const id of ["sleeping", "waiting"]) yield* payOut(id, { discard: true })
+    yield* until(Effect.map(ActorWorkflows.list({ status: "waiting" }), ({ items }) => items.length === 2))
+    if (hasCommit) {
+      yield* leaveAt("commit", bill("decided", 200))
+      yield* leaveAt("prepare", bill("undecided", 3_000))
+    }
+    const hold = (grant) => Effect.suspend(() => (recorded.lastToken = String(grant.token), hang("lock")))
+    yield* leaveAt("lock", DistributedLock.withLock("report")(hold))
+  }
+
+  for (const [round, id] of Object.keys(orders).entries()) {
+    // after the first round, the journals have checkpoints, to which the second round adds entries
+    const replicas = round === 0 ? { snapshotEvery: 2, checkpointBytes: 256 } : {}
+    const nodes = settings.map((one) => start({ ...one, replicas }))
+    await Promise.all(
+      nodes.map(({ run }) => run(until(Effect.map(Synod.ClusterNode.health, ({ isReady }) => isReady))))
+    )
     await nodes[0].run(Effect.gen(function*() {
-      // the sends to a paused actor stay in the store
-      yield* DurableActors.pause(yield* ledger)
-      for (const cents of amounts) yield* add(id, cents, `line ${cents}`)
-      yield* place(id)
-      yield* fragile(id)
-      while (jobKeys[id] === undefined || (yield* Stream.runCount(DurableActors.deadLetters)) <= round) {
-        yield* Effect.sleep(100)
-      }
+      yield* writeOrder(id, round)
+      yield* writeServices(id)
+      if (id === "late") yield* leaveOpen()
+      yield* Effect.sleep(1_000)
     }))
-    await Effect.runPromise(Effect.sleep(1_000))
-    if (id === "late") whileRunning()
+    if (id === "late") await whileRunning(nodes[0])
     await Promise.all(nodes.map(({ stop }) => stop()))
   }
-  return { jobKeys }
+  return recorded
 }
 
 /** Leaves out the lock files, which name a process of this machine. */
-const crashed = (name) => () =>
+const crashed = (name) =>
   cpSync(name, join("data", name), { recursive: true, filter: (path) => !/^LOCK|-lock$/.test(basename(path)) })
+
+const alone = () =>
+  fill([{ data: "single", partitions: 4 }], ({ run }) => {
+    crashed("single")
+    return run(ActorArchive.backupFile(join("data", "single.actors")))
+  })
 
 const onRaft = async () => {
   const peers = await peersOf(members)
-  return fill(members.map((id) => ({ ...named, id, peers, data: join("raft", id) })), crashed("raft"))
+  return fill(members.map((id) => ({ ...named, id, peers, data: join("raft", id) })), () => crashed("raft"))
 }
 
 /** The host stops in order, and removes its address. Otherwise a reader would connect to whoever has that port by then. */
@@ -65,8 +138,10 @@ const onPostgres = async () => {
 
 mkdirSync("data")
 const expected = {
-  single: await fill([{ data: "single" }], crashed("single")),
+  single: await alone(),
   raft: await onRaft(),
   postgres: await onPostgres()
 }
 writeFileSync(join("data", "expected.json"), JSON.stringify(expected))
+// the callers of the unfinished work still wait
+process.exit(0)

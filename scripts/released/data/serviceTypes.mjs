@@ -1,0 +1,152 @@
+// The application on a `ClusterNode` whose data scripts/release-nodes.mjs writes, and services.mjs opens. It has the actors
+// of nodeTypes.mjs, and adds transactions, workflows and the other services that store data.
+import { Context, Effect, Layer, Schema } from "effect"
+import * as Orders from "./nodeTypes.mjs"
+
+const timeout = "90 seconds"
+
+const walletsOf = ({ Actor, DurableActor }, hang) => {
+  class Change extends Actor.Request("Change", {
+    payload: { cents: Schema.Int },
+    success: Schema.Int,
+    failure: Schema.String
+  }) {}
+  class Pay extends Actor.Message("Pay", { to: Schema.String }) {}
+  class Paid extends Actor.Message("Paid", { bonus: Schema.Int }) {}
+  const parts = (from, to, cents) => [
+    DurableActor.part(Wallet, from, new Change({ cents: -cents })),
+    DurableActor.part(Wallet, to, new Change({ cents }))
+  ]
+  const Wallet = DurableActor.make("Wallet", {
+    messages: [Change, Pay],
+    private: [Paid],
+    state: Schema.Int,
+    initial: () => 100,
+    sql: true
+  }).on((self) => ({
+    *Change(balance, { cents }) {
+      yield* hang(self.id)
+      return balance + cents < 0 ? yield* Effect.fail("not enough") : Actor.reply(balance + cents, balance + cents)
+    },
+    Pay: (balance, { to }) => {
+      self.transaction(parts(self.id, to, 7), { onCommit: new Paid({ bonus: 1_000 }), onAbort: new Paid({ bonus: 0 }) })
+      return balance
+    },
+    Paid: (balance, { bonus }) => balance + bonus
+  }))
+  return {
+    Wallet,
+    change: (id, cents) => Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.ask(new Change({ cents }))),
+    move: (from, to, cents, key) => DurableActor.transaction(parts(from, to, cents), { key }),
+    pay: (from, to) => Effect.flatMap(DurableActor.ref(Wallet, from), DurableActor.tell(new Pay({ to })))
+  }
+}
+
+/** An execution adds 1 to its wallet in an activity. Its result says who has finished that activity. */
+const payoutsOf = ({ Activity, ActorWorkflows, DurableClock, DurableDeferred, Workflow }, { change }, author, hang) => {
+  const Payout = Workflow.make({
+    name: "Payout",
+    payload: { id: Schema.String },
+    idempotencyKey: ({ id }) => id,
+    success: Schema.String
+  })
+  const Settled = DurableDeferred.make("settled", { success: Schema.String })
+  const body = ({ id }) =>
+    Effect.gen(function*() {
+      const execute = Effect.gen(function*() {
+        const balance = yield* Effect.orDie(change(`payout ${id}`, 1))
+        yield* hang(id)
+        return `${author} ${balance}`
+      })
+      const booked = yield* Activity.make({ name: "book", success: Schema.String, execute })
+      if (id === "sleeping") yield* DurableClock.sleep({ name: "rest", duration: "1 day" })
+      return id === "waiting" ? `${booked} ${yield* DurableDeferred.await(Settled)}` : booked
+    })
+  return {
+    engine: ActorWorkflows.engine({ retention: "110000 days", timeout }),
+    payouts: Payout.toLayer(body),
+    payOut: (id, options) => Payout.execute({ id }, options),
+    settle: (id, value) =>
+      Effect.flatMap(
+        DurableDeferred.tokenFromPayload(Settled, { workflow: Payout, payload: { id } }),
+        (token) => DurableDeferred.succeed(Settled, { token, value })
+      )
+  }
+}
+
+const Books = Context.GenericTag("Books")
+
+/** Atomic commit, with a store on the disk of each node and a replicated one. */
+const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
+  const open = Effect.gen(function*() {
+    const invoices = yield* TransactionalStore.make({ name: "invoices" })
+    const revenue = yield* TransactionalStore.makeReplicated({ name: "revenue" })
+    return {
+      invoices: { ...invoices, commit: (tx) => Effect.zipRight(hang("commit"), invoices.commit(tx)) },
+      revenue: { ...revenue, prepare: (tx, work) => Effect.zipRight(hang("prepare"), revenue.prepare(tx, work)) }
+    }
+  })
+  const commit = Effect.map(
+    Books,
+    (books) => TwoPhaseCommit.layerReplicated({ participants: Object.values(books), prepareTimeout: timeout })
+  )
+  return {
+    commit: Layer.provideMerge(Layer.unwrapEffect(commit), Layer.scoped(Books, open)),
+    /** Aborts if the invoice exists. */
+    bill: (id, cents) =>
+      Effect.flatMap(Books, ({ invoices, revenue }) =>
+        TwoPhaseCommit.run([
+          TwoPhaseCommit.enlist(invoices, [
+            { _tag: "Expect", key: id, value: undefined },
+            { _tag: "Put", key: id, value: `${cents}` }
+          ]),
+          TwoPhaseCommit.enlist(revenue, [{ _tag: "Add", key: "cents", amount: cents }])
+        ], { await: "allAcked" })),
+    books: (ids) =>
+      Effect.flatMap(
+        Books,
+        ({ invoices, revenue }) => Effect.all({ invoices: invoices.getAll(ids), revenue: revenue.get("cents") })
+      )
+  }
+}
+
+/**
+ * `modules` are those of `synod/cluster`. If they include `ActorWorkflows` and those of `@effect/workflow`, the node runs
+ * workflows. The writer leaves work unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a
+ * phase of atomic commit. The other options are those of nodeTypes.mjs.
+ */
+export const applicationOf = (modules, { author = "reader", hang = () => Effect.void, ...options } = {}) => {
+  const { ActorNode, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachine } = modules
+  class Journal extends ReplicatedStateMachine.Tag()("journal", {
+    command: Schema.String,
+    result: Schema.Int,
+    state: Schema.Array(Schema.String),
+    initial: [],
+    apply: (lines, line) => [[...lines, line], lines.length + 1]
+  }) {}
+  const wallets = walletsOf(modules, hang)
+  const { commit, ...books } = booksOf(modules, hang)
+  const { engine, payouts, ...workflows } = modules.Workflow ? payoutsOf(modules, wallets, author, hang) : {}
+
+  // a reader waits for the lease of the lock that the writer held, and must not lose its own on a busy machine
+  const locks = DistributedLock.layer({ lease: author === "writer" ? "2 seconds" : timeout })
+  const layerOf = (types, { hasOnlyActors = false, ...settings }) => {
+    const all = [...types, wallets.Wallet, ...engine ? [engine] : []]
+    const actors = ActorNode.layer(all, { timeout, transactionTimeout: timeout })
+    const others = hasOnlyActors ? [] : [KeyValue.layer, Journal.layer, locks, ...settings.postgresUrl ? [] : [commit]]
+    return Layer.provideMerge(
+      Layer.mergeAll(payouts ? Layer.provideMerge(payouts, actors) : actors, ...others),
+      ClusterNode.layer({ ...settings, replicas: { timeout, ...settings.replicas } })
+    )
+  }
+
+  return {
+    ...Orders.applicationOf(modules, { ...options, layerOf }),
+    ...wallets,
+    ...books,
+    ...workflows,
+    note: (line) => Effect.flatMap(Journal, (journal) => journal.propose(line)),
+    notes: Effect.flatMap(Journal, (journal) => journal.read((lines) => lines)),
+    token: (lock) => DistributedLock.withLock(lock)(({ token }) => Effect.succeed(token))
+  }
+}

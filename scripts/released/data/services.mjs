@@ -1,0 +1,193 @@
+// The stores of a `ClusterNode`: the crashed folders of a single node and of a Raft cluster, a schema of PostgreSQL, and a
+// backup. Each has what nodes.mjs lists, finished and open transactions of actors, and finished and open workflows. All but
+// the backup have a key-value store, a state machine and locks. The folders also have a held lock, and atomic commit with a
+// decided and an undecided transaction. The code of the released version also runs in one cluster with the present code.
+import { Effect, Option, Redacted } from "effect"
+import { deepStrictEqual, ok } from "node:assert"
+import { execFileSync } from "node:child_process"
+import { join, resolve } from "node:path"
+import { describe, it } from "node:test"
+import { pathToFileURL } from "node:url"
+import * as Synod from "synod/cluster"
+import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
+import { unpackDurable } from "../../../test/released/support.js"
+import { node as runNode } from "../../effect4/verify/processes.mjs"
+import {
+  counter,
+  hasFinished,
+  hasOrders,
+  onPostgres,
+  onRaft,
+  patience,
+  reaches,
+  repair,
+  start,
+  stopAll,
+  whenReady
+} from "./nodeChecks.mjs"
+import { orders } from "./nodeTypes.mjs"
+import { applicationOf } from "./serviceTypes.mjs"
+import { dataOf, matches, needsPostgres, plain, readJson, withPostgres } from "./support.mjs"
+
+const version = "6224560"
+const rounds = Object.keys(orders)
+
+/** The executions and the released code belong to Effect 3. On Effect 4 the nodes run without the engine. */
+const isEffect3 = readJson("node_modules/effect/package.json").version.startsWith("3.")
+
+const versionOf = async (synod) => {
+  const modules = { ...isEffect3 && await import("@effect/workflow"), ...synod }
+  return { ...modules, ...applicationOf(modules) }
+}
+const present = async () => versionOf({ ...Synod, ActorWorkflows: await import("synod/durable/ActorWorkflows") })
+const released = async () => versionOf(await import(pathToFileURL(unpackDurable(version, resolve())).href))
+
+/** A call of a service can fail while a busy machine delays its leader. */
+const patiently = (effect) =>
+  Effect.timeout(Effect.eventually(Effect.tapError(effect, () => Effect.sleep(100))), patience)
+
+const balances = {
+  ...Object.fromEntries(rounds.flatMap((id) => [[`${id} ann`, 70], [`${id} bob`, 137], [`${id} cid`, 1_093]])),
+  "open ann": 70,
+  "slow bob": 130,
+  "open cid": 1_093,
+  "slow dan": 107
+}
+
+/** The open transactions end without their caller, and each key still has its answer. */
+const hasTransactions = async ({ change, move, run }) => {
+  const all = Effect.all(Object.fromEntries(Object.keys(balances).map((id) => [id, change(id, 0)])))
+  await reaches(() => run(all), balances)
+  deepStrictEqual(await run(move("open ann", "slow bob", 30, "open")), [70, 130])
+  for (const id of rounds) {
+    deepStrictEqual(await run(move(`${id} ann`, `${id} bob`, 30, id)), [70, 130])
+    deepStrictEqual(await run(Effect.flip(move(`${id} ann`, `${id} bob`, 71, `${id} too much`))), "not enough")
+    deepStrictEqual((await run(Effect.flip(move(`${id} ann`, `${id} bob`, 1, `${id} too much`)))).reason, "KeyReused")
+  }
+  deepStrictEqual(await run(all), balances)
+}
+
+/** Only the activity that was cut off runs again, and its call gets the first answer. */
+const hasWorkflows = async ({ change, payOut, run, settle }) => {
+  const results = {
+    early: "writer 101",
+    late: "writer 101",
+    working: "reader 101",
+    sleeping: "writer 101",
+    waiting: "writer 101 settled"
+  }
+  await run(settle("waiting", "settled"))
+  for (const [id, result] of Object.entries(results)) {
+    const found = [await run(Effect.timeout(payOut(id), patience)), await run(change(`payout ${id}`, 0))]
+    deepStrictEqual({ [id]: found }, { [id]: [result, 101] })
+  }
+}
+
+const hasActors = async (node, recorded) => {
+  await hasOrders(node)
+  await hasFinished(node, recorded)
+  await hasTransactions(node)
+  if (isEffect3) await hasWorkflows(node)
+}
+
+/**
+ * Returns a function that checks the key-value store, the state machine and the lock through some nodes, and writes to
+ * each. It expects the writes of its earlier calls.
+ */
+const servicesOf = (recorded) => {
+  const lines = [...rounds]
+  let [last, visitor] = [BigInt(recorded.lastToken), null]
+  return async (nodes) => {
+    for (const { KeyValue, note, notes, run, token } of nodes) {
+      const { entries } = await run(patiently(KeyValue.list("")))
+      matches(plain(entries.filter(({ key }) => key !== "visitor")), recorded.entries)
+      deepStrictEqual(Option.getOrNull(await run(patiently(KeyValue.get("visitor")))), visitor)
+      deepStrictEqual(await run(patiently(notes)), lines)
+      visitor = `visitor ${lines.length}`
+      await run(patiently(KeyValue.put("visitor", visitor)))
+      deepStrictEqual(await run(note(visitor)), lines.push(visitor))
+      const next = await run(patiently(token("report")))
+      ok(next > last, `the token ${next} after ${last}`)
+      last = next
+    }
+  }
+}
+
+/** The decided transaction commits at the store that was left behind, and the undecided one aborts and frees its key. */
+const hasBooks = async ({ books, run }, retried = null) => {
+  const { invoices, revenue } = await run(patiently(books([...rounds, "decided", "undecided"])))
+  deepStrictEqual(invoices.map(Option.getOrNull), ["10", "10", "200", retried && `${retried}`])
+  deepStrictEqual(Option.getOrNull(revenue), `${220 + retried}`)
+}
+
+const billsAgain = async (node) => {
+  await hasBooks(node)
+  await reaches(async () => {
+    await node.run(Effect.ignore(node.bill("undecided", 5)))
+    return Option.getOrNull((await node.run(patiently(node.books(["undecided"])))).invoices[0])
+  }, "5")
+  await hasBooks(node, 5)
+}
+
+/** Lets nodes finish the work of the actors in their store. */
+const finish = async (nodes, recorded) => {
+  await whenReady(nodes)
+  await repair(nodes[0], { force: true }) // the dead letters are older than the keys of any calls
+  await hasActors(nodes[0], recorded)
+}
+
+const open = async (test, settings, recorded) => {
+  const node = start(test, await present(), settings)
+  await finish([node], recorded)
+  return node
+}
+
+describe("ClusterNode", { concurrency: true }, () => {
+  it("services-single", async (test) => {
+    const { path, recorded } = dataOf(version)
+    const [settings, services] = [{ data: path("single") }, servicesOf(recorded.single)]
+    const first = await open(test, settings, recorded.single)
+    await services([first])
+    await billsAgain(first)
+    await first.stop()
+    const second = start(test, first, settings)
+    await hasActors(second, recorded.single)
+    await services([second])
+    await hasBooks(second, 5)
+  })
+
+  it("services-raft, also beside a released member", async (test) => {
+    const { path, recorded } = dataOf(version)
+    const [[a, , c], code] = [await onRaft(path), await present()]
+    // without b, each commit needs one member of each version
+    const nodes = [start(test, code, a), start(test, isEffect3 ? await released() : code, c)]
+    await finish(nodes, recorded.raft)
+    await Promise.all([counter()(nodes), servicesOf(recorded.raft)(nodes), billsAgain(nodes[0])])
+    await stopAll(nodes)
+  })
+
+  it("services-backup", async (test) => {
+    const { path, recorded } = dataOf(version)
+    const cli = resolve("node_modules/synod", readJson("node_modules/synod/package.json").bin.synod)
+    const data = path("restored")
+    const report = await runNode([cli, "actors", "restore", path("single.actors"), "--data", data, "--json"], ".")
+    for (const name of ["journal", "key-value", "locks"]) ok(JSON.parse(report).omitted.includes(name), report)
+    await open(test, { data, hasOnlyActors: true }, recorded.single)
+  })
+})
+
+// the start of the server blocks this process, so no other store may run meanwhile
+it("services-postgres, also beside a released node", needsPostgres, (test) => {
+  const { path, recorded } = dataOf(version)
+  return withPostgres(path("postgres.sql"), async (url) => {
+    const nodes = [await open(test, onPostgres(url, "new"), recorded.postgres)]
+    if (isEffect3) nodes.push(start(test, await released(), onPostgres(url, "old")))
+    await whenReady(nodes)
+    await servicesOf(recorded.postgres)([...nodes, nodes[0]])
+    await counter()(nodes)
+    await stopAll(nodes)
+    const query = "SELECT json_object_agg(id, state) FROM synod_actors.actor_states_exact WHERE id NOT LIKE 'payout %'"
+    const exact = execFileSync(join(Postgres.binaries(), "psql"), ["-XAtc", query, Redacted.value(url)])
+    deepStrictEqual(JSON.parse(exact), balances)
+  })
+})
