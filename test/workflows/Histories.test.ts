@@ -4,7 +4,7 @@
  * The folder `histories` has archives of stores with open executions, by version and edition. The first test writes such an
  * archive of the present code to `build/histories`. Copy it there at a release, and never change the earlier ones.
  */
-import { Effect, Option, Stream } from "effect"
+import { Cause, Effect, Option, Stream } from "effect"
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib"
 import { ActorArchive, ActorStore, DurableActor, DurableActors } from "synod"
@@ -71,6 +71,9 @@ const load = (file, store) =>
 
 const files = readdirSync(stored)
 
+/** Admission does not recognize the edition of these archives, which are older than the release of 0.5.0. */
+const withoutEdition = /^0\.5\.0-effect/
+
 it("this edition has a stored archive", () => expect(files.filter((file) => file.endsWith(suffix))).not.toEqual([]))
 
 for (const file of files) {
@@ -78,6 +81,13 @@ for (const file of files) {
     story(`the executions of ${file} continue, and repeat no recorded work`, function*(office) {
       yield* load(file, office.store)
       yield* continues(office)
+    }, { crashes: true })
+  } else if (!withoutEdition.test(file)) {
+    story(`a host of this edition is refused on ${file}`, function*({ host, log, store }) {
+      yield* load(file, store)
+      const started = Effect.flatMap(host("b", layersOf(log, false), options), (b) => b.run(DurableActors.ready))
+      const cause = yield* Effect.flip(Effect.sandbox(started))
+      expect([Cause.pretty(cause), log]).toEqual([expect.stringContaining("The store retains the execution"), []])
     }, { crashes: true })
   } else {
     story(`the executions of ${file} are blocked in this edition, with the cause`, function*({ host, log, store }) {
