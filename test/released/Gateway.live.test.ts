@@ -1,4 +1,4 @@
-/** The client of 0.4.0 with the present gateway, and the reverse. */
+/** The client of each released version with the present gateway, and the reverse. */
 import { Effect, Layer, ManagedRuntime, Schema } from "effect"
 import { mkdirSync } from "node:fs"
 import { createServer } from "node:http"
@@ -14,7 +14,8 @@ import { unpackGateway } from "./support.js"
 const folder = fileURLToPath(new URL("../../build/released", import.meta.url))
 mkdirSync(folder, { recursive: true })
 const versions = {
-  released: await import(/* @vite-ignore */ unpackGateway("385f6c4", folder)),
+  "0.4.0": await import(/* @vite-ignore */ unpackGateway("385f6c4", folder)),
+  "0.5.0": await import(/* @vite-ignore */ unpackGateway("6224560", folder)),
   present: {
     ...Actor,
     ...DurableActor,
@@ -52,7 +53,9 @@ const serve = async (version) => {
   return { cut, url: `http://127.0.0.1:${server.address().port}/actors` }
 }
 
-it.each([["released", "present"], ["present", "released"]])("a %s client uses a %s gateway", async (own, other) => {
+const pairs = ["0.4.0", "0.5.0"].flatMap((released) => [[released, "present"], ["present", released]])
+
+it.each(pairs)("a %s client uses a %s gateway", async (own, other) => {
   const [{ cut, url }, { Pads, Read, Write }] = [await serve(versions[other]), declare(versions[own])]
   for (const [id, way] of Object.entries({ socket: {}, fetch: { fetch } })) {
     const client = versions[own].connect({ url, WebSocket, timeout: "2 minutes", ...way })
@@ -72,6 +75,6 @@ it.each([["released", "present"], ["present", "released"]])("a %s client uses a 
     expect([numbers, await client.ask(Pads, id, new Read())]).toEqual([[1, 2, 3, 4, 5, 6], texts.join("")])
     await expect(write("")).rejects.toBe("empty")
     const burst = await Promise.all(["x", "y", "z"].map((text) => write(text)))
-    expect(own === "present" ? burst : burst.toSorted()).toEqual([7, 8, 9])
+    expect(own === "0.4.0" ? burst.toSorted() : burst).toEqual([7, 8, 9])
   }
 })
