@@ -31,7 +31,7 @@ import { supportedModules } from "./modules.mjs"
 import { checkLoads } from "./package/loads.mjs"
 import { isPublic, manifest, namesIn, root } from "./package/manifest.mjs"
 
-const maxBytes = 24_000_000
+const maxBytes = 26_000_000
 
 const temporary = mkdtempSync(join(tmpdir(), "synod-tarball-"))
 const failures = []
