@@ -1,12 +1,15 @@
 import * as Cause from "effect/Cause"
+import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import { dual } from "effect/Function"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
-import * as Clocks from "../../../src/edition/Clocks.js"
 import * as Adapter from "../../../src/edition/effect/Effect.js"
+import { adopt, clockWith } from "./Clock.js"
 
 export * from "../../../src/edition/effect/Effect.js"
+export { clockWith }
 
 /** Tests rely on Effect 3, where these also take plain values, and where each layer is built anew. */
 const lifted = (next) => (value) => {
@@ -23,7 +26,7 @@ export const provide = dual(
   (self, given) => Effect.provide(self, given, Layer.isLayer(given) ? { local: true } : {})
 )
 
-export const withRandom = dual(2, (self, seed) => Random.withSeed(self, seed))
+export const withRandom = dual(2, (self, random) => Effect.provideService(self, Random.Random, random))
 
 export const merge = (self) => Effect.catch(self, Effect.succeed)
 
@@ -36,16 +39,31 @@ export const cause = (self) => Effect.matchCause(self, { onFailure: (found) => f
 export const forkAll = (all) => Adapter.fork(Effect.all(all, { concurrency: "unbounded" }))
 
 /** Also takes a Clock with the members of Effect 3. */
-export const withClock = dual(2, (self, clock) =>
-  Adapter.withClock(
-    self,
-    "unsafeCurrentTimeNanos" in clock
-      ? Clocks.make(() => clock.unsafeCurrentTimeMillis(), () =>
-        clock.unsafeCurrentTimeNanos(), (duration) =>
-        clock.sleep(duration))
-      : clock
-  ))
+export const withClock = dual(2, (self, clock) => Adapter.withClock(self, adopt(clock)))
 
 export const reduce = (all, zero, step) => Effect.reduce(all, () => zero, step)
 
 export const when = dual(2, (self, condition) => Effect.when(self, Effect.sync(condition)))
+
+export const clock = clockWith(Effect.succeed)
+
+export const scopeWith = (use) => Effect.flatMap(Effect.scope, use)
+
+export const withConfigProvider = dual(
+  2,
+  (self, provider) => Effect.provideService(self, ConfigProvider.ConfigProvider, provider)
+)
+
+/** Effect 4 puts the successes first. */
+export const partition = (all, f, options) =>
+  Effect.map(Effect.partition(all, f, options), ([successes, failures]) => [failures, successes])
+
+/** The loser keeps running. */
+export const raceWith = (self, other, { onOtherDone, onSelfDone }) =>
+  Effect.gen(function*() {
+    const [left, right] = [yield* Adapter.fork(self), yield* Adapter.fork(other)]
+    return yield* Effect.flatten(Effect.raceFirst(
+      Effect.map(Fiber.await(left), (exit) => onSelfDone(exit, right)),
+      Effect.map(Fiber.await(right), (exit) => onOtherDone(exit, left))
+    ))
+  })

@@ -1,4 +1,5 @@
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 
 export * from "../../../src/edition/effect/Fiber.js"
@@ -6,3 +7,5 @@ export * from "../../../src/edition/effect/Fiber.js"
 export const poll = (fiber) => Effect.sync(() => Option.fromNullishOr(fiber.pollUnsafe()))
 
 export const interruptFork = (fiber) => Effect.sync(() => fiber.interruptUnsafe())
+
+export const zip = (self, that) => Effect.runFork(Fiber.joinAll([self, that]))

@@ -1,5 +1,5 @@
 /** Each test of Effect 4 has a Scope, and its properties do not take the generators of fast-check. */
-import { it as plain } from "@effect/vitest"
+import { describe as plainDescribe, it as plain } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import * as TestConsole from "effect/testing/TestConsole"
@@ -35,3 +35,6 @@ export const it = withMembers(plain, {
   scopedLive: live,
   prop: propertyOf((result) => result)
 })
+
+/** vitest 5 has no `sequential`. Tests run one after the other unless they ask for more. */
+export const describe = withMembers(plainDescribe, { sequential: plainDescribe })
