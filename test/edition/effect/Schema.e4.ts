@@ -27,7 +27,13 @@ export const DateFromSelf = fromSelf(Schema.Date)
 export const DateTimeZonedFromSelf = fromSelf(Schema.DateTimeZoned)
 export const OptionFromSelf = (value: Schema.Top) => fromSelf(Schema.Option(value))
 export const HashMapFromSelf = ({ key, value }) => fromSelf(Schema.HashMap(key, value))
+export const MapFromSelf = ({ key, value }) => fromSelf(Schema.ReadonlyMap(key, value))
+export const ValidDateFromSelf = Schema.Date.annotate({ identifier: "ValidDateFromSelf" })
 
+/** Effect 4 compares each struct by its content. */
+export const Data = (schema: Schema.Top) => schema
+
+export const UUID = Schema.String.check(Schema.isGUID())
 export const Defect = Schema.Defect()
 export const Either = ({ left, right }) => Schema.Result(right, left)
 export const Exit = ({ defect, failure, success }) => Schema.Exit(success, failure, defect)

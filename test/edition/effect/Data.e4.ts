@@ -1,0 +1,4 @@
+export * from "effect/Data"
+
+/** Effect 4 compares each struct by its content. */
+export const struct = (fields) => ({ ...fields })

@@ -1,0 +1,2 @@
+export { fromDateUnsafe as unsafeFromDate } from "effect/DateTime"
+export * from "../../../src/edition/effect/DateTime.js"
