@@ -14,7 +14,8 @@ const { Int, Literal, NullOr, Record, Struct, TaggedStruct, Union, between, bran
   Schema
 
 type Any = Schema.Schema<unknown, unknown>
-const any = ({ ast }: Schema.Schema.AnyNoContext): Any => Schema.make(ast)
+/** The Schema itself, because the tree of Effect 4 has no brands. */
+const any = (schema: Schema.Schema.AnyNoContext): Any => schema
 
 const lose = (): never => {
   throw new Lost()

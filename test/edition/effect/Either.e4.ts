@@ -1,5 +1,6 @@
 import * as Result from "effect/Result"
 
+export { getFailure as getLeft } from "effect/Result"
 export * from "../../../src/edition/effect/Either.js"
 
 export const match = (self, { onLeft, onRight }) => Result.match(self, { onFailure: onLeft, onSuccess: onRight })

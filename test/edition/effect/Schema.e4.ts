@@ -33,6 +33,10 @@ export const ValidDateFromSelf = Schema.Date.annotate({ identifier: "ValidDateFr
 /** Effect 4 compares each struct by its content. */
 export const Data = (schema: Schema.Top) => schema
 
+/** The replacement that the manual gives for a stored `List`. */
+export const List = (value: Schema.Top) =>
+  Schema.Array(value).pipe(Schema.decodeTo(Schema.declare(Array.isArray, { identifier: "effect/List" })))
+
 export const UUID = Schema.String.check(Schema.isGUID())
 export const Defect = Schema.Defect()
 export const Either = ({ left, right }) => Schema.Result(right, left)
@@ -47,15 +51,46 @@ export const Literal = (...all) =>
 export const Tuple = (...all) =>
   Array.isArray(all[0]) ? Schema.TupleWithRest(Schema.Tuple(all[0]), all.slice(1)) : Schema.Tuple(all)
 
+/** The encoded key of a field. Effect 4 names it at the struct. */
+const keys = new WeakMap<Schema.Top, string>()
+
+export const propertySignature = (schema: Schema.Top) => schema
+
+export const fromKey = (key: string) => (schema: Schema.Top) => {
+  const field = schema.rebuild(schema.ast)
+  keys.set(field, key)
+  return field
+}
+
+const withKeys = (fields) => {
+  const renamed = Object.keys(fields).filter((name) => keys.has(fields[name]))
+  const struct = Schema.Struct(fields)
+  return renamed.length === 0
+    ? struct
+    : struct.pipe(Schema.encodeKeys(Object.fromEntries(renamed.map((name) => [name, keys.get(fields[name])]))))
+}
+
 export const Struct = (fields, ...records) =>
-  records.length === 0 ? Schema.Struct(fields) : Schema.StructWithRest(Schema.Struct(fields), records)
+  records.length === 0
+    ? withKeys(fields)
+    : Schema.StructWithRest(
+      Schema.Struct(fields),
+      records.map((one) => Schema.isSchema(one) ? one : Adapter.Record(one))
+    )
+
+export const rename = (struct, names) =>
+  withKeys(Object.fromEntries(
+    Object.entries((struct.to ?? struct).fields).map(([name, field]) =>
+      name in names ? [names[name], fromKey(keys.get(field) ?? name)(field)] : [name, field]
+    )
+  ))
 
 export const NonNegative = Schema.Number.check(Schema.isGreaterThanOrEqualTo(0))
 export const Negative = Schema.Number.check(Schema.isLessThan(0))
-export const positive = () => Schema.check(Schema.isGreaterThan(0))
+export const positive = (annotations?) => Schema.check(Schema.isGreaterThan(0, annotations))
 export const nonNegative = () => Schema.check(Schema.isGreaterThanOrEqualTo(0))
 export const lessThan = (limit: number) => Schema.check(Schema.isLessThan(limit))
-export const lessThanDate = (date: Date) => Schema.check(Schema.isLessThanDate(date))
+export const lessThanDate = (date: Date, annotations?) => Schema.check(Schema.isLessThanDate(date, annotations))
 
 export const omit = (...names) => (struct) => struct.mapFields(omitKeys(names))
 
@@ -63,6 +98,7 @@ export const compose = (from, to) => from.pipe(Schema.decodeTo(to))
 
 export const optionalWith = (schema, options) => {
   if (options.as === "Option") {
+    if (options.exact) return Schema.OptionFromOptionalKey(schema)
     return options.nullable ? Schema.OptionFromOptionalNullOr(schema) : Schema.OptionFromOptional(schema)
   }
   const field = Adapter.optionalWith(schema, options)

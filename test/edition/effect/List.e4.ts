@@ -1,0 +1,5 @@
+/** Effect 4 has no `List`, and programs use arrays instead. */
+
+export const empty = () => []
+
+export const cons = (head, tail) => [head, ...tail]
