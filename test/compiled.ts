@@ -58,6 +58,10 @@ export const setup = (project: TestProject): void => {
   project.onTestsRerun(compile)
 }
 
+/** In the copy for Effect 4 the swarm imports the adapters of the tests, which only vitest can load. */
+const needsVitest = (file: string): boolean =>
+  file.startsWith(path.join(src, "swarm", path.sep)) && fs.existsSync(`${src}edition/effect/Effect.ts`)
+
 /** Resolves `synod` and relative imports of src to the compiled files. */
 export const compiledSource: Plugin = {
   name: "compiled source",
@@ -67,6 +71,7 @@ export const compiledSource: Plugin = {
     if (id.startsWith("synod/")) return `${folder}${id.slice("synod/".length)}.js`
     if (!id.startsWith(".") || importer === undefined) return undefined
     const file = path.resolve(path.dirname(importer), id)
-    return file.startsWith(src) ? folder + file.slice(src.length).replace(/\.ts$/, ".js") : undefined
+    if (!file.startsWith(src) || needsVitest(file)) return undefined
+    return folder + file.slice(src.length).replace(/\.ts$/, ".js")
   }
 }
