@@ -1,5 +1,4 @@
 /** Layers that take their options from Effect's `Config`. */
-import { ShardingConfig } from "@effect/cluster"
 import { FetchHttpClient } from "@effect/platform"
 import { PgClient } from "@effect/sql-pg"
 import { expect, it } from "@effect/vitest"
@@ -10,7 +9,6 @@ import { make as nodeId } from "synod/core/NodeId"
 import * as Network from "synod/network/Network"
 import * as PostgresNetwork from "synod/network/PostgresNetwork"
 import * as Generators from "synod/protocols/graph/Generators"
-import * as ClusterStorage from "synod/services/ClusterStorage"
 import * as Datasets from "synod/services/Datasets"
 import * as DistributedGraph from "synod/services/DistributedGraph"
 import * as DistributedLock from "synod/services/DistributedLock"
@@ -30,6 +28,7 @@ import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
 import { going } from "../../virtualTime.js"
+import { refusedStorages } from "./clusterStorages.js"
 
 const options = { node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") }
 const environment = (node: string) =>
@@ -71,8 +70,6 @@ const authentication = Config.succeed(
 const stranger = "node \"b\" is not among nodes"
 const participants = Config.succeed([])
 const consensus = Raft.layer({ node: "a", nodes: ["a"] })
-const cluster = Layer.merge(consensus, ShardingConfig.layerDefaults)
-const maxBytes = Config.succeed(0)
 /** Only for layers that refuse their options: they never use it. */
 const client = Layer.succeed(PgClient.PgClient, {} as PgClient.PgClient)
 const lease = Config.succeed(Duration.millis(1))
@@ -129,16 +126,7 @@ const refused: ReadonlyArray<
       })
     )
   ],
-  [
-    "the storages of a cluster",
-    "maxBytes must be a positive number",
-    Layer.discard(Layer.provide(ClusterStorage.layerConfig({ maxBytes }), cluster))
-  ],
-  [
-    "the messages of a cluster",
-    "maxBytes must be a positive number",
-    Layer.discard(Layer.provide(ClusterStorage.layerMessagesConfig({ maxBytes }), cluster))
-  ],
+  ...refusedStorages,
   [
     "a network over PostgreSQL",
     "invalid node id",

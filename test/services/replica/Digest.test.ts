@@ -90,7 +90,7 @@ describe("the digest of a state", () => {
     expect(Hash.string("lgwu1u")).toBe(Hash.string("lg1sok"))
     const codec = Codec.fromSchema(Schema.HashMap({ key: String, value: Int }))
     const map = HashMap.make(["lgwu1u", 1], ["lg1sok", 2])
-    const again = HashMap.fromIterable(map)
+    const again = HashMap.make(["lg1sok", 2], ["lgwu1u", 1])
     expect([...again]).not.toEqual([...map])
     expect(text(codec, again)).toBe(text(codec, map))
     expect(text(codec, HashMap.set(map, "lg1sok", 3))).not.toBe(text(codec, map))

@@ -67,6 +67,8 @@ describe.each(names.slice(0, sized(1, names.length)))("replicas over %s whose st
       const told = yield* telling(Effect.gen(function*() {
         const { replica, statuses } = yield* cluster(name, [right, right, right, wrong, wrong])
         yield* replica("a").propose(1)
+        // the others may form the cluster before e starts, and must then admit it first
+        yield* until(Effect.map(replica("e").status, ({ problem }) => problem === undefined))
         yield* replica("a").transferLeadership({ to: NodeId.make("e"), timeout: "30 seconds" })
         assert.strictEqual((yield* replica("e").propose(13)).total, 15) // before the leader is detected
         const halted = Effect.map(

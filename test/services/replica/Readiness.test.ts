@@ -1,6 +1,7 @@
 /** A member that lacks the state of its cluster says so. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { cluster, names, until } from "../sums.js"
 import { going, quiet } from "../support.js"
@@ -18,7 +19,7 @@ describe.each(names)("over %s", (name) => {
           yield* replica("a").read(() => {})
           yield* start("c", {})
           const led = Stream.filter(replica("c").statusChanges, ({ leader }) => leader !== undefined)
-          const { applied, problem } = yield* Effect.flatten(Stream.runHead(led))
+          const { applied, problem } = Option.getOrThrow(yield* Stream.runHead(led))
           assert.isTrue(applied > 30 || problem?.includes("still receiving the state"), `ready at index ${applied}`)
           yield* until(Effect.map(replica("c").status, ({ problem }) => problem === undefined))
           assert.strictEqual(yield* replica("c").read(({ total }) => total, { level: "stale" }), 30)

@@ -10,7 +10,7 @@ import { KeyValue } from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as ReplicaMetrics from "synod/services/ReplicaMetrics"
 import * as Storage from "synod/storage/Storage"
-import { temporaryFolder } from "../../cli/cluster.js"
+import { temporary } from "../../storage/support.js"
 import { quiet } from "../support.js"
 
 /** The values of a metric by their tags. */
@@ -28,7 +28,7 @@ const valuesOf = (name: string) =>
 
 it.scopedLive("a replica has metrics of Effect, and the same ones for Prometheus", () =>
   quiet(Effect.gen(function*() {
-    const directory = yield* temporaryFolder
+    const directory = yield* temporary
     const replica = Effect.map(KeyValue, ({ replica }) => replica)
     const node = KeyValue.layer.pipe(
       Layer.provide(Raft.layer({ node: "metered", nodes: ["metered"], snapshotEvery: 16 })),

@@ -5,6 +5,7 @@
 import { expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { spawnSync } from "node:child_process"
@@ -35,7 +36,7 @@ const fill = (store: KeyValue.KeyValueService) =>
   Effect.gen(function*() {
     for (let count = 0; count < 2_000; count++) {
       const answer = yield* Effect.either(store.put(`key ${count}`, `${count}`.padEnd(20_000)))
-      if (answer._tag === "Left") return { count, error: answer.left }
+      if (Either.isLeft(answer)) return { count, error: answer.left }
     }
     return yield* Effect.dieMessage("the disk has room for everything")
   })

@@ -151,7 +151,7 @@ describe("a new member of a cluster of one", () => {
 
 /** A clock that runs faster, because the members compare their data only every ten seconds. */
 const faster = (factor: number): Clock.Clock => {
-  const real = Clock.make()
+  const real = Effect.runSync(Effect.clock)
   const nanos = () => real.unsafeCurrentTimeNanos() * BigInt(factor)
   return {
     [Clock.ClockTypeId]: Clock.ClockTypeId,

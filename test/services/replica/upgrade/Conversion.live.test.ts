@@ -18,10 +18,10 @@ const child = `
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import { layerMemory } from "./network/Network.js"
-import { KeyValue } from "./services/KeyValue.js"
-import { layer } from "./services/Raft.js"
-import { layerFile } from "./storage/Storage.js"
+import { layerMemory } from "../../../../src/network/Network.js"
+import { KeyValue } from "../../../../src/services/KeyValue.js"
+import { layer } from "../../../../src/services/Raft.js"
+import { layerFile } from "../../../../src/storage/Storage.js"
 const [limit, first, count, ...folders] = process.argv.slice(2)
 const live = (directory) => KeyValue.layer.pipe(
   Layer.provide(layer({ node: "a", nodes: ["a"], snapshotEvery: 4, checkpointBytes: 65536, pagedImageBytes: Number(limit) })),
@@ -48,7 +48,7 @@ const writeChild = (folder: string): string => {
   const root = fileURLToPath(new URL("../../../..", import.meta.url))
   const outfile = join(folder, "child.mjs")
   buildSync({
-    stdin: { contents: child, resolveDir: join(root, "src") },
+    stdin: { contents: child, resolveDir: fileURLToPath(new URL(".", import.meta.url)) },
     bundle: true,
     platform: "node",
     format: "esm",

@@ -23,7 +23,7 @@ type State = PersistentMap<unknown>
 type Machine = ReplicatedStateMachine.Machine<State, number, number>
 type Replica = ReplicatedStateMachine.Replica<State, number, number>
 
-const valuesOf = ({ ast }: Schema.Schema.AnyNoContext): Values => Codec.fromSchema(Schema.make<unknown, unknown>(ast))
+const valuesOf = (schema: Schema.Schema.AnyNoContext): Values => Codec.fromSchema<unknown, unknown>(schema)
 const byHand: Codec.Codec<number> = { encode: (n, writer) => writer.u32(n), decode: (reader) => reader.u32() }
 
 /** The codecs of a map that users can build from the codec of its values. */

@@ -15,7 +15,7 @@ type Any = Schema.Schema.AnyNoContext
 const command = TaggedStruct("Deposit", { amount: Int })
 const state = Struct({ total: Int })
 
-const shape = ({ ast }: Any) => Schema.make<unknown, unknown>(ast)
+const shape = (schema: Any): Schema.Schema<unknown, unknown> => schema
 
 interface Parts {
   readonly command?: Any

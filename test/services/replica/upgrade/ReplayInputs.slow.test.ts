@@ -1,6 +1,7 @@
 /** What a node has shown stays under the next release, whether or not a command or a snapshot came in between. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Schema from "effect/Schema"
 import * as Choice from "synod/core/Choice"
 import { machine } from "synod/services/ReplicatedStateMachine"
@@ -40,7 +41,7 @@ describe.each(["Raft", "Multi-Paxos", "PBFT", "a shared log"] as const)("an edit
       yield* (yield* start("a", text(first!))).propose("!")
       yield* crash("a")
       const found = yield* Effect.either(Effect.flatMap(start("a", text(edited!)), (a) => a.read((all) => all)))
-      if (found._tag === "Right") assert.isTrue(found.right === `${first}!`)
+      if (Either.isRight(found)) assert.isTrue(found.right === `${first}!`)
       else assert.include(String(found.left), "another `initial`")
       assert.isTrue((yield* (yield* start("a", text(first!))).read((all) => all)) === `${first}!`)
     }))))

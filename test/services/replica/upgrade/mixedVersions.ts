@@ -4,6 +4,7 @@
 import { assert } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
@@ -83,7 +84,7 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
         const started = yield* Effect.either(
           within(60, `the start of ${node.name}`)(cluster.start(node.name, releases.machines[release]!))
         )
-        if (started._tag === "Right") {
+        if (Either.isRight(started)) {
           node.release = release
           node.replica = started.right
           return

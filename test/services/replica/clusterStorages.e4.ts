@@ -1,0 +1,2 @@
+/** The edition for Effect 4 has no `ClusterStorage`. */
+export const refusedStorages = []
