@@ -293,7 +293,7 @@ const largestHeld = 1024 ** 3
 /** The number of elements in the smallest run. */
 const fewestInRun = 32
 
-/** The protocol answers only `Sort`, and a node keeps each request until its answer. Nobody reads the other answers. */
+/** The protocol answers only `Sort`, and a node keeps each request until its answer. The other answers have no content. */
 const protocolOf = (config: Sort.Config<Plain>): Protocol<Words<Plain>> => {
   const protocol = Sort.protocol(config)
   return {
@@ -348,10 +348,8 @@ const make = (
       const begin = Effect.sync(() => {
         own.onProgress = job.onProgress
       })
-      const abort = Effect.zipRight(
-        Effect.sync(() => hosted.unsafeRequest({ _tag: "Abort" }, () => {})),
-        datasets.remove(written)
-      )
+      // waits for the answer, because a node that stops right afterwards would not tell its workers
+      const abort = Effect.zipRight(Effect.ignore(hosted.request({ _tag: "Abort" })), datasets.remove(written))
       const sorted = sortInto(written, job, { begin, datasets, hosted, memory, nodes: nodes.length })
       return inTurn(Effect.onError(sorted, () => abort)).pipe(
         Effect.mapError((error) =>
