@@ -47,6 +47,15 @@ export const when = dual(2, (self, condition) => Effect.when(self, Effect.sync(c
 
 export const clock = clockWith(Effect.succeed)
 
+/** The tracer takes the arguments of Effect 3. */
+export const tracer = Effect.map(Effect.tracer, (own) => ({
+  span: (name, parent, annotations, links, startTime, kind) =>
+    own.span({ name, parent, annotations, links, startTime, kind, root: false, sampled: true })
+}))
+
+export const all = (effects, options) =>
+  Effect.all(effects, options?.mode === "either" ? { ...options, mode: "result" } : options)
+
 export const scopeWith = (use) => Effect.flatMap(Effect.scope, use)
 
 export const withConfigProvider = dual(

@@ -9,3 +9,6 @@ export const poll = (fiber) => Effect.sync(() => Option.fromNullishOr(fiber.poll
 export const interruptFork = (fiber) => Effect.sync(() => fiber.interruptUnsafe())
 
 export const zip = (self, that) => Effect.runFork(Fiber.joinAll([self, that]))
+
+/** Returns the Exit of the fiber. */
+export const interrupt = (fiber) => Effect.andThen(Fiber.interrupt(fiber), Fiber.await(fiber))

@@ -4,6 +4,8 @@ import * as Schedule from "effect/Schedule"
 
 export * from "../../../src/edition/effect/Schedule.js"
 
+export const upTo = dual(2, (self, duration) => Schedule.upTo(self, { duration }))
+
 export const intersect = dual(2, (self, that) => Schedule.max([self, that]))
 
 /** `Schedule.tap` misses the input that ends the Schedule. */
