@@ -9,8 +9,7 @@ import { scaled, sized } from "../scale.js"
 import { fileStorage, life, recovered, temporary, text, writeProgram } from "./support.js"
 
 /** Appends forever, prints each number after it is acknowledged, and creates checkpoints regularly. */
-const child = `
-import * as Effect from "effect/Effect"
+const child = `import * as Effect from "effect/Effect"
 import { makeFile } from "./storage/internal/FileStorage.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"
 const storage = makeFile({ directory: process.argv[2], segmentBytes: 16384 }, nodeFileSystem)
@@ -36,19 +35,18 @@ Effect.runPromise(Effect.scoped(Effect.gen(function*() {
 `
 
 /** Appends until the file system fails, then prints the number of acknowledged frames and the error. */
-const filler = `
-import * as Effect from "effect/Effect"
+const filler = `import * as Effect from "effect/Effect"
 import { makeFile } from "./storage/internal/FileStorage.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"
 const storage = makeFile({ directory: process.argv[2], segmentBytes: 32768 }, nodeFileSystem)
 Effect.runPromise(Effect.scoped(Effect.gen(function*() {
   const journal = yield* storage.open({ node: "a", cluster: "test" })
   for (let size = 1000;; size += 1000) {
-    const result = yield* Effect.either(journal.append([new Uint8Array(size)]))
-    if (result._tag === "Right") continue
+    const error = yield* Effect.match(journal.append([new Uint8Array(size)]), { onFailure: (e) => e, onSuccess: () => {} })
+    if (error === undefined) continue
     const again = yield* Effect.flip(journal.append([]))
-    const { _tag, code, message, operation } = result.left
-    return { acknowledged: journal.stats().durableSequence, _tag, code, message, operation, same: again === result.left }
+    const { _tag, code, message, operation } = error
+    return { acknowledged: journal.stats().durableSequence, _tag, code, message, operation, same: again === error }
   }
 }))).then((found) => process.stdout.write(JSON.stringify(found)))
 `

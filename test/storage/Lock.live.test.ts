@@ -12,8 +12,7 @@ import { cluster, fileStorage, life, node, recovered, show, temporary, text, wri
  * Opens the folder, appends a frame, prints that it was acknowledged, and then keeps the folder open. Prints the error
  * if it cannot open the folder.
  */
-const holder = `
-import * as Effect from "effect/Effect"
+const holder = `import * as Effect from "effect/Effect"
 import { parentPort, workerData } from "node:worker_threads"
 import { makeFile } from "./storage/internal/FileStorage.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"

@@ -37,8 +37,7 @@ const numbersOf = (pages: Pages, root: PageName): ReadonlyArray<number> =>
  * Writes an image after the other, each with one new page among 300, and deletes what earlier ones needed. The journal
  * names the newest image. Prints its number once it is durable.
  */
-const writer = `
-import * as Effect from "effect/Effect"
+const writer = `import * as Effect from "effect/Effect"
 import { makeFile } from "./storage/internal/FileStorage.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"
 const storage = makeFile({ directory: process.argv[2] }, nodeFileSystem)

@@ -8,6 +8,7 @@ import * as NodeId from "../../src/core/NodeId.js"
 import { makeFile } from "../../src/storage/internal/FileStorage.js"
 import { nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import type { FileOptions, Frame, Journal, StorageService } from "../../src/storage/Storage.js"
+import { packages } from "../edition/repository.js"
 
 export const node = NodeId.make("a")
 export const cluster = "test"
@@ -31,10 +32,13 @@ export const recovered = (storage: StorageService) => life(storage, (journal) =>
 
 const root = fileURLToPath(new URL("../..", import.meta.url))
 
-/** Writes a program for a child process, which imports `./storage/...`. */
+/**
+ * Writes a program for a child process, which imports `./storage/...`. Its code must be valid in both editions. Import
+ * Effect on the first line of the string: the copy for Effect 4 redirects an import that begins a line of the file.
+ */
 export const writeProgram = (folder: string, name: string, code: string): void => {
   for (const part of ["core", "storage", "time"]) fs.symlinkSync(`${root}/build/src/${part}`, `${folder}/${part}`)
   fs.writeFileSync(`${folder}/package.json`, `{ "type": "module" }`)
   fs.writeFileSync(`${folder}/${name}`, code)
-  fs.symlinkSync(`${root}/node_modules`, `${folder}/node_modules`)
+  fs.symlinkSync(packages, `${folder}/node_modules`)
 }

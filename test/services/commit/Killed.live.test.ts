@@ -1,40 +1,26 @@
 /** Atomic commit while its processes are killed. */
-import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import { beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { spawn } from "node:child_process"
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../benchmarks/harness/Ports.js"
-import { transpile } from "../../transpile.js"
+import { programOf } from "../../program.js"
 import type { Cluster, Name } from "./members.js"
 import { member, names, work } from "./members.js"
-
-const root = fileURLToPath(new URL("../../../", import.meta.url))
-
-/** The package as plain JavaScript, with this folder next to it. */
-const build = (): string => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-member-"))
-  symlinkSync(join(root, "build/src"), join(folder, "src"))
-  transpile(join(root, "test/services/commit"), join(folder, "test"))
-  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
-  const about = { name: "synod", type: "module", exports: { "./*": "./src/*.js" } }
-  writeFileSync(join(folder, "package.json"), JSON.stringify(about))
-  return folder
-}
 
 /** A process with that node. Ends when it was killed. */
 const killed = (cluster: Cluster, node: Name, moment: string): Effect.Effect<void> =>
   Effect.async((resume) => {
     const child = spawn(
       process.execPath,
-      [join(built, "test/member.fixture.js"), JSON.stringify(cluster), node, moment],
+      [program, JSON.stringify(cluster), node, moment],
       { stdio: ["ignore", "ignore", "inherit"] }
     )
     child.on("exit", (_, signal) =>
@@ -44,11 +30,10 @@ const killed = (cluster: Cluster, node: Name, moment: string): Effect.Effect<voi
     )
   })
 
-let built = ""
-beforeAll(() => {
-  built = build()
+let program = ""
+beforeAll(async () => {
+  program = await programOf(new URL("member.fixture.ts", import.meta.url))
 })
-afterAll(() => rmSync(built, { recursive: true, force: true }))
 
 const cluster = (layer: Cluster["layer"]): Effect.Effect<Cluster, never, Scope.Scope> =>
   Effect.gen(function*() {

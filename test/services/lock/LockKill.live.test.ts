@@ -8,10 +8,10 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { fileURLToPath } from "node:url"
 import * as NodeId from "synod/core/NodeId"
 import * as FencedResource from "synod/services/FencedResource"
 import { freePort } from "../../network/support.js"
+import { programOf } from "../../program.js"
 import type { Ports } from "./lockProcess.js"
 import { lockNode, patiently, resource, write } from "./lockProcess.js"
 
@@ -23,12 +23,9 @@ const folder = Effect.acquireRelease(
 /** Node c. `kill` ends when the process has. */
 const holder = (folder: string, ports: Ports) =>
   Effect.acquireRelease(
-    Effect.sync(() => {
-      const root = fileURLToPath(new URL("../../../", import.meta.url))
-      const tool = join(root, "node_modules/vite-node/vite-node.mjs")
-      const fixture = fileURLToPath(new URL("holding.fixture.ts", import.meta.url))
-      const args = [tool, "--config", join(root, "vitest.config.ts"), fixture, "--", folder, ...Object.values(ports)]
-      const child = spawn(process.execPath, args.map(String), { cwd: root, stdio: ["ignore", 2, 2] })
+    Effect.map(Effect.promise(() => programOf(new URL("holding.fixture.ts", import.meta.url))), (program) => {
+      const args = [program, folder, ...Object.values(ports)]
+      const child = spawn(process.execPath, args.map(String), { stdio: ["ignore", 2, 2] })
       const ended = new Promise<string | null>((resolve) => child.on("exit", (_, signal) => resolve(signal)))
       const kill = Effect.promise(() => {
         child.kill("SIGKILL")

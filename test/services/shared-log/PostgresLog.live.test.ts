@@ -6,9 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { execFile, spawn } from "node:child_process"
-import { join } from "node:path"
 import process from "node:process"
-import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import * as KeyValue from "synod/services/KeyValue"
 import * as LogConsensus from "synod/services/LogConsensus"
@@ -17,8 +15,11 @@ import type { Log } from "synod/services/SharedLog"
 import { SharedLog } from "synod/services/SharedLog"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
+import { runScript } from "../../network/postgresClient.js"
+import { programOf } from "../../program.js"
 import { quiet } from "../support.js"
 import { counter } from "./counter.js"
+import { example } from "./example.js"
 import type { Engine } from "./laws.js"
 import { laws } from "./laws.js"
 import { everyPhase } from "./phases.js"
@@ -65,9 +66,12 @@ it.scopedLive.skipIf(!isInstalled)(
       const bytes = new Uint8Array([1])
       yield* log.append([bytes])
       // only the connection of the log can forget them
-      yield* Context.get(context, PgClient).unsafe(`
+      yield* runScript(
+        Context.get(context, PgClient),
+        `
         CREATE FUNCTION forget() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DEALLOCATE ALL; RETURN NULL; END';
-        CREATE TRIGGER forget AFTER INSERT ON pooled.snapshot EXECUTE FUNCTION forget()`)
+        CREATE TRIGGER forget AFTER INSERT ON pooled.snapshot EXECUTE FUNCTION forget()`
+      )
       yield* log.snapshot.save({ position: 1, pieces: Stream.make(bytes) })
       expect(yield* log.append([bytes])).toEqual({ positions: [2], previous: 1 })
     }))
@@ -98,20 +102,9 @@ it.scopedLive.skipIf(!isInstalled)(
 /** A process with its own node, which increments a counter. */
 const counting = (node: string) =>
   Effect.gen(function*() {
-    const root = fileURLToPath(new URL("../../../", import.meta.url))
-    const fixture = fileURLToPath(new URL("counting.fixture.ts", import.meta.url))
-    const tool = join(root, "node_modules/vite-node/vite-node.mjs")
-    const args = [
-      tool,
-      "--config",
-      join(root, "vitest.config.ts"),
-      fixture,
-      "--",
-      `${server.port}`,
-      server.username,
-      node
-    ]
-    const child = spawn(process.execPath, args, { cwd: root, stdio: ["ignore", "pipe", "inherit"] })
+    const program = yield* Effect.promise(() => programOf(new URL("counting.fixture.ts", import.meta.url)))
+    const args = [program, `${server.port}`, server.username, node]
+    const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] })
     let answers = 0
     child.stdout.on("data", (lines) => {
       answers += String(lines).match(/^\d+$/gm)?.length ?? 0 // the log of the node is there too
@@ -157,7 +150,7 @@ it.scopedLive.skipIf(!isInstalled)(
 
 it.skipIf(!isInstalled)("examples/move.ts moves a machine from Raft to PostgreSQL", async () => {
   const url = `postgres://${server.username}@${server.host}:${server.port}/postgres`
-  const { stdout } = await promisify(execFile)(process.execPath, ["scripts/example.mjs", "move", url])
+  const { stdout } = await promisify(execFile)(process.execPath, [...await example("move"), url])
   expect(stdout).toBe("embedded: 7\non the shared log: 12\n")
 })
 
