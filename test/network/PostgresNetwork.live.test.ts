@@ -17,7 +17,7 @@ import * as PostgresNetwork from "../../src/network/PostgresNetwork.js"
 import { DistributedLock } from "../../src/services/DistributedLock.js"
 import * as Raft from "../../src/services/Raft.js"
 import * as Storage from "../../src/storage/Storage.js"
-import { endingLogins, postgresClient } from "./postgresClient.js"
+import { endingLogins, postgresClient, runScript } from "./postgresClient.js"
 import { a, b, c, serviceOf, text, until } from "./support.js"
 
 const isInstalled = binaries() !== undefined
@@ -87,7 +87,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
     Effect.gen(function*() {
       const { host, port } = server
       const setUp = "CREATE ROLE mute LOGIN; REVOKE EXECUTE ON FUNCTION pg_notify FROM PUBLIC"
-      yield* Effect.provide(Effect.flatMap(PgClient.PgClient, (sql) => sql.unsafe(setUp)), postgresClient(server))
+      yield* Effect.provide(Effect.flatMap(PgClient.PgClient, (sql) => runScript(sql, setUp)), postgresClient(server))
       const mute = Layer.orDie(PgClient.layer({ host, port, username: "mute", database: "postgres" }))
       const options = { cluster: "one", secret: "secret", node: a, peers: ["b"] }
       expect(yield* Effect.flip(serviceOf(Layer.provide(PostgresNetwork.layer(options), mute)))).toMatchObject({
@@ -105,7 +105,8 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       yield* sql.unsafe("SELECT pg_reload_conf()")
       const client = (login: string) =>
         PgClient.layer({ url: Redacted.make(`postgres://${login}@${server.host}:${server.port}/postgres`) })
-      yield* Effect.eventually(Effect.flip(Effect.scoped(Layer.build(client("guarded:wrong"))))) // the rule applies
+      const query = Effect.flatMap(PgClient.PgClient, (wrong) => wrong`SELECT 1`)
+      yield* Effect.eventually(Effect.flip(Effect.provide(query, client("guarded:wrong")))) // the rule applies
       const layer = PostgresNetwork.layer({ cluster: "guarded", secret: "secret", node: a, peers: [a] })
       yield* serviceOf(Layer.provide(layer, Layer.orDie(client("guarded:p%40ss"))))
       const listeners = "SELECT 1 FROM pg_stat_activity WHERE usename = 'guarded' AND query LIKE 'LISTEN %'"

@@ -1,6 +1,7 @@
 /** After a command a state is what a restart would read, or the command fails. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Order from "effect/Order"
@@ -51,7 +52,8 @@ describe("a state after a command", () => {
     expect(misfitIn(maps, all, nothing)).toBe("state: two keys are equal after they are stored")
   })
 
-  it("a SortedSet gets the order of its Schema", () => {
+  // Effect 4 has no SortedSet
+  it.skipIf("forkChild" in Effect)("a SortedSet gets the order of its Schema", () => {
     const codec = Codec.fromSchema(Schema.SortedSet(Int, Order.number))
     const one = kept(codec, SortedSet.fromIterable(Array.of(1), Order.reverse(Order.number)))
     expect([...SortedSet.add(one, 2)]).toEqual([1, 2])

@@ -13,7 +13,9 @@ import { Actor, ActorRef, ActorStore, ActorSystem, DurableActor, DurableActors }
 import * as NatsNetwork from "../../src/network/NatsNetwork.js"
 import * as Network from "../../src/network/Network.js"
 import * as PostgresNetwork from "../../src/network/PostgresNetwork.js"
-import { makeCluster } from "../cli/cluster.js"
+import * as KeyValue from "../../src/services/KeyValue.js"
+import * as Raft from "../../src/services/Raft.js"
+import * as Storage from "../../src/storage/Storage.js"
 import { logged } from "./logged.js"
 import { natsServer } from "./natsServer.js"
 import { postgresClient } from "./postgresClient.js"
@@ -120,17 +122,41 @@ describe.concurrent("of two processes with one name", () => {
       })
   )
 
-  it.scopedLive("the replica that stops says why, and the other serves", () =>
+  it.scopedLive("the replica of an application that stops says why, and the other serves", () =>
     Effect.gen(function*() {
-      const { folder, start } = yield* makeCluster("abc")
-      const [first] = yield* Effect.all([start("a"), start("b"), start("c")], { concurrency: 3 })
-      yield* first.store.put("key", "before")
-      const twin = yield* start("a", { data: `${folder}/twin`, listen: `127.0.0.1:${yield* freePort}` })
-      yield* Effect.repeat(Effect.delay(twin.store.replica.status, "50 millis"), {
+      const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }
+      const start = (node: NodeId, port: number) =>
+        KeyValue.layer.pipe(
+          Layer.provide(Raft.layer({ node, nodes: [a, b, c] })),
+          Layer.provide([tcp(node, ports, { listen: at(port) }), Storage.layerMemory]),
+          Layer.build,
+          Effect.map(Context.get(KeyValue.KeyValue))
+        )
+      const [first] = yield* Effect.all([start(a, ports.a), start(b, ports.b), start(c, ports.c)], { concurrency: 3 })
+      yield* first.put("key", "before")
+      const twin = yield* start(a, 0)
+      yield* Effect.repeat(Effect.delay(twin.replica.status, "50 millis"), {
         until: ({ problem }) => problem?.includes("have the name a") === true
       })
-      yield* first.store.put("key", "after")
+      yield* first.put("key", "after")
     }))
+
+  // the server of the command exists only for Effect 3
+  it.scopedLive.skipIf("forkChild" in Effect)(
+    "the replica that stops says why, and the other serves",
+    () =>
+      Effect.gen(function*() {
+        const { makeCluster } = yield* Effect.promise(() => import("../cli/cluster.js"))
+        const { folder, start } = yield* makeCluster("abc")
+        const [first] = yield* Effect.all([start("a"), start("b"), start("c")], { concurrency: 3 })
+        yield* first.store.put("key", "before")
+        const twin = yield* start("a", { data: `${folder}/twin`, listen: `127.0.0.1:${yield* freePort}` })
+        yield* Effect.repeat(Effect.delay(twin.store.replica.status, "50 millis"), {
+          until: ({ problem }) => problem?.includes("have the name a") === true
+        })
+        yield* first.store.put("key", "after")
+      })
+  )
 
   it.scopedLive("the one that stops ends its sessions", () =>
     Effect.gen(function*() {

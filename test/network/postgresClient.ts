@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer"
 import * as Net from "node:net"
 import type { Server } from "../../benchmarks/suites/commit/postgres.js"
 
-export { clientOf, usesPg } from "./postgresPool.js"
+export { clientOf, commitUnseen, usesPg } from "./postgresPool.js"
 
 /** Whether Synod can open connections of its own with the configuration of a client, or has to share its pool. */
 export const kinds = ["own", "shared"] as const
@@ -14,7 +14,8 @@ export const postgresClient = ({ host, port, username }: Server) =>
   PgClient.layer({ host, port, username, database: "postgres", maxConnections: 2, connectTimeout: "5 seconds" })
 
 /** Runs several statements in one transaction. The driver of Effect 4 takes only one statement in a query. */
-export const runScript = (sql: PgClient.PgClient, statements: string) => sql.unsafe(`DO $$ BEGIN ${statements}; END $$`)
+export const runScript = (sql: PgClient.PgClient, statements: string) =>
+  sql.unsafe(`DO $script$ BEGIN ${statements}; END $script$`)
 
 /** A port that leads to another one. Like a name in DNS, a change affects only new connections. */
 export const address = (first: number) =>

@@ -15,4 +15,8 @@ export const clientOf = (
   return Effect.map(Layer.build(layer), Context.get(PgClient.PgClient))
 }
 
+/** Uses the connection of the driver, which is below the one that Synod guards. */
+export const commitUnseen = (sql: PgClient.PgClient) =>
+  Effect.flatMap(sql.transactionService, ([{ connection }]) => connection.query("COMMIT", []))
+
 export const usesPg = false

@@ -1,4 +1,5 @@
 import * as PgClient from "@effect/sql-pg/PgClient"
+import * as SqlClient from "@effect/sql/SqlClient"
 import type { Connection } from "@effect/sql/SqlConnection"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -39,6 +40,13 @@ export const clientOf = (
     return Object.assign(sql, { reserve })
   })
 }
+
+/** Commits the transaction of the fiber. `pg` sends the field `text` of a query, and Synod reads the query as a string. */
+export const commitUnseen = (_sql: SqlClient.SqlClient) =>
+  Effect.flatMap(
+    SqlClient.TransactionConnection,
+    ([connection]) => connection.executeRaw(Object.assign(Object("SELECT 1"), { text: "COMMIT" }), [])
+  )
 
 /** Whether the client of this edition uses the package `pg`, and so its global parsers. */
 export const usesPg = true

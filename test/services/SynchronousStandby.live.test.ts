@@ -78,7 +78,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
         { until: ([row]) => row.name === name && row.sync === (name === "*"), schedule: often }
       )
       // backends that wait continue at the next answer of the standby
-      if (name === "*") yield* admin`SELECT pg_logical_emit_message(true, 'test', '')`
+      if (name === "*") yield* admin`SELECT pg_logical_emit_message(true, 'test', '')::text`
     })
   const healthy = Effect.tap(connect, (admin) => requireStandby(admin, "*"))
 
@@ -169,7 +169,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
 
       const messages: Array<string> = []
       const clock = Clock.make()
-      const fast = Object.assign(Clock.make(), {
+      const fast = Object.assign(Object.create(clock), {
         sleep: (time: Duration.Duration) => clock.sleep(Duration.unsafeDivide(time, 100))
       })
       yield* participant.attend!(() => Effect.dieMessage("the coordinator may have forgotten a commit")).pipe(

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -235,10 +236,10 @@ describe("DiskFaults.layer", () => {
             const lived = yield* Effect.either(life(storage, (journal) =>
               Effect.gen(function*() {
                 let n = 0
-                while ((yield* Effect.either(journal.append([])))._tag === "Right") n++
+                while (yield* Effect.isSuccess(journal.append([]))) n++
                 return n
               })))
-            if (lived._tag === "Right") lengths.push(lived.right)
+            if (Either.isRight(lived)) lengths.push(lived.right)
           }
           return {
             lengths,

@@ -1,5 +1,5 @@
 /** The search for damage in files that are in use. */
-import { expect, it } from "@effect/vitest"
+import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { Buffer } from "node:buffer"
@@ -139,23 +139,26 @@ it.scopedLive("a start checks all of a large map after two crashes, and not befo
     for (let i = 0; i < 2; i++) expect((yield* Effect.flip(DiskMap.engine.open(folder)))._tag).toBe("StorageCorrupt")
   }))
 
-it.scopedLive.each([".log", ".pack", ".mdb"])(
-  "synod admin check needs no Schema to find damage in a %s",
-  (ending) =>
-    Effect.gen(function*() {
-      const folder = yield* temporary
-      const own = `${folder}/journal-orders`
-      yield* Effect.scoped(Effect.gen(function*() {
-        const journal = yield* fileStorage(folder, { segmentBytes: 4_096 }).open({ node, cluster, journal: "orders" })
-        const pages = yield* journal.pages!
-        pages.write({ children: [], bytes: record })
-        fs.mkdirSync(`${own}/state/0`, { recursive: true })
-        yield* Effect.all([journal.append([record]), pages.flush, filled(`${own}/state/0`, 10)])
-      }))
-      const check = Effect.promise(async () => JSON.parse((await call(["admin", "check", folder, "--json"])).stdout))
-      expect(yield* check).toMatchObject({ isWhole: true, journals: ["journal-orders"] })
-      if (ending === ".mdb") breakPage(`${own}/state/0`, 5)
-      else overwrite(filesOf(own, new RegExp(`${ending}$`))[0]!, 200)
-      expect(yield* check).toMatchObject({ isWhole: false, problem: expect.stringContaining(ending) })
-    })
-)
+// the command exists only as a bundle with Effect 3
+describe.skipIf("forkChild" in Effect)("synod admin check", () => {
+  it.scopedLive.each([".log", ".pack", ".mdb"])(
+    "needs no Schema to find damage in a %s",
+    (ending) =>
+      Effect.gen(function*() {
+        const folder = yield* temporary
+        const own = `${folder}/journal-orders`
+        yield* Effect.scoped(Effect.gen(function*() {
+          const journal = yield* fileStorage(folder, { segmentBytes: 4_096 }).open({ node, cluster, journal: "orders" })
+          const pages = yield* journal.pages!
+          pages.write({ children: [], bytes: record })
+          fs.mkdirSync(`${own}/state/0`, { recursive: true })
+          yield* Effect.all([journal.append([record]), pages.flush, filled(`${own}/state/0`, 10)])
+        }))
+        const check = Effect.promise(async () => JSON.parse((await call(["admin", "check", folder, "--json"])).stdout))
+        expect(yield* check).toMatchObject({ isWhole: true, journals: ["journal-orders"] })
+        if (ending === ".mdb") breakPage(`${own}/state/0`, 5)
+        else overwrite(filesOf(own, new RegExp(`${ending}$`))[0]!, 200)
+        expect(yield* check).toMatchObject({ isWhole: false, problem: expect.stringContaining(ending) })
+      })
+  )
+})

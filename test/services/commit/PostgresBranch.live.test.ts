@@ -65,7 +65,8 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
     [
       "whose inner transaction caught it",
       both(add("x"), (sql) => sql.withTransaction(Effect.ignore(fails(sql)))),
-      "rolled the transaction back"
+      // Effect 4 releases the savepoint, so the work itself fails
+      "forkChild" in Effect ? "current transaction is aborted" : "rolled the transaction back"
     ],
     ["whose work ended its transaction", both(add("x"), (sql) => sql`ROLLBACK`), "rolled the transaction back"],
     ["that breaks a constraint at its end", add("x", "nothing"), "violates foreign key constraint"],
@@ -172,7 +173,9 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       yield* requireAbsentStandby(server.port)
       const former = yield* connect(server.port, "postgres")
       const connection = yield* former.reserve
-      yield* connection.executeUnprepared("BEGIN; INSERT INTO item VALUES ('x')", [], undefined)
+      for (const text of ["BEGIN", "INSERT INTO item VALUES ('x')"]) {
+        yield* connection.executeUnprepared(text, [], undefined)
+      }
       const left = yield* Effect.fork(Effect.exit(connection.executeRaw("PREPARE TRANSACTION 'synod:a:p:a:1:1'", [])))
       yield* Effect.repeat(preparedIn(sql), { until: (all) => all.length > 0, schedule: Schedule.spaced(10) })
       const recovery = yield* Effect.fork(Stream.runCollect(participant.recover))

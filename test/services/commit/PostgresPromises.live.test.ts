@@ -15,7 +15,7 @@ import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
-import { clientOf, kinds } from "../../network/postgresClient.js"
+import { clientOf, kinds, runScript } from "../../network/postgresClient.js"
 import { inSoak } from "../../scale.js"
 import { quiet } from "../support.js"
 
@@ -39,8 +39,11 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
         Effect.flatMap(
           clientOf("own", server.port),
           (sql) =>
-            sql.unsafe(`CREATE ROLE tenant; CREATE ROLE "an app" LOGIN IN ROLE tenant;
-        CREATE TABLE stock (total int); CREATE TABLE sale (seller text); GRANT ALL ON stock, sale TO tenant`)
+            runScript(
+              sql,
+              `CREATE ROLE tenant; CREATE ROLE "an app" LOGIN IN ROLE tenant;
+        CREATE TABLE stock (total int); CREATE TABLE sale (seller text); GRANT ALL ON stock, sale TO tenant`
+            )
         )
       )
     )
@@ -54,7 +57,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
     for (const { gid } of yield* admin`SELECT gid FROM pg_prepared_xacts`) {
       yield* admin.unsafe(`ROLLBACK PREPARED '${String(gid)}'`)
     }
-    yield* admin.unsafe("DELETE FROM stock; DELETE FROM sale; INSERT INTO stock VALUES (0)")
+    yield* runScript(admin, "DELETE FROM stock; DELETE FROM sale; INSERT INTO stock VALUES (0)")
     const state = Effect.map(
       admin`SELECT (SELECT total FROM stock), (SELECT count(*)::int FROM sale) AS sales,
         (SELECT count(*)::int FROM pg_prepared_xacts) AS prepared`,
@@ -191,9 +194,12 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
   it.scopedLive("a deferred trigger runs with the role of the work", () =>
     Effect.gen(function*() {
       const { admin } = yield* fresh
-      yield* admin.unsafe(`CREATE TABLE cart (n int); GRANT ALL ON cart TO tenant;
+      yield* runScript(
+        admin,
+        `CREATE TABLE cart (n int); GRANT ALL ON cart TO tenant;
         CREATE FUNCTION sell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO sale VALUES (current_user); RETURN NULL; END';
-        CREATE CONSTRAINT TRIGGER sell AFTER INSERT ON cart INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION sell()`)
+        CREATE CONSTRAINT TRIGGER sell AFTER INSERT ON cart INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION sell()`
+      )
       const participant = yield* participantOf(admin)
       yield* participant.prepare(txOf(1), ["SET LOCAL ROLE tenant", "INSERT INTO cart VALUES (1)"])
       yield* participant.commit(txOf(1))
@@ -204,7 +210,10 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
     Effect.gen(function*() {
       const { state } = yield* fresh
       const sql = yield* clientOf("own", server.port, { username: "an app" })
-      yield* sql.unsafe(`BEGIN; SET LOCAL ROLE tenant; ${add}; PREPARE TRANSACTION 'synod:a:p:a:1:1'`)
+      const old = ["BEGIN", "SET LOCAL ROLE tenant", add, "PREPARE TRANSACTION 'synod:a:p:a:1:1'"]
+      yield* Effect.scoped(Effect.flatMap(sql.reserve, (connection) =>
+        Effect.forEach(old, (text) =>
+          connection.executeUnprepared(text, [], undefined))))
       yield* (yield* participantOf(sql)).commit(txOf(1))
       expect(yield* state).toMatchObject({ total: 1, prepared: 0 })
     }))

@@ -12,7 +12,7 @@ import type { TxId } from "synod/services/AtomicCommit"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
-import { clientOf } from "../../network/postgresClient.js"
+import { clientOf, commitUnseen, runScript, usesPg } from "../../network/postgresClient.js"
 import { quiet } from "../support.js"
 import { ground, start as startNode } from "./support.js"
 
@@ -28,8 +28,11 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
     await Effect.runPromise(Effect.scoped(Effect.gen(function*() {
       const sql = yield* clientOf("own", server.port)
       yield* sql`CREATE DATABASE other`
-      yield* sql.unsafe(`CREATE ROLE tenant; CREATE TABLE item (name text); GRANT ALL ON item TO tenant;
-        CREATE FUNCTION add() RETURNS void LANGUAGE sql AS $$${insert}$$`)
+      yield* runScript(
+        sql,
+        `CREATE ROLE tenant; CREATE TABLE item (name text); GRANT ALL ON item TO tenant;
+        CREATE FUNCTION add() RETURNS void LANGUAGE sql AS $$${insert}$$`
+      )
     })))
   })
   afterAll(() => server?.stop())
@@ -53,7 +56,9 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       /** Runs all statements, whichever fail. */
       const careless = (...texts: ReadonlyArray<string>) =>
         Effect.forEach(texts, (text) => Effect.ignore(sql.unsafe(text)))
-      return { admin, careless, make, sql, take }
+      /** Runs the statements in one query. The driver of Effect 4 needs a query for each. */
+      const together = (...texts: ReadonlyArray<string>) => usesPg ? careless(texts.join("; ")) : careless(...texts)
+      return { admin, careless, make, sql, take, together }
     })
   const voteOf = <A>(prepare: Effect.Effect<A, { readonly reason: string }>) =>
     Effect.catchAll(prepare, ({ reason }) => Effect.succeed(`no: ${reason}`))
@@ -132,23 +137,32 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
           yield* outer(Effect.zipRight(begun.open, done.await))
           yield* Fiber.join(other)
         })
-      const outcomes = []
-      for (
-        const work of [
-          within(failing, sql.withTransaction(write)),
-          within(failing, write),
-          within((wait) => failing(Effect.zipRight(write, wait)), sql.withTransaction(Effect.void)),
-          within(failing, sql`SELECT 1`),
-          within((wait) => sql.withTransaction(Effect.zipRight(write, wait)), failing(write)),
+      // Effect 4 runs inner transactions one after the other, so none can wait for another one
+      const overlapping = "forkChild" in Effect ? [] : [
+        [within(failing, sql.withTransaction(write)), "no, 0"],
+        [within((wait) => failing(Effect.zipRight(write, wait)), sql.withTransaction(Effect.void)), "no, 0"],
+        [within((wait) => sql.withTransaction(Effect.zipRight(write, wait)), failing(write)), "Prepared, 1"]
+      ]
+      const cases = [
+        ...overlapping,
+        [within(failing, write), "no, 0"],
+        [within(failing, sql`SELECT 1`), "Prepared, 0"],
+        [
           Effect.zipRight(write, failing(Effect.all([write, sql.withTransaction(write)], { concurrency: 2 }))),
-          Effect.all([sql.withTransaction(write), failing(write), Effect.timeout(failing(write), "1 minute"), write])
+          "Prepared, 1"
+        ],
+        [
+          Effect.all([sql.withTransaction(write), failing(write), Effect.timeout(failing(write), "1 minute"), write]),
+          "Prepared, 2"
         ]
-      ) {
+      ]
+      const outcomes = []
+      for (const [work] of cases) {
         const vote = yield* voteOf(participant.prepare(tx, Effect.asVoid(work)))
         yield* participant.commit(tx)
         outcomes.push(vote.includes("one after the other") ? `no, ${yield* take}` : `${vote}, ${yield* take}`)
       }
-      expect(outcomes).toEqual(["no, 0", "no, 0", "no, 0", "Prepared, 0", "Prepared, 1", "Prepared, 1", "Prepared, 2"])
+      expect(outcomes).toEqual(cases.map(([, outcome]) => outcome))
     }))
 
   it.scopedLive("a COMMIT is found also where a backslash escapes a quote", () =>
@@ -195,22 +209,23 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
     `SELECT 1 /* /* */ ; ${ending}; */`,
     `SELECT 1 -- ; ${ending}\n`,
     "SELECT CASE WHEN true THEN 1 END",
-    "SAVEPOINT s; ROLLBACK WORK TO s",
+    ["SAVEPOINT s", "ROLLBACK WORK TO s"],
     "CREATE OR REPLACE FUNCTION one() RETURNS int BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; END"
   ]
   it.scopedLive.each(endings)(
     "law: work cannot end its transaction with %s, and may mention it",
     (ending) =>
       Effect.gen(function*() {
-        const { careless, make, take } = yield* fresh()
+        const { careless, make, take, together } = yield* fresh()
         const participant = yield* make
-        for (const [i, disguise] of disguises(ending).entries()) {
-          const texts = ["BEGIN", insert, disguise, `/* now */ ${ending}`, insert]
+        for (const [i, parts] of disguises(ending).entries()) {
+          const disguise = [parts].flat()
+          const texts = ["BEGIN", insert, disguise.join("; "), `/* now */ ${ending}`, insert]
           const work = Effect.as(i % 2 === 0 ? careless(texts.join(";")) : careless(...texts), i % 3 ? "" : "ReadOnly")
           const vote = yield* voteOf(participant.prepare(tx, work))
           expect([disguise, yield* take]).toEqual([disguise, 0])
           expect(vote).toContain("its work tried to end it")
-          expect(yield* voteOf(participant.prepare(tx, careless(`${insert}; ${disguise}`)))).toBe("Prepared")
+          expect(yield* voteOf(participant.prepare(tx, together(insert, ...disguise)))).toBe("Prepared")
           yield* participant.commit(tx)
           expect(yield* take).toBe(1)
         }
@@ -219,13 +234,8 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
 
   it.scopedLive("if work has ended its transaction nevertheless, the vote says that it may be committed", () =>
     Effect.gen(function*() {
-      const { careless, make } = yield* fresh()
-      // `pg` sends the field `text` of a query, and the participant reads the query as a string
-      const unseen = Object.assign(Object("SELECT 1"), { text: "COMMIT" })
-      const work = Effect.zipRight(
-        careless(insert),
-        Effect.flatMap(SqlClient.TransactionConnection, ([connection]) => connection.executeRaw(unseen, []))
-      )
+      const { careless, make, sql } = yield* fresh()
+      const work = Effect.zipRight(careless(insert), commitUnseen(sql))
       for (const answer of ["ReadOnly", undefined]) {
         expect(yield* voteOf((yield* make).prepare(tx, Effect.as(work, answer)))).toContain("may be committed")
       }
@@ -233,7 +243,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
 
   it.scopedLive("law: the settings of work hold in its transaction, and end with it", () =>
     Effect.gen(function*() {
-      const { careless, make, sql } = yield* fresh()
+      const { make, sql, together } = yield* fresh()
       const participant = yield* make
       yield* sql`SET app.tenant = 'nobody'`
       const session = sql`SELECT session_user, current_user, current_setting('search_path') AS path,
@@ -250,7 +260,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
         ]
       ) {
         for (const answer of ["ReadOnly", undefined]) {
-          const work = Effect.map(Effect.zipRight(careless(setting), session), (during) => {
+          const work = Effect.map(Effect.zipRight(together(...setting.split("; ")), session), (during) => {
             expect(during).not.toEqual(before)
             return answer
           })
@@ -263,13 +273,15 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
 
   it.scopedLive("work may use another client of its database, and none of another database", () =>
     Effect.gen(function*() {
-      const { admin, make, take } = yield* fresh()
+      const { admin, make, sql, take } = yield* fresh()
       const participant = yield* make
       const other = yield* clientOf("own", server.port, { database: "other" })
       expect(yield* voteOf(participant.prepare(tx, Effect.ignore(other.unsafe(insert))))).toContain("another database")
+      // a transaction of Effect 4 belongs to one client, so there the participant refuses every other one
+      if (!usesPg) expect(yield* voteOf(participant.prepare(tx, admin.unsafe(insert)))).toContain("another client")
       let seen = 0
       yield* Statement.withTransformer(
-        participant.prepare(tx, admin.unsafe(insert)),
+        participant.prepare(tx, (usesPg ? admin : sql).unsafe(insert)),
         (statement) => Effect.sync(() => (seen++, statement))
       )
       expect([yield* take, seen]).toEqual([0, 1])

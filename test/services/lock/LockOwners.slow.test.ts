@@ -3,6 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as MutableRef from "effect/MutableRef"
@@ -215,7 +216,7 @@ for (const [ground, service] of grounds) {
           [cross("a", "b", one, two), cross("b", "a", two, one)].map((way) => Effect.either(way)),
           { concurrency: 2 }
         )
-        expect(ends.map((end) => end._tag === "Left" ? end.left : "done").map(String).toSorted()).toEqual([
+        expect(ends.map((end) => Either.isLeft(end) ? end.left : "done").map(String).toSorted()).toEqual([
           expect.stringContaining("would close a cycle"),
           "done"
         ])
@@ -240,7 +241,7 @@ for (const [ground, service] of grounds) {
             Effect.delay(forked(locks.withLock(name, { timeout: "5 seconds" })(() => Effect.void)), after)
           const ways = [holding(locks, take("b", 500)), locks.withLock("b")(() => take("a", 700))]
           const ends = yield* Effect.all(ways, { concurrency: 2, mode: "either" })
-          expect(ends.filter(({ _tag }) => _tag === "Left")).toMatchObject([{ left: { _tag: "LockDeadlock" } }])
+          expect(ends.filter(Either.isLeft)).toMatchObject([{ left: { _tag: "LockDeadlock" } }])
         }))
     }
 

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
@@ -144,7 +145,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       }
       yield* alarm("DEACTIVATE")
       for (const log of logs) yield* log.append([bytes("kept")])
-      yield* leading
+      yield* Fiber.join(leading)
       expect(yield* readAll(logs[0]!)).toEqual([[1, "kept"], [2, "kept"]])
     }))
 
@@ -180,7 +181,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       )
       yield* ask("/v3/auth/user/grant", { user: "me", role: "me" })
       yield* all("again")
-      yield* Effect.all(heard)
+      yield* Fiber.joinAll(heard)
       for (const log of logs) yield* Effect.scoped(log.campaign("me"))
       expect(yield* readAll(logs[0]!)).toHaveLength(6)
     }))

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import { spawnSync } from "node:child_process"
 import { mkdtempSync, rmdirSync } from "node:fs"
@@ -30,7 +31,7 @@ const fill = (log: Log, size: number) =>
   Effect.gen(function*() {
     for (let count = 0; count < 1_000; count++) {
       const answer = yield* Effect.either(log.append([numbered(count, size)]))
-      if (answer._tag === "Left") return { count, error: answer.left }
+      if (Either.isLeft(answer)) return { count, error: answer.left }
     }
     return yield* Effect.dieMessage("the engine has room for everything")
   })

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -110,7 +111,7 @@ describe("LogConsensus", () => {
         commands
       )
       yield* Effect.repeat(Effect.sleep(20), {
-        until: () => Effect.map(Effect.either(log.read(0, 1)), (page) => page._tag === "Left")
+        until: () => Effect.map(Effect.either(log.read(0, 1)), Either.isLeft)
       })
       yield* nodes.restart("c")
       for (let i = 0; i < 5; i++) expect(yield* nodes.stores.c.get(`k${i}`)).toMatchObject({ value: `${35 + i}` })

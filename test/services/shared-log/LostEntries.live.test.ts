@@ -12,7 +12,7 @@ import * as MemoryLog from "synod/services/MemoryLog"
 import type { Log, SharedLogService } from "synod/services/SharedLog"
 import { SharedLog } from "synod/services/SharedLog"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
-import { clientOf } from "../../network/postgresClient.js"
+import { clientOf, runScript } from "../../network/postgresClient.js"
 import { scaled } from "../../scale.js"
 import { quiet } from "../support.js"
 import { etcdServer, isInstalled } from "./etcdServer.js"
@@ -35,7 +35,7 @@ const inPostgres = Effect.gen(function*() {
   const server = yield* Effect.acquireRelease(Effect.promise(() => start()), ({ stop }) => Effect.sync(stop))
   const sql = yield* clientOf("own", server.port)
   const each = (text: string) =>
-    sql.unsafe(["log", "entry", "snapshot", "piece"].map((table) => text.replaceAll("@", table)).join(";"))
+    runScript(sql, ["log", "entry", "snapshot", "piece"].map((table) => text.replaceAll("@", table)).join(";"))
   const backUp = () =>
     Effect.as(
       each("DROP TABLE IF EXISTS old_@; CREATE TABLE old_@ AS TABLE synod.@"),

@@ -18,7 +18,7 @@ import type { Log } from "synod/services/SharedLog"
 import { SharedLog } from "synod/services/SharedLog"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
-import { address, clientOf, kinds } from "../../network/postgresClient.js"
+import { address, clientOf, kinds, runScript } from "../../network/postgresClient.js"
 import { a, b, serviceOf, text } from "../../network/support.js"
 import { inSoak } from "../../scale.js"
 import { quiet } from "../support.js"
@@ -44,7 +44,8 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
     Effect.runPromise(Effect.scoped(Effect.flatMap(clientOf("own", port), (sql) => sql.unsafe(statement))))
   beforeAll(async () => {
     server = await start()
-    await run(server.port, "CREATE ROLE app LOGIN SUPERUSER; CREATE TABLE item (n int)")
+    await run(server.port, "CREATE ROLE app LOGIN SUPERUSER")
+    await run(server.port, "CREATE TABLE item (n int)")
     await Effect.runPromise(Effect.scoped(quiet(Effect.flatMap(admin, (sql) => open(sql, "first")))))
     standby = await start({ standbyOf: server })
     await run(standby.port, "SELECT pg_wal_replay_pause()") // so it lacks all that the tests write
@@ -144,7 +145,8 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
     ([level, kind]) =>
       quiet(Effect.gen(function*() {
         const control = yield* admin
-        yield* control.unsafe(
+        yield* runScript(
+          control,
           `CREATE ROLE ${kind} LOGIN SUPERUSER; ALTER ROLE ${kind} SET default_transaction_isolation = '${level}'`
         )
         const clients = yield* Effect.replicateEffect(clientOf(kind, server.port, { username: kind }), 3)

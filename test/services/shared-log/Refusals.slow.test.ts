@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
@@ -120,7 +121,7 @@ const progresses = (engine: Engine, all: ReadonlyArray<Effect.Effect.Success<Ret
     const head = yield* commands.head
     const write = Effect.repeatN(all[0]!.store.put("k", "long".repeat(100)), 3)
     const read = Effect.zipRight(write, Effect.either(commands.read(head, 1)))
-    yield* eventually("compaction", read, (page) => page._tag === "Left" && page.left._tag === "LogCompacted")
+    yield* eventually("compaction", read, (page) => Either.isLeft(page) && page.left._tag === "LogCompacted")
     for (const node of nodes) {
       const name = yield* engine.memory.connect("test").open(JSON.stringify(["test", "", node]))
       const taken = yield* Effect.scoped(Effect.timeoutOption(name.campaign("another process"), 100))
@@ -251,7 +252,7 @@ describe("an engine that refuses for a while", () => {
       const { store } = yield* start({ ...engine, connect }, "a")
       const commands = yield* logOf(engine, "commands")
       const read = Effect.zipRight(store.put("k", "long".repeat(100)), Effect.either(commands.read(0, 1)))
-      yield* eventually("compaction", read, (page) => page._tag === "Left")
+      yield* eventually("compaction", read, Either.isLeft)
       const late = yield* start({ ...engine, connect }, "b")
       yield* eventually("a read", late.store.get("k"), Option.isSome)
     }))))
