@@ -63,8 +63,13 @@ const pauseBytes = 262_144
 export const checkpointName = "CHECKPOINT"
 export const headerName = "HEADER"
 
+const zeroPage = new Uint8Array(4_096)
+
 const dirtyEnd = (buffer: Buffer, from: number): number => {
   let end = buffer.length
+  // most of a new segment is zeros, and comparing pages is much faster than reading each byte
+  const { length } = zeroPage
+  while (end - length >= from && buffer.compare(zeroPage, 0, length, end - length, end) === 0) end -= length
   while (end > from && buffer[end - 1] === 0) end--
   return end
 }
