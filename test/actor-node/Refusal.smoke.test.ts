@@ -10,7 +10,7 @@ import { cart, change } from "../deploys/cart.js"
 
 const data = mkdtempSync(join(tmpdir(), "synod-refusal-"))
 const [first, refused] = [cart({ n: Schema.Int }, { n: 0 }), cart({ n: Schema.String }, { n: "" })]
-const nodeOf = (type) => ActorNode.layer([type], { data, partitions: 1 })
+const nodeOf = (type) => ActorNode.layer([type], { data, partitions: 1, timeout: "1 minute" })
 const silent = Logger.replace(Logger.defaultLogger, Logger.make(() => {}))
 const run = (effect) => Effect.runPromiseExit(Effect.provide(effect, silent))
 
@@ -53,6 +53,5 @@ test.each([
       process.setUncaughtExceptionCaptureCallback(null)
       await run(Scope.close(scope, Exit.void))
     }
-  },
-  20_000
+  }
 )

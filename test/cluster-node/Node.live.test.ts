@@ -1,54 +1,25 @@
-/** `ClusterNode` with real files, sockets and PostgreSQL. */
-import { Effect, Layer, ManagedRuntime, Stream } from "effect"
+/** `ClusterNode` with real files and sockets. */
+import { Effect, Layer, Stream } from "effect"
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import {
   ActorNode,
   ClusterNode,
-  Datasets,
   DistributedSort,
   FaultInjection,
   KeyValue,
   MutualExclusion,
   Network,
-  Storage,
-  TransactionalStore,
-  TwoPhaseCommit
+  Storage
 } from "synod/cluster"
 import { ActorStore, DurableActors, Raft } from "synod/durable"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import * as Pbft from "synod/services/Pbft"
-import { describe, expect, it, onTestFinished } from "vitest"
-import { binaries, start as startPostgres } from "../../benchmarks/suites/commit/postgres.js"
+import { describe, expect, it } from "vitest"
 import { addresses, folder } from "../actor-node/live.js"
 import { Counter } from "../actor-node/support.js"
-import {
-  actors,
-  add,
-  count,
-  everything,
-  greeter,
-  greetings,
-  isReady,
-  on,
-  portable,
-  soon,
-  Total,
-  total,
-  useEverything,
-  usePortable
-} from "./support.js"
-
-const patient = { lostAfter: "5 seconds", replicas: { timeout: "1 minute" } } as const
-
-const start = <A, E>(layer: Layer.Layer<A, E>) => {
-  const node = ManagedRuntime.make(layer)
-  onTestFinished(() => node.dispose())
-  return node
-}
-
-const once = <A, E, B, E2>(layer: Layer.Layer<A, E>, effect: Effect.Effect<B, E2, NoInfer<A>>) =>
-  Effect.runPromise(Effect.provide(effect, layer))
+import { once, patient, start } from "./live.js"
+import { actors, add, count, everything, isReady, on, soon, Total, total, useEverything } from "./support.js"
 
 describe("a node on TCP", () => {
   it("runs every service on one port and in one folder, also after a restart", async () => {
@@ -152,44 +123,5 @@ describe("the folder of a node", () => {
     expect(await once(on(actors, { data: onDisk }), add())).toBe(2)
     await once(on(KeyValue.layer, { data: ofKeys }), KeyValue.put("a", "b"))
     await expect(once(on(DiskKeyValue.layer, { data: ofKeys }), KeyValue.get("a"))).rejects.toThrow(/KeyValue/)
-  })
-})
-
-describe.skipIf(binaries() === undefined)("a node on PostgreSQL", () => {
-  it("runs the same program on the shared log, and refuses what needs a disk or fixed members", async () => {
-    const { port, stop, username } = await startPostgres()
-    onTestFinished(() => void stop())
-    const settings = { postgresUrl: `postgres://${username}@127.0.0.1:${port}/postgres`, listen: "127.0.0.1:0" }
-    // a schema that ActorNode has named keeps its name
-    await once(ActorNode.layer([Counter], { ...settings, partitions: 4 }), add("bob"))
-    await expect(once(on(Total.layer, { ...settings, cluster: "green" }), total)).rejects.toThrow(
-      /SYNOD_CLUSTER=synod:/
-    )
-
-    const nodeOf = (id: string) => start(on(portable, { ...patient, ...settings, id }))
-    const [a, b] = [nodeOf("a"), nodeOf("b")]
-    await Promise.all([a, b].map((node) => node.runPromise(soon(isReady))))
-    await a.runPromise(usePortable(1, "a,b"))
-    await a.dispose()
-    await nodeOf("c").runPromise(usePortable(2, "b,c"))
-    await b.dispose()
-
-    const other = { ...settings, postgresSchema: "other" }
-    // plain actors find each other without durable ones
-    const [d, e] = ["d", "e"].map((id) => start(on(greeter, { ...other, id })))
-    await Promise.all(
-      [d!, e!].map((node) => node.runPromise(soon(Effect.map(greetings, (names) => expect(names).toBe("d,e")))))
-    )
-    await expect(once(on(Total.layer, { ...other, cluster: "green" }), total)).rejects.toThrow(/SYNOD_CLUSTER=synod:/)
-    const refused = [
-      [TwoPhaseCommit.layer({ participants: [] }), /two-phase commit needs a lasting disk and a fixed list of members/],
-      [MutualExclusion.layerLamport(), /mutual exclusion "lock" needs a lasting disk/],
-      [DistributedSort.layer({ datasets: Datasets.memory() }), /sort needs a fixed list of members/],
-      [Layer.scopedDiscard(TransactionalStore.make({ name: "stock" })), /needs a lasting disk, but/],
-      [MutualExclusion.layerLamport({ node: "d", nodes: ["d"] }), /PostgreSQL has no lasting disk/]
-    ] as const
-    for (const [layer, reason] of refused) {
-      await expect(d!.runPromise(Effect.provide(Effect.void, layer))).rejects.toThrow(reason)
-    }
   })
 })

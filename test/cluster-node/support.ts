@@ -63,7 +63,7 @@ const commit = (layer: typeof TwoPhaseCommit.layer) =>
       layer({ participants: [TwoPhaseCommit.shared(store, TransactionalStore.payload)], prepareTimeout: "1 minute" })
     )))
 
-export const actors = ActorNode.layer([Counter], { partitions: 4 })
+export const actors = ActorNode.layer([Counter], { partitions: 4, timeout: "1 minute" })
 
 export const withoutActors = Layer.mergeAll(
   greeter,

@@ -3,6 +3,7 @@ import * as SqlClient from "@effect/sql/SqlClient"
 import { describe, expect, it } from "@effect/vitest"
 import { Context, Deferred, Effect, Exit, Layer, Logger, LogLevel, Option, Scope, Stream } from "effect"
 import { Actor, ActorSystem, DistributedLock, Supervision, TwoPhaseCommit } from "synod"
+import { it as simulated } from "../simulated.js"
 import { ask, Chain, durable, hosting, inMemory, places, plain, Poke, run, Step, until } from "./actors.js"
 
 const Setting = Context.GenericTag<string>("test/Setting")
@@ -169,7 +170,10 @@ describe("a plain actor that a durable step has spawned", () => {
     )
   }
 
-  it.live("makes calls of its own, also after that step was cut off", () =>
+  // on virtual time, because the second step must end within the timeout that cuts off the first
+  simulated.sim(
+    "makes calls of its own, also after that step was cut off",
+    { seeds: 1 },
     Effect.gen(function*() {
       const [seen, stuck] = [[], yield* Deferred.make()]
       yield* steps(
@@ -181,7 +185,8 @@ describe("a plain actor that a durable step has spawned", () => {
         { stepTimeout: 200 }
       )
       expect(seen).toEqual(["Success"])
-    }))
+    })
+  )
 
   it.live("cannot use self in a later step", () =>
     Effect.gen(function*() {

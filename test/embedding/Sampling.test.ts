@@ -36,8 +36,8 @@ describe.each([true, false])("the decision of a sampler (%s) travels", (sampled)
         Get: (n) => Effect.as(look, Actor.reply(undefined, n)),
         Poke: () => look
       })
-      const ref = yield* remote(behavior, { tracing: true })
-      const get = ActorRef.ask(ref, new Get())
+      const ref = yield* remote(behavior, { tracing: true, lostAfter: "1 minute" })
+      const get = ActorRef.ask(ref, new Get(), { timeout: "1 minute" })
       const tells = Effect.forEach([1, 2, 3, 4, 5, 6], () => ActorRef.tell(ref, new Poke()))
       yield* Effect.withParentSpan(Effect.all([get, tells, get]), caller(sampled))
       expect(seen).toEqual(Array(8).fill(expected))

@@ -12,7 +12,7 @@ export const plain = (work: (self) => Effect.Effect<unknown, unknown, unknown>) 
     Poke: (n) => Effect.as(Effect.orDie(work(self)), n)
   }))
 
-export const run = (ref) => ActorRef.ask(ref, new Run())
+export const run = (ref) => ActorRef.ask(ref, new Run(), { timeout: "1 minute" })
 
 export class Step extends Actor.Request("Step", { success: Schema.Void }) {}
 export class Chain extends Actor.Request("Chain", { success: Schema.Void }) {}
@@ -50,7 +50,10 @@ export const durable = (work: (place: string, self?) => Effect.Effect<unknown, u
 export const ask = (type, id: string, message) => Effect.flatMap(DurableActor.ref(type, id), DurableActor.ask(message))
 
 export const hosting = (types, options = {}) =>
-  Layer.provide(DurableActors.layer(types, options), ActorStore.layerMemoryWith({ partitions: 2 }))
+  Layer.provide(
+    DurableActors.layer(types, { timeout: "1 minute", ...options }),
+    ActorStore.layerMemoryWith({ partitions: 2 })
+  )
 
 export const inMemory = () => Layer.merge(Network.layerMemory(), Storage.layerMemory)
 

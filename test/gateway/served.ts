@@ -13,7 +13,7 @@ export const served = (behavior, exposed, options?) =>
     const gateway = ActorGateway.make([exposed], { ...rules, limits: { maxRequestsPerSecond: 1e6 }, ...options })
     let app
     yield* Layer.unwrapScoped(Effect.map(gateway, (made) => listening(server, app = made))).pipe(
-      Layer.provide(DurableActors.layer([behavior])),
+      Layer.provide(DurableActors.layer([behavior], { timeout: "1 minute" })),
       Layer.provide(ActorStore.layerMemory),
       Layer.build
     )

@@ -9,7 +9,23 @@ import { ownVersion } from "../../src/network/internal/version.js"
 import type * as Network from "../../src/network/Network.js"
 import { logged } from "./logged.js"
 import { a, b, c, freePort, serviceOf, tcp, text, turn, until } from "./support.js"
-import { damaged, fail, hello, identity, impostor, listener, messages, naming, quick, raw, said } from "./tcpSupport.js"
+import {
+  damaged,
+  fail,
+  hello,
+  identity,
+  impostor,
+  listener as listenerWith,
+  messages,
+  naming,
+  quick,
+  raw,
+  said
+} from "./tcpSupport.js"
+
+/** On a busy machine, the time limit could end a handshake before the fault under test does. */
+const listener = (options: Partial<Network.TcpOptions> = {}) =>
+  listenerWith({ ...options, limits: { handshakeTimeoutMillis: 60_000, ...options.limits } })
 
 describe("law 53: layerTcp handshake", () => {
   const version = hello({}).slice()

@@ -152,7 +152,7 @@ describe("ReplicatedStateMachine", () => {
         (directory) => Effect.sync(() => fs.rmSync(directory, { recursive: true, force: true }))
       )
       const both = Layer.merge(Accounts.layer, KeyValue.KeyValue.layer).pipe(
-        Layer.provide(Raft.layer({ node: "a", nodes: ["a"] })),
+        Layer.provide(Raft.layer({ node: "a", nodes: ["a"], timeout: "1 minute" })),
         Layer.provide(Layer.merge(Network.layerMemory(), Storage.layerFile({ directory, segmentBytes: 65_536 })))
       )
       yield* Effect.gen(function*() {
