@@ -4,7 +4,7 @@
  * that the queue retains nothing.
  *
  * The slot is for mailboxes, which mostly contain one message. It raised the ring benchmark from 17 M to 22 M hops
- * (`synod bench actor --case ring`). test/actor/Ring.test.ts compares the queue with an array with `push` and `shift`.
+ * (`synod bench actor --case ring`). test/actor/Ring.slow.test.ts compares the queue with an array with `push` and `shift`.
  */
 
 const empty: Array<never> = []

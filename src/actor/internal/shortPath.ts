@@ -4,7 +4,7 @@
  *
  * The steps use the stack and the services of the fiber, and see it as the current one. So the fiber can take over at
  * any step. It does so at a failure, a wait, an interruption, and any operation that this file does not know.
- * `test/actor/ShortPath.test.ts` compares the two ways.
+ * `test/actor/ShortPath.slow.test.ts` compares the two ways.
  */
 import * as Context from "effect/Context"
 import * as DefaultServices from "effect/DefaultServices"

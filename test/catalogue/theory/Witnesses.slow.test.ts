@@ -9,7 +9,7 @@ import { isSoak } from "../../scale.js"
  * names check the same claims.
  */
 const long = [
-  // test/cli/Theory.smoke.test.ts
+  // test/cli/Theory.live.test.ts
   "1.2.1 Ax: a snapshot of Chandy and Lamport",
   // the failure detectors in test/catalogue/verified
   "2.2.1 Def/Thm: the same detector is perfect, without the bound",
@@ -34,7 +34,7 @@ const long = [
   // test/catalogue/mutants
   "5.3.1 Def/Alg: every invariant of Raft is true in every state, without",
   "6.2.1 Def/Alg: no attempt fails because of missing or repeated values, without the number",
-  // the commit protocols in test/catalogue/verified, and test/catalogue/theory/Traces.test.ts
+  // the commit protocols in test/catalogue/verified, and test/catalogue/theory/Traces.slow.test.ts
   "7.2.1 Def/Alg: AC5: all participants decide",
   "Paxos Commit Result: F = 1",
   "Paxos Commit Result: a commit takes the same messages as in two-phase commit, without F = 0",

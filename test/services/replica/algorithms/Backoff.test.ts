@@ -1,4 +1,4 @@
-/** Which delays extend the election timeout. `SlowLinks.test.ts` has the stories of whole clusters. */
+/** Which delays extend the election timeout. `SlowLinks.slow.test.ts` has the stories of whole clusters. */
 import { Backoff } from "synod/services/internal/replica/timeouts/Backoff"
 import { expect, it } from "vitest"
 

@@ -1,5 +1,5 @@
 /**
- * What the calls of the published benchmarks cost on a lone node with Raft, one at a time. `Costs.test.ts` counts their rows. A
+ * What the calls of the published benchmarks cost on a lone node with Raft, one at a time. `Costs.slow.test.ts` counts their rows. A
  * change of these counts needs a new measurement.
  */
 import { Context, Effect, Layer } from "effect"

@@ -39,7 +39,7 @@ const isExecuted = (replica, command) =>
 const valuesAt = ({ at }, some, [, , unwrap] = places["as the state"]) =>
   Effect.forEach(some, (node) => at(node).read((state) => unwrap(state).value, { timeout: 20_000 }))
 
-// `ClassGuard.test.ts` has the deploys without the operator's token
+// `ClassGuard.slow.test.ts` has the deploys without the operator's token
 beforeEach(() => acceptClasses(...edits.range.map((value) => release(value))))
 afterEach(() => void vi.unstubAllEnvs())
 
