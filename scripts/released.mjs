@@ -1,6 +1,6 @@
 // Checks that the package is compatible with the released versions in test/released: every module, name, command and
 // option still exists, all data open without loss, and every program type-checks and prints the same as before.
-// usage: node scripts/released.mjs [modules] [commands] [data] [programs]
+// usage: node scripts/released.mjs [modules] [commands] [data] [types] [programs]
 import { transformSync } from "esbuild"
 import { deepStrictEqual, ok } from "node:assert"
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -61,12 +61,16 @@ const compilerOptions = {
   types: ["node"]
 }
 
-const programs = async () => {
-  const files = readdirSync(fixtures, { recursive: true }).filter((file) => basename(dirname(file)) === "programs")
-  for (const file of files) cpSync(join(fixtures, file), join(application, file))
+const files = readdirSync(fixtures, { recursive: true }).filter((file) => basename(dirname(file)) === "programs")
+for (const file of files) cpSync(join(fixtures, file), join(application, file))
+
+const types = async () => {
   writeFileSync(join(application, "tsconfig.json"), JSON.stringify({ compilerOptions, files }))
   await node([join(root, "node_modules", "@typescript", "native", "bin", "tsc"), "-p", "tsconfig.json"], application)
+  return `${files.length} programs`
+}
 
+const programs = async () => {
   // programs that differ only in comments and types run once
   const outputs = new Map()
   for (const file of files) {
@@ -80,4 +84,4 @@ const programs = async () => {
   return `${files.length} programs, of which ${outputs.size} differ`
 }
 
-await runParts({ modules, commands, data, programs }, process.argv.slice(2))
+await runParts({ modules, commands, data, types, programs }, process.argv.slice(2))

@@ -1,4 +1,4 @@
-/** No test is left out: each file is in one tier, and the gate runs each tier. */
+/** No test is left out: each file is in one tier, and `.ci/run full` runs each tier. */
 import { describe, expect, it } from "@effect/vitest"
 import { execFile } from "node:child_process"
 import fs from "node:fs"
@@ -37,7 +37,15 @@ describe("the tiers", () => {
     expect(run.toSorted()).toEqual(testFiles.filter((name) => !onlyOnEffect4.test(name)).toSorted())
   })
 
-  it.each(tiers)("the gate runs %s", (tier) => {
-    expect(read(".ci/run")).toMatch(new RegExp(`^stage "[^"]+" suite ${tier}$`, "m"))
+  it("are all in the plan of .ci/run", () => {
+    const plan = read(".ci/run")
+    expect(plan).toMatch(/^stage "quick" quick_tests$[^]*^ {2}suite npm test --$/m)
+    for (const tier of ["slow", "live"]) expect(plan).toContain(`stage "${tier}" suite npm run test:${tier} --\n`)
+  })
+
+  // vitest ignores a name that matches no file, if another one matches
+  it("have the stories that the gate names", () => {
+    const stories = read(".ci/run").match(/\btest\/\S+\.test\.ts/g)!
+    expect(stories.filter((name) => testFiles.includes(path.normalize(name)))).toEqual(stories)
   })
 })

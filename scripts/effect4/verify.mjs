@@ -1,8 +1,9 @@
 // Runs every check of the edition for Effect 4. All parts run even when one fails.
-// usage: node scripts/effect4/verify.mjs [--tarball FILE] [--except] [PART...]
+// usage: node scripts/effect4/verify.mjs [--tarball FILE] [--only FOLDER] [--except] [PART...]
 // --tarball   a package that is already built
+// --only      runs only the test files in this folder, such as test/network/
 // --except    runs all parts but the named ones
-// SYNOD_SCALE runs more seeds, as in the tests, and adds the slow tier.
+// SYNOD_SCALE runs more seeds, as in the tests.
 // The exit status is 77 if Node.js 22 is not available.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
@@ -20,7 +21,7 @@ import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
 import { runParts } from "./verify/parts.mjs"
 import { node, stopAll } from "./verify/processes.mjs"
 import { releasedData } from "./verify/released.mjs"
-import { isLive, testFiles } from "./verify/tests.mjs"
+import { isLive, selection, testFiles } from "./verify/tests.mjs"
 
 /** Runs this script again with Node.js 22 from conda-forge. Returns its exit status. */
 const withNewerNode = () => {
@@ -43,7 +44,7 @@ const [major, minor] = process.versions.node.split(".").map(Number)
 if (major < 22 || (major === 22 && minor < 19)) process.exit(withNewerNode())
 
 const { positionals, values } = parseArgs({
-  options: { tarball: { type: "string" }, except: { type: "boolean" } },
+  options: { tarball: { type: "string" }, only: { type: "string", default: "test/" }, except: { type: "boolean" } },
   allowPositionals: true
 })
 const temporary = mkdtempSync(join(tmpdir(), "synod-effect4-"))
@@ -58,11 +59,13 @@ process.env.NODE_COMPILE_CACHE = join(temporary, "compiled")
 
 const scale = Number(process.env.SYNOD_SCALE ?? 1)
 
-const edition = (...args) => node([join(root, "scripts", "effect4.mjs"), ...args], root, 1_800_000 * scale)
+const edition = (...args) => node([join(root, "scripts", "effect4.mjs"), ...args], root, 7_200_000 * scale)
+
+const chosenFiles = () => testFiles().filter((file) => file.startsWith(values.only))
 
 /** Returns the totals of vitest. */
-const vitest = async (isChosen) =>
-  (await edition("test", "--reporter=dot", ...testFiles(scale > 1).filter(isChosen))).match(/Tests .*/)[0]
+const vitest = async (files) =>
+  files.length === 0 ? "no files" : (await edition("test", "--reporter=dot", ...files)).match(/Tests .*/)[0]
 
 /** Leaves out the workloads that run the server of the command and Effect Cluster, which stay on Effect 3. */
 const withoutServer = {
@@ -114,8 +117,9 @@ const tarball = once(async () => resolve(values.tarball ?? (await edition("pack"
 
 /** These tests use the built packages of both editions. */
 const liveTests = async () => {
-  await applications()
-  return vitest(isLive)
+  const files = chosenFiles().filter(isLive)
+  if (files.length > 0) await applications()
+  return vitest(files)
 }
 
 /** The folder of an application for each major version of Effect. */
@@ -126,7 +130,8 @@ const applications = once(async () => ({
 
 const parts = {
   types: () => edition("check"),
-  runtime: () => vitest((file) => !isLive(file)),
+  selection: () => vitest(selection()),
+  runtime: () => vitest(chosenFiles().filter((file) => !isLive(file))),
   swarm: () => swarm(scale > 1 ? 10 * scale : 3),
   loads: async () => checkLoads(join((await applications())[4], "node_modules", "synod")),
   pages: async () => firstPages(await applications()),
@@ -135,7 +140,6 @@ const parts = {
   scheduler: async () => scheduler((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
   released: async () => releasedData((await applications())[4]),
-  // in the gate, the live tests of Effect 3 have ended by now
   live: liveTests
 }
 

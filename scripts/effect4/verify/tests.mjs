@@ -12,51 +12,62 @@ const exceptions = {
   "their source imports no Effect, so it is the same in both editions": "catalogue core inspector protocols",
   "the command and its server are one bundle with Effect 3": "cli fuzz operations/Looks runbook server " +
     "transactions/Operators",
+  "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/cluster",
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
   "other parts of verify.mjs check the same in the package": "examples released shop swarm",
   "they are written with functions of Effect 3 that have no adapter; `test/edition` tests these parts":
-    "actor applications client codec lab network node services storage time"
+    "actor applications client codec lab node time"
 }
 
-/** The files in those folders that do run. These names include the tier. */
+/** The files in those folders that do run. */
 const nevertheless = {
-  "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router ShortPath Stash Stop " +
-    "Supervision Supported Timers Tracing Placements.live",
-  "applications": "Claims.slow EffectReads FalseProofs.slow Hidden.slow NoGuess.slow Production.slow Story",
+  "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Placements Remote Router ShortPath Stash " +
+    "Stop Supervision Supported Timers Tracing",
+  "applications": "Claims EffectReads FalseProofs Hidden NoGuess Production Story",
   "client": "Arguments",
-  "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
-  "gateway": "Transports.slow",
-  "lab/story": "Words Story.slow",
+  "codec": "Carrying Combination Condensing FieldNames LongValues Meaning MergedMembers Unions",
+  "lab/story": "Story Words",
   "lab/testing": "ActorTest DurableActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "node": "ProtocolNode SlowClose",
-  "released": "Data.live"
+  "released": "Data",
+  "services/cluster": "ClusterEviction ClusterLocks"
 }
 
-const isIn = (file, name) => file.startsWith(`${name}/`) || file.startsWith(`${name}.`)
+/** The gate runs the files of these names that are in `npm test`: the edition itself, and a central law of each part. */
+const selected = [
+  "edition",
+  "actor/Lifecycle actor/Messaging actor/Remote actor/Supervision",
+  "network/FaultInjection network/Tcp storage/Absence node/ProtocolNode",
+  "services/WireFormats services/commit/TwoPhaseCommit services/key-value/KeyValue services/lock/DistributedLock",
+  "services/replica/ReplicatedStateMachine services/replica/upgrade/Upgrading services/shared-log/MemoryLog",
+  "cluster-node/Settings durable-actors/Outbox durable-actors/Steps transactions/Laws",
+  "workflows/Activities workflows/Histories gateway/ClientCalls embedding lab/testing/Nodes"
+].flatMap((names) => names.split(" "))
+
+const isIn = (file, names) => names.some((name) => file.startsWith(`test/${name}/`) || file.startsWith(`test/${name}.`))
+
+/** Throws if a name has no file, so that no list outlives its tests. */
+const filesOf = (names, files) => {
+  const absent = names.find((name) => !files.some((file) => isIn(file, [name])))
+  if (absent !== undefined) throw new Error(`scripts/effect4/verify/tests.mjs names ${absent}, which has no such test`)
+  return files.filter((file) => isIn(file, names))
+}
 
 /** Whether a test needs real servers, or the built packages. */
 export const isLive = (file) => /\.(live|alone)\.test\.ts$/.test(file)
 
-/** The live tests of these parts run in the gate, because their drivers or their layers differ between the editions. */
-const liveInGate = "actor-node cluster-node collections edition gateway postgres".split(" ")
-
-/**
- * Returns the paths of the test files. The slow tier searches the same protocols in both editions, so only a soak
- * runs it, apart from the files that are named above or are about the edition. Only a soak runs the live tests
- * outside `liveInGate`.
- */
-export const testFiles = (isSoak) => {
+/** Returns the paths of the test files, in all tiers. */
+export const testFiles = () => {
   const all = readdirSync(join(staged, "test"), { recursive: true })
-    .map((file) => file.split(sep).join("/")).filter((file) => file.endsWith(".test.ts"))
-  const excluded = Object.values(exceptions).flatMap((names) => names.split(" "))
-  const named = Object.entries(nevertheless)
-    .flatMap(([folder, names]) => names.split(" ").map((name) => `${folder}/${name}.test.ts`))
-  const absent = named.find((file) => !all.includes(file)) ??
-    [...excluded, ...liveInGate].find((name) => !all.some((file) => isIn(file, name)))
-  if (absent !== undefined) throw new Error(`scripts/effect4/verify/tests.mjs names ${absent}, which does not exist`)
-  const others = all.filter((file) => !excluded.some((name) => isIn(file, name)))
-    .filter((file) => isSoak || !file.includes(".slow.") || isIn(file, "edition"))
-  return [...named, ...others]
-    .filter((file) => isSoak || !isLive(file) || liveInGate.some((name) => isIn(file, name)))
-    .map((file) => `test/${file}`)
+    .map((file) => `test/${file.split(sep).join("/")}`).filter((file) => file.endsWith(".test.ts"))
+  const excluded = filesOf(Object.values(exceptions).flatMap((names) => names.split(" ")), all)
+  const named = filesOf(
+    Object.entries(nevertheless).flatMap(([folder, names]) => names.split(" ").map((name) => `${folder}/${name}`)),
+    all
+  )
+  return all.filter((file) => named.includes(file) || !excluded.includes(file))
 }
+
+/** Returns the paths of the test files that the gate runs. */
+export const selection = () =>
+  filesOf(selected, testFiles().filter((file) => !isLive(file) && !file.includes(".slow.")))
