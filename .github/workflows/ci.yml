@@ -58,6 +58,6 @@ jobs:
         with:
           node-version: 22
       - run: npm ci --ignore-scripts --no-audit --no-fund
-      - run: npm run build
       - run: npm run --silent synod -- demo bank
+      - run: npm run build
       - run: npm test

@@ -15,12 +15,20 @@ const compiler = `
   mkdirSync("dist/cli", { recursive: true })
   writeFileSync("dist/cli/main.js", "console.log('the command')")`
 
-it("npm run synod reports a build while it runs, on standard error, and is silent without one", async () => {
+/** Stands for the build of the command alone. */
+const bundler = `
+  import { mkdirSync, writeFileSync } from "node:fs"
+  mkdirSync("build/command/dist/cli", { recursive: true })
+  writeFileSync("build/command/dist/cli/main.js", "console.log('the command alone')")`
+
+/** Returns a function that runs `npm run synod` in a new checkout. */
+const makeCheckout = () => {
   const checkout = mkdtempSync(join(tmpdir(), "synod-progress-"))
   onTestFinished(() => rmSync(checkout, { recursive: true, force: true }))
   const configs = ["base", "src", "build"].map((name) => [`config/tsconfig.${name}.json`, "{}"])
   const others = [["package.json", "{}"], ["src/index.ts", ""], ["node_modules/esbuild/package.json", "{}"]]
-  for (const [file, text] of [...configs, ...others, ["scripts/package/dist.mjs", compiler]]) {
+  const builds = [["scripts/package/dist.mjs", compiler], ["scripts/package/command.mjs", bundler]]
+  for (const [file, text] of [...configs, ...others, ...builds]) {
     mkdirSync(dirname(join(checkout, file)), { recursive: true })
     writeFileSync(join(checkout, file), text)
   }
@@ -30,8 +38,8 @@ it("npm run synod reports a build while it runs, on standard error, and is silen
       join(checkout, "scripts", `${name}.mjs`)
     )
   }
-  const run = async () => {
-    const child = spawn(process.execPath, ["scripts/synod.mjs"], { cwd: checkout })
+  return async (...words: ReadonlyArray<string>) => {
+    const child = spawn(process.execPath, ["scripts/synod.mjs", ...words], { cwd: checkout })
     const seen = { stdout: "", stderr: "" }
     child.stdout.on("data", (text) => seen.stdout += text)
     child.stderr.on("data", (text) => {
@@ -41,6 +49,19 @@ it("npm run synod reports a build while it runs, on standard error, and is silen
     const [status] = await once(child, "close")
     return { status, ...seen }
   }
+}
+
+it("a demo builds only the command, unless it needs the library or the package is built", async () => {
+  const run = makeCheckout()
+  const alone = { status: 0, stdout: "the command alone\n" }
+  expect(await run("demo", "bank")).toMatchObject({ ...alone, stderr: expect.stringContaining("building the command") })
+  expect(await run("demo", "bank")).toEqual({ ...alone, stderr: "" })
+  expect(await run("demo", "shop")).toMatchObject({ status: 0, stdout: "the command\n" })
+  expect(await run("demo", "bank")).toEqual({ status: 0, stdout: "the command\n", stderr: "" })
+})
+
+it("npm run synod reports a build while it runs, on standard error, and is silent without one", async () => {
+  const run = makeCheckout()
   expect(await run()).toEqual({
     status: 0,
     stdout: "the command\n",

@@ -9,7 +9,6 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { DistributedLockService } from "synod/services/DistributedLock"
-import { DistributedLock } from "synod/services/DistributedLock"
 import { going } from "../support.js"
 import { queued } from "./lockSupport.js"
 
