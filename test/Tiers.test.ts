@@ -44,8 +44,8 @@ describe("the tiers", () => {
   })
 
   // vitest ignores a name that matches no file, if another one matches
-  it("have the stories that the gate names", () => {
-    const stories = read(".ci/run").match(/\btest\/\S+\.test\.ts/g)!
-    expect(stories.filter((name) => testFiles.includes(path.normalize(name)))).toEqual(stories)
+  it("have the files that the gate names", () => {
+    const named = read(".ci/run").match(/\btest\/\S+\.test\.ts/g)!
+    expect(named.filter((name) => testFiles.includes(path.normalize(name)))).toEqual(named)
   })
 })

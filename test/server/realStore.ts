@@ -15,7 +15,7 @@ export const serveStore = (
   Effect.gen(function*() {
     const context = yield* Layer.build(
       KeyValue.layer.pipe(
-        Layer.provide(Raft.layer({ node: "a", nodes: ["a"], ...options })),
+        Layer.provide(Raft.layer({ node: "a", nodes: ["a"], timeout: "1 minute", ...options })),
         Layer.provideMerge(Layer.merge(Network.layerMemory(), Storage.layerMemory))
       )
     )
