@@ -64,7 +64,10 @@ const pack = async () => {
 
 const commands = { check, transpile, test, pack }
 const [command, ...args] = process.argv.slice(2)
-if (Object.hasOwn(commands, command)) {
+if (command === "test" && Number.parseInt(process.versions.node) < 22) {
+  console.error("these tests need Node.js 22. `.ci/run part NAME` installs it, and runs the tests of a folder")
+  process.exitCode = 2
+} else if (Object.hasOwn(commands, command)) {
   install()
   const sources = stage()
   writeManifest(edition)

@@ -1,6 +1,7 @@
 // Checks that the package is compatible with the released versions in test/released: every module, name, command and
 // option still exists, all data open without loss, and every program type-checks and prints the same as before.
 // usage: node scripts/released.mjs [modules] [commands] [data] [types] [programs]
+//        node scripts/released.mjs --except PART...
 import { transformSync } from "esbuild"
 import { deepStrictEqual, ok } from "node:assert"
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -84,4 +85,6 @@ const programs = async () => {
   return `${files.length} programs, of which ${outputs.size} differ`
 }
 
-await runParts({ modules, commands, data, types, programs }, process.argv.slice(2))
+const parts = { modules, commands, data, types, programs }
+const words = process.argv.slice(2)
+await runParts(parts, words[0] === "--except" ? Object.keys(parts).filter((name) => !words.includes(name)) : words)

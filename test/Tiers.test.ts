@@ -39,7 +39,7 @@ describe("the tiers", () => {
 
   it("are all in the plan of .ci/run", () => {
     const plan = read(".ci/run")
-    expect(plan).toMatch(/^stage "quick" quick_tests$[^]*^ {2}suite npm test --$/m)
+    expect(plan).toMatch(/^stage "quick" timed npm test --$/m)
     for (const tier of ["slow", "live"]) expect(plan).toContain(`stage "${tier}" suite npm run test:${tier} --\n`)
   })
 

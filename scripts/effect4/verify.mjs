@@ -4,7 +4,7 @@
 // --only      runs only the test files in this folder, such as test/network/
 // --except    runs all parts but the named ones
 // SYNOD_SCALE runs more seeds, as in the tests.
-// The exit status is 77 if Node.js 22 is not available.
+// The exit status is 77 if Node.js 22 is not available, or if no file in the folder of --only runs on Effect 4.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
@@ -21,7 +21,7 @@ import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
 import { runParts } from "./verify/parts.mjs"
 import { node, stopAll } from "./verify/processes.mjs"
 import { releasedData } from "./verify/released.mjs"
-import { isLive, selection, testFiles } from "./verify/tests.mjs"
+import { isLive, omissionsIn, selection, testFiles } from "./verify/tests.mjs"
 
 /** Runs this script again with Node.js 22 from conda-forge. Returns its exit status. */
 const withNewerNode = () => {
@@ -145,4 +145,11 @@ const parts = {
 
 install()
 stage()
+if (values.only !== "test/") {
+  for (const line of omissionsIn(values.only)) console.log(line)
+  if (chosenFiles().length === 0) {
+    console.log(`no file in ${values.only} runs on Effect 4`)
+    process.exit(77)
+  }
+}
 await runParts(parts, values.except ? Object.keys(parts).filter((name) => !positionals.includes(name)) : positionals)

@@ -37,7 +37,7 @@ const forms = {
 
 for (const [name, behavior] of Object.entries(forms)) {
   for (const tracing of [false, true]) {
-    it.live(`${name} changes the state, answers, fails and crashes${tracing ? ", with tracing" : ""}`, () =>
+    it.effect(`${name} changes the state, answers, fails and crashes${tracing ? ", with tracing" : ""}`, () =>
       Effect.gen(function*() {
         const ref = yield* ActorSystem.spawn(behavior, { supervision: Supervision.resume })
         for (const amount of [10, -1, 5]) yield* ActorRef.tell(ref, new Deposit({ amount }))
@@ -57,7 +57,7 @@ for (const [name, behavior] of Object.entries(forms)) {
     ))
 }
 
-it.live("an actor whose state is a generator can replace it", () =>
+it.effect("an actor whose state is a generator can replace it", () =>
   Effect.gen(function*() {
     class Next extends Actor.Request("Next", { success: Schema.Int }) {}
     function* numbers(from) {
@@ -73,7 +73,7 @@ it.live("an actor whose state is a generator can replace it", () =>
     expect([yield* ActorRef.ask(ref, new Next()), yield* ActorRef.ask(ref, new Next())]).toEqual([7, 8])
   }).pipe(Effect.provide(ActorSystem.layerLocal())))
 
-it.live("a generator that an ordinary function returns is the next state, with one warning", () => {
+it.effect("a generator that an ordinary function returns is the next state, with one warning", () => {
   const lines = []
   return Effect.gen(function*() {
     class Next extends Actor.Request("Next", { success: Schema.Int }) {}

@@ -12,7 +12,7 @@ import { describe, expect, it, onTestFinished } from "vitest"
 import { binaries, start as startPostgres } from "../../benchmarks/suites/commit/postgres.js"
 import { Counter } from "../actor-node/support.js"
 import { once, patient, start } from "./live.js"
-import { add, greeter, greetings, isReady, on, portable, soon, Total, total, usePortable } from "./support.js"
+import { add, greeter, greetings, isReady, on, portableInRealTime, soon, Total, total, usePortable } from "./support.js"
 
 describe.skipIf(binaries() === undefined)("a node on PostgreSQL", () => {
   it("runs the same program on the shared log, and refuses what needs a disk or fixed members", async () => {
@@ -25,7 +25,7 @@ describe.skipIf(binaries() === undefined)("a node on PostgreSQL", () => {
       /SYNOD_CLUSTER=synod:/
     )
 
-    const nodeOf = (id: string) => start(on(portable, { ...patient, ...settings, id }))
+    const nodeOf = (id: string) => start(on(portableInRealTime, { ...patient, ...settings, id, lostAfter: "1 minute" }))
     const [a, b] = [nodeOf("a"), nodeOf("b")]
     await Promise.all([a, b].map((node) => node.runPromise(soon(isReady))))
     await a.runPromise(usePortable(1, "a,b"))

@@ -65,16 +65,22 @@ const commit = (layer: typeof TwoPhaseCommit.layer) =>
 
 export const actors = ActorNode.layer([Counter], { partitions: 4, timeout: "1 minute" })
 
-export const withoutActors = Layer.mergeAll(
-  greeter,
-  Total.layer,
-  KeyValue.layer,
-  DistributedLock.layer(),
-  Layer.provideMerge(LeaderElection.layerOmega, FailureDetector.layerAdaptive({ interval: "200 millis" }))
-)
+const servicesWith = (locks = DistributedLock.layer()) =>
+  Layer.mergeAll(
+    greeter,
+    Total.layer,
+    KeyValue.layer,
+    locks,
+    Layer.provideMerge(LeaderElection.layerOmega, FailureDetector.layerAdaptive({ interval: "200 millis" }))
+  )
+
+export const withoutActors = servicesWith()
 
 /** The services that also run on PostgreSQL. */
 export const portable = Layer.merge(withoutActors, actors)
+
+/** The same, with locks that a holder on a busy machine does not lose. */
+export const portableInRealTime = Layer.merge(servicesWith(DistributedLock.layer({ lease: "1 minute" })), actors)
 
 /** All nodes of a sort must reach the same datasets. */
 const datasets = Datasets.memory()

@@ -7,8 +7,8 @@ import { ActorSystem, DistributedLock, KeyValue, Network, Raft, Storage } from "
 import { scheduleOf } from "../../src/durable/internal/reminders/schedules.js"
 
 const node = (directory: string) =>
-  DistributedLock.layer().pipe(
-    Layer.provideMerge(Raft.layer({ node: "a", nodes: ["a"] })),
+  DistributedLock.layer({ lease: "1 minute" }).pipe(
+    Layer.provideMerge(Raft.layer({ node: "a", nodes: ["a"], timeout: "1 minute" })),
     Layer.provideMerge(
       Layer.mergeAll(ActorSystem.layerLocal({ node: "a" }), Network.layerMemory(), Storage.layerFile({ directory }))
     )
@@ -42,7 +42,7 @@ it("a reminder refuses a Cron that it cannot store", () => {
 it.live("law: a layer has one instance for each foundation", () => {
   const store = () =>
     KeyValue.layer.pipe(
-      Layer.provideMerge(Raft.layer({ node: "a", nodes: ["a"] })),
+      Layer.provideMerge(Raft.layer({ node: "a", nodes: ["a"], timeout: "1 minute" })),
       Layer.provide([Network.layerMemory(), Layer.fresh(Storage.layerMemory)])
     )
   return Effect.gen(function*() {

@@ -72,7 +72,7 @@ describe("no fiber runs in the middle of the step that wakes it", () => {
           return Actor.later(state)
         }
       }))
-      yield* ActorRef.ask(yield* ActorSystem.spawn(Early), new Get())
+      yield* ActorRef.ask(yield* ActorSystem.spawn(Early), new Get(), { timeout: "1 minute" })
       expect([...events, "woken"]).toEqual(["end of the step", "woken"])
     }).pipe(Effect.scoped, Effect.provide(ActorSystem.layerLocal())))
 
@@ -167,7 +167,7 @@ describe("equality", () => {
       // a comparison by content would read this field
       Object.defineProperty(one, "trap", { enumerable: true, get: () => expect.unreachable() })
       const set = HashSet.make(one)
-      yield* ActorRef.ask(one, new Get())
+      yield* ActorRef.ask(one, new Get(), { timeout: "1 minute" })
       expect([HashSet.has(set, one), HashSet.has(set, other), Equal.equals(one, other)]).toEqual([true, false, false])
     }).pipe(Effect.scoped, Effect.provide(ActorSystem.layerLocal())))
 

@@ -47,19 +47,24 @@ const selected = [
 const isIn = (file, names) => names.some((name) => file.startsWith(`test/${name}/`) || file.startsWith(`test/${name}.`))
 
 /** Throws if a name has no file, so that no list outlives its tests. */
-const filesOf = (names, files) => {
+const filesOf = (names, files, kind = "a test file") => {
   const absent = names.find((name) => !files.some((file) => isIn(file, [name])))
-  if (absent !== undefined) throw new Error(`scripts/effect4/verify/tests.mjs names ${absent}, which has no such test`)
+  if (absent !== undefined) {
+    throw new Error(`${absent} is not ${kind} any more. Change its entry in scripts/effect4/verify/tests.mjs`)
+  }
   return files.filter((file) => isIn(file, names))
 }
 
 /** Whether a test needs real servers, or the built packages. */
 export const isLive = (file) => /\.(live|alone)\.test\.ts$/.test(file)
 
+const allFiles = () =>
+  readdirSync(join(staged, "test"), { recursive: true })
+    .map((file) => `test/${file.split(sep).join("/")}`).filter((file) => file.endsWith(".test.ts"))
+
 /** Returns the paths of the test files, in all tiers. */
 export const testFiles = () => {
-  const all = readdirSync(join(staged, "test"), { recursive: true })
-    .map((file) => `test/${file.split(sep).join("/")}`).filter((file) => file.endsWith(".test.ts"))
+  const all = allFiles()
   const excluded = filesOf(Object.values(exceptions).flatMap((names) => names.split(" ")), all)
   const named = filesOf(
     Object.entries(nevertheless).flatMap(([folder, names]) => names.split(" ").map((name) => `${folder}/${name}`)),
@@ -70,4 +75,14 @@ export const testFiles = () => {
 
 /** Returns the paths of the test files that the gate runs. */
 export const selection = () =>
-  filesOf(selected, testFiles().filter((file) => !isLive(file) && !file.includes(".slow.")))
+  filesOf(selected, testFiles().filter((file) => !isLive(file) && !file.includes(".slow.")), "in `npm test`")
+
+/** Returns a line for each reason that keeps files of a folder from running. */
+export const omissionsIn = (folder) => {
+  const running = testFiles()
+  const omitted = allFiles().filter((file) => file.startsWith(folder) && !running.includes(file))
+  return Object.entries(exceptions).flatMap(([reason, names]) => {
+    const { length } = omitted.filter((file) => isIn(file, names.split(" ")))
+    return length === 0 ? [] : [`SKIPPED on Effect 4: ${length} of the files in ${folder}, because ${reason}`]
+  })
+}
