@@ -165,6 +165,7 @@ describe("a move", () => {
     expect(yield* refusal(a.run(deposit("last")))).toContain("sealed")
     expect(yield* a.run(Effect.flatMap(backup({ seal: true }), audit))).toBe(last)
     yield* Effect.all([a.kill, b.kill])
+    yield* Effect.sleep(100) // a heartbeat that is still on its way would count as a running host
     expect(yield* Effect.flip(store.run(restore(bytes)))).toMatchObject({ reason: "NotEmpty" })
     yield* store.run(Stream.runDrain(ActorArchive.exportStream))
     yield* a.restart()
