@@ -56,7 +56,7 @@ describe("timeouts and interruptions", () => {
       for (;;);
     })
     await gives(check({}), "holds")
-    await gives(check({ Go: () => spin }, { timeout: 2_000 }), "unknown", "Toy.Go has not returned")
+    await gives(check({ Go: () => spin }, { timeout: 8_000 }), "unknown", "Toy.Go has not returned")
     await gives(check({ Go: () => choose("bad") }, { always }), "violated")
   })
 })
