@@ -11,7 +11,7 @@ const exceptions = {
   "they check the repository, and not an edition": "Architecture Tiers Variables benchmarks docs",
   "their source imports no Effect, so it is the same in both editions": "catalogue core inspector protocols",
   "the command and its server are one bundle with Effect 3": "cli fuzz operations/Looks runbook server " +
-    "transactions/Operators",
+    "operations/Services transactions/Operators workflows/Commands",
   "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/cluster",
   "it runs the released code of 0.3.0, which has only Effect 3": "durable-actors/Upgrade",
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",

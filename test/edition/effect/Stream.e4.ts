@@ -5,7 +5,7 @@ import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import * as Adapter from "../../../src/edition/effect/Effect.js"
 
-export { provide as provideLayer, result as either } from "effect/Stream"
+export { flattenIterable as flattenIterables, provide as provideLayer, result as either } from "effect/Stream"
 export * from "../../../src/edition/effect/Stream.js"
 
 /** The end of the Stream is a failure with None. Tests use only `take` of the queue. */
