@@ -120,7 +120,7 @@ export const shop = async (application, isSoak) => {
   await checkTypes(folder, ["--allowImportingTsExtensions", "server.ts", "page.ts", "check.ts", "demo/customers.ts"])
   await node(["--import", "./access.ts", "payments.ts"], folder)
   const command = join(installed, "dist", "cli", "main.js")
-  // the gate searches the faults of the shop on Effect 3
+  // the stage `commands` searches the faults of the shop on Effect 3
   await node([command, "check", "check.ts", ...isSoak ? [] : ["--max-faults", "0"]], folder)
   const report = JSON.parse(await node([command, "demo", "shop", "--json", "--customers", "30"], folder))
   assert.ok(report.paid > 0, "the shop has sold nothing")
