@@ -42,7 +42,7 @@ const selected = [
   "services/WireFormats services/commit/TwoPhaseCommit services/key-value/KeyValue services/lock/DistributedLock",
   "services/replica/ReplicatedStateMachine services/replica/upgrade/Upgrading services/shared-log/MemoryLog",
   "cluster-node/Settings durable-actors/Outbox durable-actors/Steps transactions/Laws",
-  "workflows/Activities workflows/Histories gateway/ClientCalls embedding lab/testing/Nodes"
+  "workflows/Activities gateway/ClientCalls embedding lab/testing/ActorTest"
 ].flatMap((names) => names.split(" "))
 
 const isIn = (file, names) => names.some((name) => file.startsWith(`test/${name}/`) || file.startsWith(`test/${name}.`))
