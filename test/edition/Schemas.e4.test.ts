@@ -1,4 +1,4 @@
-/** Schemas that only Effect 4 has, and its messages. `StoredFormats.test.ts` has those that both editions have. */
+/** Schemas that only Effect 4 has, and its messages. `StoredFormats.slow.test.ts` has those that both editions have. */
 import { describe, expect, it } from "@effect/vitest"
 import { Chunk, Duration, Effect, HashMap, Option, Redacted, Result, Schema, SchemaGetter } from "effect"
 import { Actor, ActorRef, ActorSystem, Codec, SchemaChange } from "synod"

@@ -38,7 +38,7 @@ const long = [
   "7.2.1 Def/Alg: AC5: all participants decide",
   "Paxos Commit Result: F = 1",
   "Paxos Commit Result: a commit takes the same messages as in two-phase commit, without F = 0",
-  // test/cli/Verify.smoke.test.ts
+  // test/cli/Verify.live.test.ts
   "8.3.1 Alg: every cell in the table of FloodSet is as documented: Holds"
 ]
 
