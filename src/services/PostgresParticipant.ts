@@ -41,9 +41,10 @@ import { checkClient } from "../postgres/driver.js"
 import { checkHabits } from "../postgres/habits.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { VoteNo } from "./AtomicCommit.js"
-import { ownerKey } from "./internal/commit/participantKeys.js"
+import { clusterWideKey, ownerKey } from "./internal/commit/participantKeys.js"
 import { Branches } from "./internal/commit/postgres/branches.js"
 import { make as branchNames, maxBytes } from "./internal/commit/postgres/branchNames.js"
+import { ClusterBranches } from "./internal/commit/postgres/clusterBranches.js"
 import type { Access } from "./internal/commit/postgres/connections.js"
 import { accessOf } from "./internal/commit/postgres/connections.js"
 
@@ -72,8 +73,11 @@ export interface Options<in P> {
   /**
    * The node that hosts the participant. No other node may use the same name and id on this server, because each node
    * rolls back unfinished work with its own name.
+   *
+   * Leave it out with `TwoPhaseCommit.layerReplicated` on a `ClusterNode`, if this `id` means the same database at
+   * every node. Any node then ends the work that a lost one has prepared.
    */
-  readonly owner: string
+  readonly owner?: string | undefined
   /**
    * Executes the work with the client of the participant. Its statements run in the transaction that is then prepared.
    * A failure is a vote for abort. Return "ReadOnly" if nothing was written; work that has written or locked a row is
@@ -134,12 +138,14 @@ const participant = <P>(
   access: Access,
   role: string,
   { id, owner, work }: Options<P>
-): Participant<P> & { readonly [ownerKey]: string } => {
-  const names = branchNames(owner, id)
+): Participant<P> & { readonly [ownerKey]: string | undefined } => {
+  const ofCluster = new ClusterBranches(access, id)
+  const names = owner === undefined ? ofCluster.names : branchNames(owner, id)
   const branches = new Branches(access, names)
   return {
     id,
     [ownerKey]: owner,
+    ...(owner === undefined && { [clusterWideKey]: ofCluster }),
     prepare: (tx, payload) => {
       const name = names.of(tx)
       return Buffer.byteLength(name) > maxBytes

@@ -42,10 +42,11 @@ import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
 import { isPlaced, type Unplaced } from "./internal/cluster-node/onNode.js"
 import { ClusterNode, type InvalidSettings } from "./internal/cluster-node/types.js"
+import type { ClusterWide } from "./internal/commit/clusterWide.js"
 import { direct } from "./internal/commit/direct.js"
 import type { OwnStore } from "./internal/commit/ownStore.js"
-import { ownStoreKey } from "./internal/commit/participantKeys.js"
-import { asking, conclude, replicate } from "./internal/commit/replicatedStore.js"
+import { clusterWideKey, ownStoreKey } from "./internal/commit/participantKeys.js"
+import { asking, branchesOf, conclude, replicate } from "./internal/commit/replicatedStore.js"
 import { operationsCodec, recordCodec, storeCodec } from "./internal/commit/storeCodec.js"
 import { haltOf } from "./internal/replica/status/obstacle.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
@@ -233,7 +234,14 @@ const openReplicated = (
   self: NodeId.NodeId
 ): Effect.Effect<TransactionalStore, StartError, Consensus | Scope.Scope> => {
   return Effect.map(replicate(name), (log) => {
-    const propose = asking(log, self)
+    let hasLastingName = true
+    const propose = asking(log, self, () => hasLastingName)
+    const clusterWide: ClusterWide = {
+      join: ({ hasDisk }) => Effect.sync(() => void (hasLastingName = hasDisk)),
+      mustJoin: false,
+      branches: branchesOf(log),
+      conclude: (tx, decision) => conclude(log, tx, decision)
+    }
     const ask: Ask = (make, read) =>
       Effect.suspend(() => {
         const request = make()
@@ -252,6 +260,7 @@ const openReplicated = (
     )
     return {
       ...store,
+      [clusterWideKey]: clusterWide,
       attend: (outcome) => {
         const end = (tx: TxId, host: NodeId.NodeId | undefined) =>
           Effect.flatMap(outcome(tx, host), (status) => {

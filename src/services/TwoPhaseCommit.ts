@@ -43,8 +43,10 @@ import type { Network, NetworkJoinError } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Participant, SharedParticipant, TwoPhaseCommitService } from "./AtomicCommit.js"
 import { TwoPhaseCommit } from "./AtomicCommit.js"
-import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
+import { isPlaced, type NodeLayer, onNode, type Unplaced } from "./internal/cluster-node/onNode.js"
+import { clusterWideOf, unshared } from "./internal/commit/clusterWide.js"
 import { make as decisionLog } from "./internal/commit/decisionLog.js"
+import { needsOfMember, startMember } from "./internal/commit/member.js"
 import type { CommitNode, Settings } from "./internal/commit/node.js"
 import { start } from "./internal/commit/node.js"
 import { join } from "./internal/commit/onePhase.js"
@@ -52,6 +54,7 @@ import { settleOrphans } from "./internal/commit/orphans.js"
 import { checkOwners } from "./internal/commit/owner.js"
 import { start as startPaxosCommit } from "./internal/commit/paxosCommitNode.js"
 import { make, outcomeOfHeld } from "./internal/commit/service.js"
+import { takeOver } from "./internal/commit/takeover.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
 export * from "./AtomicCommit.js"
@@ -148,6 +151,9 @@ export const layerConfig = (
  * commit, and a participant that has waited too long proposes to abort. The first proposal wins. Each commit costs a
  * round of consensus, and no participant blocks while a majority is up.
  *
+ * On a `ClusterNode` it follows the members. If each participant is a replicated store or a `PostgresParticipant`
+ * without an `owner`, it also survives a lost disk, and runs on PostgreSQL.
+ *
  * @example
  * ```ts
  * import { Layer } from "effect"
@@ -162,15 +168,28 @@ export const layerConfig = (
  * @since 0.1.0
  * @category layers
  */
-export const layerReplicated: NodeLayer<Options, TwoPhaseCommit, StartError, Consensus | Network | Storage> = onNode(
-  () => needs,
-  (options: Options) => {
-    const settings = decide(options)
-    return Layer.scoped(
-      TwoPhaseCommit,
-      Effect.flatMap(decisionLog, (decider) => Effect.flatMap(start(settings, decider), serve))
-    ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
-  }
+export const layerReplicated: ReplicatedLayer = ((options: Options | Unplaced<Options>) =>
+  // the overloads tell the two cases apart
+  isPlaced(needs.name, options)
+    ? amongListed(options as Options)
+    : amongMembers(options as Unplaced<Options>)) as ReplicatedLayer
+
+type ReplicatedLayer = NodeLayer<Options, TwoPhaseCommit, StartError, Consensus | Network | Storage>
+
+const amongListed = (options: Options) => {
+  const settings = decide(options)
+  return Layer.scoped(
+    TwoPhaseCommit,
+    Effect.flatMap(decisionLog, (decider) => Effect.flatMap(start(settings, decider), serve))
+  ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
+}
+
+const amongMembers = onNode(
+  needsOfMember,
+  (options: Options) =>
+    Layer.scoped(TwoPhaseCommit, Effect.flatMap(startMember(settingsOf(options)), serve)).pipe(
+      Layer.provide(ActorSystem.layerLocal({ node: options.node }))
+    )
 )
 
 /**
@@ -279,12 +298,23 @@ const serve = (
     const service = make(node, yield* join(node))
     yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
     yield* Effect.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.suspect))
-    yield* Effect.forkScoped(settleOrphans(node, service.outcome))
+    if (node.settings.member !== undefined) yield* Effect.forkScoped(takeOver(node, outcomeOfHeld(node, service)))
+    if (node.settings.config.mayForget !== true) yield* Effect.forkScoped(settleOrphans(node, service.outcome))
     yield* Effect.forkScoped(node.participants.watch)
     return service
   })
 
+/** The settings of a layer with a list of nodes. */
 const decide = (options: Options): Settings => {
+  const ownerless = options.participants.map(unshared).find((one) => clusterWideOf(one)?.mustJoin)
+  if (ownerless === undefined) return settingsOf(options)
+  throw new RangeError(
+    `two-phase commit: the participant ${ownerless.id} has no owner. Set its option owner to the name of this node, ` +
+      "or use TwoPhaseCommit.layerReplicated on a ClusterNode"
+  )
+}
+
+const settingsOf = (options: Options): Settings => {
   const nodes = options.nodes.map(NodeId.make)
   const node = NodeId.make(options.node)
   if (!nodes.includes(node)) {

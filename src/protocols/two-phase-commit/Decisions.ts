@@ -8,10 +8,10 @@
  *
  * @since 0.1.0
  */
-import type { NodeId } from "../../core/NodeId.js"
+import { make as nodeId, type NodeId } from "../../core/NodeId.js"
 import type { Decision } from "./Durable.js"
 import { set, without } from "./Durable.js"
-import type { Position, TxId } from "./TxId.js"
+import type { Parts, Position, TxId } from "./TxId.js"
 import { coordinatorOf, isBefore, partsOf } from "./TxId.js"
 
 /**
@@ -28,7 +28,9 @@ export interface Decisions {
 
 /**
  * - `Decide`: `lowest` is the floor of the coordinator, if the coordinator asks.
- * - `Forget`: all participants have carried it out.
+ * - `Forget`: all participants have carried it out. With the sequence 0, which no transaction has, the coordinator has
+ *   left. If its floor is still at this position, it becomes part of one floor for all coordinators without their own.
+ *   Releases before 0.6.0 ignore that, so it must not enter a log that they may read.
  *
  * @since 0.1.0
  * @category models
@@ -60,6 +62,21 @@ export interface Result {
  */
 export const initial: Decisions = { commits: new Map(), aborts: new Set(), floors: new Map() }
 
+/**
+ * The name under which the log keeps what belongs to no coordinator.
+ *
+ * @internal
+ */
+export const nobody: NodeId = nodeId("two-phase-commit-decisions")
+
+/**
+ * Returns the floor of a coordinator. It never falls, also when the log forgets the coordinator.
+ *
+ * @internal
+ */
+export const floorOf = ({ floors }: Decisions, coordinator: NodeId): Position | undefined =>
+  floors.get(coordinator) ?? floors.get(nobody)
+
 const aborted: Result = { decision: "abort", participants: [] }
 
 /**
@@ -71,14 +88,14 @@ const aborted: Result = { decision: "abort", participants: [] }
 export const apply = (state: Decisions, command: Command): readonly [Decisions, Result] => {
   const { transaction } = command
   if (command._tag === "Forget") {
-    return [{ ...state, commits: without(state.commits, transaction) }, aborted]
+    return [retire({ ...state, commits: without(state.commits, transaction) }, partsOf(transaction)), aborted]
   }
   const { decision, lowest, participants } = command
   const coordinator = coordinatorOf(transaction)
   const raised = lowest === undefined ? state : raise(state, coordinator, lowest)
   const before = raised.commits.get(transaction)
   if (before !== undefined) return [raised, { decision: "commit", participants: before }]
-  const floor = raised.floors.get(coordinator)
+  const floor = floorOf(raised, coordinator)
   if (raised.aborts.has(transaction) || (floor !== undefined && isBefore(partsOf(transaction), floor))) {
     return [raised, aborted]
   }
@@ -87,8 +104,14 @@ export const apply = (state: Decisions, command: Command): readonly [Decisions, 
     : [{ ...raised, aborts: new Set(raised.aborts).add(transaction) }, aborted]
 }
 
+const retire = (state: Decisions, { coordinator, epoch, sequence }: Parts): Decisions => {
+  const floor = state.floors.get(coordinator)
+  if (sequence !== 0 || floor?.sequence !== 0 || floor.epoch !== epoch) return state
+  return raise({ ...state, floors: without(state.floors, coordinator) }, nobody, floor)
+}
+
 const raise = (state: Decisions, coordinator: NodeId, floor: Position): Decisions => {
-  const before = state.floors.get(coordinator)
+  const before = floorOf(state, coordinator)
   if (before !== undefined && !isBefore(before, floor)) return state
   const isPast = (transaction: TxId): boolean =>
     coordinatorOf(transaction) === coordinator && isBefore(partsOf(transaction), floor)

@@ -14,7 +14,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Outbox, RequestId } from "../../core/Protocol.js"
 import type { Decision, Peer } from "./Durable.js"
 import { isBelowFloor, set, without } from "./Durable.js"
-import { isForeign, isSameDisk } from "./internal/epochs.js"
+import { isForeign, isSameDisk, otherLifetime } from "./internal/epochs.js"
 import { changed, persist } from "./internal/state.js"
 import type { TxId } from "./TxId.js"
 import { coordinatorOf, isBefore, parse, partsOf } from "./TxId.js"
@@ -77,6 +77,14 @@ class Participant<W> {
     if (isBelowFloor(durable, transaction)) return state
     const before = state.asked.get(transaction)
     if (before !== undefined) return before.isReadOnly ? vote("read-only") : state
+    if (this.rules.config.mayForget === true && from !== state.self.id) {
+      // a log orders the epochs of a coordinator, also across its disks
+      if (isBefore(parts, durable.floors.get(from) ?? parts)) return state
+      if (!peers.some(({ life, node }) => node === state.self.id && life === state.epoch)) {
+        const refusal = { detail: otherLifetime }
+        return this.rules.tell(state, from, { _tag: "Vote", transaction, vote: "no", life: state.epoch, refusal }, out)
+      }
+    }
     const floor = { epoch: parts.epoch, sequence: lowest }
     const freed = this.isFull(state, from) ? raise(state, from, floor, 1, out) : state
     if (this.isFull(freed, from)) return vote("no", freed)
@@ -127,6 +135,12 @@ class Participant<W> {
     const { asked, committing, durable, self } = state
     const peers = durable.prepared.get(transaction) ?? asked.get(transaction)?.peers
     const coordinator = coordinatorOf(transaction)
+    if (peers === undefined && this.rules.config.mayForget === true && durable.outcomes.get(transaction) !== "commit") {
+      if (decision === "abort" || from !== coordinator || committing.has(transaction)) return state
+      // the stores may hold a promise of which the record is lost
+      out.emit({ _tag: "Decided", transaction, decision })
+      return changed(state, { committing: including(committing, transaction) })
+    }
     if (peers === undefined) {
       // the floor may be in a later range, if the coordinator runs on an accepted copy
       const floor = durable.floors.get(coordinator)

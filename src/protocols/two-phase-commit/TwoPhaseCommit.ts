@@ -116,6 +116,8 @@ export const protocol = <W>(options: Partial<Config> = {}): Protocol<Words<W>> =
           const { decision, transaction } = request
           const from = coordinatorOf(transaction)
           const settled = from === state.self.id ? asCoordinator.onSettled(state, request, out) : state
+          const isBystander = decision === "commit" && !request.participants.includes(state.self.id)
+          if (isBystander && config.mayForget === true) return settled
           return asParticipant.onDecision(settled, from, transaction, decision, out)
         }
         case "Vote":

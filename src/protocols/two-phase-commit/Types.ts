@@ -285,6 +285,12 @@ export interface Config {
   readonly inquireInterval: Millis
   readonly maxInterval: Millis
   readonly decision: "own" | "log"
+  /**
+   * Whether the node may have lost records while its stores have kept their promises. See `internal/following.ts`.
+   *
+   * @internal
+   */
+  readonly mayForget?: boolean | undefined
 }
 
 /**

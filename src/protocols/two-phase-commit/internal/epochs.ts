@@ -21,6 +21,19 @@ export const baseAbove = (epoch: number, random: number): number => {
   return (next + random % Math.ceil((ranges - next) / 8)) * epochsPerDisk
 }
 
+/** No lifetime has the first epoch of a range, so a floor there ends all earlier ranges and no later one. */
+export const nextRange = (epoch: number): number => (rangeOf(epoch) + 1) * epochsPerDisk
+
+/**
+ * Like `baseAbove`, for a node that may need a range at each start. It lasts for ten million starts, and the random
+ * offset keeps ids apart even if the log has been rewound.
+ */
+export const baseJustAbove = (epoch: number, random: number): number =>
+  nextRange(epoch) + random % 15 * epochsPerDisk + random % 2 ** 22
+
+/** The detail of a no to a `Prepare` that names another lifetime of the node. The vote tells the present one. */
+export const otherLifetime = "the coordinator had not heard of the last start of this node. Try again"
+
 export const isSameDisk = (a: number, b: number): boolean => rangeOf(a) === rangeOf(b)
 
 /** Whether a transaction began at a node of another cluster, or on another disk of this node. */

@@ -6,11 +6,13 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import { isNodeId } from "../../../core/NodeId.js"
+import { isNodeId, make as nodeId } from "../../../core/NodeId.js"
+import { newId } from "../../../node/internal/identity/open.js"
 import * as Decisions from "../../../protocols/two-phase-commit/Decisions.js"
 import { isTxId, make as txId, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
+import { hostsIn } from "./labels.js"
 import type { Decider, Settled } from "./node.js"
 import { pause } from "./node.js"
 
@@ -44,6 +46,9 @@ const decisions = machine("two-phase-commit-decisions", {
   apply: Decisions.apply
 })
 
+/** The first commit of this transaction has the id of the log. It is above every floor, and is never forgotten. */
+const identity = txId(Decisions.nobody, 1e15 - 1, 1)
+
 /** Starts the replica of this node. */
 export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> = Effect.gen(function*() {
   const consensus = yield* Consensus
@@ -52,7 +57,7 @@ export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> =
     propose: ({ decision, participants, transaction }, lowest) =>
       Effect.map(
         insist(replica, { _tag: "Decide", transaction, decision, participants, lowest }),
-        (result): Settled => ({ _tag: "Settled", transaction, ...result })
+        (result): Settled => ({ _tag: "Settled", transaction, ...result, participants: hostsIn(result.participants) })
       ),
     open: (coordinator, epoch, unended) =>
       Effect.gen(function*() {
@@ -65,22 +70,30 @@ export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> =
         // no transaction has the sequence 0, so this only raises the floor
         const [transaction, lowest] = [txId(coordinator, epoch, 0), { epoch, sequence: 1 }]
         yield* insist(replica, { _tag: "Decide", transaction, decision: "abort", participants: [], lowest })
-        const { commits, floors } = yield* untilRead(replica)
+        const state = yield* untilRead(replica)
         const all: Array<Settled> = []
-        for (const [transaction, participants] of commits) {
+        for (const [transaction, participants] of state.commits) {
           const parts = partsOf(transaction)
           if (parts.coordinator === coordinator && parts.epoch < epoch) {
             all.push({ _tag: "Settled", transaction, decision: "commit", participants })
           }
         }
-        return { commits: all, floor: floors.get(coordinator)?.epoch ?? 0 }
+        return { commits: all, floor: Decisions.floorOf(state, coordinator)?.epoch ?? 0 }
       }),
     decides: (transaction) =>
-      Effect.map(untilRead(replica), ({ commits, floors }) => {
+      Effect.map(untilRead(replica), (state) => {
         const { coordinator, epoch } = partsOf(transaction)
-        return commits.has(transaction) || epoch <= (floors.get(coordinator)?.epoch ?? 0)
+        return state.commits.has(transaction) || epoch <= (Decisions.floorOf(state, coordinator)?.epoch ?? 0)
       }),
-    forget: (transaction) => Effect.asVoid(insist(replica, { _tag: "Forget", transaction }))
+    forget: (transaction) => Effect.asVoid(insist(replica, { _tag: "Forget", transaction })),
+    read: untilRead(replica),
+    peek: Effect.orElseSucceed(replica.read((state) => state, { level: "stale" }), () => Decisions.initial),
+    members: Effect.map(replica.status, ({ members }) => members.map(({ node }) => node)),
+    id: Effect.gen(function*() {
+      const participants = [nodeId((yield* newId).toString(36))]
+      const first = yield* insist(replica, { _tag: "Decide", transaction: identity, decision: "commit", participants })
+      return first.participants.join()
+    })
   }
 })
 

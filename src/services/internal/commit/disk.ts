@@ -15,7 +15,7 @@ import { newId } from "../../../node/internal/identity/open.js"
 import { NodeHalted, RecoveryFailed } from "../../../node/NodeError.js"
 import * as Node from "../../../node/ProtocolNode.js"
 import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
-import { baseAbove } from "../../../protocols/two-phase-commit/internal/epochs.js"
+import { baseAbove, baseJustAbove } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import type { Succession } from "../../../protocols/two-phase-commit/internal/recovery.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Storage } from "../../../storage/Storage.js"
@@ -42,6 +42,12 @@ export const makeSuccession: Effect.Effect<Succession & { floor: number; readonl
     }
   }
 )
+
+/** For a node whose log knows all its former epochs. Only its first range must be unlike those of other clusters. */
+export const makeSuccessionOnLog: typeof makeSuccession = Effect.zipWith(makeSuccession, newId, (disk, random) => ({
+  ...disk,
+  baseAbove: (epoch: number) => baseJustAbove(epoch === 0 ? disk.baseAbove(0) : epoch, random)
+}))
 
 /** Nothing may act on the data of a node before the comparison, because they may be an older copy. */
 export interface Comparison {
@@ -82,7 +88,7 @@ export const launch = <P extends Vocabulary>(
           return Effect.forEach(stores, ({ keepLack }) => keepLack, { discard: true })
         })
     )
-    const comparison = comparisonOf(node, peers, events, pause)
+    const comparison = comparisonOf(node, peers, events, pause, options.disks !== undefined)
     admit(Effect.ignore(comparison.compared))
     const end = Effect.sync(() => events.end())
     yield* Effect.addFinalizer(() => end)
@@ -114,9 +120,10 @@ const comparisonOf = <P extends Vocabulary>(
   node: ProtocolNode<P>,
   { heard, waiting }: Peers,
   events: { readonly isOver: boolean },
-  pause: Effect.Effect<void>
+  pause: Effect.Effect<void>,
+  hasDisk: boolean
 ): Comparison => {
-  const hasCompared = () => node.unsafeDisks?.()?.hasCompared === true
+  const hasCompared = () => hasDisk ? node.unsafeDisks?.()?.hasCompared === true : node.unsafeState() !== undefined
   const compared: Comparison["compared"] = Effect.suspend(() => {
     if (hasCompared()) return Effect.void
     if (events.isOver) return Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))

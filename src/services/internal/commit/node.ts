@@ -14,35 +14,30 @@ import * as Callers from "../../../edition/Callers.js"
 import * as Requests from "../../../edition/Requests.js"
 import type { Network } from "../../../network/Network.js"
 import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
+import type { Decisions } from "../../../protocols/two-phase-commit/Decisions.js"
 import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
+import { type Excused, type Following, following } from "../../../protocols/two-phase-commit/internal/following.js"
 import { recovering } from "../../../protocols/two-phase-commit/internal/recovery.js"
 import { isOrphan } from "../../../protocols/two-phase-commit/Participant.js"
 import { protocol } from "../../../protocols/two-phase-commit/TwoPhaseCommit.js"
 import type { Position, TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
-import type {
-  Config,
-  Event,
-  Refusal,
-  Reply,
-  Request,
-  State,
-  Vote,
-  Words
-} from "../../../protocols/two-phase-commit/Types.js"
+import type { Config, Event, Refusal, Reply, Request, State, Vote } from "../../../protocols/two-phase-commit/Types.js"
 import type { Storage } from "../../../storage/Storage.js"
 import type { Participant, SharedParticipant, TxEvent } from "../../AtomicCommit.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Listeners } from "../replica/listeners.js"
 import type { Work } from "./codec.js"
 import { durableCodec, messageCodec, recordCodec } from "./codec.js"
-import { type Comparison, launch, makeSuccession } from "./disk.js"
+import { type Comparison, launch, makeSuccession, makeSuccessionOnLog } from "./disk.js"
 import { refuseFormerPromises } from "./formerLayer.js"
+import { labelled } from "./labels.js"
+import { Opening } from "./opening.js"
 import type { Host, Suspect } from "./participants.js"
 import { Participants } from "./participants.js"
 import { type WithPromises, withPromises } from "./promises.js"
 
-type Stored = WithPromises<Words<Work>>
+type Stored = WithPromises<Following<Work>>
 
 /** The options with their defaults. */
 export interface Settings {
@@ -52,6 +47,8 @@ export interface Settings {
   readonly participants: ReadonlyArray<Participant<never> | SharedParticipant>
   readonly config: Partial<Config>
   readonly seed: number | undefined
+  /** Present if `nodes` follows the members of a `ClusterNode`. */
+  readonly member?: { readonly hasDisk: boolean }
 }
 
 /** The decision of a log. */
@@ -67,7 +64,7 @@ export interface Decider {
   readonly decides: (tx: TxId) => Effect.Effect<boolean>
   /**
    * Takes over the decisions of a coordinator up to an epoch, with the `unended` commits of its disk. Returns the commits
-   * of earlier lifetimes that some participants have not carried out, and the epoch of the floor.
+   * of earlier lifetimes that some participants have not carried out, with their labels, and the epoch of the floor.
    */
   readonly open: (
     coordinator: NodeId,
@@ -75,6 +72,13 @@ export interface Decider {
     unended: ReadonlyArray<readonly [TxId, ReadonlyArray<NodeId>]>
   ) => Effect.Effect<{ readonly commits: ReadonlyArray<Settled>; readonly floor: number }>
   readonly forget: (tx: TxId) => Effect.Effect<void>
+  /** A linearizable read. */
+  readonly read: Effect.Effect<Decisions>
+  /** A state that may be out of date, and costs no message. */
+  readonly peek: Effect.Effect<Decisions>
+  readonly members: Effect.Effect<ReadonlyArray<NodeId>>
+  /** A random text, which the first caller chooses. */
+  readonly id: Effect.Effect<string>
 }
 
 /** Why a request was not answered: the node crashed first, a limit was reached, or the node has stopped for good. */
@@ -129,6 +133,14 @@ export interface CommitNode extends Endpoint<Question, Reply>, Comparison {
   /** The sequences of this node's transactions begin after this number. Defaults to 0. */
   readonly sequenceBase?: number
   readonly crash: (defect: unknown) => Effect.Effect<void>
+}
+
+/** A running node of two-phase commit. */
+export interface TwoPhaseNode extends CommitNode {
+  readonly state: () => State<Work> | undefined
+  /** Moves the node to a new range of epochs if it is below this floor. */
+  readonly rise: (floor: number) => Effect.Effect<void>
+  readonly excuse: (transaction: TxId, node: NodeId) => Effect.Effect<unknown>
 }
 
 /** Makes a request once. */
@@ -186,12 +198,13 @@ export const pause: Effect.Effect<void> = Effect.sleep(10)
 export const start = (
   settings: Settings,
   decider?: Decider
-): Effect.Effect<CommitNode, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
+): Effect.Effect<TwoPhaseNode, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
   Effect.gen(function*() {
     const fork = yield* Requests.outside(FiberSet.makeRuntime<never, void, never>())
     const events = new Listeners<TxEvent>()
-    const own: { node: ProtocolNode<Stored> | undefined; epoch: number } = { node: undefined, epoch: 0 }
-    let opened = 0
+    const own: { node: ProtocolNode<Stored> | undefined } = { node: undefined }
+    const state = () => own.node?.unsafeState()
+    const { config: { mayForget = false }, member } = settings
     const endpoint = endpointOf(own)
     const host = hostOf<Request<Work>, Reply>(
       endpoint,
@@ -201,49 +214,40 @@ export const start = (
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover(settings.node)
     yield* refuseFormerPromises("two-phase-commit", settings, participants.undecided())
-    const disk = yield* makeSuccession
-
-    const propose = ({ decision, participants, transaction }: Event<Work> & { readonly _tag: "Proposed" }): void => {
-      if (decider === undefined) return
-      const proposal = { transaction, decision, participants }
-      const isOwn = TxIds.coordinatorOf(transaction) === settings.node
-      const lowest = isOwn ? lowestOf(own.node?.unsafeState()) : undefined
-      const settled = decider.propose(proposal, lowest?.epoch === opened ? lowest : undefined)
-      const settle = Effect.flatMap(settled, (settled) => Effect.asVoid(insist(endpoint, settled)))
-      const decides = decision === "commit" ? Effect.succeed(true) : decider.decides(transaction)
-      fork(Effect.flatMap(decides, (does) => does ? settle : Effect.void))
+    // only the log can say what became of these, unless the journal has their promises
+    const inherited = new Set(mayForget ? participants.inherit() : [])
+    const holdings = {
+      undecided: () => participants.undecided().filter((tx) => !inherited.has(tx)),
+      has: (tx: TxId) => participants.has(tx)
     }
-
-    /** After a start, the log takes over, and the commits of earlier lifetimes are completed. */
-    const open = (epoch: number): Effect.Effect<void> => {
-      if (decider === undefined || epoch === own.epoch) return Effect.void
-      own.epoch = epoch
-      return Effect.ignore(Effect.gen(function*() {
-        yield* comparison.compared
-        let state = node.unsafeState()
-        for (; state?.isOpen !== true; state = node.unsafeState()) yield* Effect.zipRight(pause, comparison.compared)
-        if (state.epoch !== epoch) return yield* open(state.epoch)
-        const { commits, floor } = yield* decider.open(settings.node, epoch, [...state.durable.commits])
-        disk.floor = Math.max(disk.floor, floor)
-        // any request moves the node above the floor, and its new epoch is opened again
-        if (floor > epoch) return yield* insist<Request<Work>, Reply>(endpoint, { _tag: "Recovered", transactions: [] })
-        opened = Math.max(opened, epoch)
-        yield* Effect.forEach(commits, (commit) => insist(endpoint, commit), { discard: true })
-      }))
-    }
+    const disk = yield* member === undefined ? makeSuccession : makeSuccessionOnLog
+    const opening: Opening | undefined = decider && new Opening(settings, decider, disk, {
+      state,
+      pause,
+      compared: Effect.suspend(() => comparison.compared),
+      insist: (request) => insist(endpoint, request)
+    })
+    const rise = (floor: number) => opening?.rise(floor) ?? Effect.void
 
     const plain = protocol<Work>({ ...settings.config, decision: decider === undefined ? "own" : "log" })
     const hosted = {
       node: settings.node,
-      protocol: recovering(plain, participants, disk, decider !== undefined),
+      protocol: following(recovering(plain, holdings, disk, decider !== undefined), {
+        members: () => settings.nodes,
+        mayPrepare: (epoch) => !mayForget || epoch === opening?.opened
+      }),
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec }
     }
     const options: NodeOptions<Stored> = {
-      ...withPromises<Words<Work>>(hosted, ({ prepared }, tx) => prepared.has(tx), participants),
+      ...withPromises<Following<Work>>(hosted, ({ prepared }, tx) => prepared.has(tx), participants),
       nodes: settings.nodes,
       cluster: `${settings.cluster}/two-phase-commit`,
       channel: "two-phase-commit",
-      disks: {
+      checkpointBytes: member?.hasDisk === false ? 2 ** 20 : undefined, // such a journal is in memory
+      disks: member?.hasDisk === false ? undefined : {
+        voters: () => settings.nodes,
+        // an older copy must not presume the abort of what it has lost
+        onReplaced: mayForget ? () => void fork(rise((state()?.epoch ?? 0) + 1)) : undefined,
         holds: "events",
         allowsVolatile: true, // a blank disk has epochs of its own, and presumes nothing of earlier ones
         onAccept: disk.onAccept,
@@ -254,33 +258,61 @@ export const start = (
         if (told !== undefined) events.tell(told)
         if (event._tag === "PrepareWanted") participants.prepare(event.transaction, event.work)
         else if (event._tag === "Decided") participants.decide(event.transaction, event.decision)
-        else if (event._tag === "Proposed") propose(event)
-        else if (event._tag === "Ended" && decider !== undefined) fork(decider.forget(event.transaction))
+        else if (event._tag === "Proposed" && decider !== undefined) {
+          fork(propose({ ...endpoint, decider, settings, state: state(), opened: opening?.opened }, event))
+        } else if (event._tag === "Ended" && decider !== undefined) fork(decider.forget(event.transaction))
       },
       onBatch: ({ epoch }) => {
-        if (decider !== undefined && epoch !== own.epoch && own.node !== undefined) fork(open(epoch))
+        if (opening !== undefined && epoch !== opening.begun && own.node !== undefined) fork(opening.open(epoch))
       },
       seed: settings.seed
     }
     const [node, comparison] = yield* launch(options, participants, events, pause)
     own.node = node
-    fork(open(node.unsafeState()?.epoch ?? 0))
+    if (opening !== undefined) fork(opening.open(state()?.epoch ?? 0))
     return {
       settings,
       decider,
       participants,
       events,
-      state: node.unsafeState,
-      awaitsLog: (epoch) => decider !== undefined && epoch !== opened,
+      state,
+      rise,
+      excuse: (transaction, node) => insist<Excused, Reply>(endpoint, { _tag: "Excused", transaction, node }),
+      awaitsLog: (epoch) => opening !== undefined && epoch !== opening.opened,
       isOrphan: (tx) => {
         const state = node.unsafeState()
-        return state !== undefined && isOrphan(state, tx)
+        return state !== undefined && (inherited.has(tx) || isOrphan(state, tx)) && !state.durable.prepared.has(tx)
       },
       ...endpoint,
       ...comparison,
       crash: node.crash
     }
   })
+
+interface Proposer extends Endpoint<Settled, Reply> {
+  readonly decider: Decider
+  readonly settings: Settings
+  readonly state: State<Work> | undefined
+  readonly opened: number | undefined
+}
+
+/** Asks the log for a decision, and tells the node the answer. */
+const propose = (node: Proposer, proposal: Omit<Settled, "_tag">): Effect.Effect<void> => {
+  const { decider, opened, settings, state } = node
+  const { decision, transaction } = proposal
+  const participants = labelled(proposal.participants, (host) => {
+    const question = settings.member && state?.rounds.get(transaction)?.questions.get(host)
+    return question?._tag === "Prepare" ? question.work.map(({ participant }) => participant) : []
+  })
+  const lowest = TxIds.coordinatorOf(transaction) === settings.node ? lowestOf(state) : undefined
+  const settled = decider.propose(
+    { transaction, decision, participants },
+    lowest?.epoch === opened ? lowest : undefined
+  )
+  const settle = Effect.flatMap(settled, (settled) => Effect.asVoid(insist(node, settled)))
+  const decides = decision === "commit" ? Effect.succeed(true) : decider.decides(transaction)
+  return Effect.flatMap(decides, (does) => does ? settle : Effect.void)
+}
 
 /** Returns the position before which this coordinator has no undecided transaction. */
 const lowestOf = (state: State | undefined): Position | undefined => {

@@ -11,6 +11,7 @@ import type { Reply } from "../../../protocols/two-phase-commit/Types.js"
 import * as Standstill from "../../../time/Standstill.js"
 import type { Outcome } from "../../AtomicCommit.js"
 import { Aborted, Committed, CoordinatorUnavailable, InDoubt } from "../../AtomicCommit.js"
+import { outcomeInLog } from "./fences.js"
 import type { CommitNode, Missed } from "./node.js"
 import { ask, pause } from "./node.js"
 
@@ -48,13 +49,22 @@ export const completionOf = (
     case "Committed":
       return committed(tx)
     case "Aborted":
-      return Effect.succeed(new Aborted({ tx, reason: reply.reason, culprit: reply.culprit }))
+      return reply.reason === "Resolved"
+        ? presumed(node, new Aborted({ tx, reason: reply.reason, culprit: reply.culprit }))
+        : Effect.succeed(new Aborted({ tx, reason: reply.reason, culprit: reply.culprit }))
     case "Refused":
       if (reply.reason === "unknown") return undefined
       if (reply.reason === "overloaded") return Effect.fail(new CoordinatorUnavailable({ reason: "Overloaded" }))
   }
   return Effect.dieMessage(`two-phase commit answered ${JSON.stringify(reply)} to the beginning of ${tx}`)
 }
+
+/** The log also answers "abort" for a commit that others have completed while its coordinator was fenced. */
+const presumed = (node: CommitNode, aborted: Aborted): Completion =>
+  Effect.flatMap(
+    outcomeInLog(node, aborted.tx),
+    (known): Completion => known === undefined ? Effect.succeed(aborted) : Effect.fail(new InDoubt({ tx: aborted.tx }))
+  )
 
 /** The node crashed. The restarted node knows the outcome, or the log does. */
 const followUp = (node: CommitNode, tx: TxId, participants: ReadonlyArray<NodeId> = []): Completion => {
@@ -69,7 +79,7 @@ const followUp = (node: CommitNode, tx: TxId, participants: ReadonlyArray<NodeId
   }
   const remembered = Effect.matchEffect(ask(node, { _tag: "Ask", transaction: tx }), {
     onSuccess: (reply): Completion => {
-      if (reply._tag !== "Status" || reply.status === "aborted") return Effect.succeed(aborted)
+      if (reply._tag !== "Status" || reply.status === "aborted") return presumed(node, aborted)
       return reply.status === "committed" ? committed(tx) : Effect.fail(new InDoubt({ tx }))
     },
     onFailure: again

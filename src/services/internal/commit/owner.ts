@@ -5,13 +5,14 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import { unshared } from "./clusterWide.js"
 import type { Settings } from "./node.js"
 import { ownerKey } from "./participantKeys.js"
 
 export const checkOwners = ({ node, participants }: Settings): Effect.Effect<void> =>
   Effect.forEach(participants, (hosted) => {
-    const one = "participant" in hosted ? hosted.participant : hosted
-    return !(ownerKey in one) || one[ownerKey] === node ? Effect.void : Effect.logWarning(
+    const one = unshared(hosted)
+    return !(ownerKey in one) || (one[ownerKey] ?? node) === node ? Effect.void : Effect.logWarning(
       `The participant ${one.id} has the owner ${
         String(one[ownerKey])
       }, and runs at the node ${node}. Two nodes with ` +

@@ -1,4 +1,6 @@
-/** The keys of what our own participants have beyond `Participant`. `owner.ts` and `ownStore.ts` describe the values. */
+/** The keys of what our own participants have beyond `Participant`. The files of these names describe the values. */
+
+export const clusterWideKey = Symbol("synod/cluster-wide")
 
 export const ownerKey = Symbol("synod/owner")
 

@@ -26,6 +26,7 @@ import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js
 import * as Standstill from "../../../time/Standstill.js"
 import type { Participant, SharedParticipant, Transient, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
+import { unshared } from "./clusterWide.js"
 import type { Part, Work } from "./codec.js"
 import { reported } from "./defects.js"
 import { callOf } from "./direct.js"
@@ -129,7 +130,7 @@ export class Participants {
     private readonly host: Host,
     private readonly fork: Fork
   ) {
-    const all = hosted.map((one) => "participant" in one ? one.participant : one)
+    const all = hosted.map(unshared)
     // a participant only receives payloads that were created for it, by `enlist` or by its own codec
     this.known = new Map(all.map((one) => [one.id, one as unknown as Participant<unknown>]))
     this.codecs = new Map(hosted.flatMap((one) => "participant" in one ? [[one.participant.id, one.payload]] : []))
@@ -225,6 +226,15 @@ export class Participants {
           Effect.catchTag("Transient", Effect.die)
         )
     }, { discard: true })
+  }
+
+  /**
+   * Returns the branches that `recover` has found, and makes their decisions go to every participant. A former process
+   * that still runs may have prepared more of them meanwhile.
+   */
+  inherit(): ReadonlyArray<TxId> {
+    for (const branch of this.branches.values()) branch.participants = [...this.known.keys()]
+    return this.undecided()
   }
 
   /** The transactions in which a participant may hold locks. */

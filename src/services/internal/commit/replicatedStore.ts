@@ -27,10 +27,12 @@ import { firstComparing } from "../../../node/internal/identity/formats.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNode.js"
+import { firstAlone, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Decision, TxId } from "../../AtomicCommit.js"
 import { Transient } from "../../AtomicCommit.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
+import type { ClusterWide } from "./clusterWide.js"
 import { decision, extended, noTransactions, transaction } from "./codec.js"
 import { operationsCodec, storeCodec } from "./storeCodec.js"
 
@@ -132,12 +134,24 @@ const readsProcesses = (log: Log, self: NodeId): Effect.Effect<boolean, Transien
         : Effect.mapError(log.read(({ processes }) => processes !== undefined, { level: "stale" }), transient)
   )
 
-/** Returns the function by which this process makes requests to the store. */
-export const asking = (log: Log, by: NodeId): (request: Request) => Effect.Effect<Reply, Transient> => {
+/**
+ * Returns the function by which this process makes requests to the store. The store remembers each node that has
+ * numbered its processes, so a node without `hasLastingName` does not begin that. Its commit layer fences former
+ * processes by their epochs.
+ */
+export const asking = (
+  log: Log,
+  by: NodeId,
+  hasLastingName: () => boolean
+): (request: Request) => Effect.Effect<Reply, Transient> => {
   /** The revision of one of its commands, so a later process has a higher one. */
   let own: number | undefined
   const numbered = Effect.flatMap(
-    readsProcesses(log, by),
+    Effect.suspend(() =>
+      hasLastingName()
+        ? readsProcesses(log, by)
+        : Effect.mapError(log.read(({ processes }) => processes?.has(by) === true, { level: "stale" }), transient)
+    ),
     (isRead) =>
       !isRead ?
         Effect.succeed(undefined) :
@@ -167,6 +181,16 @@ const heldBy = (log: Log, by: NodeId): Effect.Effect<Reply, Transient> =>
       onFailure: transient,
       onSuccess: (transactions): Reply => ({ _tag: "Transactions", transactions })
     }
+  )
+
+/** The transactions of two phases that hold locks or wait for them. */
+export const branchesOf = (log: Log): ClusterWide["branches"] => (level) =>
+  Effect.mapError(
+    log.read(
+      ({ hosts }) => [...hosts.keys()].filter((tx) => partsOf(tx).sequence < firstAlone),
+      level === "stale" ? { level } : {}
+    ),
+    transient
   )
 
 /** Tries once to carry out the known outcome of a transaction, in the name of its host. */

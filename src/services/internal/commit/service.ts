@@ -13,6 +13,7 @@ import { firstAlone, partsOf } from "../../../protocols/two-phase-commit/TxId.js
 import type { Reply, Status } from "../../../protocols/two-phase-commit/Types.js"
 import type { Decision, Enlisted, HeuristicOutcome, InDoubtTx, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { CoordinatorUnavailable, TxAborted } from "../../AtomicCommit.js"
+import { outcomeInLog } from "./fences.js"
 import type { CommitNode } from "./node.js"
 import { insist } from "./node.js"
 import type { Elsewhere } from "./onePhase.js"
@@ -81,7 +82,27 @@ const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<
     }
   )
 
-const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> =>
+const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> => {
+  const told = outcomeAtCoordinator(node, tx)
+  if (node.settings.member === undefined) return told
+  const logged = Effect.timeoutFail(outcomeInLog(node, tx), {
+    duration: askTimeout,
+    onTimeout: unavailable("NoQuorum")
+  })
+  return Effect.matchEffect(told, {
+    onSuccess: (status): typeof told =>
+      status === "Aborted" ? Effect.map(logged, (known) => known ?? status) : Effect.succeed(status),
+    onFailure: (error): typeof told =>
+      error.reason !== "Unreachable"
+        ? Effect.fail(error)
+        : Effect.flatMap(
+          logged,
+          (known): typeof told => known === undefined ? Effect.fail(error) : Effect.succeed(known)
+        )
+  })
+}
+
+const outcomeAtCoordinator = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> =>
   Effect.flatMap(statusOf(node, tx), (status) => {
     // acceptors also say this of a transaction that they have never heard of
     if (status === "forgotten" && node.settle !== undefined && orphansOf(node).includes(tx)) {

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Callers from "../../../edition/Callers.js"
+import { otherLifetime } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Enlisted, InDoubt, Outcome, RunOptions } from "../../AtomicCommit.js"
@@ -117,7 +118,7 @@ export class Runs {
   }
 
   /** Starts a transaction when all its nodes are reachable, and waits for its end. */
-  private begin(work: ReadonlyArray<{ node: NodeId; work: Work }>, options: RunOptions): Completion {
+  private begin(work: ReadonlyArray<{ node: NodeId; work: Work }>, options: RunOptions, retries = 0): Completion {
     return Effect.uninterruptibleMask((restore) =>
       Effect.flatMap(
         restore(this.unreachable(work, options)),
@@ -151,6 +152,10 @@ export class Runs {
               if (Exit.isInterrupted(first)) return this.leave(tx, completion.wait)
               return Effect.flatMap(first, (outcome) => {
                 if (outcome === undefined) return restore(this.begin(work, options))
+                // each such vote tells the lifetime of one node
+                if (outcome._tag === "Aborted" && outcome.culprit?.detail === otherLifetime && retries < work.length) {
+                  return restore(this.begin(work, options, retries + 1))
+                }
                 // it is committed, even if the caller leaves now
                 return outcome._tag === "Committed" && isPatient
                   ? Effect.as(Effect.exit(restore(ended.wait)), outcome)

@@ -29,8 +29,8 @@ export interface BranchNames {
   readonly txOf: (name: string) => TxId | undefined
 }
 
-/** @internal */
-export const make = (owner: string, participant: string): BranchNames => {
+/** Only its owner can find a name with a hash. @internal */
+export const make = (owner: string, participant: string, { mayHash = true } = {}): BranchNames => {
   const hash = createHash("sha256").update(join(":", owner, participant)).digest("base64url").slice(0, 22)
   const unescaped = `synod:${owner}:${participant}:`
 
@@ -39,7 +39,7 @@ export const make = (owner: string, participant: string): BranchNames => {
     const escaped = join(":", owner, participant, coordinator)
     const isPlain = escaped === `${owner}:${participant}:${coordinator}`
     const name = `${isPlain ? "synod" : "synod%"}:${escaped}:${epoch}:${sequence}`
-    if (Buffer.byteLength(name) <= maxBytes) return name
+    if (!mayHash || Buffer.byteLength(name) <= maxBytes) return name
     return `synod#:${hash}:${escape(coordinator, ":")}:${epoch}:${sequence}`
   }
 

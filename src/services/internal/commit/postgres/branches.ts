@@ -211,7 +211,7 @@ export class Branches {
 }
 
 /** A branch that version 0.1.0 or 0.2.0 prepared belongs to the role that its work had set, and is ended as that role. */
-const endPrepared = (access: Access, command: string, name: string): Effect.Effect<unknown, SqlError> => {
+export const endPrepared = (access: Access, command: string, name: string): Effect.Effect<unknown, SqlError> => {
   const statement = `${command} PREPARED ${quoted(name)}`
   return Effect.catchIf(access.run(statement), (error) => codeOf(error) === code.notAllowed, (error) =>
     Effect.flatMap(
@@ -247,4 +247,4 @@ const reappeared = (name: string, command: Command): string =>
 const forgotten = (name: string): string =>
   `PostgreSQL has the prepared transaction ${name}, whose outcome this node does not know. It keeps its locks. Look at the other participants, and end it with COMMIT PREPARED or ROLLBACK PREPARED.`
 
-const transient = (cause: SqlError): Transient => new Transient({ reason: reasonOf(cause), cause })
+export const transient = (cause: SqlError): Transient => new Transient({ reason: reasonOf(cause), cause })
