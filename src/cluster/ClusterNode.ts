@@ -30,8 +30,8 @@ import type { ReplicaOptions } from "../services/ReplicaOptions.js"
 import type { Consensus, StartError } from "../services/ReplicatedStateMachine.js"
 import type { LogError } from "../services/SharedLogError.js"
 import type { Storage } from "../storage/Storage.js"
-import { usualLostAfter } from "./internal/foundation.js"
 import { make } from "./internal/node.js"
+import { minLostAfter } from "./internal/plan.js"
 import { type InvalidSettings, names, type Settings } from "./internal/settings.js"
 import { soleNode } from "./internal/soleNode.js"
 
@@ -75,18 +75,13 @@ export interface Options<A = never, E = never, R = never> extends Settings {
     | undefined
   /** Replaces the data folder, for example by `Storage.layerMemory`. */
   readonly storage?: Layer.Layer<Storage> | undefined
-  /**
-   * How long a node may be silent before the others take over its work. The timeouts of the network and of the consensus
-   * algorithm follow from it, so raise only this one on busy machines. Defaults to 2.5 seconds.
-   */
-  readonly lostAfter?: Duration.DurationInput | undefined
   /** The limits of each replicated state machine, such as `timeout` and `maxCommandBytes`. */
   readonly replicas?: Omit<ReplicaOptions, "cluster" | "node" | "nodes"> | undefined
   /** Whether the messages of plain actors carry trace spans. Defaults to false. */
   readonly tracing?: boolean | undefined
 }
 
-const ownOptions = ["network", "storage", "lostAfter", "replicas", "tracing"]
+const ownOptions = ["network", "storage", "replicas", "tracing"]
 
 /**
  * Starts a node. Without settings it is a single node, with its data in the folder `data`. `peers` makes it a member of
@@ -119,11 +114,13 @@ export const layer = <A = never, E = never, R = never>(
   if (unknown.length > 0) {
     throw new RangeError(`ClusterNode.layer: there is no option ${unknown.join(" or ")}; it takes ${known.join(", ")}`)
   }
-  const lostAfter = Duration.toMillis(options.lostAfter ?? usualLostAfter)
-  if (!(lostAfter >= 20 && lostAfter < Infinity)) {
-    throw new RangeError(`ClusterNode.layer: lostAfter must be finite and at least 20 ms, got ${lostAfter} ms`)
+  const lostAfter = Duration.toMillis(options.lostAfter ?? minLostAfter)
+  if (!(lostAfter >= minLostAfter && lostAfter < Infinity)) {
+    throw new RangeError(
+      `ClusterNode.layer: lostAfter must be finite and at least ${minLostAfter} ms, got ${lostAfter} ms`
+    )
   }
-  return Layer.provide(make({ ...options, lostAfter }), soleNode("ClusterNode"))
+  return Layer.provide(make(options), soleNode("ClusterNode"))
 }
 
 /**

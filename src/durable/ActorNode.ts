@@ -23,7 +23,6 @@ import { endOnRefusal } from "./internal/actor-node/refusal.js"
 import { chooseSchema, ownNode, type Parts, storeOn } from "./internal/actor-node/store.js"
 import type { Provided } from "./internal/attachments.js"
 import { declaration, reportingOf } from "./internal/service.js"
-import { settingsOf } from "./internal/settings.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
 import type { Behavior } from "./internal/types.js"
 
@@ -89,7 +88,7 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   // a misspelt option stays among the limits also without a value, and is refused there
   const given = Object.entries(options)
     .filter(([name, value]) => !(name in prerequisites) && !(name in defaults && value === undefined))
-  const limits = { ...defaults, ...Object.fromEntries(given) }
+  const limits = { ...defaults, ...Object.fromEntries(given), lostAfter: options.lostAfter }
   // invalid types and limits throw here, and not when the layer is built
   DurableActors.layer(behaviors, limits)
   const actorsOn = (node: Parts) =>
@@ -114,7 +113,7 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
     const plan = yield* choosePlan(options, chooseSchema)
     yield* admitActorStore(plan, "ActorNode")
-    const node = yield* ownNode(plan, settingsOf(limits).lostAfter)
+    const node = yield* ownNode(plan)
     return yield* Effect.zipLeft(startOn(node), serveOperators(node))
   }))
   const onClusterNode = (node: Parts) =>
@@ -131,7 +130,7 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
 
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */
 const refuseSettings = (options: Settings): Effect.Effect<void, InvalidSettings> => {
-  const given = names.filter((name) => name !== "partitions" && options[name] !== undefined)
+  const given = names.filter((name) => name !== "partitions" && name !== "lostAfter" && options[name] !== undefined)
   return given.length === 0
     ? Effect.void
     : refusal(

@@ -40,6 +40,37 @@ describe("a test cluster", () => {
     })
   )
 
+  for (const algorithm of ["raft", "multi-paxos"] as const) {
+    everywhere(
+      `adds, wipes and removes members, on ${algorithm}`,
+      Effect.gen(function*() {
+        const cluster = yield* TestCluster.make(on(Total.layer, { algorithm }), { nodes: ["a"] })
+        const { a } = cluster.nodes
+        const voters = Effect.flatMap(
+          Total,
+          ({ status }) =>
+            Effect.map(
+              status,
+              ({ members }) => members.flatMap(({ node, role }) => role === "voter" ? [node] : []).sort()
+            )
+        )
+        yield* a.run(count(7))
+        const [b, c] = [yield* cluster.add("b"), yield* cluster.add("c")]
+        expect(yield* c.run(voters)).toEqual(["a", "b", "c"])
+        expect((yield* Effect.flip(cluster.add("b"))).message).toBe("b is a member already")
+        yield* cluster.wipe(a)
+        expect(yield* a.run(Effect.flatMap(Total, ({ status }) => status))).toMatchObject({ incarnation: 1 })
+        yield* cluster.remove(b)
+        yield* cluster.remove(c)
+        expect(yield* c.status).toBe("stopped")
+        yield* a.restart()
+        expect(yield* soon(a.run(Effect.zip(total, voters)))).toEqual([7, ["a"]])
+        yield* cluster.add("b")
+        expect(yield* soon(b.run(Effect.zip(total, voters)))).toEqual([7, ["a", "b"]])
+      })
+    )
+  }
+
   everywhere(
     "loses a write that a killed node's finalizer makes, and a blank disk",
     Effect.gen(function*() {

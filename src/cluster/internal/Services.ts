@@ -7,6 +7,7 @@ import type * as Scope from "effect/Scope"
 import type { ServiceReport } from "../../contract/actors/data.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Family, Histogram } from "../../http/prometheus.js"
+import { CurrentProblems, ProblemTable } from "../../node/internal/Problems.js"
 import type { Timeline } from "../../postgres/timeline.js"
 import type { Health, Needs } from "../../services/internal/cluster-node/types.js"
 import { announcingStop } from "../../services/internal/replica/status/stopNotice.js"
@@ -116,6 +117,11 @@ const whileVoting = (service: Service): Health => {
     : health
 }
 
+const including = (health: Health, problems: ReadonlyArray<string>): Health => ({
+  ...health,
+  problems: [...new Set([...health.problems, ...problems])]
+})
+
 export class Services {
   private readonly entries = new Set<Entry>()
   private readonly createdAt: number
@@ -158,15 +164,20 @@ export class Services {
     reportingOf: (started: A) => Effect.Effect<Reporting, never, R2>
   ): Effect.Effect<A, E, R | R2 | Scope.Scope> {
     return Effect.gen(this, function*() {
+      const problems = new ProblemTable()
       const entry: Entry = {
-        service: { ...declaration, health: () => starting },
+        service: { ...declaration, health: () => including(starting, problems.all) },
         startedAt: undefined,
         isNeeded: this.now() - this.createdAt < startMillis || !this.hasOldReplica
       }
       const detach = Effect.sync(() => void this.entries.delete(entry))
       yield* Effect.acquireRelease(Effect.sync(() => this.entries.add(entry)), () => detach)
-      const started = yield* Effect.onError(announcingStop(start), () => detach)
-      entry.service = { ...declaration, ...yield* reportingOf(started) }
+      const started = yield* Effect.onError(
+        announcingStop(Effect.provideService(start, CurrentProblems, problems)),
+        () => detach
+      )
+      const reporting = yield* reportingOf(started)
+      entry.service = { ...declaration, ...reporting, health: () => including(reporting.health(), problems.all) }
       entry.startedAt = this.now()
       return started
     })

@@ -34,7 +34,7 @@ export const choosePlan = <E>(
     const simulated = yield* simulatedNode
     const plan = simulated === undefined
       ? yield* realPlan(options, chooseSchema, hasOwnNetwork, hasOwnStorage)
-      : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers })
+      : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins })
     if (plan instanceof InvalidSettings) return yield* plan
     const place = simulated !== undefined ? "the test's memory" : hasOwnStorage ? "the option storage" : undefined
     yield* Effect.logInfo(`synod: ${sentenceOf(plan, (folder) => place ?? resolve(folder))}`)

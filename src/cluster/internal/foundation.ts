@@ -7,6 +7,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { join } from "node:path"
 import * as Network from "../../network/Network.js"
+import { usualLostAfter } from "../../services/internal/cluster-node/lostAfter.js"
 import type { ConsensusService } from "../../services/ReplicatedStateMachine.js"
 import type * as Storage from "../../storage/Storage.js"
 import { StorageFailed } from "../../storage/StorageError.js"
@@ -39,9 +40,6 @@ export class NodeParts extends Context.Tag("synod/internal/NodeParts")<
   }
 >() {}
 
-/** The `lostAfter` that suits the default limits of the network. A longer one stretches them. */
-export const usualLostAfter = 2_500
-
 export const refusal = (problem: string): InvalidSettings => new InvalidSettings({ problems: [problem] })
 
 export const built = <I, S, E, R>(tag: Context.Tag<I, S>, layer: Layer.Layer<I, E, R>) =>
@@ -49,8 +47,7 @@ export const built = <I, S, E, R>(tag: Context.Tag<I, S>, layer: Layer.Layer<I, 
 
 /** The network that a plan describes: that of the test, TCP, or one in memory for a node without peers. */
 export const networkOf = (
-  { cluster, id, store, tcp }: Plan,
-  lostAfter: number
+  { cluster, id, lostAfter = usualLostAfter, store, tcp }: Plan
 ): Effect.Effect<Network.NetworkService, InvalidSettings | Network.NetworkListenError, Scope.Scope> =>
   Effect.gen(function*() {
     const simulated = yield* simulatedNode
@@ -113,11 +110,10 @@ const folderStorage = (store: Exclude<Plan["store"], Database>) =>
 
 export const foundationOf = (
   plan: Plan,
-  lostAfter: number,
   network: Network.NetworkService
 ): Effect.Effect<Foundation, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const { store } = plan
+    const { lostAfter = usualLostAfter, store } = plan
     const storage = (yield* simulatedNode)?.storage ??
       (store._tag === "Postgres" ? noStorage : yield* Effect.zipRight(tolerateFullLog, folderStorage(store)))
     return {
@@ -136,6 +132,8 @@ export const serveOperators = (
 ): Effect.Effect<void, InvalidSettings, Scope.Scope> =>
   Effect.gen(function*() {
     const { http, id } = node.plan
+    const test = yield* simulatedNode
+    test?.onStart?.({ ...node, members })
     if (http === undefined) return
     const { serve } = yield* Effect.promise(() => import("./admin/serve.js"))
     const operated = { node: id, network: node.network, services: node.services, members }

@@ -36,11 +36,10 @@ import { SimulatedNode } from "./simulated.js"
 
 type OwnNetwork = Layer.Layer<Network, InvalidSettings | NetworkListenError>
 
-/** The options of `ClusterNode.layer`, with `lostAfter` in milliseconds. */
+/** The options of `ClusterNode.layer`. */
 interface Options<A, E, R> extends Settings {
   readonly network?: Layer.Layer<Network, E, R> | ((own: OwnNetwork) => Layer.Layer<A | Network, E, R>) | undefined
   readonly storage?: Layer.Layer<Storage> | undefined
-  readonly lostAfter: number
   readonly replicas?: ReplicaLimits | undefined
   readonly tracing?: boolean | undefined
 }
@@ -52,7 +51,7 @@ const onPostgres = Effect.tryPromise({
 
 export const make = <A, E, R>(options: Options<A, E, R>) =>
   Layer.unwrapEffect(Effect.gen(function*() {
-    const { lostAfter, network } = options
+    const { network } = options
     const isSimulated = Option.isSome(yield* Effect.serviceOption(SimulatedNode))
     if (network === undefined && !isSimulated && Option.isSome(yield* Effect.serviceOption(FaultInjection))) {
       return yield* refusal(
@@ -66,7 +65,7 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
       hasOwnStorage: options.storage !== undefined
     })
     // a node outlives the request that may have started it, and must not use its transaction or its locks
-    const own: OwnNetwork = Layer.scoped(Network, Requests.outside(networkOf(plan, lostAfter)))
+    const own: OwnNetwork = Layer.scoped(Network, Requests.outside(networkOf(plan)))
     // only the function form provides `A`
     const chosen = (typeof network === "function" ? network(own) : isSimulated ? own : network ?? own) as Layer.Layer<
       A | Network,
@@ -81,7 +80,7 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
 
 const start = (plan: Plan, options: Omit<Options<never, never, never>, "network">) =>
   Effect.gen(function*() {
-    const foundation = yield* foundationOf(plan, options.lostAfter, yield* Network)
+    const foundation = yield* foundationOf(plan, yield* Network)
     const journals = yield* track(
       plan,
       options.storage === undefined ? foundation.storage : yield* ownStorage(plan, options.storage)
@@ -106,6 +105,7 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
       name: NodeId.make(plan.id),
       members: Effect.sync(() => membership.present),
       health: Effect.sync(() => node.services.health()),
+      lostAfter: node.lostAfter,
       host: hostOn(node, membership),
       followMembers: membership.follow
     }).pipe(

@@ -1,4 +1,5 @@
 /** Decides from its settings what a node is. A setting that would have no effect is refused, and so is a partial set. */
+import * as Duration from "effect/Duration"
 import * as Redacted from "effect/Redacted"
 import { shown } from "../../core/internal/settingText.js"
 import { isNodeId } from "../../core/NodeId.js"
@@ -26,6 +27,8 @@ export interface Plan {
   readonly id: string
   readonly cluster: string
   readonly partitions: number | undefined
+  /** In milliseconds. Absent unless it is set. */
+  readonly lostAfter?: number | undefined
   /** False if the node must find a store. */
   readonly create?: false | undefined
   /** The name of the setting that says so. A simulated node has none, because it ignores that setting. */
@@ -64,7 +67,13 @@ export type Place =
   /** `freshName` names a host on PostgreSQL that has no name. A node with a network of its own needs no addresses. */
   | { readonly freshName: string; readonly hasOwnNetwork?: boolean }
   /** A node in a test has its name from the test, and the members too if the test has started them together. */
-  | { readonly simulated: string; readonly peers?: ReadonlyArray<string> | undefined }
+  | InTest
+
+interface InTest {
+  readonly simulated: string
+  readonly peers?: ReadonlyArray<string> | undefined
+  readonly joins?: boolean | undefined
+}
 
 /** The settings as texts, and what is wrong with them. */
 class Given {
@@ -115,7 +124,7 @@ export const planOf = (options: Settings, variables: Variables, place: Place): P
   checkEach(given)
   const { memberTls, tls } = given.parsed(pemFilesOf(texts, given.name)) ?? {}
   const role = "simulated" in place
-    ? simulated(given, place.simulated, place.peers)
+    ? simulated(given, place)
     : place.hasOwnNetwork === true
     ? onOwnNetwork(given, place.freshName)
     : texts.postgresUrl !== undefined
@@ -123,6 +132,7 @@ export const planOf = (options: Settings, variables: Variables, place: Place): P
     : texts.peers !== undefined
     ? onRaft(given)
     : single(given, texts.id ?? defaults.id)
+  const lostAfter = lostAfterOf(given)
   const keyFiles = keyFilesOf(given, "simulated" in place)
   const http = "simulated" in place ? undefined : httpOf(given, tls)
   return role === undefined || problems.length > 0 ? new InvalidSettings({ problems }) : {
@@ -132,6 +142,7 @@ export const planOf = (options: Settings, variables: Variables, place: Place): P
     partitions: texts.partitions === undefined ? undefined : Number(texts.partitions),
     algorithm: texts.algorithm as Plan["algorithm"], // `checkEach` has checked it
     keyFiles,
+    lostAfter,
     tcp: role.tcp && { ...role.tcp, memberTls },
     http
   }
@@ -163,6 +174,25 @@ const checkEach = (given: Given): void => {
     return Number.isInteger(count) && count >= 1 && count <= maxPartitions
   })
   given.expect("postgresSchema", "1 to 63 bytes", (text) => new TextEncoder().encode(text).length <= 63)
+}
+
+export const minLostAfter = 20
+
+const units = [[/^(ms|millis?|milliseconds?)$/, 1], [/^(s|seconds?)$/, 1_000], [/^(m|minutes?)$/, 60_000]] as const
+
+/** Returns NaN for a number without a unit, which could mean seconds or milliseconds. */
+const millisIn = (text: string): number => {
+  const [, amount, unit = ""] = /^(\d{1,9}(?:\.\d+)?) *([a-z]+)$/.exec(text) ?? []
+  return Number(amount) * (units.find(([pattern]) => pattern.test(unit))?.[1] ?? NaN)
+}
+
+/** The layers check the option themselves, because they throw for it at once. */
+const lostAfterOf = (given: Given): number | undefined => {
+  const { options, texts } = given
+  if (options.lostAfter !== undefined) return Duration.toMillis(options.lostAfter)
+  const form = `a duration of at least ${minLostAfter} ms with its unit, such as 10s or 2500ms`
+  given.expect("lostAfter", form, (text) => millisIn(text) >= minLostAfter)
+  return texts.lostAfter === undefined ? undefined : Math.round(millisIn(texts.lostAfter))
 }
 
 const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keyFiles"] => {
@@ -199,8 +229,12 @@ const peersOf = (given: Given): Peers | undefined => {
 /** A long list in YAML has spaces and line breaks. They would become a part of a name. */
 const tight = (list: string): string => list.split(",").map((entry) => entry.trim()).join()
 
-const member = (given: Given, id: string, nodes: ReadonlyArray<string>): Role | undefined => {
-  const joins = given.texts.join !== undefined
+const member = (
+  given: Given,
+  id: string,
+  nodes: ReadonlyArray<string>,
+  joins = given.texts.join !== undefined
+): Role | undefined => {
   if (!nodes.includes(id)) {
     return given.refuse(
       `${given.name("peers")} lacks this node: ${JSON.stringify(id)} is not among ${nodes.join(", ")}`
@@ -243,14 +277,14 @@ const onOwnNetwork = (given: Given, freshName: string): Role | undefined => {
 const idAmongPeers = (given: Given): string | undefined =>
   given.texts.id ?? given.refuse(`SYNOD_ID is missing: it says which of ${given.name("peers")} this node is`)
 
-const simulated = (given: Given, id: string, others: ReadonlyArray<string> | undefined): Role | undefined => {
+const simulated = (given: Given, { joins = false, peers: others, simulated: id }: InTest): Role | undefined => {
   const { peers, postgresUrl } = given.options
   if (postgresUrl !== undefined) {
     return given.refuse("a simulation has no PostgreSQL: name its nodes in the option peers")
   }
   given.expect("id", `the name of the simulated node, ${JSON.stringify(id)}`, (text) => text === id)
   if (peers !== undefined) return member(given, id, namesOf(given))
-  return others === undefined || others.length === 1 ? single(given, id) : member(given, id, others)
+  return others === undefined || (others.length === 1 && !joins) ? single(given, id) : member(given, id, others, joins)
 }
 
 const onRaft = (given: Given): Role | undefined => {

@@ -1,5 +1,6 @@
 /** The settings of a node. Each is an option, and a variable of Effect's `Config` with the same name. */
 import * as Config from "effect/Config"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Redacted from "effect/Redacted"
 import process from "node:process"
@@ -64,6 +65,11 @@ export interface Settings {
   readonly cluster?: string | undefined
   /** The number of partitions of a new store, from 1 to 1,024. Defaults to 64. */
   readonly partitions?: number | undefined
+  /**
+   * How long a node may be silent before the others take over its work. Elections, leases, failure detectors and the
+   * timeouts of the network follow it, so raise only this one on busy machines. Defaults to 2.5 seconds.
+   */
+  readonly lostAfter?: Duration.DurationInput | undefined
   /** The three PEM files for TLS between the nodes. */
   readonly memberCertFile?: string | undefined
   readonly memberKeyFile?: string | undefined
@@ -98,6 +104,7 @@ export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } =
   advertise: ["postgresUrl"],
   cluster: [],
   partitions: [],
+  lostAfter: [],
   memberCertFile: ["peers", "postgresUrl"],
   memberKeyFile: ["peers", "postgresUrl"],
   memberCaFile: ["peers", "postgresUrl"],

@@ -3,6 +3,17 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { NetworkService } from "../../network/Network.js"
 import type { StorageService } from "../../storage/Storage.js"
+import type { Administration } from "./members.js"
+import type { Plan } from "./plan.js"
+import type { Services } from "./Services.js"
+
+/** What a test gets of a node in place of the API for operators. */
+export interface Controls {
+  readonly plan: Plan
+  readonly lostAfter: number
+  readonly services: Services
+  readonly members: Administration | undefined
+}
 
 /**
  * The simulator and `TestCluster` give this to each of their nodes. A `Network` or `Storage` of an application never
@@ -16,6 +27,9 @@ export class SimulatedNode extends Context.Tag("synod/internal/SimulatedNode")<
     readonly storage: StorageService
     /** The members, if the test has started them together. */
     readonly peers?: ReadonlyArray<string> | undefined
+    /** The setting `join` for these `peers`. */
+    readonly joins?: boolean | undefined
+    readonly onStart?: ((controls: Controls) => void) | undefined
     /** Registers what ends a service without its orderly stop. Only a test outside the simulator needs it. */
     readonly onKill?: ((end: Effect.Effect<void>) => void) | undefined
   }

@@ -26,6 +26,7 @@ const kinds: { readonly [name in Name]-?: Kind } = {
   advertise: "text",
   cluster: "text",
   partitions: "text",
+  lostAfter: "word",
   memberCertFile: "file",
   memberKeyFile: "file",
   memberCaFile: "file",

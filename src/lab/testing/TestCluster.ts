@@ -1,6 +1,7 @@
 /**
  * Starts several nodes of an application in one test. The application is the layer that runs in production, with its
- * `ClusterNode` or `ActorNode`. The test replaces only the network and the disks, and can then kill nodes and cut links.
+ * `ClusterNode` or `ActorNode`. The test replaces only the network and the disks, and can then kill nodes, cut links
+ * and change the members.
  *
  * The same test runs in two ways:
  *
@@ -26,12 +27,10 @@
  *
  * @since 0.5.0
  */
-import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
+import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import { SimulatedNode } from "../../cluster/internal/simulated.js"
 import type { NodeId } from "../../core/NodeId.js"
 import * as Globals from "./internal/Globals.js"
 import * as Live from "./internal/live/cluster.js"
@@ -39,6 +38,7 @@ import { onRealClock } from "./internal/live/LiveNode.js"
 import type { Direction, EventuallyOptions, LinkFaults, Status } from "./internal/nodes/types.js"
 import { valid } from "./internal/nodes/validation.js"
 import { Simulator } from "./internal/Simulator.js"
+import { type ChangeError, TestMembers } from "./internal/TestMembers.js"
 import * as Nodes from "./Nodes.js"
 import type { NodeDown, NoProgress } from "./SimulationError.js"
 
@@ -112,6 +112,28 @@ export interface TestCluster<Name extends string, A> {
   readonly setLinks: (from: Group, to: Group, faults: LinkFaults, direction?: Direction) => Effect.Effect<void>
   /** Ends all that `cut`, `slow` and `setLinks` have done. It restarts no node. */
   readonly heal: Effect.Effect<void>
+  /**
+   * Starts a new member on a blank disk, and returns it when it is ready and votes. A single node is restarted first,
+   * because it needs peers. The new member runs `layer`, or else the layer that `make` was given.
+   *
+   * @since 0.6.0
+   */
+  readonly add: <B = A>(
+    name: string,
+    options?: { readonly layer?: Layer.Layer<B, unknown> | undefined }
+  ) => Effect.Effect<Node<B>, ChangeError>
+  /**
+   * Asks another member to remove this one, and then stops it if it runs.
+   *
+   * @since 0.6.0
+   */
+  readonly remove: (node: Node<never>) => Effect.Effect<void, ChangeError>
+  /**
+   * Kills a member, starts it on a blank disk, and waits until it is ready and votes again.
+   *
+   * @since 0.6.0
+   */
+  readonly wipe: (node: Node<never>) => Effect.Effect<void, ChangeError>
 }
 
 /**
@@ -133,6 +155,8 @@ export const make = <const Name extends string, A, E, R>(
     const cluster =
       (isSimulated() ? yield* Nodes.make({ allowsDefect, links }) : yield* Live.make(links ?? {})) as unknown as Driver
     const inner = new Map<Node<never>, Node<unknown>>()
+    const named = new Map<string, Node<unknown>>()
+    const members = new TestMembers(names, named, eventually)
     const nodeOf = (node: Node<unknown>): Node<unknown> => {
       const result: Node<unknown> = {
         name: node.name,
@@ -143,24 +167,45 @@ export const make = <const Name extends string, A, E, R>(
         restart: (given = {}) =>
           Effect.suspend(() => {
             const { disk, layer } = valid("TestCluster restart", given)
-            return Effect.as(node.restart({ disk, layer: layer && among(names, layer) }), result)
+            return Effect.as(node.restart({ disk, layer: layer && members.among(layer) }), result)
           })
       }
       inner.set(result, node)
+      named.set(node.name, result)
       return result
     }
-    const nodes = yield* Effect.forEach(names, (name) => {
-      const layer = valid("start", typeof main === "function" ? main(name) : main)
-      return Effect.map(cluster.start(name, among(names, layer)), nodeOf)
-    })
+    const services = yield* Effect.context<R>()
+    const layerOf = (name: string) => valid("start", typeof main === "function" ? main(name as Name) : main)
+    const start = (name: string, layer: Layer.Layer<never, unknown, R>) =>
+      Effect.map(cluster.start(name, members.among(layer)), nodeOf)
+    const nodes = yield* Effect.forEach(names, (name) => start(name, layerOf(name)))
     yield* Effect.forEach(nodes, (node) => started<E>(node), { concurrency: "unbounded", discard: true })
     const own = (group: Group) => [group].flat().map((node) => inner.get(node) ?? node)
+    const member = (node: Node<never>) => {
+      if (inner.has(node)) return named.get(node.name)!
+      throw new RangeError(`expected a node of this cluster, got ${JSON.stringify(node?.name ?? node)}`)
+    }
     return {
       nodes: Object.fromEntries(nodes.map((node) => [node.name, node])) as TestCluster<Name, A>["nodes"],
       cut: (from, to, direction) => cluster.cut(own(from), own(to), direction),
       slow: (from, to, delay, direction) => cluster.slow(own(from), own(to), delay, direction),
       setLinks: (from, to, faults, direction) => cluster.setLinks(own(from), own(to), faults, direction),
-      heal: cluster.heal
+      heal: cluster.heal,
+      add: (name, given = {}) =>
+        Effect.suspend(() => {
+          valid("TestCluster add", { ...given, name })
+          // `services` has what the layer needs, also if the caller has not
+          const layer = (given.layer ?? layerOf(name)) as Layer.Layer<never, unknown>
+          const begin = Effect.suspend(() => {
+            const former = named.get(name)
+            return former === undefined
+              ? start(name, layer)
+              : Effect.as(former.restart({ disk: "blank", layer }), former)
+          })
+          return members.add(name, Effect.provide(begin, services))
+        }),
+      remove: (node) => Effect.suspend(() => members.remove(member(node))),
+      wipe: (node) => Effect.suspend(() => members.wipe(member(node)))
     }
   })
 
@@ -179,18 +224,11 @@ export const eventually = <A, E, R>(
     isSimulated() ? Nodes.eventually(effect, options) : onRealClock(Nodes.eventually(effect, options))
   )
 
-interface Driver extends Omit<TestCluster<never, never>, "nodes"> {
+interface Driver extends Omit<TestCluster<never, never>, "add" | "nodes" | "remove" | "wipe"> {
   readonly start: (name: string, layer: Layer.Layer<never, unknown, unknown>) => Effect.Effect<Node<unknown>>
 }
 
 const isSimulated = (): boolean => Globals.current() instanceof Simulator
-
-/** Tells the node inside a layer who its peers are. Both kinds of cluster provide `SimulatedNode`. */
-const among = <A, E, R>(peers: ReadonlyArray<string>, layer: Layer.Layer<A, E, R>) =>
-  Layer.provide(
-    layer,
-    Layer.effectContext(Effect.map(SimulatedNode, (node) => Context.make(SimulatedNode, { ...node, peers })))
-  ) as Layer.Layer<A, E, R>
 
 /** Waits until the layer of a node is built. Its failure becomes that of the test. */
 const started = <E>(node: Node<unknown>): Effect.Effect<void, E> =>

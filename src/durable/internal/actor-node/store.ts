@@ -6,14 +6,7 @@ import type * as Scope from "effect/Scope"
 import type { ChooseSchema } from "../../../cluster/internal/choosePlan.js"
 import { consensusOf, raft } from "../../../cluster/internal/consensus.js"
 import { contradiction, explain } from "../../../cluster/internal/folder.js"
-import {
-  built,
-  foundationOf,
-  networkOf,
-  type NodeParts,
-  refusal,
-  usualLostAfter
-} from "../../../cluster/internal/foundation.js"
+import { built, foundationOf, networkOf, type NodeParts, refusal } from "../../../cluster/internal/foundation.js"
 import type { Plan } from "../../../cluster/internal/plan.js"
 import { guardAgainstRivals } from "../../../cluster/internal/rivals.js"
 import type { InvalidSettings } from "../../../cluster/internal/settings.js"
@@ -35,9 +28,9 @@ export type Parts = typeof NodeParts.Service
  * Builds the parts of a `ClusterNode` that durable actors use. It leaves out the system of plain actors and the shared
  * log, so that a node of durable actors alone starts nothing more, and needs no further tables in PostgreSQL.
  */
-export const ownNode = (plan: Plan, lostAfter = usualLostAfter): Effect.Effect<Parts, StoreError, Scope.Scope> =>
+export const ownNode = (plan: Plan): Effect.Effect<Parts, StoreError, Scope.Scope> =>
   Effect.gen(function*() {
-    const node = yield* foundationOf(plan, lostAfter, yield* networkOf(plan, lostAfter))
+    const node = yield* foundationOf(plan, yield* networkOf(plan))
     node.services.settle()
     if (plan.store._tag === "Postgres") return { ...node, consensus: undefined }
     const algorithm = (plan.algorithm ?? "raft") === "raft"

@@ -69,6 +69,12 @@ export interface ClusterNodeService {
   /** The health of all services of this node together. */
   readonly health: Effect.Effect<Health>
   /**
+   * The setting `lostAfter` in milliseconds.
+   *
+   * @internal
+   */
+  readonly lostAfter: number
+  /**
    * Starts a service with the name and the members of this node, and reports on it until the Scope closes.
    *
    * @internal

@@ -103,6 +103,10 @@ const schemas = {
     allowsDefect: optional(callback)
   }),
   "TestCluster restart": Struct({ disk: optional(oneOf("same", "blank")), layer: optional(layer) }),
+  "TestCluster add": Struct({
+    name: satisfying("1 to 255 printable characters", isNodeId),
+    layer: optional(layer)
+  }),
   "start": layer,
   "restart": Struct({ disk: optional(oneOf("same", "blank", "damaged")), layer: optional(layer) }),
   "skew": Struct({
