@@ -43,6 +43,7 @@ import type { Network, NetworkJoinError } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Participant, SharedParticipant, TwoPhaseCommitService } from "./AtomicCommit.js"
 import { TwoPhaseCommit } from "./AtomicCommit.js"
+import { currentLostAfter, stretched } from "./internal/cluster-node/lostAfter.js"
 import { isPlaced, type NodeLayer, onNode, type Unplaced } from "./internal/cluster-node/onNode.js"
 import { clusterWideOf, unshared } from "./internal/commit/clusterWide.js"
 import { make as decisionLog } from "./internal/commit/decisionLog.js"
@@ -78,7 +79,7 @@ export interface Options {
   readonly cluster?: string | undefined
   /**
    * How long a coordinator waits for votes. A participant that waits longer for the outcome asks its peers. Defaults to
-   * 5 seconds.
+   * 5 seconds, or to twice the `lostAfter` of a `ClusterNode` if that is longer.
    */
   readonly prepareTimeout?: Duration.DurationInput | undefined
   /**
@@ -116,12 +117,7 @@ const needs = { name: "two-phase commit", members: "listed", needsDisk: true } a
  */
 export const layer: NodeLayer<Options, TwoPhaseCommit, StartError, Network | Storage> = onNode(
   () => needs,
-  (options: Options) => {
-    const settings = decide(options)
-    return Layer.scoped(TwoPhaseCommit, Effect.flatMap(start(settings), serve)).pipe(
-      Layer.provide(ActorSystem.layerLocal({ node: settings.node }))
-    )
-  }
+  (options: Options) => layerOf(decide(options), start)
 )
 
 /**
@@ -176,21 +172,10 @@ export const layerReplicated: ReplicatedLayer = ((options: Options | Unplaced<Op
 
 type ReplicatedLayer = NodeLayer<Options, TwoPhaseCommit, StartError, Consensus | Network | Storage>
 
-const amongListed = (options: Options) => {
-  const settings = decide(options)
-  return Layer.scoped(
-    TwoPhaseCommit,
-    Effect.flatMap(decisionLog, (decider) => Effect.flatMap(start(settings, decider), serve))
-  ).pipe(Layer.provide(ActorSystem.layerLocal({ node: settings.node })))
-}
+const amongListed = (options: Options) =>
+  layerOf(decide(options), (settings) => Effect.flatMap(decisionLog, (decider) => start(settings, decider)))
 
-const amongMembers = onNode(
-  needsOfMember,
-  (options: Options) =>
-    Layer.scoped(TwoPhaseCommit, Effect.flatMap(startMember(settingsOf(options)), serve)).pipe(
-      Layer.provide(ActorSystem.layerLocal({ node: options.node }))
-    )
-)
+const amongMembers = onNode(needsOfMember, (options: Options) => layerOf(settingsOf(options), startMember))
 
 /**
  * `layerReplicated` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -240,9 +225,7 @@ export const layerPaxosCommit: NodeLayer<PaxosCommitOptions, TwoPhaseCommit, Sta
         `Paxos Commit: invalid f = ${f}: it must be an integer of at least 0, and 2f + 1 must not exceed the ${settings.nodes.length} nodes`
       )
     }
-    return Layer.scoped(TwoPhaseCommit, Effect.flatMap(startPaxosCommit(settings, f), serve)).pipe(
-      Layer.provide(ActorSystem.layerLocal({ node: settings.node }))
-    )
+    return layerOf(settings, (settings) => startPaxosCommit(settings, f))
   }
 )
 
@@ -290,6 +273,17 @@ export const layerPaxosCommitConfig = (
  */
 export const run = Effect.serviceFunctionEffect(TwoPhaseCommit, (commit) => commit.run)
 
+const layerOf = <E, R>(settings: Settings, startNode: (settings: Settings) => Effect.Effect<CommitNode, E, R>) => {
+  const started = Effect.flatMap(
+    currentLostAfter,
+    (lostAfter) => startNode({ ...settings, config: { voteTimeout: stretched(5_000, lostAfter), ...settings.config } })
+  )
+  return Layer.provide(
+    Layer.scoped(TwoPhaseCommit, Effect.flatMap(started, serve)),
+    ActorSystem.layerLocal({ node: settings.node })
+  )
+}
+
 const serve = (
   node: CommitNode
 ): Effect.Effect<TwoPhaseCommitService, NetworkJoinError, Network | Scope.Scope> =>
@@ -328,7 +322,7 @@ const settingsOf = (options: Options): Settings => {
     cluster: options.cluster ?? "synod",
     participants: options.participants,
     config: {
-      voteTimeout: Duration.toMillis(options.prepareTimeout ?? 5_000),
+      ...(options.prepareTimeout !== undefined && { voteTimeout: Duration.toMillis(options.prepareTimeout) }),
       resendInterval: retryInterval,
       inquireInterval: retryInterval,
       maxInterval: 16 * retryInterval,

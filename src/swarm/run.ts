@@ -183,7 +183,7 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   const isOnNode = options.foundations === undefined && options.without?.includes(OnNode.feature) !== true &&
     OnNode.drawsNode(ofNode, shape, main)
   const added = newMachine.fits({ ...shape, isOnNode }) && ofNode.chance(0.4) ? [newMachine] : []
-  const workloads = [...main, ...group, ...added]
+  const workloads = [...isOnNode ? OnNode.drawVariants(ofNode, main) : main, ...group, ...added]
   if (isOnNode) {
     observations.used(OnNode.feature)
     observations.exclude(OnNode.excludes)

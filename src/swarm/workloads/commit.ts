@@ -28,6 +28,8 @@ type Services = Stores | TwoPhaseCommit.TwoPhaseCommit
 /** Each node hosts a store with this name, and they are one store. */
 const replicated = "replicated"
 
+const isReplicated = (store: string): boolean => store.startsWith(replicated)
+
 interface Transfer {
   readonly key: string
   /** A store has the name of its node, unless it is replicated. */
@@ -56,28 +58,50 @@ export const commit: Workload = {
   fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {
-      const bank = new Bank(run)
-      let crashes = 0
-      return use<Services>({
-        ...layersOf(run, bank.stores.includes(replicated)),
-        clients: (at) =>
-          callers(run, run.draws.between(1, 4), (draws) => {
-            const node = draws.pick(run.members())
-            const transfer = at(node, bank.transfer(draws, node))
-            if (crashes === maxCrashes || !run.allows("crash of an actor") || draws.chance(0.7)) return transfer
-            crashes++
-            const fault = at(draws.pick(run.members()), crash(run, draws))
-            return together([transfer, Effect.delay(fault, draws.size(1, run.configuration.tempo / 5))])
-          }),
-        settle: (at) => bank.settle(at),
-        judge: () => {}
-      })
+      const stores = [...run.configuration.nodes, ...run.allows("replicated participant") ? [replicated] : []]
+      return use(planOf(run, stores, run.draws.pick(kinds)))
     })
 }
 
-const layersOf = (run: Run, hasReplicated: boolean): Pick<Plan<Services>, "layer" | "layerOnNode"> => {
+/** On a `ClusterNode`, replicated decisions over replicated stores need no disk and no fixed members. */
+export const commitAmongMembers: Workload = {
+  ...commit,
+  excludes: [],
+  draw: (run, use) =>
+    Effect.sync(() => {
+      run.used("commit among members")
+      return use(planOf(run, [replicated, `${replicated} too`], "replicated decisions"))
+    })
+}
+
+const kinds = ["two-phase commit", "replicated decisions", "Paxos Commit"] as const
+
+const planOf = (run: Run, stores: ReadonlyArray<string>, kind: typeof kinds[number]): Plan<Services> => {
+  const bank = new Bank(run, stores)
+  let crashes = 0
+  if (stores.some(isReplicated)) run.used("replicated participant")
+  return {
+    ...layersOf(run, stores, kind),
+    clients: (at) =>
+      callers(run, run.draws.between(1, 4), (draws) => {
+        const node = draws.pick(run.members())
+        const transfer = at(node, bank.transfer(draws, node))
+        if (crashes === maxCrashes || !run.allows("crash of an actor") || draws.chance(0.7)) return transfer
+        crashes++
+        const fault = at(draws.pick(run.members()), crash(run, draws))
+        return together([transfer, Effect.delay(fault, draws.size(1, run.configuration.tempo / 5))])
+      }),
+    settle: (at) => bank.settle(at),
+    judge: () => {}
+  }
+}
+
+const layersOf = (
+  run: Run,
+  names: ReadonlyArray<string>,
+  kind: typeof kinds[number]
+): Pick<Plan<Services>, "layer" | "layerOnNode"> => {
   const { configuration: { nodes, tempo }, draws } = run
-  const kind = draws.pick(["two-phase commit", "replicated decisions", "Paxos Commit"])
   const f = draws.between(0, (nodes.length - 1) >> 1)
   const thresholds = {
     prepareTimeout: draws.size(tempo / 4, 8 * tempo),
@@ -102,7 +126,9 @@ const layersOf = (run: Run, hasReplicated: boolean): Pick<Plan<Services>, "layer
     layer: ({ node }) =>
       Layer.unwrapScoped(Effect.gen(function*() {
         const stores = [yield* TransactionalStore.make({ node, name: node })]
-        if (hasReplicated) stores.push(yield* TransactionalStore.makeReplicated({ node, name: replicated }))
+        for (const name of names.filter(isReplicated)) {
+          stores.push(yield* TransactionalStore.makeReplicated({ node, name }))
+        }
         const options = { ...thresholds, node, nodes, participants: participantsOf(stores) }
         return complete(
           kind === "Paxos Commit" ? TwoPhaseCommit.layerPaxosCommit({ ...options, f }) : ofTwoPhases(options),
@@ -111,8 +137,10 @@ const layersOf = (run: Run, hasReplicated: boolean): Pick<Plan<Services>, "layer
       })),
     layerOnNode: () =>
       Layer.unwrapScoped(Effect.gen(function*() {
-        const stores = [yield* TransactionalStore.make({ name: yield* ClusterNode.name })]
-        if (hasReplicated) stores.push(yield* TransactionalStore.makeReplicated({ name: replicated }))
+        const stores = names.every(isReplicated)
+          ? []
+          : [yield* TransactionalStore.make({ name: yield* ClusterNode.name })]
+        for (const name of names.filter(isReplicated)) stores.push(yield* TransactionalStore.makeReplicated({ name }))
         const options = { ...thresholds, participants: participantsOf(stores) }
         return complete(
           kind === "Paxos Commit" ? TwoPhaseCommit.layerPaxosCommit({ ...options, f }) : ofTwoPhases(options),
@@ -135,28 +163,26 @@ const accounts = ["ada", "alan"]
 const keysPerRead = 50
 
 class Bank {
-  readonly stores: ReadonlyArray<string>
   private readonly transfers: Array<Transfer> = []
 
-  constructor(private readonly run: Run) {
-    const hasReplicated = run.allows("replicated participant")
-    if (hasReplicated) run.used("replicated participant")
-    this.stores = [...run.configuration.nodes, ...hasReplicated ? [replicated] : []]
-  }
+  constructor(private readonly run: Run, private readonly stores: ReadonlyArray<string>) {}
 
   transfer(draws: Draws, coordinator: string): Effect.Effect<void, never, Services> {
     return Effect.gen(this, function*() {
       const { run, transfers } = this
       const stores = draws.shuffled(this.stores).slice(0, draws.between(1, 3))
+      // to enlist a node that the coordinator does not know as a member is a defect
+      const node = Option.getOrUndefined(yield* Effect.serviceOption(ClusterNode.ClusterNode))
+      const members = node === undefined ? run.members() : [...new Set([...yield* node.members, coordinator])]
       // a slip of the caller, which must abort: one store at two nodes
-      const hosts = [...draws.shuffled(run.members())]
+      const hosts = [...draws.shuffled(members)]
       if (stores.includes(replicated) && hosts.length > 1 && draws.chance(0.2)) stores.push(replicated)
       const transfer: Transfer = { key: `transfer ${transfers.length}`, stores }
       transfers.push(transfer)
       const own = yield* Stores
       const amount = draws.between(1, 9)
       const work = stores.map((id, i) => {
-        const node = NodeId.make(id === replicated ? hosts.pop()! : id)
+        const node = NodeId.make(id === replicated ? hosts.pop()! : isReplicated(id) ? draws.pick(members) : id)
         const remote = { node, id, payload: TransactionalStore.payload, isOnePhase: draws.chance(0.5) }
         return TwoPhaseCommit.enlist(node === coordinator ? own.find((store) => store.id === id)! : remote, [
           { _tag: "Add", key: transfer.key, amount: 1 },
@@ -201,7 +227,7 @@ class Bank {
       const contents = new Map<string, ReadonlyMap<string, number>>()
       for (const id of this.stores) {
         const read = Effect.map(this.read(id), (content) => void contents.set(id, content))
-        yield* holds("every key is released", id === replicated ? run.members()[0]! : id, read)
+        yield* holds("every key is released", isReplicated(id) ? run.members()[0]! : id, read)
       }
       if (contents.size < this.stores.length) return
       const money = [...contents.values()].flatMap((one) => accounts.map((name) => one.get(name)!))
@@ -222,7 +248,7 @@ class Bank {
   private probe(coordinator: string): Effect.Effect<string | undefined, Error, Services> {
     const work = this.stores.map((id) =>
       TwoPhaseCommit.enlist(
-        { node: NodeId.make(id === replicated ? coordinator : id), id, payload: TransactionalStore.payload },
+        { node: NodeId.make(isReplicated(id) ? coordinator : id), id, payload: TransactionalStore.payload },
         accounts.map((key) => ({ _tag: "Add", key, amount: 0 }))
       )
     )

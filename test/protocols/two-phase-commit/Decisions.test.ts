@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import type { Command, Decisions, Result } from "synod/protocols/two-phase-commit/Decisions"
 import { apply, initial } from "synod/protocols/two-phase-commit/Decisions"
+import { coordinatorOf, make } from "synod/protocols/two-phase-commit/TxId"
 import { b, tx } from "./support.js"
 
 const run = (...commands: ReadonlyArray<Command>): readonly [Decisions, ReadonlyArray<Result["decision"]>] => {
@@ -30,6 +31,22 @@ describe("decisions in a log", () => {
   it("an abort is forgotten when no commit can be requested any more, and then still counts as an abort", () => {
     const [state, results] = run(decide(1, "abort"), decide(3, "commit", 3), decide(1, "commit", 1))
     expect([state.aborts.size, results]).toEqual([0, ["abort", "commit", "abort"]])
+  })
+
+  it("a coordinator whose name is forgotten can commit only in a later epoch", () => {
+    const at = (epoch: number, sequence: number) => make(coordinatorOf(tx(1)), epoch, sequence)
+    const fence: Command = {
+      _tag: "Decide",
+      transaction: at(1, 0),
+      decision: "abort",
+      participants: [],
+      lowest: { epoch: 2, sequence: 0 }
+    }
+    const left = [decide(1, "abort", 1), fence, { _tag: "Forget", transaction: at(2, 0) }] as const
+    const [state] = run(...left)
+    expect([state.floors.has(coordinatorOf(tx(1))), state.aborts.size]).toEqual([false, 0])
+    const later = { ...decide(1, "commit"), transaction: at(3, 1) }
+    expect(run(...left, decide(1, "commit", 1), later)[1].slice(-2)).toEqual(["abort", "commit"])
   })
 
   it("a commit is kept until all participants have executed it", () => {

@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../time/Durations.js"
 import type { TwoPhaseCommitService, TxId } from "../../AtomicCommit.js"
+import { setProblem, warnOf } from "./conditions.js"
 import type { CommitNode } from "./node.js"
 
 const intervalMillis = 5_000
@@ -24,12 +25,14 @@ export const settleOrphans = (node: CommitNode, outcome: TwoPhaseCommitService["
       if (status === "Committed" || status === "Aborted" || holders.length === 0) {
         return Effect.sync(() => participants.decide(tx, status === "Committed" ? "commit" : "abort"))
       }
-      return reported.has(tx) ? Effect.void : Effect.logWarning(unknown(tx, holders))
+      return reported.has(tx) ? Effect.void : warnOf(tx, unknown(tx, holders))
     })
   return Effect.forever(Effect.gen(function*() {
     const orphans = orphansOf(node)
     yield* Effect.forEach(orphans, settle, { concurrency: 16, discard: true })
-    reported = new Set(orphans)
+    const present = new Set(orphans)
+    for (const tx of reported) if (!present.has(tx)) yield* setProblem(tx, undefined)
+    reported = present
     yield* Durations.sleep(intervalMillis)
   }))
 }

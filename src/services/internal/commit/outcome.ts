@@ -53,6 +53,8 @@ export const completionOf = (
         ? presumed(node, new Aborted({ tx, reason: reply.reason, culprit: reply.culprit }))
         : Effect.succeed(new Aborted({ tx, reason: reply.reason, culprit: reply.culprit }))
     case "Refused":
+      // a node has left the cluster since it was enlisted
+      if (reply.reason === "participants") return Effect.fail(new CoordinatorUnavailable({ reason: "Unreachable" }))
       if (reply.reason === "unknown") return undefined
       if (reply.reason === "overloaded") return Effect.fail(new CoordinatorUnavailable({ reason: "Overloaded" }))
   }

@@ -6,13 +6,15 @@
  */
 import * as Effect from "effect/Effect"
 import { unshared } from "./clusterWide.js"
+import { warnOf } from "./conditions.js"
 import type { Settings } from "./node.js"
 import { ownerKey } from "./participantKeys.js"
 
 export const checkOwners = ({ node, participants }: Settings): Effect.Effect<void> =>
   Effect.forEach(participants, (hosted) => {
     const one = unshared(hosted)
-    return !(ownerKey in one) || (one[ownerKey] ?? node) === node ? Effect.void : Effect.logWarning(
+    return !(ownerKey in one) || (one[ownerKey] ?? node) === node ? Effect.void : warnOf(
+      `owner ${one.id}`,
       `The participant ${one.id} has the owner ${
         String(one[ownerKey])
       }, and runs at the node ${node}. Two nodes with ` +

@@ -28,6 +28,7 @@ import type { Participant, SharedParticipant, Transient, TwoPhaseCommitService }
 import { VoteNo } from "../../AtomicCommit.js"
 import { unshared } from "./clusterWide.js"
 import type { Part, Work } from "./codec.js"
+import { setProblem, warnOf } from "./conditions.js"
 import { reported } from "./defects.js"
 import { callOf } from "./direct.js"
 import { ownStoreOf } from "./ownStore.js"
@@ -210,7 +211,8 @@ export class Participants {
             }
             return ++failures % failuresPerWarning !== quietFailures
               ? Effect.void
-              : Effect.logWarning(
+              : warnOf(
+                "start",
                 `The node ${node} starts when ${id} has listed its prepared transactions: ${error.message}`
               )
           }
@@ -223,7 +225,8 @@ export class Participants {
         })).pipe(
           Effect.tapError(onFailure),
           Effect.retry({ schedule: patience, while: (error) => !(error instanceof RecoveryFailed) }),
-          Effect.catchTag("Transient", Effect.die)
+          Effect.catchTag("Transient", Effect.die),
+          Effect.tap(() => setProblem("start", undefined))
         )
     }, { discard: true })
   }
@@ -276,7 +279,10 @@ export class Participants {
         const isDue = branch.owing.length > 0 && branch.looks++ % looksPerWarning === quietLooks
         return isDue ? [`The ${branch.decision} of ${tx} still waits for ${branch.owing.join(", ")}`] : []
       })
-      return late === undefined ? Effect.void : Effect.logWarning(
+      const isAnyLate = [...this.branches.values()].some(({ looks, owing }) => owing.length > 0 && looks > quietLooks)
+      if (!isAnyLate) return setProblem("decision", undefined)
+      return late === undefined ? Effect.void : warnOf(
+        "decision",
         `${late}, and keeps its locks. A call that hangs is not repeated: give it a timeout, or restart the process.`
       )
     }),

@@ -12,6 +12,7 @@ import { unescape } from "../../../../core/Names.js"
 import { codeOf } from "../../../../postgres/sql.js"
 import type { Decision, TxId } from "../../../AtomicCommit.js"
 import type { ClusterWide, Place } from "../clusterWide.js"
+import { setProblem, warnOf } from "../conditions.js"
 import { code } from "./branch.js"
 import { endPrepared, transient } from "./branches.js"
 import { type BranchNames, make as branchNames } from "./branchNames.js"
@@ -53,9 +54,11 @@ export class ClusterBranches implements ClusterWide {
     Effect.gen(this, function*() {
       const names = yield* Effect.mapError(level === "stale" ? this.access.prepared : this.access.durable, transient)
       const all = names.flatMap((name) => this.parse(name) ?? [])
+      const before = this.found
       this.found = new Map(all.map((one) => [one.name, one]))
+      for (const name of before.keys()) if (!this.found.has(name)) yield* setProblem(name, undefined)
       for (const { age, isOurs, name } of all) {
-        if (!isOurs && age === quietLists) yield* Effect.logWarning(foreign(name))
+        if (!isOurs && age === quietLists) yield* warnOf(name, foreign(name))
       }
       // a certain list also has the branches of a node that still names an owner
       return all.flatMap(({ isOurs, tx }) => isOurs || level === "certain" ? [tx] : [])
@@ -71,9 +74,7 @@ export class ClusterBranches implements ClusterWide {
           (error) =>
             age !== quietLists || codeOf(error) === code.undefinedObject
               ? Effect.void
-              : Effect.logWarning(
-                `PostgreSQL cannot end the prepared transaction ${name} yet: ${transient(error).reason}`
-              )
+              : warnOf(name, `PostgreSQL cannot end the prepared transaction ${name} yet: ${transient(error).reason}`)
         ),
       { discard: true }
     )

@@ -1,0 +1,14 @@
+/**
+ * Lasting conditions, which are both in the log and in the health of the node.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import { CurrentProblems } from "../../../node/internal/Problems.js"
+
+/** `undefined` says that the condition has ended. */
+export const setProblem = (key: string, text: string | undefined): Effect.Effect<void> =>
+  Effect.map(CurrentProblems, (problems) => problems.set(key, text))
+
+export const warnOf = (key: string, text: string): Effect.Effect<void> =>
+  Effect.zipRight(setProblem(key, text), Effect.logWarning(text))
