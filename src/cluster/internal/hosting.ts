@@ -45,7 +45,8 @@ const lackOnPostgres = ({ members, name, needsDisk }: Needs): string | undefined
   const needed = [needsDisk ? "a lasting disk" : [], members === "changing" ? [] : "a fixed list of members"].flat()
   return needed.length === 0 ? undefined : `${name} needs ${needed.join(" and ")}, but nodes on PostgreSQL keep ` +
     "nothing and come and go. Run it on a cluster with SYNOD_PEERS, or use a service on the shared log: a state " +
-    "machine, DistributedLock or durable actors"
+    "machine, DistributedLock, durable actors, or TwoPhaseCommit.layerReplicated, whose participants there are " +
+    "TransactionalStore.makeReplicated and PostgresParticipant without an owner"
 }
 
 const differences = (

@@ -103,6 +103,7 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
     yield* serveOperators(node, yield* administration(node, consensus, removal, membership))
     return Context.make(ClusterNode, {
       name: NodeId.make(plan.id),
+      hasDisk: plan.store._tag !== "Postgres",
       members: Effect.sync(() => membership.present),
       health: Effect.sync(() => node.services.health()),
       lostAfter: node.lostAfter,

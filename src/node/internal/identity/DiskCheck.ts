@@ -266,7 +266,7 @@ export class DiskCheck<P extends Vocabulary> {
     const isForeign = isForeignByHistory ||
       (!own.isWaiting && !sender.isWaiting && !Rules.areTogether(own, sender) && Rules.isOtherDisk(own, mark) &&
         Rules.isOtherDisk(sender, remembered))
-    if (isForeign && !isDeclaredApart) return this.onForeign(link)
+    if (isForeign && !isDeclaredApart && this.policy.onReplaced === undefined) return this.onForeign(link)
     if (!isDeclaredApart && mark !== undefined && !Rules.contains(own, mark) && !this.onMissing(link.node, mark)) return
     // a single peer that may lie, or run on an old folder, must not give its state to a blank node
     if (this.policy.onLoss._tag === "Tolerate" && own.history.length === 0 && !Rules.isCofounder(own, sender)) {
@@ -287,8 +287,10 @@ export class DiskCheck<P extends Vocabulary> {
     }
     identity.lacks(mark)
     if (this.hasWithdrawn) return onLoss._tag === "Readmit"
-    if (onLoss._tag === "Stop" && identity.mayReplace(mark)) {
-      port.log("warning", acceptedDespite(cause))
+    const { onReplaced } = this.policy
+    if (onLoss._tag === "Stop" && (onReplaced !== undefined || identity.mayReplace(mark))) {
+      if (onReplaced === undefined) port.log("warning", acceptedDespite(cause))
+      else onReplaced()
       identity.clear()
       this.closeAll()
       return false

@@ -30,6 +30,8 @@ export interface DiskPolicy<P extends Vocabulary> {
   readonly holds?: "events" | "replies"
   /** Called before the start in which an operator accepts the disk. Its first frame precedes the acceptance. */
   readonly onAccept?: () => void
+  /** With `Stop`: the protocol needs nothing of its former disks. Each loss is accepted at once, and this is called. */
+  readonly onReplaced?: (() => void) | undefined
   /** Whether a node that has always kept its journal in memory may return without it. */
   readonly allowsVolatile?: boolean
   /** The present voters. Defaults to `nodes`. */

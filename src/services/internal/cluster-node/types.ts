@@ -64,6 +64,12 @@ export interface Placement {
  */
 export interface ClusterNodeService {
   readonly name: NodeId
+  /**
+   * False on PostgreSQL, where `Storage` opens no journal and the names of the nodes come and go.
+   *
+   * @internal
+   */
+  readonly hasDisk: boolean
   /** The members of the cluster as this node last saw them, sorted by name. On PostgreSQL, the nodes that run. */
   readonly members: Effect.Effect<ReadonlyArray<NodeId>>
   /** The health of all services of this node together. */
