@@ -52,6 +52,8 @@ describe("replicated commit among members", () => {
             yield* soon(survivor.run(isCleared))
             expect(yield* b.run(book(survivor.name))).toBe("Committed")
             expect(yield* survivor.run(book("b"))).toBe("Committed")
+            // the recovery has left no journal that prevents a removal
+            if (loss === "wipe") yield* cluster.remove(b)
           })
         )
       }

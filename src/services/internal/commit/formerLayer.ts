@@ -31,7 +31,12 @@ const promisedIn = (journal: Journal, place: Place, transactions: ReadonlyArray<
   Effect.scoped(Effect.gen(function*() {
     if (transactions.length === 0) return []
     const { cluster, node } = place
-    const { recovered } = yield* (yield* Storage).open({ node, cluster: `${cluster}/${journal}`, journal })
+    const storage = yield* Storage
+    // an empty journal would look like the data of a service that does not run, and prevent the removal of members
+    if (storage.journals !== undefined) {
+      if ((yield* storage.journals(node, [journal])).length === (yield* storage.journals(node, [])).length) return []
+    }
+    const { recovered } = yield* storage.open({ node, cluster: `${cluster}/${journal}`, journal })
     if (journal === "two-phase-commit") {
       const codecs = {
         message: ofTwoPhase.messageCodec,
