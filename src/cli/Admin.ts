@@ -1,5 +1,5 @@
 /**
- * `synod admin ACTION` operates a cluster of `synod node` processes.
+ * `synod admin ACTION` operates the nodes of an application, or a cluster of `synod node` processes.
  *
  * Each action has its own arguments and options, so the command is created for the action in the given words.
  */
@@ -7,6 +7,11 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { settingOf } from "../input/settings.js"
 import type { BadInput, CheckFailed, Undecided } from "./Errors.js"
+import * as Backups from "./internal/actors/backup.js"
+import * as Members from "./internal/actors/members.js"
+import * as Reads from "./internal/actors/reads.js"
+import * as Restores from "./internal/actors/restore.js"
+import { byEndpoint, byFile, forAnyNode } from "./internal/admin/anyNode.js"
 import { backup } from "./internal/admin/backup.js"
 import { check } from "./internal/admin/check.js"
 import * as Cluster from "./internal/admin/cluster.js"
@@ -20,7 +25,7 @@ import { choice } from "./internal/arguments/options.js"
 type Result = Effect.Effect<void, BadInput | CheckFailed | Undecided>
 type Argument = Options.Input<string | undefined>
 
-const about = "Operate a cluster of `synod node` processes"
+const about = "Operate a cluster: its status, its members and its backups"
 
 /** An action with its line in the help. */
 const action = <A>(
@@ -61,7 +66,7 @@ const file = Options.argument("FILE")
 
 const text = (name: string, what: string) => Options.text(name).pipe(Options.withDescription(what))
 
-const actions = {
+const ofServer = {
   status: remote(
     "show how each member sees itself",
     nothing,
@@ -91,7 +96,7 @@ const actions = {
     (endpoints, given, name = "") => Cluster.remove(endpoints, name, given)
   ),
   transfer: remote(
-    "give the leadership to NODE, or to the voter with the longest log",
+    "only for `synod node`: give the leadership to NODE, or to the voter with the longest log",
     maybeNode,
     Options.all(common),
     (endpoints, { json }, name) => Cluster.transfer(endpoints, name, json)
@@ -140,11 +145,24 @@ const actions = {
       )
   ),
   check: action(
-    "check the data folder DIR, and show what it holds",
+    "only for `synod node`: check the data folder DIR, and show what it holds",
     Options.argument("DIR"),
     Options.all({ json }),
     ({ json }, folder = "") => check(folder, json)
   )
+}
+
+const actions = {
+  status: forAnyNode(byEndpoint, Reads.status, ofServer.status),
+  members: forAnyNode(byEndpoint, Members.list, ofServer.members),
+  add: forAnyNode(byEndpoint, Members.add, ofServer.add),
+  remove: forAnyNode(byEndpoint, Members.remove, ofServer.remove),
+  replace: Members.replace,
+  backup: forAnyNode(byEndpoint, Backups.backup, ofServer.backup),
+  verify: Restores.verify,
+  restore: forAnyNode(byFile, Restores.restore, ofServer.restore),
+  transfer: ofServer.transfer,
+  check: ofServer.check
 }
 
 /** The members in `--peers`, as `synod node` takes them, or their names alone. */

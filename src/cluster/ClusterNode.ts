@@ -22,14 +22,17 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
 import type { ActorSystem } from "../actor/ActorSystem.js"
 import type { NodeId } from "../core/NodeId.js"
 import type { Network, NetworkListenError } from "../network/Network.js"
+import { BackupFailed } from "../services/internal/cluster-node/backup.js"
 import { ClusterNode, type Health } from "../services/internal/cluster-node/types.js"
 import type { ReplicaOptions } from "../services/ReplicaOptions.js"
 import type { Consensus, StartError } from "../services/ReplicatedStateMachine.js"
 import type { LogError } from "../services/SharedLogError.js"
 import type { Storage } from "../storage/Storage.js"
+import * as Files from "./internal/backup/files.js"
 import { usualLostAfter } from "./internal/foundation.js"
 import { make } from "./internal/node.js"
 import { type InvalidSettings, names, type Settings } from "./internal/settings.js"
@@ -40,6 +43,9 @@ export { ClusterNode, type ClusterNodeService, type Health } from "../services/i
 
 /** @since 0.5.0 */
 export { InvalidSettings, type Settings } from "./internal/settings.js"
+
+/** @since 0.6.0 */
+export { BackupFailed } from "../services/internal/cluster-node/backup.js"
 
 /**
  * The services that a node provides.
@@ -152,3 +158,37 @@ export const members: Effect.Effect<ReadonlyArray<NodeId>, never, ClusterNode> =
  * @category accessors
  */
 export const health: Effect.Effect<Health, never, ClusterNode> = Effect.flatMap(ClusterNode, (node) => node.health)
+
+/**
+ * @since 0.6.0
+ * @category models
+ */
+export interface BackupOptions {
+  /** Gives all that the replicas of this node have, and needs no majority. That may not be one moment. */
+  readonly stale?: boolean | undefined
+}
+
+/**
+ * The bytes of a backup of all services at one moment, while they serve. If it has a write, it has each write that was
+ * answered before that one began. The node logs a warning that names the data which the backup cannot hold.
+ * `synod admin restore` restores it. Throws a `RangeError` for an unknown option.
+ *
+ * @since 0.6.0
+ * @category backup
+ */
+export const backupStream = (options: BackupOptions = {}): Stream.Stream<Uint8Array, BackupFailed, ClusterNode> => {
+  const unknown = Object.keys(options).find((option) => option !== "stale")
+  if (unknown !== undefined) throw new RangeError(`backup: there is no option ${unknown}; it takes stale`)
+  const level = options.stale === true ? "stale" : "latest"
+  return Stream.unwrap(Effect.map(ClusterNode, ({ backups }) => backups.stream(level)))
+}
+
+/**
+ * Writes `backupStream` into a file, which only its owner may read. An existing file is replaced when the new one is whole
+ * and durable.
+ *
+ * @since 0.6.0
+ * @category backup
+ */
+export const backupFile = (path: string, options?: BackupOptions): Effect.Effect<void, BackupFailed, ClusterNode> =>
+  Effect.mapError(Files.write(path, backupStream(options)), ({ detail }) => new BackupFailed({ detail }))

@@ -7,6 +7,7 @@
  * the `ActorStore`, but not `DurableActors.layer`.
  *
  * An archive holds no data of the other services of a `ClusterNode`. It names them, and a backup logs a warning.
+ * `ClusterNode.backupFile` backs up all services.
  *
  * @example
  * ```ts
@@ -22,17 +23,17 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { ActorArchiveError } from "./internal/stores/archive/error.js"
+import { ActorArchiveError } from "../cluster/internal/backup/error.js"
+import * as Files from "../cluster/internal/backup/files.js"
 import { backupOf, exportOf } from "./internal/stores/archive/export.js"
-import * as Files from "./internal/stores/archive/files.js"
 import { importInto } from "./internal/stores/archive/import.js"
-import { omissionOf, sealObstacle } from "./internal/stores/archive/omitted.js"
+import { ofWholeNode, omissionOf, sealObstacle } from "./internal/stores/archive/omitted.js"
 import * as Seals from "./internal/stores/archive/seal.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
 
 /** @since 0.3.0 */
-export { ActorArchiveError } from "./internal/stores/archive/error.js"
+export { ActorArchiveError } from "../cluster/internal/backup/error.js"
 
 /**
  * @since 0.4.0
@@ -81,10 +82,12 @@ export const backupStream = (
   if (seal && stale) throw new RangeError("backup: a seal needs a majority, so it excludes the option stale")
   return Stream.flatMap(ActorStore, (store) =>
     Stream.unwrap(Effect.gen(function*() {
-      const omitted = store.services?.outsideBackups ?? []
+      const omitted = store.services?.withOtherData ?? []
       const detail = sealObstacle(omitted, options)
       if (detail !== undefined) return yield* new ActorArchiveError({ reason: "InUse", detail })
-      if (omitted.length > 0) yield* Effect.logWarning(`durable actors: the backup ${omissionOf(omitted)}`)
+      if (omitted.length > 0) {
+        yield* Effect.logWarning(`durable actors: the backup ${omissionOf(omitted)}. ${ofWholeNode}`)
+      }
       return backupOf(store, seal ? "seal" : stale ? "stale" : "latest")
     })))
 }

@@ -44,5 +44,5 @@ export type { DiskMap, DiskMapVersion, Range, ReadonlyDiskMap } from "./internal
  * @category constructors
  */
 export const engine: Engine<DiskMap> = {
-  open: (folder) => Effect.map(openLmdb(folder), (state) => ({ ...state, data: tableOf(state, "") }))
+  open: (folder) => Effect.map(openLmdb(folder), (state) => ({ ...state, isDiskMap: true, data: tableOf(state, "") }))
 }

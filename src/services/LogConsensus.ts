@@ -50,7 +50,7 @@ import { importInto } from "./internal/shared-log/import.js"
 import { logShelf, savingAfter } from "./internal/shared-log/keptStates.js"
 import type { Contact } from "./internal/shared-log/link.js"
 import { Lookahead } from "./internal/shared-log/Lookahead.js"
-import { keepName } from "./internal/shared-log/name.js"
+import { keepName, nameOf } from "./internal/shared-log/name.js"
 import { logNetwork } from "./internal/shared-log/network.js"
 import type { Greeting } from "./internal/shared-log/notes.js"
 import { findRunning } from "./internal/shared-log/peers.js"
@@ -168,9 +168,6 @@ const settingsOf = (options: Options): LogSettings => {
   const { maxInflight = 2 } = options
   return decide("shared log", { ...options, maxInflight, nodes: [options.node] }, 2_000)
 }
-
-/** Different parts make different names, whatever they contain. */
-const nameOf = (...parts: ReadonlyArray<string>): string => JSON.stringify(parts)
 
 /** The size of an entry without its commands, in bytes. */
 const entryOverhead = 64

@@ -4,6 +4,7 @@
  * @since 0.2.0
  */
 import { type Codec, fromSchema } from "../network/Codec.js"
+import type { BackupRule } from "./internal/cluster-node/backup.js"
 import type { Later, Machine, Step, Untyped } from "./internal/replica/machine.js"
 import type { Shape } from "./internal/replica/shape.js"
 import { withDeclared } from "./internal/replica/upgrade/edits.js"
@@ -110,6 +111,8 @@ export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = ne
    * @internal
    */
   readonly isInitialFixed?: boolean | undefined
+  /** @internal */
+  readonly backup?: BackupRule<NoInfer<S>> | undefined
   /** The latest version of `apply` that this code supports: a positive integer. Defaults to 1. */
   readonly version?: number | undefined
   /**
@@ -199,6 +202,7 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
     name,
     initial,
     isInitialFixed: definition.isInitialFixed,
+    backup: definition.backup,
     version: known,
     minVersion,
     migration: migration && { ...migration, from } as Step, // its functions receive only values of `from`

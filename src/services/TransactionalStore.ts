@@ -42,6 +42,7 @@ import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
 import { isPlaced, type Unplaced } from "./internal/cluster-node/onNode.js"
 import { ClusterNode, type InvalidSettings } from "./internal/cluster-node/types.js"
+import { includeLocalStore } from "./internal/commit/backup.js"
 import { direct } from "./internal/commit/direct.js"
 import type { OwnStore } from "./internal/commit/ownStore.js"
 import { ownStoreKey } from "./internal/commit/participantKeys.js"
@@ -128,11 +129,23 @@ export const make: {
   } as const
   const opened = isPlaced(needs.name, options)
     ? open(options as Options)
-    : Effect.flatMap(ClusterNode, (node) => node.host(needs, (placement) => open({ ...options, ...placement })))
+    : Effect.flatMap(
+      ClusterNode,
+      (node) =>
+        node.host(
+          needs,
+          (placement) =>
+            open({ ...options, ...placement }, (present) =>
+              includeLocalStore(node, { service: needs.name, store: options.name }, present))
+        )
+    )
   return opened as ReturnType<typeof open> // the overloads tell the two cases apart
 }
 
-const open = (options: Options): Effect.Effect<TransactionalStore, StartError, Network | Storage | Scope.Scope> => {
+const open = (
+  options: Options,
+  onOpen?: (present: () => Words["state"]["store"] | undefined) => Effect.Effect<void, never, Scope.Scope>
+): Effect.Effect<TransactionalStore, StartError, Network | Storage | Scope.Scope> => {
   const { cluster = "synod", name } = options
   const self = NodeId.make(options.node)
   return Effect.gen(function*() {
@@ -153,6 +166,7 @@ const open = (options: Options): Effect.Effect<TransactionalStore, StartError, N
       system
     )
     yield* Effect.forkScoped(Effect.map(node.await, ({ reason }) => halt = haltOf(reason)))
+    yield* onOpen?.(() => node.unsafeState()?.store) ?? Effect.void
     const ask: Ask = (make, read) =>
       direct((onExit) => {
         const request = make()

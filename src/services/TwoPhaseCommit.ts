@@ -44,6 +44,7 @@ import type { Storage } from "../storage/Storage.js"
 import type { Participant, SharedParticipant, TwoPhaseCommitService } from "./AtomicCommit.js"
 import { TwoPhaseCommit } from "./AtomicCommit.js"
 import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
+import { joinBackups } from "./internal/commit/backup.js"
 import { make as decisionLog } from "./internal/commit/decisionLog.js"
 import type { CommitNode, Settings } from "./internal/commit/node.js"
 import { start } from "./internal/commit/node.js"
@@ -276,7 +277,7 @@ const serve = (
 ): Effect.Effect<TwoPhaseCommitService, NetworkJoinError, Network | Scope.Scope> =>
   Effect.gen(function*() {
     yield* checkOwners(node.settings)
-    const service = make(node, yield* join(node))
+    const service = make(node, yield* join(node), yield* joinBackups(node.settings.participants))
     yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
     yield* Effect.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.suspect))
     yield* Effect.forkScoped(settleOrphans(node, service.outcome))

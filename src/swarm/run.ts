@@ -24,6 +24,7 @@ import { retire } from "./operator/TaskContext.js"
 import * as Parts from "./parts.js"
 import { rareEvents as ofWatchdog, Watchdog } from "./Watchdog.js"
 import type { Configuration, Foundation, Plan, Run, Workload } from "./Workload.js"
+import { backups } from "./workloads/backups/backups.js"
 import { newMachine } from "./workloads/newMachine.js"
 
 /** The result of one seed, as plain data. */
@@ -84,7 +85,9 @@ export const profiles: Readonly<Record<ProfileName, Profile>> = {
     rareEvents: () => [
       ...ofOperator,
       ...ofWatchdog,
-      ...[...Parts.foundations, ...Parts.workloads, ...Parts.groups, newMachine].flatMap(({ rareEvents }) => rareEvents)
+      ...[...Parts.foundations, ...Parts.workloads, ...Parts.groups, newMachine, backups].flatMap(({ rareEvents }) =>
+        rareEvents
+      )
     ],
     perform: (...given) => perform(...given)
   },
@@ -105,7 +108,9 @@ export const isDrawnBy = (seed: number, names: ReadonlyArray<string>): boolean =
   const draws = drawsOf(seed)
   const observations = new Observations(draws.fork("features"), () => 0, false)
   draw(draws.fork("configuration"), observations, {})
-  const parts = new Set([...Parts.foundations, ...Parts.workloads, ...Parts.groups, newMachine].map(({ name }) => name))
+  const parts = new Set(
+    [...Parts.foundations, ...Parts.workloads, ...Parts.groups, newMachine, backups].map(({ name }) => name)
+  )
   parts.add(OnNode.feature)
   const has = (name: string) =>
     parts.has(name) || name.startsWith("state: ") ? observations.features.has(name) : observations.allows(name)
@@ -183,7 +188,8 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   const isOnNode = options.foundations === undefined && options.without?.includes(OnNode.feature) !== true &&
     OnNode.drawsNode(ofNode, shape, main)
   const added = newMachine.fits({ ...shape, isOnNode }) && ofNode.chance(0.4) ? [newMachine] : []
-  const workloads = [...main, ...group, ...added]
+  const hasBackups = options.workloads === undefined && group.length === 0 && draws.fork("whole backups").chance(0.15)
+  const workloads = [...main, ...hasBackups ? [backups] : group, ...added]
   if (isOnNode) {
     observations.used(OnNode.feature)
     observations.exclude(OnNode.excludes)

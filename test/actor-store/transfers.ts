@@ -1,7 +1,7 @@
 /** A bank whose money is always under way, and its backups. */
 import { Effect, Fiber, Schedule, Stream } from "effect"
 import { ActorArchive, DurableActors } from "synod"
-import { Decoder } from "synod/durable/internal/stores/archive/format"
+import { Decoder } from "synod/cluster/internal/backup/format"
 import { expect } from "vitest"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "../durable-actors/bank.js"
 

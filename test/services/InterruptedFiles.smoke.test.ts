@@ -5,7 +5,7 @@ import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
-import * as Files from "synod/durable/internal/stores/archive/files"
+import * as Files from "synod/cluster/internal/backup/files"
 import * as Datasets from "synod/services/Datasets"
 import { turn } from "synod/time/EventLoop"
 

@@ -8,16 +8,18 @@ import type { ServiceReport } from "../../contract/actors/data.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Family, Histogram } from "../../http/prometheus.js"
 import type { Timeline } from "../../postgres/timeline.js"
+import type { BackupRegistry } from "../../services/internal/cluster-node/backup.js"
 import type { Health, Needs } from "../../services/internal/cluster-node/types.js"
 import { announcingStop } from "../../services/internal/replica/status/stopNotice.js"
 import type { Status } from "../../services/ReplicatedStateMachine.js"
 import type { Handlers } from "./admin/app.js"
+import type { ActorSource } from "./backup/moment.js"
 import type { Replicas } from "./members.js"
 
 /** What is known of a service before it has started. */
 export interface Declaration {
   readonly name: string
-  /** Where its data are. A backup holds only those of the `actor store`. */
+  /** Where its data are. */
   readonly data: ServiceReport["data"]
   /** The name of its machine, if it is replicated. */
   readonly machine?: string | undefined
@@ -32,6 +34,7 @@ export interface Reporting {
   readonly status?: Effect.Effect<Status> | undefined
   /** Set by a service that administers the members of all machines itself. */
   readonly replicas?: Replicas | undefined
+  readonly backUpActors?: ActorSource | undefined
   /** Its share of the API for operators. The server builds it once, and only if the node serves HTTP. */
   readonly admin?: Effect.Effect<Admin, never, Scope.Scope> | undefined
 }
@@ -126,6 +129,9 @@ export class Services {
   rivalry: () => string | undefined = () => undefined
   /** Why the state machines refuse a server of PostgreSQL. Durable actors then refuse it too. */
   serverProblem: ((server: Timeline) => string | undefined) | undefined = undefined
+
+  /** Backs up all services. Only a `ClusterNode` sets it. */
+  backUp: BackupRegistry["stream"] | undefined = undefined
 
   /** `patienceMillis` is more than the start of a replicated service takes in a cluster where all members run it. */
   constructor(private readonly now: () => number, private readonly patienceMillis = Infinity) {
@@ -241,8 +247,13 @@ export class Services {
     )
   }
 
-  /** The names of the services that have data which a backup does not hold. */
-  get outsideBackups(): ReadonlyArray<string> {
+  /** Whether the application may be about to start a further service. */
+  get isStarting(): boolean {
+    return [...this.entries].some(({ startedAt = Infinity }) => this.now() - startedAt < settleMillis)
+  }
+
+  /** The names of the services that have data, apart from the durable actors. */
+  get withOtherData(): ReadonlyArray<string> {
     return this.all.flatMap(({ data, name }) => data === "none" || data === "actor store" ? [] : [name])
   }
 

@@ -18,6 +18,7 @@ import type { Listing } from "../../services/internal/replica/members/machines.j
 import { Consensus } from "../../services/ReplicatedStateMachine.js"
 import { Storage } from "../../storage/Storage.js"
 import { algorithmOf } from "./algorithms.js"
+import { Backups } from "./backup/take.js"
 import { choosePlan } from "./choosePlan.js"
 import { consensusOf, type ReplicaLimits } from "./consensus.js"
 import { discover } from "./discovery.js"
@@ -101,17 +102,20 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
     )
     node.services.consult({ findings, hasActors: () => Effect.runSync(actors.stats).spawned > 0 })
     yield* membership.follow((members) => Effect.sync(() => configure(actors, members)))
+    const backups = yield* Backups.make(node, membership, journals)
+    node.services.backUp = backups.stream
     yield* serveOperators(node, yield* administration(node, consensus, removal, membership))
     return Context.make(ClusterNode, {
       name: NodeId.make(plan.id),
       members: Effect.sync(() => membership.present),
       health: Effect.sync(() => node.services.health()),
       host: hostOn(node, membership),
-      followMembers: membership.follow
+      followMembers: membership.follow,
+      backups
     }).pipe(
       Context.add(NodeParts, { ...node, consensus: isShared ? undefined : consensus }),
       Context.add(Storage, node.storage),
-      Context.add(Consensus, reporting(node, consensus, removal)),
+      Context.add(Consensus, reporting(node, backups.including(consensus), removal)),
       Context.add(ActorSystem.ActorSystem, actors)
     )
   })

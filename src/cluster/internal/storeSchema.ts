@@ -14,12 +14,16 @@ import { creating, looksLike, type StoreChoice } from "./StoreChoice.js"
  * use, so a missing right does not look like a missing store.
  */
 const listStores = `SELECT n.nspname::text AS name,
-    (count(*) FILTER (WHERE c.relname IN ('store_version', 'partitions', 'members')) >= 2)::text AS actors
+    (count(*) FILTER (WHERE c.relname IN ('store_version', 'partitions', 'members')) >= 2)::text AS actors,
+    (count(*) FILTER (WHERE c.relname IN ('log', 'entry', 'piece')) = 3)::text AS logs
   FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid
   WHERE c.relname IN ('store_version', 'partitions', 'members', 'log', 'entry', 'piece')
   GROUP BY n.nspname
   HAVING count(*) FILTER (WHERE c.relname IN ('store_version', 'partitions', 'members')) >= 2
     OR count(*) FILTER (WHERE c.relname IN ('log', 'entry', 'piece')) = 3`
+
+/** The id of the row among the shared logs that marks an unfinished restore. */
+export const restoreMark = "0"
 
 /** Returns the plan with the schema to open, and with the name of the cluster that this schema records. */
 export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database): Effect.Effect<Plan, SqlError> =>
@@ -27,7 +31,12 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
     const sql = (yield* PgClients.PgClient).withoutTransforms()
     const found = yield* reading(
       sql.unsafe<Row>(listStores),
-      (rows) => rows.map((row) => ({ name: text(row, "name"), hasActors: text(row, "actors") === "true" }))
+      (rows) =>
+        rows.map((row) => ({
+          name: text(row, "name"),
+          hasActors: text(row, "actors") === "true",
+          hasLogs: text(row, "logs") === "true"
+        }))
     )
     const stores = found.map(({ name }) => name)
     const describe = (schema: string) => describeDatabase({ ...database, schema })
@@ -45,6 +54,12 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
       if (plan.create === false) choice.forbid(describe(schema))
       else choice.warnings.push(creating(describe(schema)))
     }
+    if (found.some(({ hasLogs, name }) => name === schema && hasLogs) && (yield* isRestoring(schema))) {
+      choice.problems.push(
+        `a restore into ${describe(schema)} has not finished. Repeat \`synod admin restore\`. To give up the restore ` +
+          "instead, drop that schema"
+      )
+    }
     const lacksActors = found.some(({ hasActors, name }) => name === schema && !hasActors)
     const foundActors = stores.includes(schema) && !lacksActors
     return { ...plan, cluster, foundActors, lacksActors, store: { ...database, schema } }
@@ -60,4 +75,17 @@ const records = (schema: string, cluster: string) =>
       clusterKeyOf(cluster)
     ])
     return rows.length > 0
+  })
+
+/** A role that may not read the logs gets its refusal from the service that needs them. */
+const isRestoring = (schema: string) =>
+  Effect.gen(function*() {
+    const sql = (yield* PgClients.PgClient).withoutTransforms()
+    const readable = yield* sql.unsafe(
+      `SELECT 1 FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid WHERE n.nspname = $1
+        AND c.relname = 'log' AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')`,
+      [schema]
+    )
+    if (readable.length === 0) return false
+    return (yield* sql.unsafe(`SELECT 1 FROM ${identifier(schema)}.log WHERE id = $1`, [restoreMark])).length > 0
   })

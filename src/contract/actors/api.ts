@@ -105,7 +105,7 @@ export const routes = {
   ),
   backup: admin(
     "/api/backup",
-    "An archive of one moment of the durable actors",
+    "A backup of one moment of all services",
     { stale: optional(Flag), seal: optional(Flag), actorsOnly: optional(Flag) },
     "application/octet-stream"
   ),

@@ -3,10 +3,13 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
-import { ActorArchiveError } from "../../../durable/internal/stores/archive/error.js"
-import { clusterKey, Decoder, decoding, hasPause, omittedKey } from "../../../durable/internal/stores/archive/format.js"
+import { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
+import { Decoder, decoding } from "../../../cluster/internal/backup/format.js"
+import { type Manifest, warningsOf } from "../../../cluster/internal/backup/manifest.js"
+import { clusterKey, hasPause, omittedKey } from "../../../durable/internal/stores/archive/notes.js"
 import { omissionOf } from "../../../durable/internal/stores/archive/omitted.js"
 import { status } from "../../Output.js"
+import { safe } from "./text.js"
 
 export interface Summary {
   /** The name of the source, if that was a Raft cluster. */
@@ -20,7 +23,20 @@ export interface Summary {
   readonly omitted: ReadonlyArray<string>
   /** Whether the jobs and reminders of the source were paused. They then are after a restore too. */
   readonly paused: boolean
+  /** Absent if the archive has only durable actors. */
+  readonly manifest: Manifest | undefined
 }
+
+/** The fields that `--json` prints. */
+export const fieldsOf = (file: string, { manifest, ...summary }: Summary) => ({
+  file,
+  ...summary,
+  ...manifest && {
+    takenAt: new Date(manifest.takenAt).toISOString(),
+    isOneMoment: manifest.isOneMoment,
+    services: manifest.services.map(({ name, revision, term }) => ({ name, term, revision }))
+  }
+})
 
 export const withProgress = <E>(pieces: Stream.Stream<Uint8Array, E>, text: (bytes: number) => string) =>
   Stream.suspend(() => {
@@ -38,11 +54,13 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
     const rows: Record<string, number> = {}
     let [partitions, bytes] = [0, 0]
     let paused = false
+    let manifest = undefined as Manifest | undefined
     const notes = new Map<string, string>()
     const take = (piece: Uint8Array) => {
       bytes += piece.length
       hash.update(piece)
       for (const frame of decoder.push(piece)) {
+        if (frame._tag === "Manifest") manifest = frame.manifest
         if (frame._tag === "Epochs") partitions = frame.epochs.length
         if (frame._tag !== "Rows") continue
         paused ||= hasPause(frame)
@@ -57,8 +75,9 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
     const shown = withProgress(pieces, (count) => `${count} bytes checked`)
     yield* Stream.runForEach(shown, (piece) => decoding(() => take(piece)))
     yield* decoding(() => decoder.end())
-    const omitted = yield* namesIn(notes.get(omittedKey) ?? "[]")
-    return { cluster: notes.get(clusterKey), partitions, bytes, sha256: hash.digest("hex"), rows, omitted, paused }
+    const omitted = manifest?.omitted ?? (yield* namesIn(notes.get(omittedKey) ?? "[]"))
+    const cluster = manifest?.cluster ?? notes.get(clusterKey)
+    return { cluster, partitions, bytes, sha256: hash.digest("hex"), rows, omitted, paused, manifest }
   })
 
 const namesIn = (note: string): Effect.Effect<ReadonlyArray<string>, ActorArchiveError> =>
@@ -71,9 +90,20 @@ const namesIn = (note: string): Effect.Effect<ReadonlyArray<string>, ActorArchiv
       })
   })
 
-export const linesOf = (file: string, { bytes, omitted, partitions, paused, rows }: Summary): ReadonlyArray<string> => [
-  `${file}: ${bytes} bytes, ${partitions} partitions; rows: ` +
-  (Object.entries(rows).map(([table, count]) => `${table} ${count}`).join(", ") || "none"),
-  ...paused ? ["The backup is of a paused store, so a store that is restored from it is paused too."] : [],
-  ...omitted.length === 0 ? [] : [`WARNING: the backup ${omissionOf(omitted)}.`]
-]
+export const linesOf = (file: string, summary: Summary): ReadonlyArray<string> => {
+  const { bytes, manifest, omitted, partitions, paused, rows } = summary
+  const ofActors = `${partitions} partitions; rows: ` +
+    (Object.entries(rows).map(([table, count]) => `${table} ${count}`).join(", ") || "none")
+  const warnings = manifest ? warningsOf(manifest) : omitted.length === 0 ? [] : [`the backup ${omissionOf(omitted)}`]
+  return [
+    ...manifest === undefined ? [`${file}: ${bytes} bytes, ${ofActors}`] : [
+      `${file}: ${bytes} bytes, taken at ${new Date(manifest.takenAt).toISOString()}`,
+      ...partitions === 0 ? [] : [`  durable actors: ${ofActors}`],
+      ...manifest.services.map(({ kind, name, revision, term }) =>
+        `  ${safe(name)}: ${kind === "local store" ? "a transactional store" : `term ${term}, revision ${revision}`}`
+      )
+    ],
+    ...paused ? ["The backup is of a paused store, so a store that is restored from it is paused too."] : [],
+    ...warnings.map((warning) => `WARNING: ${safe(warning)}.`)
+  ]
+}

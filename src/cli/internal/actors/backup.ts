@@ -7,17 +7,17 @@ import * as Options from "../arguments/inputs.js"
 import { checkOutput, isStandardOutput, type Output, writeFile } from "../output/outputs.js"
 import { withFile } from "../output/withFile.js"
 import { flag, remote } from "./action.js"
-import { linesOf, summaryOf } from "./archives.js"
+import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import { report } from "./report.js"
 
 /** The mode of the file, because it holds all data. */
 const ownerOnly = 0o600
 
-export const backup = remote("write one moment of all durable actors into a file, while they serve", {
+export const backup = remote("write one moment of all services into a file, while they serve", {
   file: Options.argument("FILE"),
-  stale: flag("stale", "read the replica of this node, which needs no majority"),
-  seal: flag("seal", "for a move: end all service first, so that the backup has the last step"),
-  actorsOnly: flag("actors-only", "with --seal: accept that the data of the node's other services do not move"),
+  stale: flag("stale", "read the replicas of this node, which needs no majority"),
+  seal: flag("seal", "for a move of durable actors: end their service first, so that the backup has the last step"),
+  actorsOnly: flag("actors-only", "back up only the durable actors, and none of the node's other services"),
   overwrite: flag("overwrite", "replace an existing file, when the new one is whole")
 }, (api, { actorsOnly, file, json, overwrite, seal, stale }) =>
   Effect.gen(function*() {
@@ -51,7 +51,7 @@ export const backup = remote("write one moment of all durable actors into a file
           error._tag === "BadInput" ? error : new CheckFailed({ message: `${error.message}; ${consequence}` })
         )
       )
-    report(json, { file, ...summary }, [
+    report(json, fieldsOf(file, summary), [
       ...linesOf(file, summary),
       ...stale ? ["It lacks the steps that have not reached this replica."] : [],
       ...seal ? ["The store is sealed. Restore this file, or cancel the move with `synod actors unseal`."] : [],

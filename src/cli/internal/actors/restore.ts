@@ -4,18 +4,16 @@ import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import { statSync } from "node:fs"
 import process from "node:process"
-import { databaseOf, type Plan, planOf } from "../../../cluster/internal/plan.js"
+import * as Files from "../../../cluster/internal/backup/files.js"
+import { databaseOf, planOf } from "../../../cluster/internal/plan.js"
 import { InvalidSettings, type Name } from "../../../cluster/internal/settings.js"
 import { nestingOf, otherOwnerOf } from "../../../cluster/internal/storeFolder.js"
-import { markRestore, unmarkRestore } from "../../../cluster/internal/unfinishedRestore.js"
 import { asVariables, problemsOfNewStore, read, writtenAs, writtenIn } from "../../../cluster/internal/written.js"
 import { variableIn } from "../../../core/internal/settingText.js"
-import { ActorArchiveError } from "../../../durable/internal/stores/archive/error.js"
-import * as Files from "../../../durable/internal/stores/archive/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, local, maybe } from "./action.js"
-import { linesOf, summaryOf, withProgress } from "./archives.js"
+import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import { report } from "./report.js"
 import { word } from "./text.js"
 
@@ -29,7 +27,8 @@ const check = (file: string) =>
 export const verify = local(
   "check that a backup is whole, and count its rows",
   { file: Options.argument("FILE") },
-  ({ file, json }) => Effect.map(check(file), (summary) => report(json, { file, ...summary }, linesOf(file, summary)))
+  ({ file, json }) =>
+    Effect.map(check(file), (summary) => report(json, fieldsOf(file, summary), linesOf(file, summary)))
 )
 
 const target = {
@@ -41,13 +40,6 @@ const target = {
 }
 
 const pauseNotice = "Jobs and reminders wait for `synod actors resume-store`. `synod actors due` lists them."
-
-/** Runs a change of the folder to its end. A schema needs no mark, because its tables are created in one transaction. */
-const inFolder = ({ store }: Plan, change: (data: string) => Promise<void>): Effect.Effect<void, ActorArchiveError> =>
-  store._tag === "Postgres" ? Effect.void : Effect.uninterruptible(Effect.tryPromise({
-    try: () => change(store.data),
-    catch: (cause) => new ActorArchiveError({ reason: "File", detail: String(cause) })
-  }))
 
 export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
   file: Options.argument("FILE"),
@@ -70,31 +62,26 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
     const owner = plan.store._tag === "Postgres" ? undefined : otherOwnerOf({ ...plan, data: plan.store.data })
     if (owner !== undefined) return yield* new CheckFailed({ message: `${file} was not restored: ${owner}` })
     // the other actions start faster without the stores
-    const { ownNode, storeOn } = yield* Effect.promise(() => import("../../../durable/internal/actor-node/store.js"))
-    const { importInto } = yield* Effect.promise(() => import("../../../durable/internal/stores/archive/import.js"))
-    const pieces = withProgress(Files.read(file), (bytes) => `${Math.floor(100 * bytes / summary.bytes)} % restored`)
-    yield* inFolder(plan, markRestore).pipe(
-      Effect.zipRight(ownNode({ ...plan, tcp: undefined, isRestoring: true })),
-      Effect.flatMap((node) => storeOn(node, summary.partitions)),
-      Effect.flatMap((store) => importInto(store, pieces, paused, inFolder(plan, unmarkRestore))),
-      Effect.scoped,
+    const { fill } = yield* Effect.promise(() => import("./fill.js"))
+    yield* fill(plan, file, summary, paused).pipe(
       Logger.withMinimumLogLevel(LogLevel.None),
       Effect.mapError((error) => {
         // the advice of such an error is for a node that starts
-        const reason = error._tag === "InvalidSettings"
+        const reason = error instanceof InvalidSettings
           ? `${error.problems[0]?.split(": ")[0]}; a restore needs a new folder`
           : error.message
         return new CheckFailed({ message: `${file} was not restored: ${reason}` })
       })
     )
     const { cluster, id, store } = plan
-    const isPaused = paused || summary.paused
-    report(json, { file, ...summary, paused: isPaused }, [
+    const isPaused = (paused && summary.partitions > 0) || summary.paused
+    report(json, { ...fieldsOf(file, summary), paused: isPaused }, [
       ...linesOf(file, summary),
       store._tag === "Postgres"
         ? `It is restored into ${databaseOf(store)}. Start the hosts.`
         : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +
-          `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with that SYNOD_CLUSTER and empty folders.`,
+          `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with that SYNOD_CLUSTER and empty folders. ` +
+          "All nodes of a cluster, this one too, need SYNOD_PEERS and SYNOD_JOIN=true.",
       ...isPaused ? [pauseNotice] : []
     ])
   }))

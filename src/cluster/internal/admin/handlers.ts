@@ -12,6 +12,7 @@ import type { NetworkService } from "../../../network/Network.js"
 import * as Members from "../members.js"
 import type { Admin, Service, Services } from "../Services.js"
 import type { Client, Handlers } from "./app.js"
+import { downloadBackup } from "./backup.js"
 import { openApi } from "./httpApi.js"
 
 /** The node that the API administers. */
@@ -39,6 +40,10 @@ export const handlersOf = (operated: Operated): Effect.Effect<Handlers, never, S
     return {
       ...Record.map(routes, (_, name) => ofServices(name)) as unknown as Handlers, // each keeps the types of its route
       ...memberHandlers(operated),
+      backup: (input, client) =>
+        services.backUp === undefined || input.seal === true || input.actorsOnly === true
+          ? ofServices("backup")(input as never, client)
+          : downloadBackup(services.backUp(input.stale === true ? "stale" : "latest"), client),
       live: () => probe(services.health().isLive, "live"),
       ready: () => probe(services.health().isReady, "ready"),
       health: () => Effect.succeed(services.health()),
@@ -77,10 +82,10 @@ const absent = ({ services }: Operated, route: keyof Handlers): Effect.Effect<ne
   if (hasActors(services)) {
     return Effect.fail({ _tag: "Unavailable", message: "the durable actors of this node are starting" })
   }
-  const others = services.outsideBackups
+  const others = services.withOtherData
   const omitted = route !== "backup" || others.length === 0
     ? ""
-    : `. A backup holds only durable actors, and no data of these services: ${others.join(", ")}`
+    : `. Without the options seal and actorsOnly, a backup has its other services: ${others.join(", ")}`
   // a node cannot know which services its application will still start
   return Effect.fail(
     services.health().isReady

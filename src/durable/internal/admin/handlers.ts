@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Client } from "../../../cluster/internal/admin/app.js"
+import { download } from "../../../cluster/internal/admin/download.js"
 import type { Admin } from "../../../cluster/internal/Services.js"
 import { type Failure, type Input, routes } from "../../../contract/actors/api.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
@@ -14,7 +15,6 @@ import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
 import { sealObstacle } from "../stores/archive/omitted.js"
 import { ActorStore, type ActorStoreError } from "../stores/types.js"
-import { download } from "./download.js"
 import { makeScrape } from "./scrape.js"
 
 type Problem =
@@ -120,7 +120,7 @@ const backup = (node: Node, options: Input<"backup">, client: Client) => {
   if (seal && stale) {
     return Effect.fail<Failure>({ _tag: "BadRequest", message: "a seal needs a majority, so it excludes stale" })
   }
-  const obstacle = sealObstacle(node.env.store.services?.outsideBackups ?? [], options)
+  const obstacle = sealObstacle(node.env.store.services?.withOtherData ?? [], options)
   if (obstacle !== undefined) return Effect.fail<Failure>({ _tag: "BadRequest", message: obstacle })
   const what = seal ? "seal the store and back it up" : stale ? "back up the local replica" : "back up the store"
   const archive = Stream.mapError(

@@ -4,6 +4,7 @@ import * as Data from "effect/Data"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
+import type { BackupRegistry } from "./backup.js"
 
 /**
  * The settings of a node are incomplete, contradict each other or its data, or do not suit one of its services.
@@ -85,6 +86,8 @@ export interface ClusterNodeService {
   readonly followMembers: (
     onChange: (members: ReadonlyArray<NodeId>) => Effect.Effect<void>
   ) => Effect.Effect<void, never, Scope.Scope>
+  /** @internal */
+  readonly backups: BackupRegistry
 }
 
 /**

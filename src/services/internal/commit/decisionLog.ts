@@ -41,6 +41,7 @@ const decisions = machine("two-phase-commit-decisions", {
   }),
   initial: Decisions.initial,
   isInitialFixed: true,
+  backup: { _tag: "Decisions", commits: ({ commits }) => commits.keys() },
   apply: Decisions.apply
 })
 

@@ -31,6 +31,7 @@ import type { Decision, TxId } from "../../AtomicCommit.js"
 import { Transient } from "../../AtomicCommit.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
+import { ofReplicatedStore } from "./backup.js"
 import { decision, extended, noTransactions, transaction } from "./codec.js"
 import { operationsCodec, storeCodec } from "./storeCodec.js"
 
@@ -113,6 +114,7 @@ export const replicate = (name: string): Effect.Effect<Log, StartError, Consensu
           state,
           initial,
           isInitialFixed: true,
+          backup: ofReplicatedStore,
           version: 2,
           apply,
           growth,

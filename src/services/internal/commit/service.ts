@@ -13,6 +13,7 @@ import { firstAlone, partsOf } from "../../../protocols/two-phase-commit/TxId.js
 import type { Reply, Status } from "../../../protocols/two-phase-commit/Types.js"
 import type { Decision, Enlisted, HeuristicOutcome, InDoubtTx, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { CoordinatorUnavailable, TxAborted } from "../../AtomicCommit.js"
+import type { BackupRegistry } from "../cluster-node/backup.js"
 import type { CommitNode } from "./node.js"
 import { insist } from "./node.js"
 import type { Elsewhere } from "./onePhase.js"
@@ -27,10 +28,14 @@ const askTimeout = 5_000
 const askInterval = 500
 
 /** Creates the service. `elsewhere` gives a transaction to another node if no other node takes part. */
-export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitService => {
+export const make = (
+  node: CommitNode,
+  elsewhere: Elsewhere,
+  unlessPaused: BackupRegistry["unlessPaused"]
+): TwoPhaseCommitService => {
   const runs = new Runs(node, elsewhere)
   return {
-    run: (work, options) => runs.run(work, options),
+    run: (work, options) => unlessPaused(runs.run(work, options)),
     transact: (body, options) =>
       Effect.suspend(() => {
         const work: Array<Enlisted> = []
@@ -45,7 +50,7 @@ export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitServ
           Effect.flatMap(Effect.ensuring(restore(body({ enlist })), close), (value) =>
             work.length === 0
               ? Effect.succeed(value)
-              : Effect.flatMap(restore(runs.run(work, options)), (outcome) =>
+              : Effect.flatMap(restore(unlessPaused(runs.run(work, options))), (outcome) =>
                 outcome._tag === "Committed"
                   ? Effect.succeed(value)
                   : Effect.fail(new TxAborted({ outcome }))))

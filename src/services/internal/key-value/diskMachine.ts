@@ -31,6 +31,7 @@ const engine: Engine<DiskStore> = {
 /** The machine of the store. Each replica needs one of its own. */
 export const definitionOnDisk: Definition<DiskStore, Command, Result, Command, Result> = {
   engine,
+  backup: definition.backup,
   command: definition.command,
   result: definition.result,
   apply: (store, command, _, revision) => store.execute(command, revision)

@@ -192,6 +192,7 @@ const growthOf = (store: Store, operations: ReadonlyArray<Operation>): number =>
 export const definition = {
   initial: Semantics.initial,
   isInitialFixed: true,
+  backup: { _tag: "KeyValue" } as const,
   apply: (store: Store, one: Command, _version?: number, revision?: number) => Semantics.apply(store, one, revision),
   applyAll: (
     store: Store,

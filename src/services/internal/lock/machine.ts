@@ -100,6 +100,7 @@ const growth = (_: Lock.State, { _tag }: Lock.Command): number => _tag === "Open
 export const definition = {
   initial,
   isInitialFixed: true,
+  backup: { _tag: "Locks" } as const,
   apply,
   applyAll,
   growth,

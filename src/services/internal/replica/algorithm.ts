@@ -134,5 +134,5 @@ export interface OpenAlgorithm<S, C, R, P extends Vocabulary> extends Algorithm<
   /** Executes the entries of the log. */
   readonly config: ConstructorParameters<typeof Execution<Versioned<S>, Batch<C>, Results<R>>>[0]
   /** Returns what the disk of each first member holds in a new cluster that begins with this image. */
-  readonly founded: (nodes: ReadonlyArray<NodeId>, data: Uint8Array) => P["durable"]
+  readonly founded: (nodes: ReadonlyArray<NodeId>, data: Uint8Array, term?: number) => P["durable"]
 }

@@ -23,6 +23,7 @@ import {
 } from "./batch.js"
 import { caught } from "./caught.js"
 import { type Control, controlOf } from "./controlEntries.js"
+import type { Untyped } from "./machine.js"
 import { mustFail, noteInvalidValue } from "./outcomes/verdicts.js"
 import { isCheckedAt } from "./sequences.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
@@ -119,7 +120,7 @@ const textOf = (error: unknown): string => {
 }
 
 /** Throws if the code does not know the version, because it would produce another state than the other replicas. */
-export const known = <S, C, R>({ name, version: highest = 1 }: Machine<S, C, R>, version: number): number => {
+export const known = ({ name, version: highest = 1 }: Pick<Untyped, "name" | "version">, version: number): number => {
   if (version <= highest) return version
   throw new NodeHalted({
     detail: `version ${version} of the machine ${JSON.stringify(name)} is in force, and this node knows version ` +
@@ -155,7 +156,7 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
 /** The first bytes of an image whose version is not the first one. No revision is written as two in two bytes. */
 const versionHead = [130, 0] as const
 
-export const headCodec = <S, C, R>(machine: Machine<S, C, R>): Codec<Omit<Versioned<S>, "state">> => ({
+export const headCodec = (machine: Pick<Untyped, "name" | "version">): Codec<Omit<Versioned<unknown>, "state">> => ({
   encode: ({ isAssumed, revision, version }, writer) => {
     if (version > 1) {
       for (const byte of versionHead) writer.u8(byte)

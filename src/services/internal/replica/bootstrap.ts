@@ -11,6 +11,7 @@ import { frameBeside, Pieces } from "../../../node/internal/Pieces.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import { Storage } from "../../../storage/Storage.js"
 import type { StorageError } from "../../../storage/StorageError.js"
+import type { ServiceHeader } from "../cluster-node/backup.js"
 import type { OpenAlgorithm, Settings } from "./algorithm.js"
 import { imageCodec } from "./batchMachine.js"
 import type { Machine } from "./machine.js"
@@ -22,13 +23,14 @@ type Founder = Pick<Settings, "cluster" | "node" | "nodes">
 
 /**
  * Writes the data. `fill` is called when the storage is open, and returns the state with the number of commands that
- * produced it.
+ * produced it. With `source`, the data continue those of another machine.
  */
 export const found = <S, C, R, P extends Vocabulary, E>(
   settings: Founder,
   machine: Machine<S, C, R>,
   algorithm: OpenAlgorithm<S, C, R, P>,
-  fill: Effect.Effect<{ readonly state: S; readonly revision: number }, E>
+  fill: Effect.Effect<{ readonly state: S; readonly revision: number }, E>,
+  source?: ServiceHeader
 ): Effect.Effect<void, E | StorageError, Storage> =>
   Effect.scoped(Effect.gen(function*() {
     const { founded, images, layout, name } = algorithm
@@ -40,15 +42,19 @@ export const found = <S, C, R, P extends Vocabulary, E>(
     if (machine.disk !== undefined) yield* machine.disk.open(journal, node)
     const { revision, state } = yield* fill
     if (machine.disk !== undefined) yield* machine.disk.restored
-    const image = { state: { state, revision, version: 1 }, sessions: [] }
-    const making = images.make(imageCodec(machine, layout), image, layout.text, {
+    const { isVersionAssumed, schemaHistory: texts = [layout.text], schemas = layout.text, version = 1 } = source ?? {}
+    const image = {
+      state: { state, revision, version, ...isVersionAssumed && { isAssumed: true as const } },
+      sessions: []
+    }
+    const making = images.make(imageCodec(machine, { texts, learn: () => {} }), image, schemas, {
       expected: Infinity,
       isAllowed: () => true
     })
     const made = yield* finishing(making)
     const durable: Remembering<P>["durable"] = {
-      origin: { _tag: "Origin", algorithm: name, nodes, layout: layout.text, layouts: [layout.text] },
-      inner: founded(nodes, made.data)
+      origin: { _tag: "Origin", algorithm: name, nodes, layout: schemas, layouts: texts },
+      inner: founded(nodes, made.data, source?.term)
     }
     // as a running node does: the first frame has the layout, and a checkpoint does not contain the origin
     const origin = frameBeside<Remembering<P>>(codecs, durable)! // there is an origin

@@ -6,6 +6,7 @@ import type { Codec } from "../../../network/Codec.js"
 import type { Journal } from "../../../storage/Storage.js"
 import { type OpenError, StorageFailed } from "../../../storage/StorageError.js"
 import type { CatchUp, Sizes } from "../../ReplicaStatus.js"
+import type { BackupRule } from "../cluster-node/backup.js"
 import type { Results } from "./batch.js"
 import { StateDamaged } from "./disk/damage.js"
 import type { DiskExchange } from "./disk/exchange.js"
@@ -53,6 +54,8 @@ export interface Disk<S> {
   readonly position: (state: S) => number
   /** Runs changes of a state, and takes them back. */
   readonly rehearse: (state: S, change: () => void) => void
+  /** Copies a state for a backup. `undefined` if only the engine of the application could restore it. */
+  readonly copy: (state: S) => { readonly pieces: Iterable<Uint8Array>; readonly close: () => void } | undefined
   /** Whether the digest of a state covers its data. */
   readonly hasDigest: () => boolean
   /** Whether a state descends from a copy of rows without checksums, and no comparison has confirmed it since. */
@@ -134,6 +137,8 @@ export interface Machine<S, C, R> {
   readonly initial: S
   /** @internal */
   readonly isInitialFixed?: boolean | undefined
+  /** @internal */
+  readonly backup?: BackupRule<S> | undefined
   /** Defaults to 1. */
   readonly version?: number | undefined
   /** Defaults to 1. */

@@ -30,7 +30,9 @@ import * as Node from "../../../node/ProtocolNode.js"
 import type { Storage } from "../../../storage/Storage.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Machine, Replica, StartError, Status } from "../../ReplicatedStateMachine.js"
+import { captureState } from "../cluster-node/backup.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
+import { capturing } from "./capture.js"
 import type { Capacity } from "./client/Capacity.js"
 import { comparingLimits, make as makeCapacity } from "./client/Capacity.js"
 import { Feed } from "./client/Feed.js"
@@ -166,7 +168,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
     const replica = replicaOf(settings, algorithm, { ...listeners, changes, node, rest, status, stored, tail })
     keptByReplica.set(replica.status, keeping.all)
-    return yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
+    const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
+    return { ...gated, [captureState]: capturing(gated, { algorithm, client, host, machine, tail }) }
   })
 
 const flowControlOf = <S, C, R, P extends Replicating<S, C, R>>(

@@ -124,14 +124,11 @@ export class Entries<S, C, R> {
 
   /** A snapshot in pieces: a head, and the image. */
   snapshot(position: number, data: Uint8Array, pieceBytes: number): Snapshot<never> {
-    const writer = new Writer(16)
-    writer.u8(format)
-    writer.varint(this.schemas.own)
     const pieces = Array.from(
       { length: Math.ceil(data.length / pieceBytes) },
       (_, i) => data.subarray(i * pieceBytes, (i + 1) * pieceBytes)
     )
-    return { position, pieces: Stream.fromIterable([writer.finish(), ...pieces]) }
+    return { position, pieces: Stream.fromIterable([snapshotHead(this.schemas.own), ...pieces]) }
   }
 
   /** The image, with its layout if that differs from the layout of this node. */
@@ -146,6 +143,14 @@ export class Entries<S, C, R> {
       )
     })
   }
+}
+
+/** The first piece of a snapshot whose Schemas are at this position of their log. */
+export const snapshotHead = (schemas: number): Uint8Array => {
+  const writer = new Writer(16)
+  writer.u8(format)
+  writer.varint(schemas)
+  return writer.finish()
 }
 
 /** Returns the position of the last command that an entry has or is a receipt for, or 0. */

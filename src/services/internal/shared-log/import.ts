@@ -8,12 +8,16 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { encodeSync } from "../../../network/Codec.js"
 import type { LogError } from "../../SharedLogError.js"
 import { LogRefused } from "../../SharedLogError.js"
-import { batched } from "../replica/batchMachine.js"
+import type { ServiceHeader } from "../cluster-node/backup.js"
+import { batched, headCodec } from "../replica/batchMachine.js"
 import type { Machine } from "../replica/machine.js"
-import type { Entries } from "./entries.js"
-import type { Entry, Log } from "./types.js"
+import { type Entries, snapshotHead } from "./entries.js"
+import { nameOf } from "./name.js"
+import type { Entry, Log, SharedLogService } from "./types.js"
 
 /** The format of this entry. Operations have another one. */
 const IMPORT = 2
@@ -51,3 +55,28 @@ export const importInto = <S, C, R>(
         detail: `the log ${log.name} is in use, so no state can be imported into it`
       }))
   )
+
+/** Fills the empty logs of a machine with the bytes of its state from a backup. Returns the name of the log that elects. */
+export const restoreLogs = <E>(
+  { open }: SharedLogService,
+  cluster: string,
+  header: ServiceHeader,
+  state: Stream.Stream<Uint8Array, E>
+) =>
+  Effect.scoped(Effect.gen(function*() {
+    const { isVersionAssumed, name, revision, schemaHistory, version } = header
+    const [schemas, log] = [
+      yield* open(nameOf(cluster, name, "schemas")),
+      yield* open(nameOf(cluster, name, "commands"))
+    ]
+    const append = (to: Log, entry: Uint8Array) => Effect.map(to.append([entry]), ({ positions }) => positions[0]!)
+    const positions = yield* Effect.forEach(schemaHistory, (text) => append(schemas, new TextEncoder().encode(text)))
+    const heads = [
+      snapshotHead(positions[schemaHistory.indexOf(header.schemas)]!),
+      encodeSync(headCodec(header), { revision, version, ...isVersionAssumed && { isAssumed: true } })
+    ]
+    const noSessions = Uint8Array.of(0)
+    const pieces = Stream.fromIterable(heads).pipe(Stream.concat(state), Stream.concat(Stream.succeed(noSessions)))
+    yield* log.snapshot.save({ position: yield* append(log, Uint8Array.of(IMPORT)), pieces })
+    return log.name
+  }))

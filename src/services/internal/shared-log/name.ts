@@ -13,6 +13,9 @@ import * as Durations from "../../../time/Durations.js"
 import { keepCampaigning } from "./leadership.js"
 import type { Leadership, Log } from "./types.js"
 
+/** Different parts make different names, whatever they contain. */
+export const nameOf = (...parts: ReadonlyArray<string>): string => JSON.stringify(parts)
+
 const lookMillis = 1_000
 
 /** The successor may have ended. A campaign then takes the name again during these looks. */

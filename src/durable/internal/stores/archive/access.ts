@@ -4,12 +4,12 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
+import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
+import { archivedTables, type Frame } from "../../../../cluster/internal/backup/format.js"
 import { isNote, type Ownership, type Table, type View, type Write } from "../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../time/Durations.js"
 import { note } from "../lineage.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../types.js"
-import { ActorArchiveError } from "./error.js"
-import { archivedTables, type Frame } from "./format.js"
 
 export type Failure = ActorArchiveError | ActorStoreError
 

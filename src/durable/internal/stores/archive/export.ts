@@ -5,13 +5,16 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
+import { type Frame, makeEncoder } from "../../../../cluster/internal/backup/format.js"
+import type { ActorSource } from "../../../../cluster/internal/backup/moment.js"
 import { isIncomplete, isSeal, moved, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import type { Ownership, View } from "../../../../protocols/durable-actors/Rows.js"
+import { BackupFailed } from "../../../../services/internal/cluster-node/backup.js"
 import type { ActorStoreService, SnapshotLevel } from "../types.js"
 import type { Failure, Source } from "./access.js"
 import { areEqual, claim, idle, incomplete, inUse, pagesOf, persistently, viewOf } from "./access.js"
-import { ActorArchiveError } from "./error.js"
-import { clusterKey, type Frame, isArchivedNote, isTripwire, makeEncoder, omittedKey, outlivedKey } from "./format.js"
+import { clusterKey, isArchivedNote, isTripwire, omittedKey, outlivedKey } from "./notes.js"
 import { seal } from "./seal.js"
 
 export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Failure> =>
@@ -35,6 +38,15 @@ export const backupOf = (store: ActorStoreService, how: SnapshotLevel | "seal"):
     const isOutlived = view.partitions.some(({ owner }) => owner !== moved)
     return archiveOf(source, view, isOutlived, expectOwners(store, view.partitions))
   }))
+
+/** The share of the durable actors in the backup of a whole node. */
+export const actorSourceOf = (store: ActorStoreService): ActorSource => (level) => {
+  const failed = ({ message }: Failure) => new BackupFailed({ detail: message })
+  return Effect.mapBoth(open(store, level), {
+    onFailure: failed,
+    onSuccess: ({ source, view }) => Stream.mapError(framesOf(source, view, true, []), failed)
+  })
+}
 
 /** Each attempt to take a snapshot waits for an election. */
 const snapshotAttempts = 3
@@ -63,17 +75,18 @@ const archiveOf = (
   view: View<Uint8Array>,
   isOutlived: boolean,
   check: Effect.Effect<void, Failure>
-) => {
-  const rows = view.members.filter(([key]) => isArchivedNote(key) || isTripwire(key))
-  if (isOutlived) rows.push([outlivedKey, Uint8Array.of(1)])
-  if (source.cluster !== undefined) rows.push([clusterKey, new TextEncoder().encode(source.cluster)])
-  const omitted = source.services?.outsideBackups ?? []
-  if (omitted.length > 0) rows.push([omittedKey, new TextEncoder().encode(JSON.stringify(omitted))])
-  const head: Array<Frame> = [{ _tag: "Epochs", epochs: view.partitions.map(({ epoch }) => epoch) }]
-  if (rows.length > 0) head.push({ _tag: "Rows", table: "schemas", partition: 0, rows })
-  return Stream.fromIterable(head).pipe(
-    Stream.concat(pagesOf(source)),
+) =>
+  framesOf(source, view, isOutlived, source.services?.withOtherData ?? []).pipe(
     Stream.concat(Stream.fromEffect(Effect.map(check, (): Frame => ({ _tag: "End" })))),
     Stream.map(makeEncoder())
   )
+
+const framesOf = (source: Source, view: View<Uint8Array>, isOutlived: boolean, omitted: ReadonlyArray<string>) => {
+  const rows = view.members.filter(([key]) => isArchivedNote(key) || isTripwire(key))
+  if (isOutlived) rows.push([outlivedKey, Uint8Array.of(1)])
+  if (source.cluster !== undefined) rows.push([clusterKey, new TextEncoder().encode(source.cluster)])
+  if (omitted.length > 0) rows.push([omittedKey, new TextEncoder().encode(JSON.stringify(omitted))])
+  const head: Array<Frame> = [{ _tag: "Epochs", epochs: view.partitions.map(({ epoch }) => epoch) }]
+  if (rows.length > 0) head.push({ _tag: "Rows", table: "schemas", partition: 0, rows })
+  return Stream.concat(Stream.fromIterable(head), pagesOf(source))
 }

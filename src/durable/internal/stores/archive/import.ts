@@ -6,6 +6,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
+import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
+import { Decoder, decoding } from "../../../../cluster/internal/backup/format.js"
+import type { Manifest } from "../../../../cluster/internal/backup/manifest.js"
 import { importerOf, isIncomplete, isUnused } from "../../../../protocols/durable-actors/Imports.js"
 import type { Ownership, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { isNote, overheadBytes, ownedTables } from "../../../../protocols/durable-actors/Rows.js"
@@ -25,8 +28,7 @@ import {
   upgrade,
   viewOf
 } from "./access.js"
-import { ActorArchiveError } from "./error.js"
-import { Decoder, decoding, isArchivedNote, isTripwire, outlivedKey } from "./format.js"
+import { isArchivedNote, isTripwire, outlivedKey } from "./notes.js"
 
 /** A batch ends after this many bytes, so that a slow store commits it in time. */
 const batchBytes = 1_048_576
@@ -46,6 +48,7 @@ export const importInto = <E, R>(
     yield* Stream.runForEach(archive, (piece) =>
       Effect.gen(function*() {
         for (const frame of yield* decoding(() => decoder.push(piece))) {
+          if (frame._tag === "Manifest") yield* warnOfOthers(frame.manifest)
           if (frame._tag === "Epochs") target = yield* Effect.zipLeft(begin(store, frame.epochs), onBegun)
           if (frame._tag !== "Rows") continue
           const isOfArchive = ([key]: Rows["rows"][number]) => frame.table === "schemas" && isNote(key)
@@ -57,6 +60,10 @@ export const importInto = <E, R>(
         }
       }))
     yield* decoding(() => decoder.end())
+    if (target === undefined) {
+      const detail = "the backup has no durable actors; restore its services with `synod admin restore`"
+      return yield* new ActorArchiveError({ reason: "Unused", detail })
+    }
     for (let partition = 0; partition < (isPaused ? store.partitions : 0); partition++) {
       yield* target!.write(
         { _tag: "Rows", table: "counters", partition, rows: [[pauseKey, markRow.encode({})]] },
@@ -70,6 +77,13 @@ export const importInto = <E, R>(
     const added = offset > 0 || isPaused ? [note(eventOffsetKey, offset), upgrade()] : []
     yield* target!.finish([...kept.filter(({ key }) => added.every((one) => one.key !== key)), ...added])
   })
+
+const warnOfOthers = ({ services }: Manifest): Effect.Effect<void> =>
+  services.length === 0 ? Effect.void : Effect.logWarning(
+    `durable actors: the import leaves out the other services of the backup: ${
+      services.map(({ name }) => name).join(", ")
+    }. \`synod admin restore\` restores all of them`
+  )
 
 interface Target {
   readonly write: (page: Rows, how: "set" | "delete") => Effect.Effect<void, Failure>

@@ -1,4 +1,6 @@
-/** What an operator is told about the services of a node that a backup does not hold. */
+/** What an operator is told about the services of a node that a backup of only its durable actors does not hold. */
+
+export const ofWholeNode = "ClusterNode.backupFile and `synod admin backup` back up all services"
 
 /** `names` is not empty. */
 export const omissionOf = (names: ReadonlyArray<string>): string =>
@@ -15,5 +17,6 @@ export const sealObstacle = (
 ): string | undefined =>
   seal !== true || actorsOnly === true || names.length === 0
     ? undefined
-    : `the store was not sealed, because the move would leave data behind. A backup ${omissionOf(names)}. ` +
-      "To move the actors without them, add --actors-only (the option actorsOnly)"
+    : "the store was not sealed, because a seal stops only the durable actors, and the move would lose the later " +
+      `writes of these services: ${names.join(", ")}. To move all of them, stop the traffic, and run ` +
+      "`synod admin backup` without --seal. To move the actors without them, add --actors-only (the option actorsOnly)"

@@ -6,6 +6,7 @@
  * run again.
  */
 import * as Effect from "effect/Effect"
+import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
 import { isIncomplete, moved, obstacleOf, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import { isNote, type Write } from "../../../../protocols/durable-actors/Rows.js"
 import { markRow } from "../../rows/records.js"
@@ -13,7 +14,6 @@ import { pauseKey } from "../../rows/rowKeys.js"
 import { identityIn } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
 import { claim, type Failure, idle, incomplete, inUse, persistently, viewOf } from "./access.js"
-import { ActorArchiveError } from "./error.js"
 import { unseal } from "./seal.js"
 
 const hostsRun = new ActorArchiveError({

@@ -86,9 +86,14 @@ export const multiPaxos = <S, C, R>(
       return written.recovered(durable)
     },
     config,
-    founded: (nodes, data) => {
-      const ballot = Ballots.after(Ballots.none, 0)
-      const epoch = { number: 0, index: 0, configuration: Configuration.make(nodes), changes: [] }
+    founded: (nodes, data, round = 1) => {
+      const ballot = Ballots.after((round - 1) * Ballots.places, 0)
+      const epoch = {
+        number: Ballots.configurationOf(ballot),
+        index: 0,
+        configuration: Configuration.make(nodes),
+        changes: []
+      }
       const log = Log.fromSnapshot<Entry<Batch<C>>>(1, ballot)
       return { promised: ballot, log, snapshot: { index: 1, term: ballot, epoch, data } }
     },

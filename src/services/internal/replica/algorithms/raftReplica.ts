@@ -90,11 +90,11 @@ export const raft = <S, C, R>(
       return written.recovered(durable)
     },
     config,
-    founded: (nodes, data) => ({
-      term: 1,
+    founded: (nodes, data, term = 1) => ({
+      term,
       votedFor: undefined,
-      log: Log.fromSnapshot(1, 1),
-      snapshot: { index: 1, term: 1, placed: { index: 0, configuration: Configuration.make(nodes), changes: [] }, data }
+      log: Log.fromSnapshot(1, term),
+      snapshot: { index: 1, term, placed: { index: 0, configuration: Configuration.make(nodes), changes: [] }, data }
     }),
     isBehind,
     logOf: ({ durable }) => durable.log,

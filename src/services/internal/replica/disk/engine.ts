@@ -53,6 +53,8 @@ export interface OpenState<out T> {
    * @internal
    */
   readonly scrub?: Scrub | undefined
+  /** @internal */
+  readonly isDiskMap?: boolean | undefined
 }
 
 /**
@@ -74,6 +76,8 @@ export interface Engine<out T> {
  */
 export interface Definition<T, C, R, CI, RI, C0 = never, R0 = never, CI0 = never, RI0 = never> {
   readonly engine: Engine<T>
+  /** @internal */
+  readonly backup?: { readonly _tag: "KeyValue" } | undefined
   readonly command: Shape<C, CI>
   readonly result: Shape<R, RI>
   /** As in `ReplicatedStateMachine.Definition`. Defaults to 1. */

@@ -70,9 +70,6 @@ const head = new Uint8Array(8).fill(255)
 /** Whether a reference to a state on disk comes next. */
 export const isHeldNext = ({ bytes, offset }: Reader): boolean => head.every((byte, i) => bytes[offset + i] === byte)
 
-/** Ends a transaction without a change. */
-const undo = Symbol("undo")
-
 interface Opened<T> {
   readonly ledger: DiskLedger<T>
   readonly scope: Scope.CloseableScope
@@ -327,15 +324,17 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return held.ledger.position
   }
 
-  readonly rehearse = (held: Held<T>, change: () => void): void => {
-    try {
-      held.write(() => {
-        change()
-        throw undo
-      })
-    } catch (error) {
-      if (error !== undo) throw error
+  readonly rehearse = (held: Held<T>, change: () => void): void => held.ledger.rehearse(change)
+
+  copy({ ledger: { state } }: Held<T>): ReturnType<Disk<Held<T>>["copy"]> {
+    if (state.isDiskMap !== true) return undefined
+    const rest = state.copy()
+    const first = rest.next() // a generator that has not begun would not release its version
+    function* pieces(): Generator<Uint8Array> {
+      if (first.done !== true) yield first.value
+      yield* rest
     }
+    return { pieces: pieces(), close: () => void rest.return?.() }
   }
 
   hasDigest(): boolean {

@@ -22,6 +22,9 @@ export const positionName = "position"
 const floorName = "floor"
 const doubtName = "doubt"
 
+/** Ends a transaction without a change. */
+const undo = Symbol("undo")
+
 /** A writer that has grown beyond this size is not used again. */
 const maxSpareBytes = 65_536
 
@@ -77,8 +80,29 @@ export class DiskLedger<out T> {
 
   /** A backup counts as the first entry. With position 0, an empty state would pass for the restored one. */
   restored(): void {
+    this.state.write(() => {
+      // the copy of a whole state has the results of the former log
+      const last = this.read(positionName)
+      for (let i = this.read(floorName) + 1; i <= last; i++) this.state.setNote(String(i), undefined)
+      if (last > 0) this.state.setNote(floorName, undefined)
+    })
     this.position = 1
     this.note("none")
+  }
+
+  /** Runs changes or whole entries, and takes them back. */
+  rehearse(change: () => void): void {
+    const { counted, isDoubtNoted, position } = this
+    try {
+      this.state.write(() => {
+        change()
+        throw undo
+      })
+    } catch (error) {
+      if (error !== undo) throw error
+    } finally {
+      Object.assign(this, { counted, isDoubtNoted, position })
+    }
   }
 
   /** A comparison has confirmed the data. */

@@ -40,7 +40,7 @@ const assertFinished = (returned: unknown): void => {
 const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   disk: DiskHost<T>,
   name: string,
-  { apply, command, migration, minVersion, result, version }: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
+  { apply, backup, command, migration, minVersion, result, version }: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
 ): Machine<Held<T>, C, R> => {
   assertSynchronous(name, apply)
   const scratch = new Writer()
@@ -62,6 +62,7 @@ const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
     state: disk.codec,
     initial: disk.initial,
     isInitialFixed: true,
+    backup,
     apply: (held: Held<T>, one: C, inForce: number, revision: number): readonly [Held<T>, R] => [
       held,
       held.write((data) => {

@@ -1,56 +1,37 @@
 /**
- * The bytes of an archive: a magic text, a version, and frames. The first frame has the epochs, the last one is `End`.
+ * The bytes of an archive: a magic text, a version, and frames. Version 1 has only durable actors, and version 2 a whole node.
  *
  * ```
+ * 1     = Epochs, Rows..., End
+ * 2     = Manifest, [Epochs, Rows...], (State..., StateEnd) for each service of the manifest, End
  * frame = length (4 bytes, big-endian), content, SHA-256 of the previous checksum and the content
  * ```
  *
  * The checksums form a chain, so a frame that is missing, repeated or of another archive is found.
  */
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
-import { CodecError, Reader, Writer } from "../../../../codec/bytes.js"
-import { ownedTables, type Table } from "../../../../protocols/durable-actors/Rows.js"
-import { pauseKey, tripwirePrefix } from "../../rows/rowKeys.js"
-import type { Page } from "../types.js"
+import { CodecError, Reader, Writer } from "../../../codec/bytes.js"
+import { ownedTables, type Table } from "../../../protocols/durable-actors/Rows.js"
 import { ActorArchiveError } from "./error.js"
+import { Manifest } from "./manifest.js"
+
+type Row = readonly [key: string, value: Uint8Array]
 
 export type Frame =
   | { readonly _tag: "Epochs"; readonly epochs: ReadonlyArray<number> }
-  | { readonly _tag: "Rows"; readonly table: Table; readonly partition: number; readonly rows: Page["rows"] }
+  | { readonly _tag: "Rows"; readonly table: Table; readonly partition: number; readonly rows: ReadonlyArray<Row> }
+  | { readonly _tag: "Manifest"; readonly manifest: Manifest }
+  | { readonly _tag: "State"; readonly bytes: Uint8Array }
+  | { readonly _tag: "StateEnd" }
   | { readonly _tag: "End" }
-
-/** True if the frame has the row that pauses the jobs and reminders of its partition. */
-export const hasPause = (frame: Frame): boolean =>
-  frame._tag === "Rows" && frame.table === "counters" && frame.rows.some(([key]) => key === pauseKey)
 
 /** The members are not copied: they are the nodes of the source. */
 export const archivedTables: ReadonlyArray<Table> = [...ownedTables, "schemas"]
 
-/**
- * An archive carries notes as rows of `schemas`, which a reader of 0.3.0 accepts. This one says that the source may have
- * confirmed steps that the archive lacks.
- */
-export const outlivedKey = "#outlived"
-
-/** This one has the name of the source's cluster. Its nodes may return, so a restored cluster needs another name. */
-export const clusterKey = "#cluster"
-
-/** This one names the other services of the source's node, whose data the archive does not hold, as a JSON array. */
-export const omittedKey = "#omitted"
-
-/** The notes of `members` that describe the rows. The others describe the source and its hosts. */
-export const isArchivedNote = (key: string): boolean => /^#(caughtUp$|events$|format$|migrate\/)/.test(key)
-
-/**
- * A tripwire says that no host of 0.4.0 has touched the rows since it was written, which also holds for their copy. An import
- * by 0.4.0 leaves it out, so that the copy then counts as touched.
- */
-export const isTripwire = (key: string): boolean => key.startsWith(tripwirePrefix)
-
-const magic = Buffer.from("synod actors\n")
-const version = 1
+export const magic = Buffer.from("synod actors\n")
 const checksumBytes = 32
 
 /** A damaged length must not make the reader collect the whole input. */
@@ -65,7 +46,9 @@ export const makeEncoder = (): (frame: Frame) => Uint8Array => {
   return (frame) => {
     const writer = new Writer()
     writer.string(frame._tag)
-    if (frame._tag === "Epochs") {
+    if (frame._tag === "Manifest") writer.string(JSON.stringify(frame.manifest))
+    else if (frame._tag === "State") writer.blob(frame.bytes)
+    else if (frame._tag === "Epochs") {
       writer.varint(frame.epochs.length)
       for (const epoch of frame.epochs) writer.varint(epoch)
     } else if (frame._tag === "Rows") {
@@ -80,7 +63,7 @@ export const makeEncoder = (): (frame: Frame) => Uint8Array => {
     const content = writer.finish()
     const length = Buffer.alloc(4)
     length.writeUInt32BE(content.length)
-    const opening = checksum.length === 0 ? [magic, Uint8Array.of(version)] : []
+    const opening = checksum.length === 0 ? [magic, Uint8Array.of(frame._tag === "Manifest" ? 2 : 1)] : []
     checksum = checksumOf(checksum, content)
     return Buffer.concat([...opening, length, content, checksum])
   }
@@ -95,7 +78,9 @@ export class Decoder {
   private expected: "opening" | "length" | "frame" | "nothing" = "opening"
   private needed = magic.length + 1
   private checksum: Uint8Array = new Uint8Array()
-  private partitions: number | undefined
+  /** The kinds of frame that may come next. */
+  private allowed: ReadonlyArray<Frame["_tag"]> = []
+  private statesLeft = 0
 
   /** Returns the frames that this piece completes. The caller may reuse the piece. */
   push(piece: Uint8Array): ReadonlyArray<Frame> {
@@ -128,7 +113,8 @@ export class Decoder {
         throw this.damaged("bytes follow its end")
       case "opening":
         if (!magic.equals(bytes.subarray(0, magic.length))) throw this.damaged("it is no export of durable actors")
-        if (bytes.at(-1) !== version) throw unknown(`the format ${bytes.at(-1)}`)
+        if (bytes.at(-1) !== 1 && bytes.at(-1) !== 2) throw unknown(`the format ${bytes.at(-1)}`)
+        this.allowed = [bytes.at(-1) === 1 ? "Epochs" : "Manifest"]
         return this.expect("length", 4)
       case "length":
         if (bytes.readUInt32BE() > maxFrameBytes) throw this.damaged("a frame is too long")
@@ -138,6 +124,7 @@ export class Decoder {
         const checksum = this.checksum = checksumOf(this.checksum, content)
         if (!checksum.equals(bytes.subarray(-checksumBytes))) throw this.damaged("a checksum is wrong")
         const frame = this.decode(content)
+        this.follow(frame)
         if (frame._tag === "End") this.expect("nothing", 1)
         else this.expect("length", 4)
         return frame
@@ -150,16 +137,25 @@ export class Decoder {
     this.needed = needed
   }
 
+  private follow(frame: Frame): void {
+    const { _tag } = frame
+    if (!this.allowed.includes(_tag)) throw this.damaged("a frame is out of place")
+    if (frame._tag === "Manifest") this.statesLeft = frame.manifest.services.length
+    if (_tag === "StateEnd") this.statesLeft--
+    this.allowed = [
+      ...this.statesLeft > 0 ? ["State", "StateEnd"] as const : ["End"] as const,
+      ..._tag === "Manifest" ? ["Epochs"] as const : _tag === "Epochs" || _tag === "Rows" ? ["Rows"] as const : []
+    ]
+  }
+
   private decode(content: Uint8Array): Frame {
     const reader = new Reader(content)
     try {
       const _tag = reader.string()
-      if ((_tag === "Epochs") !== (this.partitions === undefined)) return reader.fail("a frame is out of place")
-      if (_tag === "End") return { _tag }
-      if (_tag === "Epochs") {
-        this.partitions = reader.count()
-        return { _tag, epochs: Array.from({ length: this.partitions }, () => reader.varint()) }
-      }
+      if (_tag === "End" || _tag === "StateEnd") return { _tag }
+      if (_tag === "Manifest") return { _tag, manifest: manifestIn(reader.string()) }
+      if (_tag === "State") return { _tag, bytes: reader.blob() }
+      if (_tag === "Epochs") return { _tag, epochs: Array.from({ length: reader.count() }, () => reader.varint()) }
       if (_tag !== "Rows") throw unknown(`the frame ${_tag}`)
       const name = reader.string()
       const table = archivedTables.find((one) => one === name)
@@ -181,6 +177,14 @@ export class Decoder {
 /** Runs a method of a `Decoder`. */
 export const decoding = <A>(step: () => A): Effect.Effect<A, ActorArchiveError> =>
   Effect.catchAllDefect(Effect.sync(step), (error) => error instanceof ActorArchiveError ? error : Effect.die(error))
+
+const manifestIn = (json: string): Manifest => {
+  try {
+    return Schema.decodeUnknownSync(Manifest)(JSON.parse(json))
+  } catch {
+    throw unknown("a list of services")
+  }
+}
 
 const unknown = (what: string): ActorArchiveError =>
   new ActorArchiveError({

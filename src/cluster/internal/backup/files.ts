@@ -5,7 +5,7 @@ import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
 import * as fsp from "node:fs/promises"
 import { dirname } from "node:path"
-import { nodeFileSystem, syncDirectory } from "../../../../storage/internal/FileSystem.js"
+import { nodeFileSystem, syncDirectory } from "../../../storage/internal/FileSystem.js"
 import { ActorArchiveError } from "./error.js"
 
 const pieceBytes = 1_048_576

@@ -1,0 +1,211 @@
+/** Takes the backups of a `ClusterNode`: it pauses the writes, finds a moment, and streams the data of that moment. */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import * as NodeId from "../../../core/NodeId.js"
+import { makeMutex } from "../../../edition/Waits.js"
+import type { NetworkJoinError } from "../../../network/Network.js"
+import {
+  BackupFailed,
+  type BackupRegistry,
+  type BackupSource,
+  captureState,
+  type HasCapture,
+  type Level
+} from "../../../services/internal/cluster-node/backup.js"
+import type { Listing } from "../../../services/internal/replica/members/machines.js"
+import type { Machine, Replica } from "../../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
+import { turn } from "../../../time/EventLoop.js"
+import type { Foundation } from "../foundation.js"
+import type { Journals } from "../journals.js"
+import type { Membership } from "../membership.js"
+import { type Frame, makeEncoder } from "./format.js"
+import { type Manifest, warningsOf } from "./manifest.js"
+import { collect, type Frames, type Moment, type Sources, tryMoment } from "./moment.js"
+import * as Pauses from "./pause.js"
+
+/** Each backup keeps old states in memory or on disk. */
+const maxBackups = 4
+
+/** The number of pauses for one backup. Writes run for as long as a pause between two of them. */
+const maxPauses = 4
+
+/** The share of `lostAfter` that a pause may last. */
+const pauseShare = 0.8
+
+const lookMillis = 10
+
+export class Backups implements BackupRegistry {
+  private readonly sources = new Set<BackupSource>()
+  private readonly omitted = new Set<{ readonly name: string }>()
+  private readonly inTurn = makeMutex()
+  private running = 0
+
+  private constructor(
+    private readonly node: Foundation,
+    private readonly membership: Membership,
+    private readonly journals: Journals,
+    private readonly pauses: Pauses.Pauses
+  ) {}
+
+  static make(
+    node: Foundation,
+    membership: Membership,
+    journals: Journals
+  ): Effect.Effect<Backups, NetworkJoinError, Scope.Scope> {
+    let backups: Backups | undefined
+    const pauses = Pauses.make({
+      node: NodeId.make(node.plan.id),
+      network: node.network,
+      members: () => membership.present,
+      services: () => backups?.names ?? [],
+      millis: pauseShare * node.lostAfter
+    })
+    return Effect.map(pauses, (made) => backups = new Backups(node, membership, journals, made))
+  }
+
+  readonly include: BackupRegistry["include"] = (source) => listedIn(this.sources, source)
+
+  readonly omit: BackupRegistry["omit"] = (name) => listedIn(this.omitted, { name })
+
+  readonly unlessPaused: BackupRegistry["unlessPaused"] = (write) => this.pauses.gate.unlessPaused(write)
+
+  /** Returns the algorithm whose machines are in the backups, and pause for them. */
+  including(consensus: Listing): Listing {
+    return {
+      ...consensus,
+      replicate: (machine) => Effect.flatMap(consensus.replicate(machine), (one) => this.includeMachine(machine, one))
+    }
+  }
+
+  private includeMachine<S, C, R>(
+    machine: Machine<S, C, R>,
+    replica: Replica<S, C, R> & HasCapture
+  ): Effect.Effect<Replica<S, C, R>, never, Scope.Scope> {
+    const [{ backup: rule, name }, capture] = [machine, replica[captureState]]
+    return capture === undefined ? Effect.succeed(replica) : Effect.as(
+      this.include({ name, capture, decidesTransactions: rule?._tag === "Decisions" }),
+      rule === undefined || rule._tag === "KeyValue" ? this.pauses.gate.guard(replica, machine) : replica
+    )
+  }
+
+  /** The names of all data at this node. */
+  private get names(): ReadonlyArray<string> {
+    return [...this.node.services.all.filter(({ data }) => data !== "none"), ...this.omitted].map(({ name }) => name)
+  }
+
+  readonly stream = (level: Level): Stream.Stream<Uint8Array, BackupFailed> =>
+    Stream.unwrapScoped(Effect.gen(this, function*() {
+      const { plan, services } = this.node
+      yield* this.admitted
+      const ofActors = services.all.find(({ backUpActors }) => backUpActors !== undefined)
+      const sources = { services: [...this.sources], actors: ofActors?.backUpActors }
+      const [moment, elsewhere] = level === "stale"
+        ? [yield* collect(sources, level), []]
+        : yield* this.inTurn(this.findMoment(sources))
+      const held = [...moment.captures.map(({ name }) => name), ...ofActors ? [ofActors.name] : []]
+      if (held.length === 0) return yield* new BackupFailed({ detail: nothingToHold(this.names) })
+      const idle = yield* Effect.mapError(this.journals.idle, ({ message }) => new BackupFailed({ detail: message }))
+      const manifest: Manifest = {
+        cluster: plan.store._tag === "Raft" ? plan.cluster : null,
+        takenAt: yield* Clock.currentTimeMillis,
+        isOneMoment: level !== "stale" || held.length === 1,
+        omitted: [...new Set([...this.names, ...elsewhere])].filter((name) => !held.includes(name))
+          .concat(idle.map((journal) => `${journal} (its service does not run)`)),
+        services: moment.captures.flatMap(({ header }) => header ?? [])
+      }
+      for (const warning of warningsOf(manifest)) yield* Effect.logWarning(`synod: ${warning}`)
+      return Stream.map(framesOf(manifest, moment), makeEncoder())
+    }))
+
+  /** A node that is starting would leave out the services that it has not reached yet. */
+  private get admitted(): Effect.Effect<void, BackupFailed, Scope.Scope> {
+    return Effect.gen(this, function*() {
+      const { lostAfter, services } = this.node
+      const count = yield* Effect.acquireRelease(
+        Effect.sync(() => ++this.running),
+        () => Effect.sync(() => this.running--)
+      )
+      if (count > maxBackups) {
+        return yield* new BackupFailed({ detail: `${maxBackups} backups run at this node; wait until one has ended` })
+      }
+      for (let waited = 0; services.isStarting; waited += 5 * lookMillis) {
+        if (waited > 1_000 + lostAfter) {
+          return yield* new BackupFailed({ detail: "the node is still starting its services; take the backup later" })
+        }
+        yield* Durations.sleep(5 * lookMillis)
+      }
+    })
+  }
+
+  /** Also returns the names of the data at the other members. */
+  private findMoment(sources: Sources): Effect.Effect<readonly [Moment, Array<string>], BackupFailed, Scope.Scope> {
+    return Effect.gen(this, function*() {
+      const [now, millis] = [yield* Durations.makeStopwatch, pauseShare * this.node.lostAfter]
+      const search = Effect.gen(function*() {
+        const end = now() + millis
+        for (let delay = lookMillis;; delay *= 1.5) {
+          const found = yield* tryMoment(sources)
+          if (typeof found !== "string" || now() + delay >= end) return found
+          yield* Durations.sleep(delay)
+        }
+      })
+      // a service without a leader fails the backup here, before it has delayed any write
+      yield* Effect.scoped(collect(sources, "latest"))
+      for (let count = 1;; count++) {
+        const [found, answers] = yield* this.pauses.during(search)
+        if (typeof found !== "string") return [found, [...answers.values()].flat()] as const
+        if (count === maxPauses) {
+          const silent = this.membership.present.filter((member) => !answers.has(member))
+          return yield* new BackupFailed({ detail: noMoment(found, silent) })
+        }
+        yield* Durations.sleep(millis)
+      }
+    })
+  }
+}
+
+const listedIn = <A>(set: Set<A>, item: A): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.acquireRelease(Effect.sync(() => void set.add(item)), () => Effect.sync(() => set.delete(item)))
+
+const nothingToHold = (names: ReadonlyArray<string>): string =>
+  names.length === 0
+    ? "this node runs no service that has data"
+    : `this node can give no data of its services: ${names.join(", ")}`
+
+const noMoment = (obstacle: string, silent: ReadonlyArray<string>): string =>
+  `the backup found no moment at which all services were at rest: ${obstacle}. ` +
+  (silent.length === 0
+    ? "Try again. On slow machines, raise lostAfter, which bounds the pause of the writes"
+    : `The request to pause got no answer from ${silent.join(", ")}. Try again when all members are connected, and ` +
+      "run Synod 0.6.0 or later")
+
+/** The actors come first, because their snapshot ends if nobody reads it for a minute. */
+const framesOf = (manifest: Manifest, { actors, captures, commits }: Moment): Frames => {
+  function* states(): Generator<Frame> {
+    for (const { header, pieces } of captures) {
+      if (header === undefined) continue
+      for (const bytes of pieces(commits)) if (bytes.length > 0) yield { _tag: "State", bytes }
+      yield { _tag: "StateEnd" }
+    }
+    yield { _tag: "End" }
+  }
+  const frames = states()
+  const next = Effect.try({
+    try: () => frames.next(),
+    catch: (error) => Option.some(new BackupFailed({ detail: `a state cannot be read: ${String(error)}` }))
+  })
+  const rest = Stream.repeatEffectOption(Effect.flatMap(
+    Effect.zipRight(turn, next),
+    (step) => step.done === true ? Effect.fail(Option.none<BackupFailed>()) : Effect.succeed(step.value)
+  ))
+  // earlier releases can read the backup of a node that has only durable actors
+  const hasOnlyActors = captures.length + manifest.omitted.length === 0
+  return Stream.fromIterable<Frame>(hasOnlyActors ? [] : [{ _tag: "Manifest", manifest }]).pipe(
+    Stream.concat(actors ?? Stream.empty),
+    Stream.concat(rest)
+  )
+}

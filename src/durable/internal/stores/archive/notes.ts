@@ -1,0 +1,28 @@
+/** The rows of an archive that describe it or its store. */
+import type { Frame } from "../../../../cluster/internal/backup/format.js"
+import { pauseKey, tripwirePrefix } from "../../rows/rowKeys.js"
+
+/** True if the frame has the row that pauses the jobs and reminders of its partition. */
+export const hasPause = (frame: Frame): boolean =>
+  frame._tag === "Rows" && frame.table === "counters" && frame.rows.some(([key]) => key === pauseKey)
+
+/**
+ * An archive carries notes as rows of `schemas`, which a reader of 0.3.0 accepts. This one says that the source may have
+ * confirmed steps that the archive lacks.
+ */
+export const outlivedKey = "#outlived"
+
+/** This one has the name of the source's cluster. Its nodes may return, so a restored cluster needs another name. */
+export const clusterKey = "#cluster"
+
+/** This one names the other services of the source's node, whose data the archive does not hold, as a JSON array. */
+export const omittedKey = "#omitted"
+
+/** The notes of `members` that describe the rows. The others describe the source and its hosts. */
+export const isArchivedNote = (key: string): boolean => /^#(caughtUp$|events$|format$|migrate\/)/.test(key)
+
+/**
+ * A tripwire says that no host of 0.4.0 has touched the rows since it was written, which also holds for their copy. An import
+ * by 0.4.0 leaves it out, so that the copy then counts as touched.
+ */
+export const isTripwire = (key: string): boolean => key.startsWith(tripwirePrefix)

@@ -1,0 +1,207 @@
+/** Backups of whole nodes. `synod simulate system` draws them with faults. */
+import { expect } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer, Option, Schema, Stream } from "effect"
+import {
+  ClusterNode,
+  DistributedLock,
+  KeyValue,
+  MutualExclusion,
+  ReplicatedStateMachine,
+  TransactionalStore,
+  TwoPhaseCommit
+} from "synod/cluster"
+import { Decoder } from "synod/cluster/internal/backup/format"
+import * as DiskKeyValue from "synod/services/DiskKeyValue"
+import { Nodes } from "synod/testing"
+import { restore } from "../../src/swarm/workloads/backups/application.js"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
+import { actors, add, count, on, soon, Total, total } from "./support.js"
+
+const sim = () => ({ seeds: scaled(1), timeout: 170_000 })
+const peers = ["a", "b", "c"]
+
+const backup = (options?) => Effect.map(Stream.runCollect(ClusterNode.backupStream(options)), (pieces) => [...pieces])
+const manifestOf = (pieces) => new Decoder().push(pieces[0])[0].manifest
+const token = DistributedLock.withLock("one")((lease) => Effect.succeed(lease.token))
+const term = Effect.flatMap(Total, (replica) => Effect.map(replica.status, (status) => status.term))
+
+const started = (app, options = {}) =>
+  Effect.gen(function*() {
+    const cluster = yield* Nodes.make()
+    const nodes = yield* Effect.forEach(options.peers ?? ["a"], (name) => cluster.start(name, on(app, options)))
+    return nodes
+  })
+
+const restored = (pieces, app, algorithm = "raft") =>
+  Effect.gen(function*() {
+    const settings = { algorithm, cluster: "second" }
+    const blank = yield* (yield* Nodes.make()).start("z", Layer.empty)
+    yield* blank.run(restore(pieces, settings))
+    return yield* blank.restart({ layer: on(app, settings) })
+  })
+
+for (const [algorithm, keys] of [["raft", KeyValue.layer], ["multi-paxos", DiskKeyValue.layer]]) {
+  const app = Layer.mergeAll(Total.layer, keys, DistributedLock.layer(), actors)
+
+  it.sim(
+    `a survivor on ${algorithm} gives all that its logs have, also after a crash`,
+    sim(),
+    Effect.gen(function*() {
+      const [a, b, c] = yield* started(app, { algorithm, peers })
+      yield* soon(a.run(Effect.all([total, KeyValue.put("colour", "blue"), add("ann", "first")])))
+      yield* a.run(Effect.all([count(5), KeyValue.put("colour", "red")]))
+      yield* Effect.sleep(100)
+      yield* Effect.all([a.kill, b.kill, c.kill, a.restart()])
+      expect((yield* Effect.flip(a.run(backup()))).message).toContain("--stale")
+      const pieces = yield* a.run(backup({ stale: true }))
+      expect(manifestOf(pieces)).toMatchObject({ isOneMoment: false, omitted: [] })
+      const contents = soon(Effect.all([total, KeyValue.get("colour"), add("ann", "second")]))
+      expect(yield* (yield* restored(pieces, app, algorithm)).run(contents)).toEqual([5, Option.some("red"), 2])
+      // the backup has not changed the survivor
+      yield* b.restart()
+      expect(yield* a.run(contents)).toEqual([5, Option.some("red"), 2])
+    })
+  )
+
+  it.sim(
+    `after each restore on ${algorithm} no lock is held, and tokens and terms are higher`,
+    sim(),
+    Effect.gen(function*() {
+      const [a] = yield* started(app, { algorithm, peers: ["a"] })
+      const pieces = yield* soon(a.run(DistributedLock.withLock("one")(() => backup())))
+      const revision = Effect.flatMap(KeyValue.KeyValue, ({ replica }) => replica.read((_, at) => at))
+      const counters = Effect.all([
+        Effect.timeout(token, 1_000),
+        Effect.zipRight(count(), term),
+        Effect.zipRight(KeyValue.put("k", ""), revision)
+      ])
+      yield* a.restart()
+      let before = yield* soon(a.run(counters))
+      for (const _ of [1, 2]) {
+        yield* Effect.sleep("10 seconds")
+        const node = yield* restored(pieces, app, algorithm)
+        const after = yield* node.run(Effect.delay(counters, 1_000))
+        after.forEach((value, i) => expect(value).toBeGreaterThan(before[i]))
+        before = after
+        yield* node.kill
+      }
+    })
+  )
+}
+
+it.sim(
+  "a pause fails no write, keeps their order, and ends although its node is killed",
+  sim(),
+  Effect.gen(function*() {
+    const [a, b] = yield* started(Layer.merge(Total.layer, KeyValue.layer), { peers })
+    yield* soon(b.run(Effect.all([total, KeyValue.put("k", "")])))
+    // the capture of this source returns once, and then hangs during the pause
+    let captures = 0
+    const capture = () => ++captures === 1 ? Effect.succeed(undefined) : Effect.never
+    const hanging = Effect.flatMap(
+      ClusterNode.ClusterNode,
+      ({ backups }) => backups.include({ name: "slow", decidesTransactions: false, capture })
+    )
+    yield* Effect.fork(Effect.ignore(a.run(Effect.scoped(Effect.zipRight(hanging, backup())))))
+    yield* Effect.repeat(Effect.sleep(10), { until: () => captures === 2 })
+    yield* Effect.sleep(100)
+    const writes = yield* Effect.forEach([1, 10, 100], (by) => Effect.delay(Effect.fork(b.run(count(by))), 10))
+    expect(yield* Effect.delay(b.run(total), 500)).toBe(0)
+    yield* a.kill
+    expect(yield* Effect.forEach(writes, Fiber.join)).toEqual([1, 11, 111])
+  })
+)
+
+class Stock extends Context.Tag("Stock")() {}
+
+const outside = {
+  id: "billing",
+  prepare: () => Effect.succeed("Prepared"),
+  commit: () => Effect.void,
+  abort: () => Effect.void,
+  recover: Stream.empty
+}
+const withLocalStore = Layer.unwrapScoped(
+  Effect.map(
+    TransactionalStore.make({ name: "stock" }),
+    (store) =>
+      Layer.mergeAll(Total.layer, Layer.succeed(Stock, store), TwoPhaseCommit.layer({ participants: [store, outside] }))
+  )
+)
+
+it.sim(
+  "a single node backs up the store on its own disk",
+  sim(),
+  Effect.gen(function*() {
+    const supply = Effect.gen(function*() {
+      const stock = yield* Stock
+      const operations = Array.from({ length: 300 }, (_, i) => ({ _tag: "Add", key: `${i}`, amount: 1 }))
+      yield* TwoPhaseCommit.run([TwoPhaseCommit.enlist(stock, operations), TwoPhaseCommit.enlist(outside, null)])
+      return new Set((yield* stock.getAll(operations.map(({ key }) => key))).map(Option.getOrNull))
+    })
+    const [a] = yield* started(withLocalStore)
+    const node = yield* restored(yield* a.run(Effect.zipRight(supply, backup())), withLocalStore)
+    expect(yield* node.run(supply)).toEqual(new Set(["2"]))
+  })
+)
+
+it.sim(
+  "a backup names what it cannot hold, also if only another member has it",
+  sim(),
+  Effect.gen(function*() {
+    const [a, b] = yield* started(Layer.merge(Total.layer, KeyValue.layer), { peers })
+    yield* soon(a.run(Effect.all([count(), KeyValue.put("k", "")])))
+    yield* a.restart({ layer: on(Total.layer, { peers }) })
+    yield* b.restart({ layer: on(Layer.merge(withLocalStore, MutualExclusion.layerLamport()), { peers }) })
+    const omitted = manifestOf(yield* soon(a.run(backup()))).omitted.join()
+    for (const name of ["key-value", `participant "billing"`, `store "stock"`, "mutual exclusion"]) {
+      expect(omitted).toContain(name)
+    }
+  })
+)
+
+it.sim(
+  "a later release restores the backup of an earlier one, and migrates it",
+  sim(),
+  Effect.gen(function*() {
+    class Later extends ReplicatedStateMachine.Tag()("Total", {
+      version: 2,
+      migration: { from: Total, state: (sum) => ({ sum }) },
+      command: Schema.Int,
+      result: Schema.Int,
+      state: Schema.Struct({ sum: Schema.Int }),
+      initial: { sum: 0 },
+      apply: ({ sum }, by) => [{ sum: sum + by }, sum + by]
+    }) {}
+    const next = Effect.flatMap(Later, (replica) => replica.propose(1))
+    const [a] = yield* started(Total.layer)
+    const second = yield* restored(yield* a.run(Effect.zipRight(count(7), backup())), Later.layer)
+    expect(yield* second.run(next)).toBe(8)
+    const pieces = yield* second.run(backup())
+    expect(manifestOf(pieces).services).toMatchObject([{ version: 2 }])
+    expect(yield* (yield* restored(pieces, Later.layer)).run(next)).toBe(9)
+  })
+)
+
+it.sim(
+  "a large state streams in small pieces, and later writes do not change it",
+  sim(),
+  Effect.gen(function*() {
+    const [a] = yield* started(KeyValue.layer, {
+      replicas: { pagedImageBytes: 1_024, loadedStateBytes: 0, snapshotEvery: 8 }
+    })
+    const keys = Array.from({ length: 200 }, (_, i) => `${i}`)
+    const fill = (letter) => Effect.forEach(keys, (key) => KeyValue.put(key, key + letter.repeat(10_000)))
+    const pieces = []
+    yield* a.run(fill("a"))
+    yield* a.run(
+      Stream.runForEach(ClusterNode.backupStream(), (piece) => pieces.push(piece) === 1 ? fill("b") : Effect.void)
+    )
+    expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(600_000)
+    const values = yield* (yield* restored(pieces, KeyValue.layer)).run(
+      Effect.forEach(keys, (key) => KeyValue.get(key))
+    )
+    expect(values.map((value) => Option.getOrNull(value).at(-1)).join("")).toBe("a".repeat(200))
+  })
+)
