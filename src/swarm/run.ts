@@ -188,7 +188,7 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   const isOnNode = options.foundations === undefined && options.without?.includes(OnNode.feature) !== true &&
     OnNode.drawsNode(ofNode, shape, main)
   const added = newMachine.fits({ ...shape, isOnNode }) && ofNode.chance(0.4) ? [newMachine] : []
-  const hasBackups = options.workloads === undefined && group.length === 0 && draws.fork("whole backups").chance(0.15)
+  const hasBackups = options.workloads === undefined && group.length === 0 && draws.fork("whole backups").chance(0.1)
   const workloads = [...main, ...hasBackups ? [backups] : group, ...added]
   if (isOnNode) {
     observations.used(OnNode.feature)

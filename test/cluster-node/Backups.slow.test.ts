@@ -13,7 +13,7 @@ import {
 import { Decoder } from "synod/cluster/internal/backup/format"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import { Nodes } from "synod/testing"
-import { restore } from "../../src/swarm/workloads/backups/application.js"
+import { addMember, restore } from "../../src/swarm/workloads/backups/application.js"
 import { scaled } from "../scale.js"
 import { it } from "../simulated.js"
 import { actors, add, count, on, soon, Total, total } from "./support.js"
@@ -203,5 +203,25 @@ it.sim(
       Effect.forEach(keys, (key) => KeyValue.get(key))
     )
     expect(values.map((value) => Option.getOrNull(value).at(-1)).join("")).toBe("a".repeat(200))
+  })
+)
+
+it.sim(
+  "the terms of Multi-Paxos grow through changes of the members and restores",
+  sim(),
+  Effect.gen(function*() {
+    const [a] = yield* started(Total.layer)
+    let [pieces, before] = [yield* a.run(Effect.zipRight(count(), backup())), 0]
+    for (const round of [2, 3]) {
+      const [cluster, settings] = [yield* Nodes.make(), { algorithm: "multi-paxos", cluster: `round ${round}` }]
+      const layer = on(Total.layer, { ...settings, peers: ["x", "y"], join: true })
+      const x = yield* cluster.start("x", Layer.empty)
+      yield* Effect.zipRight(x.run(restore(pieces, settings)), x.restart({ layer }))
+      expect(yield* x.run(Effect.zipRight(total, term))).toBeGreaterThan(before)
+      const y = yield* cluster.start("y", layer)
+      yield* Effect.all([soon(x.run(addMember("y"))), Effect.sleep(5_000), x.restart(), soon(y.run(total))])
+      expect(yield* y.run(count())).toBe(round)
+      ;[pieces, before] = yield* y.run(Effect.all([backup(), term]))
+    }
   })
 )

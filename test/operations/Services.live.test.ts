@@ -114,14 +114,27 @@ describe("a node without durable actors", () => {
     expect(stdout).toMatch(/\n +\S+ +not ready +none +replicated +\w+/)
   })
 
-  it("says that it has none, and names its services when it refuses a backup", async () => {
+  it("says that it has none, and names its services when it refuses a backup of only actors", async () => {
     const a = await startReady(machines)
     for (const words of ["list Account", "describe Account ann", "pause Account ann", "dead-letters", "unseal"]) {
       expect(refusal(await a.synod(...words.split(" ")))).toMatch(/this node runs no durable actors$/)
     }
     const file = join(folder(), "file")
-    expect(refusal(await a.synod("backup", file))).toMatch(/no durable actors.*services: key-value, locks, total$/)
+    expect(refusal(await a.synod("backup", file, "--actors-only"))).toMatch(
+      /no durable actors.*services: key-value, locks, total$/
+    )
     expect(existsSync(file)).toBe(false)
+  })
+
+  it("is backed up and restored without them", async () => {
+    const [a, root] = [await startReady(machines), folder()]
+    await a.run(KeyValue.put("colour", "blue"))
+    expect((await a.synod("backup", join(root, "file"))).stdout).toMatch(/key-value: term \d+, revision 1\n/)
+    const restore = (...words) => call(["admin", "restore", join(root, "file"), "--data", join(root, "data"), ...words])
+    expect(refusal(await restore("--store", "disk"))).toContain("--store is only for `synod node`")
+    expect(await restore()).toMatchObject({ status: 0 })
+    const restored = await startReady(machines, { data: join(root, "data") })
+    expect(await restored.run(KeyValue.get("colour"))).toEqual(Option.some("blue"))
   })
 
   it("lists members that have no replicas", async () => {
@@ -163,13 +176,13 @@ describe("a node with durable actors and other services", () => {
     expect(a.log).toContain(`durable actors: remove the member {"node":"nobody"}, by admin: nothing to do`)
   })
 
-  it("names what a backup does not hold, and those services begin empty after a restore", async () => {
+  it("names what a backup of only actors does not hold, and those services begin empty after a restore", async () => {
     const [a, root] = [await startReady(app), folder()]
     await a.run(Effect.zipRight(deposit, KeyValue.put("colour", "blue")))
     const [file, data] = [join(root, "file"), join(root, "data")]
     const warning = /no data of these services: key-value, locks, total\. .*begin empty.*fencing tokens/
     const warnings = () => a.log.filter((line) => warning.test(line))
-    expect((await a.synod("backup", file)).stdout).toMatch(warning)
+    expect((await a.synod("backup", file, "--actors-only")).stdout).toMatch(warning)
     expect(warnings()).toHaveLength(1)
     await a.run(ActorArchive.backupFile(file))
     expect(warnings()).toHaveLength(2)

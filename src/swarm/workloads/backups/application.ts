@@ -10,12 +10,16 @@ import type * as ClusterNode from "../../../cluster/ClusterNode.js"
 import { Decoder } from "../../../cluster/internal/backup/format.js"
 import { restoreIntoFolder } from "../../../cluster/internal/backup/intoFolder.js"
 import { choosePlan } from "../../../cluster/internal/choosePlan.js"
+import { NodeParts } from "../../../cluster/internal/foundation.js"
+import * as NodeId from "../../../core/NodeId.js"
 import * as ActorNode from "../../../durable/ActorNode.js"
 import * as DurableActor from "../../../durable/DurableActor.js"
 import { chooseSchema, ownNode, storeOn } from "../../../durable/internal/actor-node/store.js"
 import { importInto } from "../../../durable/internal/stores/archive/import.js"
 import * as DiskKeyValue from "../../../services/DiskKeyValue.js"
 import * as DistributedLock from "../../../services/DistributedLock.js"
+import * as Changes from "../../../services/internal/replica/members/changes.js"
+import type { Listing } from "../../../services/internal/replica/members/machines.js"
 import * as KeyValue from "../../../services/KeyValue.js"
 import * as ReplicatedStateMachine from "../../../services/ReplicatedStateMachine.js"
 import * as TransactionalStore from "../../../services/TransactionalStore.js"
@@ -132,4 +136,10 @@ export const restore = (
       )
       yield* Effect.scoped(Effect.flatMap(store, (actors) => importInto(actors, file, false)))
     }
+  })
+
+export const addMember = (node: string) =>
+  Effect.flatMap(Effect.serviceOption(NodeParts), (parts) => {
+    const { machines = [] }: Partial<Listing> = Option.getOrThrow(parts).consensus ?? {}
+    return Effect.forEach(machines, ([, replica]) => Changes.add(replica, NodeId.make(node), true, {}))
   })

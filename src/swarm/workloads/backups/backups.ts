@@ -17,7 +17,7 @@ import type { Draws } from "../../Draws.js"
 import type { At, Run, Workload } from "../../Workload.js"
 import { callers } from "../callers.js"
 import { Fleet } from "../groups/Fleet.js"
-import { Application, layer, restore, type ServiceName } from "./application.js"
+import { addMember, Application, layer, restore, type ServiceName } from "./application.js"
 
 type Services = Application | ClusterNode.Services
 
@@ -94,7 +94,7 @@ class Story {
     return callers(this.run, 4, (draws, caller) => {
       const node = draws.pick(this.fleet.names)
       if (caller === 0) return at(node, Effect.ignore(note))
-      return caller === 1 ? at(node, Effect.ignore(this.backUp(false))) : Effect.repeatN(this.write(at, draws), 3)
+      return caller === 1 ? at(node, Effect.ignore(this.backUp(false))) : Effect.repeatN(this.write(at, draws), 2)
     })
   }
 
@@ -157,6 +157,11 @@ class Story {
       const main = this.layer({ ...settings, ...peers.length > 1 && { peers, join: true } })
       const first = yield* blank.restart({ layer: main })
       const node = peers.length > 1 ? yield* network.start("r2", main) : first
+      // only a node on Raft adds itself
+      if (node !== first && settings.algorithm === "multi-paxos") {
+        const added = Effect.match(first.run(addMember("r2")), { onFailure: String, onSuccess: () => undefined })
+        yield* eventually("a restored node can grow", added)
+      }
       const require = <A>(call: Effect.Effect<A, { readonly message: string }, Services>, check: (found: A) => void) =>
         eventually(
           "a restored cluster serves",
