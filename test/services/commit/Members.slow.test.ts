@@ -1,6 +1,6 @@
 /** Replicated commit on a `ClusterNode` depends on no disk, no name and no list of members. */
 import { describe, expect } from "@effect/vitest"
-import { Deferred, Effect, Fiber, Layer } from "effect"
+import { Deferred, Effect, Fiber, Layer, Stream } from "effect"
 import { ClusterNode, TransactionalStore, TwoPhaseCommit } from "synod/cluster"
 import * as NodeId from "synod/core/NodeId"
 import * as LogConsensus from "synod/services/LogConsensus"
@@ -30,6 +30,15 @@ describe("replicated commit among members", () => {
         expect([yield* a.run(book(name)), yield* added.run(book("a"))]).toEqual(["Committed", "Committed"])
       }
       expect(yield* a.run(counts)).toEqual([9, 9])
+    })
+  )
+
+  it.sim(
+    "does not hold up the start of a node that waits for its admission",
+    sim,
+    Effect.gen(function*() {
+      const d = yield* (yield* Nodes.make()).start("d", on(books(), { peers: [...nodes, "d"], join: true }))
+      expect(yield* soon(d.run(ClusterNode.name))).toBe("d")
     })
   )
 
@@ -86,6 +95,12 @@ const withoutDisks = Effect.map(Nodes.make(), (cluster) => {
     const self = Layer.succeed(ClusterNode.ClusterNode, {
       name,
       hasDisk: false,
+      backups: {
+        stream: () => Stream.empty,
+        include: () => Effect.void,
+        omit: () => Effect.void,
+        unlessPaused: (write) => write
+      },
       lostAfter: 2_500,
       members: Effect.succeed([name]),
       health: Effect.succeed({ isLive: true, isReady: true, problems: [] }),

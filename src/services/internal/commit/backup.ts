@@ -12,6 +12,7 @@ import { fold, type Operation, type Store } from "../../../protocols/two-phase-c
 import type { Participant, SharedParticipant, TxId } from "../../AtomicCommit.js"
 import { BackupFailed, type BackupRegistry, type BackupRule, type Capture } from "../cluster-node/backup.js"
 import { ClusterNode, type ClusterNodeService } from "../cluster-node/types.js"
+import { unshared } from "./clusterWide.js"
 import { ownStoreOf } from "./ownStore.js"
 import { operationsCodec } from "./storeCodec.js"
 
@@ -39,7 +40,7 @@ export const joinBackups = (
     const backups = Option.getOrUndefined(yield* Effect.serviceOption(ClusterNode))?.backups
     if (backups === undefined) return (write) => write
     for (const one of participants) {
-      const participant = "participant" in one ? one.participant : one
+      const participant = unshared(one)
       if (ownStoreOf(participant) === undefined) {
         yield* backups.omit(`the participant ${JSON.stringify(participant.id)}`)
       }

@@ -26,17 +26,23 @@ interface Place {
   readonly nodes: ReadonlyArray<NodeId>
 }
 
+/**
+ * Tells it without creating the journal. An empty one would look like the data of a service that does not run, and so
+ * prevent the removal of members.
+ */
+export const mayHave = (journal: Journal, { node }: Place): Effect.Effect<boolean, StartError, Storage> =>
+  Effect.gen(function*() {
+    const storage = yield* Storage
+    if (storage.journals === undefined) return true
+    return (yield* storage.journals(node, [journal])).length < (yield* storage.journals(node, [])).length
+  })
+
 /** Returns those of the transactions that a journal has promised. */
 const promisedIn = (journal: Journal, place: Place, transactions: ReadonlyArray<TxId>) =>
   Effect.scoped(Effect.gen(function*() {
-    if (transactions.length === 0) return []
+    if (transactions.length === 0 || !(yield* mayHave(journal, place))) return []
     const { cluster, node } = place
-    const storage = yield* Storage
-    // an empty journal would look like the data of a service that does not run, and prevent the removal of members
-    if (storage.journals !== undefined) {
-      if ((yield* storage.journals(node, [journal])).length === (yield* storage.journals(node, [])).length) return []
-    }
-    const { recovered } = yield* storage.open({ node, cluster: `${cluster}/${journal}`, journal })
+    const { recovered } = yield* (yield* Storage).open({ node, cluster: `${cluster}/${journal}`, journal })
     if (journal === "two-phase-commit") {
       const codecs = {
         message: ofTwoPhase.messageCodec,

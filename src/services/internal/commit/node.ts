@@ -30,7 +30,7 @@ import { Listeners } from "../replica/listeners.js"
 import type { Work } from "./codec.js"
 import { durableCodec, messageCodec, recordCodec } from "./codec.js"
 import { type Comparison, launch, makeSuccession, makeSuccessionOnLog } from "./disk.js"
-import { refuseFormerPromises } from "./formerLayer.js"
+import { mayHave, refuseFormerPromises } from "./formerLayer.js"
 import { labelled } from "./labels.js"
 import { Opening } from "./opening.js"
 import type { Host, Suspect } from "./participants.js"
@@ -212,7 +212,7 @@ export const start = (
       (transaction, vote, refusal) => ({ _tag: "Vote", transaction, vote, refusal })
     )
     const participants = new Participants(settings.participants, host, fork)
-    yield* participants.recover(settings.node)
+    yield* participants.recover(settings.node, mayForget && !(yield* mayHave("paxos-commit", settings)))
     yield* refuseFormerPromises("two-phase-commit", settings, participants.undecided())
     // only the log can say what became of these, unless the journal has their promises
     const inherited = new Set(mayForget ? participants.inherit() : [])

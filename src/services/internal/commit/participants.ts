@@ -93,6 +93,9 @@ const [lookMillis, quietLooks, looksPerWarning] = [10_000, 3, 30]
 /** An interrupted `prepare` is watched for an hour, among this many for each participant. */
 const [lateLooks, maxInterrupted] = [360, 4_096]
 
+/** How long a start waits for a store that it may skip. */
+const skipMillis = 500
+
 /** How long a stopping node waits for its transactions. */
 const drainMillis = 2_000
 
@@ -194,9 +197,10 @@ export class Participants {
 
   /**
    * Finds the branches that the stores have prepared before this process started. It runs before the node starts, and
-   * waits for each store that may still answer.
+   * waits for each store that may still answer. With `maySkipStores` it waits only briefly for a `TransactionalStore`,
+   * because a node that joins cannot read a replicated one before it is admitted.
    */
-  recover(node: NodeId): Effect.Effect<void, RecoveryFailed> {
+  recover(node: NodeId, maySkipStores = false): Effect.Effect<void, RecoveryFailed> {
     return Effect.forEach(this.all, (participant) => {
       const { id } = participant
       let failures = 0
@@ -226,14 +230,18 @@ export class Participants {
           Effect.tapError(onFailure),
           Effect.retry({ schedule: patience, while: (error) => !(error instanceof RecoveryFailed) }),
           Effect.catchTag("Transient", Effect.die),
+          (listed) =>
+            maySkipStores && ownStoreOf(participant) !== undefined
+              ? Effect.asVoid(Effect.timeoutOption(Effect.interruptible(listed), skipMillis))
+              : listed,
           Effect.tap(() => setProblem("start", undefined))
         )
     }, { discard: true })
   }
 
   /**
-   * Returns the branches that `recover` has found, and makes their decisions go to every participant. A former process
-   * that still runs may have prepared more of them meanwhile.
+   * Returns the branches that `recover` has found, and makes their decisions go to every participant. A store may have been
+   * skipped, and a former process that still runs may have prepared more.
    */
   inherit(): ReadonlyArray<TxId> {
     for (const branch of this.branches.values()) branch.participants = [...this.known.keys()]
