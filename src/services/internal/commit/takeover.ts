@@ -17,7 +17,7 @@ export const lookMillis = 1_000
 /** A branch is left to its host for this many looks. */
 const patience = 3
 
-/** Each question to a lost coordinator waits for its timeout, so many are asked at once. */
+/** Each question to a lost coordinator waits for its timeout, so the questions are concurrent. */
 const concurrency = 256
 
 /** Counts in how many successive looks each item was seen. */
