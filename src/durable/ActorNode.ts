@@ -11,6 +11,7 @@ import * as Option from "effect/Option"
 import { choosePlan } from "../cluster/internal/choosePlan.js"
 import { NodeParts, refusal, serveOperators } from "../cluster/internal/foundation.js"
 import { admitActorStore } from "../cluster/internal/newActorStore.js"
+import { explainRefusal } from "../cluster/internal/refusals.js"
 import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
@@ -106,7 +107,7 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
       const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))
       const actors = Context.get(services, DurableActors.DurableActors)
       // the nodes of a test share its process, and it sees their refusal in `ready` and `health`
-      if (test === undefined) yield* endOnRefusal(actors)
+      if (test === undefined) yield* endOnRefusal(actors, explainRefusal(node.plan, declaration.name))
       test?.onKill?.(actors.end("the node was killed"))
       return services
     })

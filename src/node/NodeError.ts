@@ -43,7 +43,15 @@ export class RecoveryFailed extends Data.TaggedError("RecoveryFailed")<{
  * @since 0.2.0
  * @category errors
  */
-export class NodeHalted extends Data.TaggedError("NodeHalted")<{ readonly detail: string }> {
+export class NodeHalted extends Data.TaggedError("NodeHalted")<{
+  readonly detail: string
+  /**
+   * Set if a new process would stop too, as long as it has the same data or the same release.
+   *
+   * @internal
+   */
+  readonly blames?: "data" | "release" | undefined
+}> {
   override get message(): string {
     return this.detail
   }

@@ -39,6 +39,7 @@ import type { DiskCheck } from "./internal/identity/DiskCheck.js"
 import { Crash, Deliver, Durable, open, Question, Shared, Tick } from "./internal/Incarnation.js"
 import { Lifetimes } from "./internal/Lifetimes.js"
 import type { NodeOptions } from "./internal/NodeOptions.js"
+import { CurrentProblems } from "./internal/Problems.js"
 import { NodeHalted, RecoveryFailed, RequestLost, RequestRefused } from "./NodeError.js"
 
 /** @since 0.1.0 */
@@ -151,7 +152,7 @@ export const make = <P extends Vocabulary>(
   Effect.gen(function*() {
     const system = yield* ActorSystem
     const seed = options.seed ?? (yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
-    const shared = new Shared(options)
+    const shared = new Shared(options, yield* CurrentProblems)
     const lifetimes = new Lifetimes(
       `${options.channel ?? options.protocol.name} on node ${options.node}`,
       yield* Storage

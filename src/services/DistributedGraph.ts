@@ -34,7 +34,7 @@ import * as Layer from "effect/Layer"
 import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
 import type { Storage } from "../storage/Storage.js"
-import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
+import { type NodeLayer, rebuiltOnNode } from "./internal/cluster-node/onNode.js"
 import { make } from "./internal/graph/node.js"
 import type { DistributedGraphService, Options } from "./internal/graph/types.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
@@ -54,7 +54,7 @@ export class DistributedGraph
 
 /**
  * Provides this node's part of the graph. Throws a `RangeError` immediately if `nodes` does not contain `node`, or
- * contains a node twice. On a `ClusterNode`, leave out both.
+ * contains a node twice. On a `ClusterNode`, leave out both: the graph is then divided among the present members.
  *
  * @example
  * ```ts
@@ -68,14 +68,23 @@ export class DistributedGraph
  * @since 0.1.0
  * @category layers
  */
-export const layer: NodeLayer<Options, DistributedGraph, StartError, Network | Storage> = onNode(
-  ({ name = "graph" }) => ({
-    name: `graph ${JSON.stringify(name)}`,
-    members: "fixed",
-    needsDisk: true
-  }),
-  (options: Options) => Layer.scoped(DistributedGraph, make(options))
-)
+export const layer: NodeLayer<Options, DistributedGraph, StartError, Network | Storage> = rebuiltOnNode({
+  tag: DistributedGraph,
+  nameOf: ({ name = "graph" }) => `graph ${JSON.stringify(name)}`,
+  explicit: (options: Options) => Layer.scoped(DistributedGraph, make(options)),
+  defaultsOf: ({ patience }, lostAfter) => ({ patience: patience ?? Math.max(60_000, 2 * lostAfter) }),
+  facade: (use, { graph: { names } }): DistributedGraphService => ({
+    names,
+    breadthFirstSearch: (...all) => use((graph) => graph.breadthFirstSearch(...all)),
+    shortestPaths: (...all) => use((graph) => graph.shortestPaths(...all)),
+    components: (options) => use((graph) => graph.components(options)),
+    pageRank: (options) => use((graph) => graph.pageRank(options)),
+    communities: (options) => use((graph) => graph.communities(options)),
+    clustering: (options) => use((graph) => graph.clustering(options)),
+    run: (...all) => use((graph) => graph.run(...all)),
+    crash: (defect) => use((graph) => graph.crash(defect))
+  })
+})
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

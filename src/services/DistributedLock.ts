@@ -36,6 +36,7 @@ import * as Layer from "effect/Layer"
 import { configured } from "../network/internal/config.js"
 import { Network } from "../network/Network.js"
 import type { Command, Owner, Result, State } from "../protocols/lock/index.js"
+import { currentLostAfter, scaled } from "./internal/cluster-node/lostAfter.js"
 import { local, replicated } from "./internal/lock/client.js"
 import { definition } from "./internal/lock/machine.js"
 import { make } from "./internal/lock/service.js"
@@ -71,7 +72,7 @@ export type {
 export interface Options {
   /**
    * How long a crashed or partitioned node keeps its locks. It should be longer than an election. Defaults to 2
-   * seconds.
+   * seconds, and on a `ClusterNode` to 0.8 times its `lostAfter`.
    */
   readonly lease?: Duration.DurationInput | undefined
   /** The name of the lock machine and its channels. Defaults to "locks". */
@@ -105,7 +106,7 @@ export class DistributedLock extends Context.Tag("synod/DistributedLock")<Distri
         const name = options.name ?? "locks"
         const consensus = yield* Consensus
         const replica: Replica<State, Command, Result> = yield* consensus.replicate(machine(name, definition))
-        const lease = Duration.toMillis(options.lease ?? 2_000)
+        const lease = Duration.toMillis(options.lease ?? scaled(2_000, yield* currentLostAfter))
         return yield* make(yield* replicated(replica, yield* Network, `${name}/leases`, lease))
       })
     )

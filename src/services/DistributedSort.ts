@@ -53,7 +53,8 @@ import { ascending, type Plain } from "../protocols/sort/Splitters.js"
 import type { Algorithm, Words } from "../protocols/sort/Words.js"
 import * as Storage from "../storage/Storage.js"
 import type { DatasetError, Datasets } from "./Datasets.js"
-import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
+import { stretched } from "./internal/cluster-node/lostAfter.js"
+import { type NodeLayer, rebuiltOnNode } from "./internal/cluster-node/onNode.js"
 import { codecs, Details } from "./internal/sort/codec.js"
 import * as Tasks from "./internal/sort/tasks.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
@@ -183,9 +184,10 @@ export class DistributedSort extends Context.Tag("synod/DistributedSort")<Distri
    * Starts the node, and provides its sort. Throws a `RangeError` immediately if `nodes` does not contain `node`, or
    * contains a node twice. On a `ClusterNode`, leave out both.
    */
-  static readonly layer: NodeLayer<Options, DistributedSort, StartError, Network> = onNode(
-    () => ({ name: "sort", members: "agreed", needsDisk: false }),
-    (options: Options) => {
+  static readonly layer: NodeLayer<Options, DistributedSort, StartError, Network> = rebuiltOnNode({
+    tag: DistributedSort,
+    nameOf: () => "sort",
+    explicit: (options: Options) => {
       const nodes = options.nodes.map(NodeId.make)
       const node = NodeId.make(options.node)
       if (!nodes.includes(node)) throw new RangeError(`sort: node ${JSON.stringify(node)} is not among nodes`)
@@ -193,8 +195,13 @@ export class DistributedSort extends Context.Tag("synod/DistributedSort")<Distri
       return Layer.scoped(DistributedSort, make(node, nodes, options)).pipe(
         Layer.provide([ActorSystem.layerLocal({ node }), Storage.layerMemory])
       )
+    },
+    defaultsOf: ({ interval }, lostAfter) => ({ interval: interval ?? stretched(500, lostAfter) }),
+    facade: (use, { datasets, folder = os.tmpdir() }): DistributedSortService => {
+      const run = (job: Job) => use((sort) => sort.run(job))
+      return { run, stream: (kind, input) => streamed(datasets, folder, run, kind, input) }
     }
-  )
+  })
 }
 
 /**

@@ -37,6 +37,7 @@ import type { Network } from "../network/Network.js"
 import * as Heartbeat from "../protocols/failure-detector/Heartbeat.js"
 import * as Patience from "../protocols/failure-detector/Patience.js"
 import * as Swim from "../protocols/failure-detector/Swim.js"
+import { scaled } from "./internal/cluster-node/lostAfter.js"
 import { type NodeLayer, onNode } from "./internal/cluster-node/onNode.js"
 import { heartbeatCodecs, swimCodecs } from "./internal/detector/codec.js"
 import { decide, detect, followMembers } from "./internal/detector/node.js"
@@ -73,7 +74,12 @@ const onCluster = <O extends Options, A>(
   onNode(
     () => ({ name: "failure detector", members: "changing", needsDisk: false }),
     explicit,
-    (services, node) => followMembers(Context.get(services, FailureDetector), node)
+    (services, node) => followMembers(Context.get(services, FailureDetector), node),
+    // the other times follow the interval, and one that is given could contradict a longer interval
+    (options, lostAfter) =>
+      ["interval", "timeout", "most", "pause"].some((name) => Reflect.get(options, name) !== undefined)
+        ? {}
+        : { interval: scaled(1_000, lostAfter) }
   )
 
 /**

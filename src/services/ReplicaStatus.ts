@@ -144,6 +144,12 @@ export interface Status {
    * @internal
    */
   readonly isDiskFull?: true | undefined
+  /**
+   * Set if the node has stopped, and would stop again with the same data or the same release.
+   *
+   * @internal
+   */
+  readonly haltedBy?: "data" | "release" | undefined
   /** The version of the machine that is in force at this node. Absent while the node restarts. */
   readonly version?: number | undefined
   /** The latest version that this node knows, if it is not in force yet. */

@@ -58,6 +58,8 @@ describe("the options of a node", () => {
 
   it.each<[Record<string, string>, string]>([
     [{ SYNOD_ALGORITHM: "paxos" }, "takes raft, multi-paxos or pbft"],
+    [{ SYNOD_LOST_AFTER: "60" }, "with its unit, such as 10s"],
+    [{ SYNOD_LOST_AFTER: "5ms" }, "at least 20 ms"],
     [{ SYNOD_ALGORITHM: "pbft" }, "set SYNOD_PBFT_KEY_FILE and SYNOD_PBFT_PUBLIC_KEYS"],
     [{ SYNOD_PBFT_KEY_FILE: "a.key", SYNOD_PBFT_PUBLIC_KEYS: "keys" }, "SYNOD_ALGORITHM is not pbft"],
     [{ SYNOD_ALGORITHM: "pbft", SYNOD_JOIN: "true", SYNOD_ID: "a", SYNOD_PEERS: "a=127.0.0.1:1" }, "never change"],

@@ -151,7 +151,11 @@ function* expectBarred(hosts, next) {
   for (const host of hosts) {
     yield* host.run(outcomeOf(old.pay))
     expect(yield* host.run(outcomeOf(DurableActors.ready))).toBe("IncompatibleActor")
-    expect(yield* host.run(DurableActors.health)).toMatchObject({ isLive: false, problems: [/was silent/].map(like) })
+    expect(yield* host.run(DurableActors.health)).toMatchObject({
+      isLive: true,
+      isReady: false,
+      problems: [/was silent/].map(like)
+    })
     yield* host.stop
   }
   expect(yield* next.run(Effect.all([required.total, deadLetters]))).toEqual([whole, []])

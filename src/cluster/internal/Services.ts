@@ -14,6 +14,7 @@ import { announcingStop } from "../../services/internal/replica/status/stopNotic
 import type { Status } from "../../services/ReplicatedStateMachine.js"
 import type { Handlers } from "./admin/app.js"
 import type { Replicas } from "./members.js"
+import { including } from "./replicaHealth.js"
 
 /** What is known of a service before it has started. */
 export interface Declaration {
@@ -117,10 +118,11 @@ const whileVoting = (service: Service): Health => {
     : health
 }
 
-const including = (health: Health, problems: ReadonlyArray<string>): Health => ({
-  ...health,
-  problems: [...new Set([...health.problems, ...problems])]
-})
+/** Whether the replica of a service has stopped or diverged, so that no election and no deploy will make it ready. */
+const needsOperator = ({ status }: Service): boolean => {
+  const found = status && Effect.runSync(status)
+  return found?.role === "stopped" || found?.divergence !== undefined
+}
 
 export class Services {
   private readonly entries = new Set<Entry>()
@@ -128,13 +130,19 @@ export class Services {
   private isSettled = false
   private wasReady = false
   private sources: Sources = { findings: undefined, hasActors: () => false }
+  /** The lasting conditions that belong to no service. */
+  readonly problems = new ProblemTable()
   /** Why no replicated service serves, if a peer has other data. `guardAgainstRivals` sets it. */
   rivalry: () => string | undefined = () => undefined
   /** Why the state machines refuse a server of PostgreSQL. Durable actors then refuse it too. */
   serverProblem: ((server: Timeline) => string | undefined) | undefined = undefined
 
   /** `patienceMillis` is more than the start of a replicated service takes in a cluster where all members run it. */
-  constructor(private readonly now: () => number, private readonly patienceMillis = Infinity) {
+  constructor(
+    private readonly now: () => number,
+    private readonly patienceMillis = Infinity,
+    private readonly explain: (service: string) => <E>(error: E) => E = () => (error) => error
+  ) {
     this.createdAt = now()
   }
 
@@ -173,7 +181,9 @@ export class Services {
       const detach = Effect.sync(() => void this.entries.delete(entry))
       yield* Effect.acquireRelease(Effect.sync(() => this.entries.add(entry)), () => detach)
       const started = yield* Effect.onError(
-        announcingStop(Effect.provideService(start, CurrentProblems, problems)),
+        announcingStop(
+          Effect.provideService(Effect.mapError(start, this.explain(declaration.name)), CurrentProblems, problems)
+        ),
         () => detach
       )
       const reporting = yield* reportingOf(started)
@@ -188,7 +198,7 @@ export class Services {
     this.isSettled = true
   }
 
-  /** The node is ready if all its services are, and live unless one of them has ended for good. */
+  /** The node is ready if all its services are, and live unless one of them needs a restart. */
   health(): Health {
     const entries = [...this.entries]
     const times = [this.createdAt, ...entries.map(({ startedAt = Infinity }) => startedAt)]
@@ -202,7 +212,7 @@ export class Services {
       problems.filter((text) => text !== rivalry).map((text) =>
         all.length === 1 ? text : `${entries[i]!.service.name}: ${text}`
       )
-    ).concat(rivalry ?? [], this.findings.problems(), delay ?? [])
+    ).concat(rivalry ?? [], this.findings.problems(), this.problems.all, delay ?? [])
     const isReady = this.isSettled && rivalry === undefined && delay === undefined &&
       all.every(({ isReady }) => isReady)
     this.wasReady ||= isReady
@@ -219,7 +229,7 @@ export class Services {
   private shareOf(entry: Entry): Health {
     const health = whileVoting(entry.service)
     entry.isNeeded ||= health.isReady
-    if (health.isReady || !health.isLive) return health
+    if (health.isReady || !health.isLive || needsOperator(entry.service)) return health
     const excuse = this.awaitedDeploy(entry)
     return excuse === undefined
       ? { ...health, isReady: !entry.isNeeded }

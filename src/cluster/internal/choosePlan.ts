@@ -38,7 +38,7 @@ export const choosePlan = <E>(
     if (plan instanceof InvalidSettings) return yield* plan
     const place = simulated !== undefined ? "the test's memory" : hasOwnStorage ? "the option storage" : undefined
     yield* Effect.logInfo(`synod: ${sentenceOf(plan, (folder) => place ?? resolve(folder))}`)
-    return plan
+    return place === undefined ? plan : { ...plan, hasNoFolder: true }
   })
 
 const realPlan = <E>(
@@ -77,7 +77,7 @@ const realPlan = <E>(
     }
     yield* refuse(choice.problems)
     for (const warning of [...reading.warnings, ...choice.warnings]) yield* Effect.logWarning(`synod: ${warning}`)
-    return { ...plan, forbiddenBy }
+    return { ...plan, forbiddenBy, ...plan.id === place.freshName && { hasFreshName: true } }
   })
 
 const inFolder = (choice: StoreChoice, plan: Plan, store: Exclude<Plan["store"], Database>): Plan => {

@@ -5,6 +5,7 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import { ActorSystem } from "../../actor/ActorSystem.js"
 import { Network } from "../../network/Network.js"
+import { stretched } from "../../services/internal/cluster-node/lostAfter.js"
 import type { Listing } from "../../services/internal/replica/members/machines.js"
 import * as Raft from "../../services/Raft.js"
 import type { ReplicaOptions } from "../../services/ReplicaOptions.js"
@@ -21,6 +22,12 @@ export type Algorithm = (
 ) => Layer.Layer<Consensus, InvalidSettings, Network | Storage>
 
 export type ReplicaLimits = Omit<ReplicaOptions, "cluster" | "node" | "nodes">
+
+/** The deadline of a call must outlast a failover. */
+export const limitsFor = (limits: ReplicaLimits, lostAfter: number): ReplicaLimits => ({
+  ...limits,
+  timeout: limits.timeout ?? stretched(5_000, lostAfter)
+})
 
 export const raft: Algorithm = ({ joins, ...options }, { lostAfter }) => {
   const electionTimeout = Math.ceil(lostAfter / 5)
@@ -46,7 +53,13 @@ export const consensusOf = (
     const { network, plan, storage } = node
     const joins = isJoining(plan)
     const nodes = listedIn(plan).filter((other) => !joins || other !== plan.id)
-    const layer = algorithm({ ...limits, cluster: plan.cluster, node: plan.id, nodes, joins }, node)
+    const layer = algorithm({
+      ...limitsFor(limits, node.lostAfter),
+      cluster: plan.cluster,
+      node: plan.id,
+      nodes,
+      joins
+    }, node)
     const base = Context.add(Context.make(Network, network), Storage, storage)
     const consensus = yield* built(Consensus, Layer.provide(layer, Layer.succeedContext(base)))
     return onOwnServices(consensus)

@@ -16,6 +16,8 @@ import type { Operated } from "./admin/handlers.js"
 import { tolerateFullLog } from "./fullLog.js"
 import { inOneFolder } from "./oneFolder.js"
 import type { Database, Plan } from "./plan.js"
+import { explainConflict, explainRefusal } from "./refusals.js"
+import { register } from "./secondNode.js"
 import { Services } from "./Services.js"
 import { InvalidSettings } from "./settings.js"
 import { simulatedNode } from "./simulated.js"
@@ -47,9 +49,10 @@ export const built = <I, S, E, R>(tag: Context.Tag<I, S>, layer: Layer.Layer<I, 
 
 /** The network that a plan describes: that of the test, TCP, or one in memory for a node without peers. */
 export const networkOf = (
-  { cluster, id, lostAfter = usualLostAfter, store, tcp }: Plan
+  plan: Plan
 ): Effect.Effect<Network.NetworkService, InvalidSettings | Network.NetworkListenError, Scope.Scope> =>
   Effect.gen(function*() {
+    const { cluster, id, lostAfter = usualLostAfter, store, tcp } = plan
     const simulated = yield* simulatedNode
     if (simulated !== undefined) return simulated.network
     if (tcp === undefined) return yield* built(Network.Network, Network.layerMemory())
@@ -77,7 +80,7 @@ export const networkOf = (
           ? { silenceTimeoutMillis: Math.ceil(0.6 * lostAfter), handshakeTimeoutMillis: Math.ceil(2 * lostAfter) }
           : undefined
       })
-    )
+    ).pipe(Effect.mapError(explainConflict(plan)))
   })
 
 /** A node on PostgreSQL may be replaced at any time, so a journal in its file system would lose its promises. */
@@ -114,6 +117,7 @@ export const foundationOf = (
 ): Effect.Effect<Foundation, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { lostAfter = usualLostAfter, store } = plan
+    yield* register(plan)
     const storage = (yield* simulatedNode)?.storage ??
       (store._tag === "Postgres" ? noStorage : yield* Effect.zipRight(tolerateFullLog, folderStorage(store)))
     return {
@@ -121,7 +125,11 @@ export const foundationOf = (
       lostAfter,
       network,
       storage,
-      services: new Services(yield* Durations.makeStopwatch, 1.5 * lostAfter)
+      services: new Services(
+        yield* Durations.makeStopwatch,
+        1.5 * lostAfter,
+        (service) => explainRefusal(plan, service)
+      )
     }
   })
 
@@ -137,5 +145,5 @@ export const serveOperators = (
     if (http === undefined) return
     const { serve } = yield* Effect.promise(() => import("./admin/serve.js"))
     const operated = { node: id, network: node.network, services: node.services, members }
-    yield* Effect.mapError(serve(operated, http), ({ message }) => refusal(message))
+    yield* Effect.mapError(serve(operated, http), ({ message }) => explainConflict(node.plan)(refusal(message)))
   })

@@ -1,45 +1,82 @@
 /** Starts the services that talk to the other members directly: commit, mutual exclusion, detectors, sort and graphs. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
 import * as NodeId from "../../core/NodeId.js"
 import { Network, type NetworkService } from "../../network/Network.js"
 import { HaltListener } from "../../node/internal/HaltListener.js"
-import type { ClusterNodeService, Health, Needs } from "../../services/internal/cluster-node/types.js"
+import type { ClusterNodeService, Health, Needs, Placement } from "../../services/internal/cluster-node/types.js"
 import * as NodeDeclaration from "../../services/internal/replica/members/nodeDeclaration.js"
-import { haltOf } from "../../services/internal/replica/status/obstacle.js"
+import { type Halt, haltStatusOf } from "../../services/internal/replica/status/obstacle.js"
 import { type Foundation, refusal } from "./foundation.js"
 import { configuredMembers, type Membership } from "./membership.js"
+import { rebuilding } from "./rebuilding.js"
+
+/** The starts of one service, and its health. */
+class Hosted {
+  halt: Halt | undefined
+  private absences: () => ReadonlyArray<string> = () => []
+
+  constructor(private readonly node: Foundation, private readonly name: string, private readonly mustAgree: boolean) {}
+
+  start<A, E, R>(list: ReadonlyArray<NodeId.NodeId>, start: (placement: Placement) => Effect.Effect<A, E, R>) {
+    return Effect.gen(this, function*() {
+      const { network, plan } = this.node
+      const agreed = this.mustAgree ? yield* among(this.node, this.name, list) : undefined
+      if (agreed !== undefined) this.absences = agreed.problems
+      // a node that is joining is not yet among the members that it knows
+      return yield* start({ node: plan.id, nodes: [...new Set([...list, plan.id])], cluster: plan.cluster }).pipe(
+        Effect.provideService(Network, agreed?.network ?? network),
+        Effect.provideService(HaltListener, (reason) => {
+          this.halt ??= haltStatusOf(reason)
+          if (this.halt !== undefined) agreed?.withdraw()
+        })
+      )
+    })
+  }
+
+  health(problems: ReadonlyArray<string> = []): Health {
+    const { halt } = this
+    return halt?.problem === undefined
+      ? { isReady: true, isLive: true, problems: [...problems, ...this.absences()] }
+      : { isReady: false, isLive: halt.haltedBy !== undefined, problems: [halt.problem] }
+  }
+}
+
+const admit = ({ plan }: Foundation, needs: Needs) => {
+  const lack = plan.store._tag === "Postgres" ? lackOnPostgres(needs) : undefined
+  return lack === undefined ? Effect.void : Effect.fail(refusal(lack))
+}
 
 export const hostOn = (node: Foundation, membership: Membership): ClusterNodeService["host"] => (needs, start) =>
   Effect.gen(function*() {
-    const { network, plan, services } = node
-    const lack = plan.store._tag === "Postgres" ? lackOnPostgres(needs) : undefined
-    if (lack !== undefined) return yield* refusal(lack)
+    yield* admit(node, needs)
     const hasList = needs.members !== "changing"
-    const list = hasList ? configuredMembers(plan) : membership.present
-    let halt: string | undefined
-    const mustAgree = needs.members === "agreed" || needs.members === "fixed"
-    const agreed = mustAgree ? yield* among(node, needs.name, list) : undefined
-    const health = (): Health => ({
-      isReady: halt === undefined,
-      isLive: halt === undefined,
-      problems: halt !== undefined
-        ? [halt]
-        : [...hasList ? differences(needs, list, membership.present) : [], ...agreed?.problems() ?? []]
-    })
-    return yield* services.attach(
+    const list = hasList ? configuredMembers(node.plan) : membership.present
+    const hosted = new Hosted(node, needs.name, needs.members === "fixed")
+    const health = () => hosted.health(hasList ? differences(needs, list, membership.present) : [])
+    return yield* node.services.attach(
       { name: needs.name, data: needs.needsDisk ? "own disk" : "none", members: { kind: needs.members, list } },
-      // a node that is joining is not yet among the members that it knows
-      start({ node: plan.id, nodes: [...new Set([...list, plan.id])], cluster: plan.cluster }).pipe(
-        Effect.provideService(Network, agreed?.network ?? network),
-        Effect.provideService(HaltListener, (reason) => {
-          halt ??= haltOf(reason)
-          if (halt !== undefined) agreed?.withdraw()
-        })
-      ),
+      hosted.start(list, start),
       () => Effect.succeed({ health })
     )
   })
+
+export const hostRebuildingOn =
+  (node: Foundation, membership: Membership): ClusterNodeService["hostRebuilding"] => (name, start) =>
+    Effect.gen(function*() {
+      yield* admit(node, { name, members: "listed", needsDisk: false })
+      const hosted = new Hosted(node, name, true)
+      const onFailure = (cause: Cause.Cause<unknown>) => {
+        hosted.halt ??= { problem: `it could not start with the new members: ${String(Cause.squash(cause))}` }
+        return Effect.logError(`synod: ${name} could not start with the new members`, cause)
+      }
+      return yield* node.services.attach(
+        { name, data: "none" },
+        rebuilding(NodeId.make(node.plan.id), membership, (list) => hosted.start(list, start), onFailure),
+        () => Effect.succeed({ health: () => hosted.health() })
+      )
+    })
 
 const lackOnPostgres = ({ members, name, needsDisk }: Needs): string | undefined => {
   const needed = [needsDisk ? "a lasting disk" : [], members === "changing" ? [] : "a fixed list of members"].flat()

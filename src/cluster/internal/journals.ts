@@ -7,6 +7,7 @@ import type { OpenError } from "../../storage/StorageError.js"
 import { listedIn } from "./consensus.js"
 import { refusal } from "./foundation.js"
 import type { Plan } from "./plan.js"
+import { explainRefusal } from "./refusals.js"
 import type { InvalidSettings } from "./settings.js"
 
 export interface Journals {
@@ -60,7 +61,7 @@ export const track = (plan: Plan, storage: StorageService): Effect.Effect<Journa
       mayHavePastData: yield* mayHaveJournal(plan, storage, pastDataJournal),
       idle
     }
-  })
+  }).pipe(Effect.mapError(explainRefusal(plan)))
 
 /** Marks the folder of a node with peers, and refuses a start without peers in a marked folder. */
 export const mark = (

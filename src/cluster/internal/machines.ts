@@ -12,6 +12,7 @@ import * as Durations from "../../time/Durations.js"
 import { isJoining } from "./consensus.js"
 import { explain, mismatch } from "./folder.js"
 import type { Foundation } from "./foundation.js"
+import { withReplica } from "./replicaHealth.js"
 import type { Reporting } from "./Services.js"
 
 type Watched = Pick<Replica<unknown, never, unknown>, "status">
@@ -59,13 +60,17 @@ const watch = (node: Foundation, name: string, replica: Watched): Effect.Effect<
     const now = yield* Durations.makeStopwatch
     let servedAt = -Infinity
     const health = (): Health => {
-      const { problem, role, snapshotProblem, term } = Effect.runSync(replica.status)
+      const status = Effect.runSync(replica.status)
+      const { haltedBy, problem, role, term } = status
       if (problem === undefined) servedAt = now()
-      const isLive = role !== "stopped"
-      const isReady = isLive && now() - servedAt <= patience * node.lostAfter
-      if (problem === undefined) return { isReady, isLive, problems: snapshotProblem ? [snapshotProblem] : [] }
-      const hasNothingToJoin = isLive && term === 0 && isJoining(node.plan) && !knowsCluster(node, name)
-      return { isReady, isLive, problems: [hasNothingToJoin ? `${problem}. ${ofFirstMachine}` : problem] }
+      const isRunning = role !== "stopped"
+      // a node on PostgreSQL keeps no data, so a restart replaces them
+      const isLive = isRunning || haltedBy === "release" || (haltedBy === "data" && node.plan.store._tag !== "Postgres")
+      const isReady = isRunning && now() - servedAt <= patience * node.lostAfter
+      if (problem === undefined) return withReplica({ isReady, isLive, problems: [] }, status)
+      const hasNothingToJoin = isRunning && term === 0 && isJoining(node.plan) && !knowsCluster(node, name)
+      const problems = [hasNothingToJoin ? `${problem}. ${ofFirstMachine}` : problem]
+      return withReplica({ isReady, isLive, problems }, status)
     }
     const look = Effect.sync(health)
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(look, node.lostAfter / 5))))

@@ -13,6 +13,7 @@ import * as Codec from "../../network/Codec.js"
 import { FaultInjection } from "../../network/FaultInjection.js"
 import { beforeJoining } from "../../network/internal/tcp/Admission.js"
 import { Network, type NetworkListenError } from "../../network/Network.js"
+import { CurrentProblems } from "../../node/internal/Problems.js"
 import { ClusterNode } from "../../services/internal/cluster-node/types.js"
 import type { Listing } from "../../services/internal/replica/members/machines.js"
 import { Consensus } from "../../services/ReplicatedStateMachine.js"
@@ -22,13 +23,14 @@ import { choosePlan } from "./choosePlan.js"
 import { consensusOf, type ReplicaLimits } from "./consensus.js"
 import { discover } from "./discovery.js"
 import { built, type Foundation, foundationOf, networkOf, NodeParts, refusal, serveOperators } from "./foundation.js"
-import { hostOn } from "./hosting.js"
+import { hostOn, hostRebuildingOn } from "./hosting.js"
 import { takeInventory } from "./inventory.js"
 import { type Journals, mark, track } from "./journals.js"
 import { reporting } from "./machines.js"
 import type { Administration, Replicas } from "./members.js"
 import { Membership } from "./membership.js"
 import type { Plan } from "./plan.js"
+import { explainConflict, explainRefusal } from "./refusals.js"
 import { guardAgainstRivals } from "./rivals.js"
 import type { InvalidSettings, Settings } from "./settings.js"
 import { coordinate } from "./siblings.js"
@@ -85,7 +87,7 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
       plan,
       options.storage === undefined ? foundation.storage : yield* ownStorage(plan, options.storage)
     )
-    yield* mark(plan, journals)
+    yield* Effect.mapError(mark(plan, journals), explainRefusal(plan))
     const node = { ...foundation, storage: journals.storage }
     const membership = new Membership(plan)
     const { consensus, findings, isShared, removal } = yield* replication(node, membership, journals, options.replicas)
@@ -108,6 +110,7 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
       health: Effect.sync(() => node.services.health()),
       lostAfter: node.lostAfter,
       host: hostOn(node, membership),
+      hostRebuilding: hostRebuildingOn(node, membership),
       followMembers: membership.follow
     }).pipe(
       Context.add(NodeParts, { ...node, consensus: isShared ? undefined : consensus }),
@@ -132,7 +135,10 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
       const coordinated = yield* coordinate(node, bare, membership, journals, inventory)
       return { ...coordinated, findings: inventory.findings, isShared: false }
     }
-    const open = Effect.flatMap(onPostgres, ({ sharedLogOf }) => sharedLogOf(plan, store, limits))
+    const open = Effect.flatMap(onPostgres, ({ sharedLogOf }) => sharedLogOf(plan, store, limits)).pipe(
+      Effect.provideService(CurrentProblems, node.services.problems),
+      Effect.mapError(explainConflict(plan))
+    )
     const shared = yield* beforeJoining(node.network, open)
     const consensus: Listing = shared.consensus
     const { refresh } = yield* discover(node, consensus, membership, shared.guard.admitted)

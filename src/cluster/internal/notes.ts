@@ -8,6 +8,7 @@ import * as Fibers from "../../edition/Fibers.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { explain } from "./folder.js"
 import { type Foundation, refusal } from "./foundation.js"
+import { explainRefusal } from "./refusals.js"
 import type { InvalidSettings } from "./settings.js"
 
 const open = ({ plan, storage }: Foundation, journal: string) =>
@@ -28,7 +29,7 @@ export const load = <A, I>(
     if (checkpoint === undefined) return undefined
     const text = new TextDecoder().decode(checkpoint)
     return yield* Effect.mapError(Schema.decodeUnknown(Schema.parseJson(schema))(text), () => refusal(ifUnreadable))
-  }).pipe(Effect.scoped)
+  }).pipe(Effect.scoped, Effect.mapError(explainRefusal(node.plan)))
 
 export interface Writer {
   /** Stores the present value in the background, unless the folder has it. */

@@ -37,6 +37,10 @@ export interface Plan {
   readonly lacksActors?: boolean | undefined
   /** True if the files or the tables of a store of durable actors existed at the start. That store may be unused. */
   readonly foundActors?: boolean | undefined
+  /** True if a test or the option `storage` has replaced the folder. */
+  readonly hasNoFolder?: boolean | undefined
+  /** True for a node on PostgreSQL without the setting `id`. */
+  readonly hasFreshName?: boolean | undefined
   /** Raft, if it is absent. */
   readonly algorithm?: Settings["algorithm"]
   /** The keys of PBFT. A simulated node has none. */

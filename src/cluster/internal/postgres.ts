@@ -7,6 +7,7 @@ import * as NodeId from "../../core/NodeId.js"
 import { reading, type Row, text } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
 import { identifier } from "../../postgres/sql.js"
+import { stretched, usualLostAfter } from "../../services/internal/cluster-node/lostAfter.js"
 import { failure } from "../../services/internal/shared-log/postgres/errors.js"
 import { logsOf } from "../../services/internal/shared-log/postgres/service.js"
 import { LogGuard } from "../../services/internal/timelines/LogGuard.js"
@@ -16,7 +17,7 @@ import { SharedLog } from "../../services/SharedLog.js"
 import type { LogError } from "../../services/SharedLogError.js"
 import type { ChooseSchema } from "./choosePlan.js"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "./clusterName.js"
-import { onOwnServices, type ReplicaLimits } from "./consensus.js"
+import { limitsFor, onOwnServices, type ReplicaLimits } from "./consensus.js"
 import { built, refusal } from "./foundation.js"
 import { type Database, defaultSchema, type Plan } from "./plan.js"
 import type { InvalidSettings } from "./settings.js"
@@ -25,9 +26,15 @@ import * as StoreSchema from "./storeSchema.js"
 export const chooseSchema: ChooseSchema<LogError> = (choice, plan, database) =>
   Effect.mapError(StoreSchema.chooseSchema(choice, plan, database), failure)
 
+/** After a crash, a node waits 15 seconds for the lease on its name to end. So no lease may be that long. */
+const timesFor = (lostAfter: number) => ({
+  lease: Math.min(12_000, stretched(3_000, lostAfter)),
+  timeout: stretched(5_000, lostAfter)
+})
+
 /** The machines of the application serve only after the guard has started. */
 export const sharedLogOf = (
-  { cluster, id }: Plan,
+  { cluster, id, lostAfter = usualLostAfter }: Plan,
   { schema = defaultSchema, url }: Database,
   limits: ReplicaLimits = {}
 ): Effect.Effect<
@@ -38,11 +45,16 @@ export const sharedLogOf = (
   Effect.gen(function*() {
     const client = yield* Layer.build(Layer.mapError(layerClient({ url }), failure))
     yield* Effect.provide(checkActorStore(schema, cluster), client)
-    const { server, service } = yield* Effect.provide(logsOf({ schema }), client)
+    const { server, service } = yield* Effect.provide(logsOf({ schema, ...timesFor(lostAfter) }), client)
     const guard = new LogGuard(NodeId.make(id), server)
     // A schema has one set of logs, which records the name of its cluster. If that name chose the logs instead, a node
     // with a misspelt name would begin with an empty state.
-    const layer = LogConsensus.layer({ ...limits, node: id, cluster: "synod", application: cluster }).pipe(
+    const layer = LogConsensus.layer({
+      ...limitsFor(limits, lostAfter),
+      node: id,
+      cluster: "synod",
+      application: cluster
+    }).pipe(
       Layer.provide(Layer.succeed(SharedLog, guard.guarding(service)))
     )
     const consensus = onOwnServices(

@@ -133,12 +133,10 @@ export const guardAgainstRivals = (
           )
           : Effect.logError(`synod: ${plan.id}: ${problem}`)
       }
-      if (failure !== undefined && failure !== before.failure) {
-        yield* Effect.logWarning(
-          `synod: ${plan.id} cannot record in its folder which peers belong to another cluster of the same name, ` +
-            `and keeps trying: ${failure}`
-        )
-      }
+      const unrecorded = failure && `${plan.id} cannot record in its folder which peers belong to another cluster of ` +
+          `the same name, and keeps trying: ${failure}`
+      services.problems.set("rivals", unrecorded)
+      if (failure !== undefined && failure !== before.failure) yield* Effect.logWarning(`synod: ${unrecorded}`)
     })
     yield* round
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(round, lostAfter / looksUntilLost))))

@@ -150,14 +150,20 @@ const admission = (
   Effect.gen(function*() {
     let round = 0
     /** For each stranger that asks now, the rounds of its first and its last request. */
-    const asking = new Map<NodeId.NodeId, { first: number; last: number; refusal?: string; isLogged?: true }>()
+    const asking = new Map<
+      NodeId.NodeId,
+      { first: number; last: number; refusal?: string | undefined; isLogged?: true }
+    >()
     yield* repeatedly(Effect.gen(function*() {
       round++
       for (const [other, request] of asking) {
-        if (round - request.last > 10) asking.delete(other)
-        if (request.refusal === undefined || request.isLogged) continue
+        const isOver = round - request.last > 10
+        const problem = request.refusal && `${other} asks to join the cluster, and is refused: ${request.refusal}`
+        services.problems.set(`join ${other}`, isOver ? undefined : problem)
+        if (isOver) asking.delete(other)
+        if (problem === undefined || request.isLogged) continue
         request.isLogged = true
-        yield* Effect.logWarning(`synod: ${other} asks to join the cluster, and is refused: ${request.refusal}`)
+        yield* Effect.logWarning(`synod: ${problem}`)
       }
     }))
     return (other, machine) => {
@@ -165,7 +171,11 @@ const admission = (
       const siblings = begun.filter(({ name }) => name !== machine)
       const isIn = ({ status }: Begun) => status.members.some(({ node }) => node === other)
       const isFixedOut = services.fixed.some(({ members }) => members?.list.includes(other) === false)
-      if (!isFixedOut && (begun.some(isIn) || (siblings.length === 0 && !mayHaveIdleJournal(other)))) return true
+      if (!isFixedOut && (begun.some(isIn) || (siblings.length === 0 && !mayHaveIdleJournal(other)))) {
+        services.problems.set(`join ${other}`, undefined)
+        asking.delete(other)
+        return true
+      }
       const request = asking.get(other) ?? { first: round, last: round }
       asking.set(other, Object.assign(request, { last: round }))
       // a removed node has the data of the older machines, but is as blank in a new one as any node that joins
@@ -176,7 +186,7 @@ const admission = (
         : mayHaveIdleJournal(other)
         ? "its folder may have data of services that do not run yet. If that lasts, start it with an empty folder"
         : undefined
-      if (refusal !== undefined) request.refusal = refusal
+      request.refusal = refusal
       // it may still be opening the machines whose data would show that
       return refusal === undefined && round - request.first >= 2
     }

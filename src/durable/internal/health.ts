@@ -1,24 +1,31 @@
 /** Whether a node can serve calls now. */
+import * as Effect from "effect/Effect"
+import { withReplica } from "../../cluster/internal/replicaHealth.js"
 import { isImporter, obstacleOf } from "../../protocols/durable-actors/Imports.js"
 import type { Health } from "../../services/internal/cluster-node/types.js"
 import type { Node } from "./node.js"
 import type { Environment } from "./partition/Environment.js"
-import { replicaProblemOf } from "./stores/replicas.js"
+import { replicaProblemOf, replicasOf } from "./stores/replicas.js"
 
 export type { Health }
 
 /** A failover makes all nodes wait. They stay ready for this multiple of `lostAfter`, so that they do not all lose traffic. */
 const patience = 1.5
 
-export const healthOf = ({ caller, env }: Node): Health => {
+const ended = (problem: string, isLive: boolean): Health => ({ isReady: false, isLive, problems: [problem] })
+
+export const healthOf = ({ caller, env, refusal }: Node): Health => {
   const replica = replicaProblemOf(env.store)
-  const end = caller.problem ?? (replica?.isFinal === true ? replica : undefined)
-  if (end !== undefined) return { isReady: false, isLive: false, problems: [end.detail] }
+  // no restart mends a release that is refused
+  if (caller.problem !== undefined) return ended(caller.problem.detail, refusal.isKnown())
+  if (replica?.end !== undefined) return ended(replica.detail, replica.end === "operator")
   const obstacles = [...obstaclesOf(env)]
   const full = env.capacity.isTight ? "the store is full, and refuses steps that make it grow" : undefined
   const others = [env.driver.progress.hasView ? env.driver.peers.problem : undefined, full, replica?.detail]
   const problems = [...new Set([...obstacles, ...others])].filter((problem) => problem !== undefined)
-  return { isReady: obstacles.length === 0, isLive: true, problems }
+  const health = { isReady: obstacles.length === 0, isLive: true, problems }
+  const status = replicasOf(env.store)?.status
+  return status === undefined ? health : withReplica(health, Effect.runSync(status))
 }
 
 function* obstaclesOf(

@@ -74,6 +74,7 @@ export interface Node {
   readonly report: () => HostReport
   /** @internal */
   readonly refusal: {
+    readonly isKnown: () => boolean
     /** Completes only if the release is refused. */
     readonly error: Effect.Effect<IncompatibleActor>
     /** Whether a fiber has got this error from `ready`, and has not failed. */
@@ -134,6 +135,7 @@ class Parts implements Node, Listener {
     let witnesses: ReadonlyArray<AnyFiber> = []
     const survivors = () => witnesses.filter((fiber) => Fibers.poll(fiber)?._tag !== "Failure")
     this.refusal = {
+      isKnown: () => this.refusedWith !== undefined,
       error: Effect.map(this.refused.await, () => this.refusedWith!),
       isCaught: () => survivors().length > 0
     }

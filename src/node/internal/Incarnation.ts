@@ -32,6 +32,7 @@ import { withDiskMessages } from "./identity/formats.js"
 import { openIdentity } from "./identity/open.js"
 import type { NodeOptions } from "./NodeOptions.js"
 import { frameBeside, Pieces } from "./Pieces.js"
+import type { Problems } from "./Problems.js"
 import { recover, recovering } from "./Recovery.js"
 
 /** A message from the network. */
@@ -92,7 +93,7 @@ export class Shared<P extends Vocabulary> {
   /** The number of messages from the network in the mailbox. */
   backlog = 0
 
-  constructor(readonly options: NodeOptions<P>) {}
+  constructor(readonly options: NodeOptions<P>, readonly problems: Problems) {}
 
   answer(question: Question<P>, reply: P["reply"] | undefined): void {
     if (this.questions.delete(question.number)) guarded(() => question.onReply(reply))
@@ -462,6 +463,7 @@ export class Incarnation<P extends Vocabulary> {
       onSuccess: () =>
         Effect.sync(() => {
           this.checkpoints++
+          this.shared.problems.set("checkpoint", undefined)
           this.isCheckpointing = false
           // frames that were being written count as replaced, although they stay; they are less than a batch
           this.bytes -= replaced
@@ -484,6 +486,7 @@ export class Incarnation<P extends Vocabulary> {
       case "StorageTooLarge":
         this.isCheckpointing = false
         this.plan.failed(this.bytes)
+        this.shared.problems.set("checkpoint", `its journal grows, because ${error.message}`)
         return Effect.logWarning(
           `node ${this.shared.options.node} could not write a checkpoint, and tries again later: ${error.message}`
         )

@@ -9,9 +9,11 @@ export interface Problems {
   readonly set: (key: string, text: string | undefined) => void
 }
 
+export const unread: Problems = { set: () => {} }
+
 /** A node provides it to each service that it starts. Elsewhere, nobody reads the problems. */
 export class CurrentProblems extends Context.Reference<CurrentProblems>()("synod/internal/CurrentProblems", {
-  defaultValue: (): Problems => ({ set: () => {} })
+  defaultValue: (): Problems => unread
 }) {}
 
 /** Further problems of the same service are only in the log. */

@@ -14,7 +14,10 @@ import type { Node } from "../node.js"
 /** The time in which a program can take the error from `DurableActors.ready`, or close the layer. */
 const graceMillis = 1_000
 
-export const endOnRefusal = (node: Node): Effect.Effect<void, never, Scope.Scope> =>
+export const endOnRefusal = (
+  node: Node,
+  explain: (error: IncompatibleActor) => IncompatibleActor
+): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function*() {
     const builder = Fibers.current()!
     let cause: IncompatibleActor | undefined
@@ -33,6 +36,6 @@ export const endOnRefusal = (node: Node): Effect.Effect<void, never, Scope.Scope
         throw error
       })
     }
-    const refused = Effect.tap(node.refusal.error, () => Durations.sleep(graceMillis))
+    const refused = Effect.tap(Effect.map(node.refusal.error, explain), () => Durations.sleep(graceMillis))
     yield* Effect.forkScoped(Effect.interruptible(Effect.map(refused, end)))
   })

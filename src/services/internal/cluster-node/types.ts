@@ -26,7 +26,7 @@ export class InvalidSettings extends Data.TaggedError("InvalidSettings")<{ reado
 export interface Health {
   /** Whether the node should get traffic. */
   readonly isReady: boolean
-  /** False if the node has ended for good, so that only a new process can help. */
+  /** False if the node has ended, and a restart may mend that. A state that no restart mends is only not ready. */
   readonly isLive: boolean
   /** What is wrong, for a person. A node that is ready can have problems too. */
   readonly problems: ReadonlyArray<string>
@@ -41,10 +41,10 @@ export interface Needs {
    *
    * - `changing`: it follows the members while it runs.
    * - `listed`: it reads the list at its start. Nodes may have different lists.
-   * - `agreed`: it reads the list at its start, and gives wrong results among nodes with different lists.
-   * - `fixed`: as `agreed`, and its data record the list, so the members can never change.
+   * - `fixed`: it gives wrong results among nodes with different lists, and its data record the list. So the members
+   *   can never change.
    */
-  readonly members: "changing" | "listed" | "agreed" | "fixed"
+  readonly members: "changing" | "listed" | "fixed"
   /** True if the service keeps promises on the disk of its node, which must therefore outlast the process. */
   readonly needsDisk: boolean
 }
@@ -55,6 +55,9 @@ export interface Placement {
   readonly nodes: ReadonlyArray<string>
   readonly cluster: string
 }
+
+/** Calls the present instance of a service. The call begins again if that instance is replaced meanwhile. */
+export type Use<S> = <A, E>(call: (service: S) => Effect.Effect<A, E>) => Effect.Effect<A, E>
 
 /**
  * This process as a member of a cluster.
@@ -89,6 +92,16 @@ export interface ClusterNodeService {
     needs: Needs,
     start: (placement: Placement) => Effect.Effect<A, E, R>
   ) => Effect.Effect<A, E | InvalidSettings, R | Scope.Scope>
+  /**
+   * `host` for a service that needs one list of members at all nodes, and can compute all its data again. It is started
+   * again after each change of the members.
+   *
+   * @internal
+   */
+  readonly hostRebuilding: <S, E, R>(
+    name: string,
+    start: (placement: Placement) => Effect.Effect<S, E, R>
+  ) => Effect.Effect<Use<S>, E | InvalidSettings, R | Scope.Scope>
   /**
    * Runs `onChange` with the present members, and again after each change, until the Scope closes.
    *

@@ -68,7 +68,10 @@ export interface Options {
   readonly node: string
   /** The nodes that are watched from the start, including this one. */
   readonly nodes: ReadonlyArray<string>
-  /** The time between two heartbeats, or between two probes of SWIM. Defaults to 1 second. */
+  /**
+   * The time between two heartbeats, or between two probes of SWIM. Defaults to 1 second. On a `ClusterNode`, a
+   * detector whose options set no time takes 0.4 times the node's `lostAfter`.
+   */
   readonly interval?: Duration.DurationInput | undefined
   /** The seed of random choices. Defaults to a seed from Effect's Random. */
   readonly seed?: number | undefined

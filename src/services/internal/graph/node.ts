@@ -11,6 +11,7 @@ import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as NodeId from "../../../core/NodeId.js"
 import { Network } from "../../../network/Network.js"
+import { CurrentProblems, type Problems } from "../../../node/internal/Problems.js"
 import * as ProtocolNode from "../../../node/ProtocolNode.js"
 import { type AnyComputation, type Column, joined } from "../../../protocols/graph/Computation.js"
 import { indexOf } from "../../../protocols/graph/Graph.js"
@@ -18,11 +19,12 @@ import { part, startsOf } from "../../../protocols/graph/Partition.js"
 import { protocol } from "../../../protocols/graph/Supersteps.js"
 import { computationOf, type Parameters } from "../../../protocols/graph/Tasks.js"
 import type { Event, Reply, Task, Words } from "../../../protocols/graph/Words.js"
-import type { Storage } from "../../../storage/Storage.js"
+import { Storage } from "../../../storage/Storage.js"
 import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
 import * as BulkNetwork from "../bulk/network.js"
 import { codecs } from "./codec.js"
+import { Input } from "./input.js"
 import {
   type DistributedGraphService,
   type JobError,
@@ -45,19 +47,14 @@ export const make = (
   if (index === -1) throw new RangeError(`graph: node ${JSON.stringify(node)} is not among nodes`)
   if (new Set(nodes).size < nodes.length) throw new RangeError("graph: a node is listed twice")
   const partition = part(graph, startsOf(graph, nodes.length), index)
-  const computations = new WeakMap<Task, AnyComputation>()
-  const compute = (task: Task): AnyComputation | undefined => {
-    const known = computations.get(task) ?? computationOf(partition, task, programs)
-    if (known !== undefined) computations.set(task, known)
-    return known
-  }
+  const input = new Input(graph, nodes)
 
   return Effect.gen(function*() {
     const watchers = new Map<number, (event: Event) => void>()
     const actors = yield* Layer.build(ActorSystem.layerLocal({ node }))
     const hosted = yield* ProtocolNode.make<Words>({
       protocol: protocol({
-        compute,
+        compute: computing(input, (task) => computationOf(partition, task, programs), yield* CurrentProblems),
         every: checkpointEvery,
         patience: Duration.toMillis(resendInterval),
         isInPlace: true,
@@ -67,10 +64,11 @@ export const make = (
       nodes,
       cluster: JSON.stringify([name, graph.vertices, graph.edges, ...nodes]),
       channel: `graph/${name}`,
-      codecs,
+      codecs: { ...codecs, onRecovered: input.usable },
       onEvent: (event) => event.request !== undefined && watchers.get(event.request)?.(event)
     }).pipe(
       Effect.provideService(Network, BulkNetwork.make(yield* Network)),
+      Effect.provideService(Storage, input.storage(yield* Storage)),
       Effect.provide(actors)
     )
     // drawn, so that no other lifetime of this node gives the same numbers
@@ -91,7 +89,7 @@ export const make = (
           const before = rounds
           return Effect.flatMap(Durations.sleep(silence), () => rounds > before ? watch : cancel)
         })
-        return hosted.request({ _tag: "Run", number, task }).pipe(
+        return hosted.request({ _tag: "Run", number, task: input.stamped(task) }).pipe(
           Effect.raceFirst(Effect.zipRight(watch, Effect.never)),
           Effect.onInterrupt(() => cancel),
           Effect.ensuring(Effect.sync(() => watchers.delete(number))),
@@ -128,6 +126,23 @@ export const make = (
       crash: hosted.crash
     }
   })
+}
+
+const ofOtherInput =
+  "this node took no part in the last job, because its caller has another graph. Give all nodes the same one"
+
+/** The protocol asks at each step, so a task keeps its computation. */
+const computing = (input: Input, create: (task: Task) => AnyComputation | undefined, problems: Problems) => {
+  const computations = new WeakMap<Task, AnyComputation>()
+  return (task: Task): AnyComputation | undefined => {
+    const known = computations.get(task)
+    if (known !== undefined) return known
+    const accepted = input.accepted(task)
+    problems.set("input", accepted === undefined ? ofOtherInput : undefined)
+    const created = accepted && create(accepted)
+    if (created !== undefined) computations.set(task, created)
+    return created
+  }
 }
 
 const resultOf = (reply: Reply, millis: number): Effect.Effect<ReadonlyMap<string, Column>, NodesSilent> => {

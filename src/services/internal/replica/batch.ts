@@ -145,6 +145,7 @@ export const executable = <A>(machine: string, what: string, read: () => A): A =
   } catch (error) {
     if (!(error instanceof CodecError)) throw error
     throw new NodeHalted({
+      blames: "release",
       detail: `machine ${machine}: ${what} cannot be read under the Schemas of this node: ` +
         `${error.reason.replace(/\.$/, "")}; ${waysForward(error)}`
     })

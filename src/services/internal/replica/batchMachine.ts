@@ -122,6 +122,7 @@ const textOf = (error: unknown): string => {
 export const known = <S, C, R>({ name, version: highest = 1 }: Machine<S, C, R>, version: number): number => {
   if (version <= highest) return version
   throw new NodeHalted({
+    blames: "release",
     detail: `version ${version} of the machine ${JSON.stringify(name)} is in force, and this node knows version ` +
       `${highest}; start it with a release that has version ${version}`
   })

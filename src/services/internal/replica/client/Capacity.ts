@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import { Network, type NetworkService } from "../../../../network/Network.js"
+import { CurrentProblems, type Problems, unread } from "../../../../node/internal/Problems.js"
 import { Storage } from "../../../../storage/Storage.js"
 import type { Sizes } from "../../../ReplicaStatus.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
@@ -20,13 +21,16 @@ const warningPart = 0.8
 
 const isNear = (bytes: number, limit: Limit): boolean => bytes >= warningPart * limit.bytes
 
+const usageOf = (what: string, bytes: number, { bytes: limit, option }: Limit): string =>
+  `${what} has ${bytes} bytes, which is ${Math.floor(100 * bytes / limit)} % of the limit of ${limit} (${option})`
+
 export class Capacity {
   readonly size: StateSize
   /** About the values of the machine. */
   readonly warnings = new Warnings()
   private readonly warned = new Set<string>()
 
-  constructor(readonly limits: Limits) {
+  constructor(readonly limits: Limits, private readonly problems: Problems = unread) {
     this.size = new StateSize(limits.state)
   }
 
@@ -67,25 +71,28 @@ export class Capacity {
   /** Calls `warn` once for each limit that is nearly reached, and for each warning about a value. */
   see(largestCommandBytes: number, warn: (text: string) => void, onDoubt: () => void): void {
     const { limits, size } = this
-    this.warnings.drain(warn)
+    this.warnings.drain((text) => {
+      this.problems.set(text, text) // only another release ends it
+      warn(text)
+    })
     if (isNear(largestCommandBytes, limits.command)) this.warn("a command", largestCommandBytes, limits.command, warn)
-    if (size.isDoubtful) onDoubt()
-    else if (isNear(size.bytes, limits.state)) this.warn("the state", size.bytes, limits.state, warn)
+    if (size.isDoubtful) return onDoubt()
+    const isTight = isNear(size.bytes, limits.state)
+    if (isTight) this.warn("the state", size.bytes, limits.state, warn)
+    this.problems.set("size", isTight ? usageOf("the state", size.bytes, limits.state) : undefined)
   }
 
-  private warn(what: string, bytes: number, { bytes: limit, option }: Limit, warn: (text: string) => void): void {
+  private warn(what: string, bytes: number, limit: Limit, warn: (text: string) => void): void {
     if (this.warned.has(what)) return
     this.warned.add(what)
-    warn(
-      `${what} has ${bytes} bytes, which is ${Math.floor(100 * bytes / limit)} % of the limit of ${limit} (${option})`
-    )
+    warn(usageOf(what, bytes, limit))
   }
 }
 
 /** The capacity of a replica with the current network and storage. */
 export const make = (wished: LimitOptions): Effect.Effect<Capacity, never, Network | Storage> =>
   Effect.gen(function*() {
-    return new Capacity(limitsOf(wished, yield* Network, yield* Storage))
+    return new Capacity(limitsOf(wished, yield* Network, yield* Storage), yield* CurrentProblems)
   })
 
 /** The current network, which warns if another replica has other limits. */

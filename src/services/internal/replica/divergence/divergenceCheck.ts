@@ -21,6 +21,7 @@ import { undeclaring } from "../../../../codec/translation/declared.js"
 import { fingerprint } from "../../../../core/Canonical.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Endpoint } from "../../../../network/Network.js"
+import { CurrentProblems, type Problems } from "../../../../node/internal/Problems.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Status, VersionChange } from "../../../ReplicaStatus.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
@@ -177,7 +178,8 @@ export class DivergenceCheck<S, C, R> {
   constructor(
     private readonly machine: Machine<S, C, R>,
     private readonly port: Port<S>,
-    private readonly captured: Queue.Queue<Captured<S>>
+    private readonly captured: Queue.Queue<Captured<S>>,
+    private readonly problems: Problems
   ) {
     this.version = machine.version ?? 1
     this.ordered = port.now()
@@ -198,11 +200,13 @@ export class DivergenceCheck<S, C, R> {
         Effect.catchAllDefect(
           this.digest(captured),
           (defect) =>
-            Effect.sync(() =>
-              this.port.alarm(
-                `its state could not be digested, so it is not compared with the other nodes: ${String(defect)}`
-              )
-            )
+            Effect.sync(() => {
+              const text = `its state could not be digested, so it is not compared with the other nodes: ${
+                String(defect)
+              }`
+              this.problems.set("digest", text)
+              this.port.alarm(text)
+            })
         ))
     )
   )
@@ -268,6 +272,7 @@ export class DivergenceCheck<S, C, R> {
   private report(report: Report): void {
     const { members, node } = this.port
     this.isDigesting = false
+    this.problems.set("digest", undefined)
     for (const member of members()) if (member.node !== node) this.send(member.node, report)
     this.received(node, report)
   }
@@ -324,7 +329,7 @@ export class DivergenceCheck<S, C, R> {
     if (judgement._tag === "Outvoted" && judgement.nodes.includes(node)) {
       this.verdict = `its state differs from that of the majority ${all}. Its data are kept as they are; move its ` +
         `journal's folder away, and the node gets the state of the others`
-      return halt(new NodeHalted({ detail: this.verdict }))
+      return halt(new NodeHalted({ blames: "data", detail: this.verdict }))
     }
     const text = judgement._tag === "Outvoted"
       ? `${judgement.nodes.join(", ")} must stop: the state there differs from that of the majority ${all}`
@@ -427,7 +432,12 @@ export const oversee = <S, C, R>(
   port: Port<S>
 ): Effect.Effect<DivergenceCheck<S, C, R>, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const divergenceCheck = new DivergenceCheck(machine, port, yield* Queue.sliding<Captured<S>>(1))
+    const divergenceCheck = new DivergenceCheck(
+      machine,
+      port,
+      yield* Queue.sliding<Captured<S>>(1),
+      yield* CurrentProblems
+    )
     yield* Effect.forkScoped(divergenceCheck.digesting)
     yield* Effect.forkScoped(divergenceCheck.looking)
     return divergenceCheck

@@ -136,7 +136,7 @@ export class Separation<P extends Vocabulary> {
   private halt(cause: string): true {
     if (this.isHalting || this.host.protocolState() === undefined) return true
     this.isHalting = true
-    const halted = new NodeHalted({ detail: `${this.settings.node} stops: ${cause}. ${advice}` })
+    const halted = new NodeHalted({ blames: "data", detail: `${this.settings.node} stops: ${cause}. ${advice}` })
     halted.stack = "" // no code is at fault
     this.host.crashNode(halted)
     return true

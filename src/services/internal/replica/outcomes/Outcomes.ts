@@ -362,7 +362,9 @@ export class Outcomes {
       (this.port.isOnSharedLog ? "" : orWithoutJournal)
     const problem = differenceAt(index, voter)
     // other Schemas can be given to this node, whereas the earlier code of a filter may be gone
-    if (!this.port.votesAlways) throw new NodeHalted({ detail: `machine ${this.port.machine}: ${problem}${advice}.` })
+    if (!this.port.votesAlways) {
+      throw new NodeHalted({ blames: "release", detail: `machine ${this.port.machine}: ${problem}${advice}.` })
+    }
     // the next start has other outcomes in its log, and so may need another token
     this.halt(index, problem, advice, this.recorded.has(index))
   }
@@ -379,7 +381,7 @@ export class Outcomes {
       ? " If no node can run that release any more, you can keep the results of this one. That can erase commands that were " +
         `acknowledged, and execute others that had failed. Copy the data, and start this node once with ${acceptance}=${token}`
       : ""
-    throw new NodeHalted({ detail: `machine ${machine}: ${problem}${advice}.${accepting}` })
+    throw new NodeHalted({ blames: "release", detail: `machine ${machine}: ${problem}${advice}.${accepting}` })
   }
 }
 
@@ -388,7 +390,10 @@ const otherMigration = ({ machine, reject }: Port, index: number, voter: string)
   const reason = `the migration at log index ${index} has given this node another state than ${voter} and the ` +
     "members that agree with it, so their code differs or is not deterministic"
   return reject?.(reason) ??
-    new NodeHalted({ detail: `machine ${machine}: ${reason}. Nothing was lost. Start this node with their release` })
+    new NodeHalted({
+      blames: "release",
+      detail: `machine ${machine}: ${reason}. Nothing was lost. Start this node with their release`
+    })
 }
 
 const orWithoutJournal = ". If a majority serves and this node starts with no release, move the folder of this " +

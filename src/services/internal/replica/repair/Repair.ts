@@ -19,6 +19,7 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Codec } from "../../../../network/Codec.js"
+import { CurrentProblems, type Problems } from "../../../../node/internal/Problems.js"
 import { NodeHalted, RecoveryFailed } from "../../../../node/NodeError.js"
 import type { NodeOptions } from "../../../../node/ProtocolNode.js"
 import type { Arrived } from "../../../../protocols/replication/Types.js"
@@ -66,6 +67,7 @@ export interface Port<S> {
   readonly disk: Disk<S> | undefined
   readonly limits: Limits
   readonly statusLog: Pick<StatusLog, "alarm" | "tell" | "warn">
+  readonly problems: Problems
   readonly now: () => number
 }
 
@@ -217,6 +219,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     this.isSetAside = false
     this.attempts = 0
     this.refusals.clear()
+    this.port.problems.set("damage", undefined)
     this.status &&= { ...this.status, isComplete: true }
     this.port.statusLog.warn("has repaired its state, and serves again")
   }
@@ -230,6 +233,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     if (!this.isPossible()) {
       if (this.warned !== damage.message) statusLog.alarm(`${damage.message}; ${alone}`)
       this.warned = damage.message
+      this.port.problems.set("damage", `${damage.message}; ${alone}`)
       // the other pages can still be read
       if (damage instanceof StateDamaged || this.lost !== undefined) this.end(this.halt(damage, damage))
       return
@@ -239,7 +243,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       const detail = `${damage.message}. The node has found damage ${this.times.length} times in ten minutes: ` +
         "replace its disk, and start it with an empty data folder"
       statusLog.alarm(detail)
-      return this.end(new NodeHalted({ detail }))
+      return this.end(new NodeHalted({ blames: "data", detail }))
     }
     this.found = { damage, state: machine.state }
     const setAside = this.status?.isComplete === false ? this.status.setAside : []
@@ -250,7 +254,10 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
 
   private halt(damage: Damage, thrown: unknown): Error {
     if (damage instanceof StorageCorrupt) return withAdvice(damage, alone)
-    return new NodeHalted({ detail: `${thrown instanceof NodeHalted ? thrown.detail : damage.message}; ${alone}` })
+    return new NodeHalted({
+      blames: "data",
+      detail: `${thrown instanceof NodeHalted ? thrown.detail : damage.message}; ${alone}`
+    })
   }
 
   private end(reason: Error): void {
@@ -419,13 +426,14 @@ export const withScrubber = <P extends Vocabulary>(
 export const make = <S, C, R, P extends Replicating<S, C, R>>(
   algorithm: Algorithm<P>,
   host: Host<P>,
-  port: Port<S>
+  given: Omit<Port<S>, "problems">
 ): Effect.Effect<Repair<S, C, R, P> | undefined, never, Scope.Scope> =>
   Effect.gen(function*() {
     if (algorithm.guard === undefined) {
-      port.disk?.onDamage(host.crash)
+      given.disk?.onDamage(host.crash)
       return undefined
     }
+    const port = { ...given, problems: yield* CurrentProblems }
     const repair = new Repair<S, C, R, P>(algorithm, algorithm.guard as Guard<S>, host, port) // it guards this machine
     host.repair = repair
     yield* Effect.forkScoped(repair.searching)

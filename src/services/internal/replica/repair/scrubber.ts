@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import { PageLost } from "../../../../core/Pages.js"
+import { CurrentProblems } from "../../../../node/internal/Problems.js"
 import type { Scrub } from "../../../../storage/internal/Salvage.js"
 import { sliceBytes } from "../../../../storage/internal/Salvage.js"
 import { StorageCorrupt } from "../../../../storage/StorageError.js"
@@ -36,6 +37,8 @@ export const scrubbing = (
   { isUnderRepair, scrubMillis = 86_400_000, warn }: Port
 ): Effect.Effect<never> =>
   Effect.gen(function*() {
+    const problems = yield* CurrentProblems
+    yield* Effect.addFinalizer(() => Effect.sync(() => problems.set("scrub", undefined)))
     for (let isWhole = false;;) {
       yield* Durations.sleep(isWhole ? scrubMillis : Math.min(scrubMillis, soonMillis))
       isWhole = true
@@ -45,13 +48,20 @@ export const scrubbing = (
           yield* Effect.catchAllDefect(slowly(scrub), (error) =>
             Effect.sync(() => {
               isWhole = false
-              if (error instanceof StorageCorrupt) onDamage?.(error)
-              else if (!(error instanceof PageLost)) warn(`could not check its data, and tries again: ${String(error)}`)
+              if (error instanceof StorageCorrupt) {
+                if (onDamage !== undefined) problems.set("scrub", error.message)
+                onDamage?.(error)
+              } else if (!(error instanceof PageLost)) {
+                const text = `could not check its data, and tries again: ${String(error)}`
+                problems.set("scrub", text)
+                warn(text)
+              }
             }))
         }
       }
+      if (isWhole) problems.set("scrub", undefined)
     }
-  })
+  }).pipe(Effect.scoped)
 
 /** A scrub holds nothing between its slices. An interruption waits for a slice, because the files close afterwards. */
 const slowly = (scrub: Scrub): Effect.Effect<void> =>

@@ -8,10 +8,10 @@ import type { Reason } from "../../../../actor/DeathWatch.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Quorum from "../../../../core/Quorum.js"
 import type { Endpoint } from "../../../../network/Network.js"
-import { joinSetting } from "../../../../node/internal/identity/policy.js"
-import { NodeHalted } from "../../../../node/NodeError.js"
+import { DiskRefused, joinSetting } from "../../../../node/internal/identity/policy.js"
+import { NodeHalted, RecoveryFailed } from "../../../../node/NodeError.js"
 import { isNoRoom } from "../../../../storage/internal/noRoom.js"
-import { StorageFailed } from "../../../../storage/StorageError.js"
+import { StorageCorrupt, StorageFailed, StorageForeign } from "../../../../storage/StorageError.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
 
 /** What a node waits for before it takes part. */
@@ -110,11 +110,17 @@ export const haltOf = (reason: Reason): string | undefined => {
 
 export const isDiskFull = (error: unknown): boolean => error instanceof StorageFailed && isNoRoom(error.code)
 
-export type Halt = Pick<Status, "isDiskFull" | "problem">
+export type Halt = Pick<Status, "haltedBy" | "isDiskFull" | "problem">
+
+const blameOf = (error: unknown): Status["haltedBy"] => {
+  if ([DiskRefused, RecoveryFailed, StorageCorrupt, StorageForeign].some((kind) => error instanceof kind)) return "data"
+  return error instanceof NodeHalted ? error.blames : undefined
+}
 
 /** Returns what the status says of such a stop. */
-export const haltStatusOf = (reason: Reason): Halt | undefined =>
-  reason._tag !== "Failed" ? undefined : {
-    problem: haltOf(reason),
-    ...[...Cause.defects(reason.cause), ...Cause.failures(reason.cause)].some(isDiskFull) && { isDiskFull: true }
-  }
+export const haltStatusOf = (reason: Reason): Halt | undefined => {
+  if (reason._tag !== "Failed") return undefined
+  const errors = [...Cause.defects(reason.cause), ...Cause.failures(reason.cause)]
+  const [haltedBy] = errors.flatMap((error) => blameOf(error) ?? [])
+  return { problem: haltOf(reason), ...haltedBy && { haltedBy }, ...errors.some(isDiskFull) && { isDiskFull: true } }
+}

@@ -119,7 +119,7 @@ export class ClassGuard {
     if (constructors === undefined || isSigned || stampAt(sequence) === forAll) return
     const problem = `the commands at log index ${index} ${unfinished}`
     const refusal = this.refusalOf(problem, constructors.classEdits, "the release that has the other Schema")
-    if (refusal !== undefined) throw new NodeHalted({ detail: `machine ${machine}: ${refusal}` })
+    if (refusal !== undefined) throw new NodeHalted({ blames: "release", detail: `machine ${machine}: ${refusal}` })
   }
 
   /** Throws `CodecError` if this release must not execute the commands that the release `previous` has left. */

@@ -47,7 +47,7 @@ export class DropGate<P extends Vocabulary> {
   }
 
   private halt(detail: string): void {
-    const halted = new NodeHalted({ detail })
+    const halted = new NodeHalted({ blames: "release", detail })
     halted.stack = "" // no code is at fault
     this.host.crashNode(halted)
   }

@@ -50,7 +50,10 @@ const raised = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, versio
 const lowered = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, version: number): Versioned<S> => {
   if (version >= before.version) return before
   if (version < minVersionOf(machine)) {
-    throw new NodeHalted({ detail: `machine ${machine.name}: ${belowMinimum(version, minVersionOf(machine))}` })
+    throw new NodeHalted({
+      blames: "release",
+      detail: `machine ${machine.name}: ${belowMinimum(version, minVersionOf(machine))}`
+    })
   }
   return {
     revision: 0,

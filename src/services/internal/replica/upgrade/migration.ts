@@ -86,7 +86,7 @@ export const migrated = <S, C, R>(
   const stages = between(machine, before.version, version)
   const [ordered, own] = [migrations.filter((until) => until > before.version), stages.map(({ until }) => until)]
   const halted = (problem: string) =>
-    new NodeHalted({ detail: `machine ${machine.name}: at log index ${index}, ${problem}` })
+    new NodeHalted({ blames: "release", detail: `machine ${machine.name}: at log index ${index}, ${problem}` })
   if (ordered.join() !== own.join()) {
     throw halted(
       `the members run ${named(ordered)}, and this node has ${named(own)}; start it with the release of the others, ` +

@@ -1,0 +1,155 @@
+/** A cluster grows, shrinks and gets a blank disk by the same steps for all its services. */
+import { describe, expect } from "@effect/vitest"
+import { Effect, Fiber, Layer, Logger, Stream } from "effect"
+import { ClusterNode, Datasets, DistributedGraph, DistributedSort, GraphProtocol, MutualExclusion } from "synod/cluster"
+import { SimulatedNode } from "synod/cluster/internal/simulated"
+import { Nodes, TestCluster } from "synod/testing"
+import { earnings } from "../../examples/scheduler/billing.js"
+import { resultsOf } from "../../examples/scheduler/customer.js"
+import { main } from "../../examples/scheduler/main.js"
+import { submit, waiting } from "../../examples/scheduler/queue.js"
+import { scaled } from "../scale.js"
+import { it } from "../simulated.js"
+import { count, isReady, on, soon, Total, total } from "./support.js"
+
+const sim = () => ({ seeds: scaled(1), timeout: 280_000 })
+
+/** Records what a node logs, and each problem that its health has for a moment. */
+const overheard = <A, E>(node: Layer.Layer<A | ClusterNode.ClusterNode, E>, said: Set<string>) => {
+  const look = Effect.map(ClusterNode.health, ({ problems }) => problems.forEach((problem) => said.add(problem)))
+  const looking = Layer.scopedDiscard(Effect.forkScoped(Effect.forever(Effect.delay(look, 100))))
+  const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => void said.add(String(message))))
+  return Layer.provide(Layer.provideMerge(looking, node), logger)
+}
+
+const ofLosses = (said: Set<string>) => [...said].filter((text) => /SYNOD_ACCEPT_DISK|accept the loss/.test(text))
+
+it.sim(
+  "the scheduler grows to five nodes, gets a blank disk and shrinks, with one release and no token",
+  sim(),
+  Effect.gen(function*() {
+    const said = new Set<string>()
+    const cluster = yield* TestCluster.make(overheard(main, said), { nodes: ["a"], links: { loss: 0.01 } })
+    const { a } = cluster.nodes
+    const documents: Array<string> = []
+    // the next change begins while the task is being done
+    const orderAt = (node: typeof a) => {
+      const id = String(documents.length)
+      documents.push(id)
+      return soon(node.run(submit({ id, customer: "ann", document: id })))
+    }
+    yield* orderAt(a)
+    const added = yield* Effect.forEach(["b", "c", "d", "e"], (name) => Effect.tap(cluster.add(name), orderAt))
+    yield* cluster.wipe(a) // it leads, so it has coordinated the transactions
+    yield* orderAt(a)
+    yield* soon(a.run(Effect.map(waiting, (tasks) => expect(tasks).toEqual([]))))
+    for (const node of [a, ...added]) yield* soon(node.run(isReady))
+    yield* orderAt(a)
+    yield* cluster.remove(a)
+    const last = added[3]!
+    yield* orderAt(last)
+    yield* soon(last.run(Effect.map(waiting, (tasks) => expect(tasks).toEqual([]))))
+    expect(yield* soon(last.run(Effect.zip(resultsOf("ann"), earnings)))).toEqual([documents, 5 * documents.length])
+    for (const node of added) yield* soon(node.run(isReady))
+    expect(ofLosses(said)).toEqual([])
+  })
+)
+
+it.sim(
+  "new members advise no loss while the only copy is at a node that starts slowly",
+  sim(),
+  Effect.gen(function*() {
+    const [said, cluster] = [new Set<string>(), yield* Nodes.make()]
+    const a = yield* cluster.start("a", on(Total.layer))
+    yield* a.run(Effect.zipRight(count(7), Effect.sleep("2 seconds")))
+    yield* a.stop
+    const grown = on(Total.layer, { peers: ["a", "b", "c"], join: true })
+    const [b] = yield* Effect.forEach(["b", "c"], (name) => cluster.start(name, overheard(grown, said)))
+    const slowly = Effect.map(SimulatedNode, (node) => {
+      const open: typeof node.storage.open = (options) =>
+        Effect.delay(node.storage.open(options), options.journal === "Total" ? 4_000 : 0)
+      return { ...node, storage: { ...node.storage, open } }
+    })
+    yield* a.restart({ layer: Layer.provide(grown, Layer.effect(SimulatedNode, slowly)) })
+    yield* Effect.delay(a.kill, "3 seconds")
+    yield* Effect.delay(a.restart(), "3 seconds")
+    expect(yield* soon(b!.run(total))).toBe(7)
+    expect(ofLosses(said)).toEqual([])
+  })
+)
+
+it.sim(
+  "a member is not added while a service with fixed members runs",
+  sim(),
+  Effect.gen(function*() {
+    const cluster = yield* TestCluster.make(on(MutualExclusion.layerRicartAgrawala()), { nodes: ["a", "b"] })
+    expect((yield* Effect.flip(cluster.add("c"))).message).toMatch(/mutual exclusion "lock" can never change/)
+  })
+)
+
+describe("a service that can compute its data again", () => {
+  const { grid, path } = GraphProtocol.Generators
+  const graphOf = (graph = path(200)) => DistributedGraph.layer({ graph, checkpointEvery: 2, patience: "20 seconds" })
+  const search = (onRound?: () => void) =>
+    Effect.map(DistributedGraph.breadthFirstSearch(0, { onRound }), ({ distances }) => [...distances])
+  const upTo = (length: number) => Array.from({ length }, (_, i) => i)
+
+  it.sim(
+    "follows the members, and repeats the job that a change interrupts",
+    sim(),
+    Effect.gen(function*() {
+      const datasets = Datasets.memory()
+      const bytes = new Uint8Array(Float64Array.from(upTo(300).toReversed()).buffer)
+      yield* Effect.zipRight(datasets.allocate("in", bytes.length), datasets.write("in", 0, bytes))
+      const workers = Effect.map(
+        DistributedSort.run({ kind: "float64", input: "in", output: "out" }),
+        ({ counts }) => counts.length
+      )
+      const app = Layer.mergeAll(Total.layer, graphOf(), DistributedSort.layer({ datasets }))
+      const cluster = yield* TestCluster.make(on(app), { nodes: ["a"], links: { loss: 0.002 } })
+      const { a } = cluster.nodes
+      expect(yield* a.run(Effect.zip(search(), workers))).toEqual([upTo(200), 1])
+      const [b, c] = [yield* cluster.add("b"), yield* cluster.add("c")]
+      yield* cluster.wipe(b)
+      yield* soon(a.run(isReady))
+      expect(yield* a.run(Effect.zip(search(), workers))).toEqual([upTo(200), 3])
+
+      let rounds = 0
+      const searching = yield* Effect.fork(a.run(search(() => rounds++)))
+      yield* soon(Effect.sync(() => rounds > 4))
+      yield* c.kill
+      const sorting = yield* Effect.fork(
+        b.run(Stream.runCollect(DistributedSort.stream("float64", Stream.make(bytes))))
+      )
+      yield* cluster.remove(c)
+      expect(yield* Fiber.join(searching)).toEqual(upTo(200))
+      expect(rounds).toBeGreaterThan(204)
+      const [sorted] = yield* Fiber.join(sorting)
+      expect([...new Float64Array(sorted!.slice().buffer)]).toEqual(upTo(300))
+      for (const node of [a, b]) yield* soon(node.run(isReady))
+    })
+  )
+
+  it.sim(
+    "takes another graph, and mixes it neither with checkpoints nor with nodes of the former one",
+    sim(),
+    Effect.gen(function*() {
+      const { nodes: { a, b } } = yield* TestCluster.make(on(graphOf(grid(2, 60))), { nodes: ["a", "b"] })
+      const before = yield* a.run(search())
+      let rounds = 0
+      yield* Effect.fork(Effect.ignore(a.run(search(() => rounds++))))
+      yield* TestCluster.eventually(Effect.sync(() => rounds > 6), { within: "1 minute", interval: 1 })
+      const turned = on(graphOf(grid(60, 2))) // it has as many vertices and edges
+      yield* a.restart({ layer: turned })
+      expect(yield* Effect.flip(a.run(search()))).toMatchObject({ _tag: "NodesSilent", nodes: ["b"] })
+      expect((yield* b.run(ClusterNode.health)).problems).toEqual([expect.stringContaining("has another graph")])
+      yield* b.restart({ layer: turned })
+      const alone = yield* TestCluster.make(turned, { nodes: ["z"] })
+      const after = yield* alone.nodes.z.run(search())
+      expect(after).not.toEqual(before)
+      expect(yield* a.run(search())).toEqual(after)
+      for (const node of [a, b]) yield* node.restart({ layer: on(graphOf(path(7))) })
+      expect(yield* b.run(search())).toEqual(upTo(7))
+    })
+  )
+})
