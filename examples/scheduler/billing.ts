@@ -28,3 +28,6 @@ export const bill = ({ customer, id }: Task) =>
 export const earnings = Effect.flatMap(Books, ({ revenue }) => revenue.get("cents")).pipe(
   Effect.map((cents) => Number(Option.getOrElse(cents, () => "0")))
 )
+
+/** The customer who was billed for a task. */
+export const invoiceOf = (id: string) => Effect.flatMap(Books, ({ invoices }) => invoices.get(id))

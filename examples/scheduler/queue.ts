@@ -1,7 +1,7 @@
 import { Effect, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod/cluster"
 
-const Task = Schema.Struct({ id: Schema.String, customer: Schema.String, document: Schema.String })
+export const Task = Schema.Struct({ id: Schema.String, customer: Schema.String, document: Schema.String })
 export type Task = typeof Task.Type
 
 export class Queue extends ReplicatedStateMachine.Tag<Queue>()("Queue", {

@@ -2,7 +2,8 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { root } from "../package/manifest.mjs"
-import { write } from "./stage.mjs"
+import { edition } from "./manifest.mjs"
+import { home, readJson, write } from "./stage.mjs"
 
 /** The names that the examples use and that Effect 4 has changed. All their other code is valid in both versions. */
 const renames = [
@@ -17,6 +18,7 @@ const renames = [
   [/Context\.Tag(\("\w+"\))(<\w+, \w+>\(\))/g, "Context.Service$2$1"],
   [/Schema\.Literal\(("\w+"(?:, "\w+")+)\)/g, "Schema.Literals([$1])"],
   [/Schedule\.intersect\((.*)\)/g, "Schedule.max([$1])"],
+  ["Schema.parseJson(", "Schema.fromJsonString("],
   ["Effect.catchAll(", "Effect.catch("],
   [/Layer\.scoped(?=\(|Discard\()/g, "Layer.effect"],
   ["Layer.unwrapEffect(", "Layer.unwrap("],
@@ -31,7 +33,20 @@ const renames = [
 /** Whether a program imports a package that exists only for Effect 3. */
 export const needsEffect3 = (text) => /from "@effect\/(cluster|experimental)\b/.test(text)
 
+/** A project gets the versions that the tests use, and loses the packages that have moved into `effect`. */
+const writeProject = (file) => {
+  const project = readJson(join(root, file))
+  const tested = readJson(join(home, "package.json")).devDependencies
+  const devDependencies = Object.fromEntries(
+    Object.entries(project.devDependencies)
+      .filter(([name]) => name in tested || !name.startsWith("@effect/"))
+      .map(([name, range]) => [name, name in tested ? `~${tested[name]}` : range])
+  )
+  write(file, `${JSON.stringify({ ...project, engines: edition.engines, devDependencies }, null, 2)}\n`)
+}
+
 export const writeExamples = () => {
+  writeProject("examples/scheduler/package.json")
   const names = readdirSync(join(root, "examples"), { recursive: true })
   for (const name of names.filter((file) => file.endsWith(".ts"))) {
     const text = readFileSync(join(root, "examples", name), "utf8")

@@ -1,0 +1,20 @@
+FROM node:22-slim AS build
+WORKDIR /build
+COPY package*.json synod.tgz ./
+RUN npm install --ignore-scripts --no-audit
+COPY . .
+RUN npm run build
+# Only the native packages stay. All others are in the bundle.
+RUN npm prune --omit=dev --ignore-scripts --no-audit
+
+FROM node:22-slim
+WORKDIR /app
+COPY --from=build /build/node_modules node_modules
+COPY --from=build /build/dist dist
+# The node keeps its data in /app/data. A new volume there gets the owner of this folder.
+RUN mkdir data
+RUN chown node data
+USER node
+ENV HOST=0.0.0.0
+# Without npm or a shell in between, the server itself receives SIGTERM.
+CMD ["node", "dist/server.mjs"]
