@@ -14,7 +14,7 @@ import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import * as Streams from "../../../../edition/Streams.js"
-import type { Listen } from "../../../../postgres/listen.js"
+import { type Listen, notification } from "../../../../postgres/listen.js"
 import type { Runner } from "../../../../postgres/runner.js"
 import { reasonOf } from "../../../../postgres/sql.js"
 import * as Durations from "../../../../time/Durations.js"
@@ -27,6 +27,9 @@ const answerMillis = 5_000
 const helloMillis = 200
 /** How long a silent client counts as present. It is longer than the time between two of its tests. */
 const presentMillis = 45_000
+/** The pause before the next connection, and its limit behind a proxy, which logs a warning for each attempt. */
+const retryMillis = 1_000
+const maxRetryMillis = 600_000
 
 interface Server {
   readonly run: Runner["run"]
@@ -44,6 +47,8 @@ export class Notifications {
   private isAsked = false
   /** Whether the log has reported that no notifications arrive. */
   private isReported = false
+  /** The connections in a row that have heard nothing from a working server, as behind a proxy that pools transactions. */
+  private deafConnections = 0
 
   constructor(
     private readonly server: Server,
@@ -60,7 +65,7 @@ export class Notifications {
 
   /** Notifies the others that the log has reached the position. */
   tell(log: string, position: number): void {
-    if (this.isAlone) return
+    if (this.isAlone || this.deafConnections > 0) return
     this.waiting.set(log, position)
     Queue.unsafeOffer(this.due, undefined)
   }
@@ -74,13 +79,12 @@ export class Notifications {
     })
   }
 
-  /** A notification may be lost, so it does not wait for the disk, on which appends wait too. */
-  private readonly notify = (payload: string) =>
-    Effect.ignore(this.server.run(
-      "SELECT pg_notify($1, $2) FROM set_config('synchronous_commit', 'off', true)",
-      this.channel,
-      `${this.client} ${payload}`
-    ))
+  /** Returns whether the server has taken the notification. */
+  private readonly notify = (payload: string): Effect.Effect<boolean> =>
+    Effect.match(this.server.run(notification, this.channel, `${this.client} ${payload}`), {
+      onFailure: () => false,
+      onSuccess: () => true
+    })
 
   readonly telling: Effect.Effect<never> = Effect.suspend(() =>
     Effect.forever(Effect.flatMap(Queue.take(this.due), () => {
@@ -100,6 +104,7 @@ export class Notifications {
     if (client === this.client) {
       this.isHeard = this.isListening = true
       this.isReported = false
+      this.deafConnections = 0
       return
     }
     this.company = this.now()
@@ -115,12 +120,16 @@ export class Notifications {
     this.isHeard = false
     return Durations.sleep(testMillis).pipe(
       Effect.zipRight(this.notify("test")),
-      Effect.zipRight(Durations.sleep(answerMillis)),
-      Effect.flatMap(() => this.isHeard ? this.testing : Effect.succeed("a test did not arrive"))
+      Effect.zipLeft(Durations.sleep(answerMillis)),
+      Effect.flatMap((isSent) => {
+        if (this.isHeard) return this.testing
+        if (isSent && !this.isListening) this.deafConnections++
+        return Effect.succeed("a test did not arrive")
+      })
     )
   })
 
-  private readonly hello: Effect.Effect<void> = Effect.suspend(() => {
+  private readonly hello: Effect.Effect<boolean> = Effect.suspend(() => {
     this.isListening = false
     return Effect.zipRight(Durations.sleep(helloMillis), this.notify("hello"))
   })
@@ -140,7 +149,7 @@ export class Notifications {
       }),
       Effect.raceFirst(Effect.zipRight(this.hello, this.testing)),
       Effect.flatMap((reason) => this.report(reason)),
-      Effect.zipRight(Durations.sleep(1_000)),
+      Effect.flatMap(() => Durations.sleep(Math.min(retryMillis * 4 ** this.deafConnections, maxRetryMillis))),
       Effect.forever
     )
   )

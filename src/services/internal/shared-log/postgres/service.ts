@@ -56,7 +56,7 @@ export const logsOf = (options: Options) => {
     const backlog = new Backlog(identifier(schema), { hasLockTimeout: false })
     const runner = new Runner(yield* sessionsOf(client, driver), timeoutMillis, backlog)
     const news = yield* Notifications.make(
-      { run: runner.run, listen: listenerOf(client, driver) },
+      { run: runner.run, listen: listenerOf(client, driver, runner) },
       `synod ${idOf(schema)}`
     )
     const database = { runner, statements: statementsOf(tables), news, leaseMillis }
