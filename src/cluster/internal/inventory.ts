@@ -63,6 +63,7 @@ export const takeInventory = (
     const pastData = yield* followPastData(node, journals, {
       declarations,
       others: () => others().flatMap(([, heard]) => NodeDeclaration.declaredIn(heard) ?? []),
+      absent: () => others().flatMap(([member, heard]) => heard._tag === "Unheard" ? [member] : []),
       isKnownElsewhere,
       recordsOwn: options.kind === "ClusterNode"
     })
@@ -84,7 +85,8 @@ export const takeInventory = (
       if (present !== declared || doubtOfFolder(plan.id, folder) !== undefined) yield* readFolder
       declared = present
       doubtfulFor = doubtOfFolder(plan.id, folder) === undefined ? 0 : doubtfulFor + 1
-      declarations.update(() => ({ ...folder, machines: running }))
+      const starting = services.all.flatMap(({ machine, status }) => status === undefined ? machine ?? [] : [])
+      declarations.update(() => ({ ...folder, machines: running, starting }))
     })
     yield* declare
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(declare, declareMillis))))

@@ -13,7 +13,6 @@ import * as Codec from "../../network/Codec.js"
 import { FaultInjection } from "../../network/FaultInjection.js"
 import { beforeJoining } from "../../network/internal/tcp/Admission.js"
 import { Network, type NetworkListenError } from "../../network/Network.js"
-import { CurrentProblems } from "../../node/internal/Problems.js"
 import { ClusterNode } from "../../services/internal/cluster-node/types.js"
 import type { Listing } from "../../services/internal/replica/members/machines.js"
 import { Consensus } from "../../services/ReplicatedStateMachine.js"
@@ -136,7 +135,6 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
       return { ...coordinated, findings: inventory.findings, isShared: false }
     }
     const open = Effect.flatMap(onPostgres, ({ sharedLogOf }) => sharedLogOf(plan, store, limits)).pipe(
-      Effect.provideService(CurrentProblems, node.services.problems),
       Effect.mapError(explainConflict(plan))
     )
     const shared = yield* beforeJoining(node.network, open)

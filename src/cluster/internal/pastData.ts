@@ -48,6 +48,8 @@ export interface Port {
   readonly declarations: NodeDeclarations
   /** What the connected members declare. */
   readonly others: () => ReadonlyArray<NodeDeclaration>
+  /** The members that are not connected. */
+  readonly absent: () => ReadonlyArray<string>
   /** Whether another member has taken part in the machine. */
   readonly isKnownElsewhere: (machine: string) => boolean
   /** A stand-alone `ActorNode` only passes the record on. Its own machine is never rolled back. */
@@ -64,6 +66,10 @@ const ofLoss = (token: string): string =>
   "data folders of a majority still exist, start those nodes on them. To accept the loss of the data, start one " +
   `member once with ${acceptance}=${token}`
 
+const ofAbsent = (members: ReadonlyArray<string>): string =>
+  `this service has had data, and waits for ${members.join(", ")} (not connected), which may have a copy. If a ` +
+  "member is gone for good, remove it, and take it out of SYNOD_PEERS"
+
 const ifUnreadable =
   `this release cannot read journal-${pastDataJournal}, which lists the services that have had data. Run the ` +
   "release that wrote it, or move it out of the data folder: the other members have the same list"
@@ -71,7 +77,7 @@ const ifUnreadable =
 export const followPastData = (
   node: Foundation,
   journals: Journals,
-  { declarations, isKnownElsewhere, others, recordsOwn }: Port
+  { absent, declarations, isKnownElsewhere, others, recordsOwn }: Port
 ): Effect.Effect<PastData, InvalidSettings | OpenError, Scope.Scope> =>
   Effect.gen(function*() {
     const stored = journals.mayHavePastData ? yield* Notes.load(node, pastDataJournal, Generations, ifUnreadable) : []
@@ -89,8 +95,9 @@ export const followPastData = (
       for (const other of others()) for (const [machine, generation] of other.generations) raise(machine, generation)
     }
     /** A member that does not run the machine yet may have it in one of its idle journals. */
-    const mayKeep = ({ folderError, idleJournals, machines }: NodeDeclaration, machine: string) =>
-      (idleJournals.length > 0 || folderError !== null) && machines.every(({ name }) => name !== machine)
+    const mayKeep = ({ folderError, idleJournals, machines, starting = [] }: NodeDeclaration, machine: string) =>
+      starting.includes(machine) ||
+      ((idleJournals.length > 0 || folderError !== null) && machines.every(({ name }) => name !== machine))
     const isLost = (machine: string) =>
       hadData(machine) && !isKnownElsewhere(machine) && !others().some((other) => mayKeep(other, machine))
     const refresh = () => {
@@ -120,7 +127,10 @@ export const followPastData = (
         // the slower ones among the first members may still need each other when the faster ones have elected a leader
         return !hadData(machine) || others().some(({ serving }) => serving.includes(machine))
       },
-      lossOf: (machine) => isLost(machine) ? ofLoss(tokenOf(machine, generationOf(machine))) : undefined,
+      lossOf: (machine) => {
+        if (!isLost(machine)) return undefined
+        return absent().length > 0 ? ofAbsent(absent()) : ofLoss(tokenOf(machine, generationOf(machine)))
+      },
       problem: () => failure() && `this node cannot store which services have had data: ${failure()}`
     }
   })

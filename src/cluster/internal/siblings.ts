@@ -182,7 +182,7 @@ const admission = (
       const refusal = isFixedOut
         ? services.obstacle()
         : siblings.some(({ name }) => hasData(other, name))
-        ? "it was removed. Add it with `synod actors add-member`, or start it with an empty folder"
+        ? "it was removed. Add it with `synod admin add`, or start it with an empty folder"
         : mayHaveIdleJournal(other)
         ? "its folder may have data of services that do not run yet. If that lasts, start it with an empty folder"
         : undefined

@@ -5,6 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fibers from "../../../edition/Fibers.js"
+import { CurrentProblems } from "../../../node/internal/Problems.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Log } from "./types.js"
 
@@ -16,7 +17,7 @@ const pauseMillis = 1_000
  * called with the term, and with 0 when the leadership ends.
  */
 export const keepCampaigning = (log: Log, node: string, leads: (term: number) => void): Effect.Effect<never> =>
-  Effect.suspend(() => {
+  Effect.flatMap(CurrentProblems, (problems) => {
     let reported: string | undefined
     const lead = Effect.scoped(Effect.flatMap(log.campaign(node), ({ lost, term }) => {
       reported = undefined
@@ -30,10 +31,11 @@ export const keepCampaigning = (log: Log, node: string, leads: (term: number) =>
       (fiber) => Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
     )
     return Effect.forever(Effect.catchAll(apart, ({ message }) => {
-      const report = message === reported
-        ? Effect.void
-        : Effect.logWarning(`${node} cannot take the lease of the log ${log.name}, and keeps trying: ${message}`)
+      const problem = `${node} cannot take the lease of the log ${log.name}, and keeps trying: ${message}`
+      const report = message === reported ? Effect.void : Effect.logWarning(problem)
+      problems.set("lease", problem)
       reported = message
-      return Effect.zipRight(report, Durations.sleep(pauseMillis))
+      // a campaign that is not refused may never end, so only the next refusal shows that the problem lasts
+      return Effect.map(Effect.zipRight(report, Durations.sleep(pauseMillis)), () => problems.set("lease", undefined))
     }))
   })

@@ -12,6 +12,7 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
+import { CurrentProblems } from "../../../node/internal/Problems.js"
 import { NodeHalted } from "../../../node/NodeError.js"
 import type { Message, Ticket } from "../../../protocols/shared-log/Types.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown, LogRefused } from "../../SharedLogError.js"
@@ -145,10 +146,13 @@ export const link = <S, C, R>(
 
     /** The last refusal of each kind of request. The status alone would hide that only snapshots are refused. */
     const refusals = new Map<Requested<Batch<C>>["_tag"], string>()
+    const problems = yield* CurrentProblems
     const report = ({ _tag }: Requested<Batch<C>>, { message }: LogRefused): void => {
       if (refusals.get(_tag) === message) return
       refusals.set(_tag, message)
-      run(Effect.logWarning(`${node} cannot ${actions[_tag]} the log ${log.name}, and keeps trying: ${message}`))
+      const problem = `${node} cannot ${actions[_tag]} the log ${log.name}, and keeps trying: ${message}`
+      problems.set(_tag, problem)
+      run(Effect.logWarning(problem))
     }
 
     /** A defect halts the node. An interrupted request has no answer, because its log was closed. */
@@ -158,7 +162,7 @@ export const link = <S, C, R>(
     ): void => {
       if (Exit.isSuccess(exit)) {
         contact.problem = undefined
-        refusals.delete(request._tag)
+        if (refusals.delete(request._tag)) problems.set(request._tag, undefined)
         reading.succeeded(request)
         noteAnswer(contact, exit.value)
         receive(exit.value)

@@ -64,6 +64,8 @@ export type Rivals = typeof Rivals.Type
 const NodeDeclaration = Schema.Struct({
   /** The replicated machines that the node runs. One has begun when the node has taken part in its cluster. */
   machines: Schema.Array(Schema.Struct({ name: Schema.String, hasBegun: Schema.Boolean })),
+  /** Those of them that are still reading their journals. Releases up to 0.5.0 do not tell. */
+  starting: Schema.optional(Schema.Array(Schema.String)),
   /** Some of the journals in its folder that no service has open. */
   idleJournals: Schema.Array(Schema.String),
   /** Why the node cannot list its folder. It then does not know its idle journals. */
