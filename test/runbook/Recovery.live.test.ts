@@ -23,7 +23,7 @@ describe("the runbook", { concurrent: false }, () => {
     })
     await traffic.flows()
     await traffic.finish()
-    await site.follow("Restore into another store", async (page) => {
+    await site.follow("Restore", async (page) => {
       await Promise.all([..."abc"].map((machine) => site.stop(machine)))
       await page.run("restore")
       page.start("a", "b")

@@ -14,7 +14,7 @@ describe("the runbook", { concurrent: false }, () => {
     async (site, traffic) => {
       site.start("a")
       await traffic.flows()
-      await site.follow("Grow from one node to three", async (page) => {
+      await site.follow("Grow a single node", async (page) => {
         await site.stop("a")
         page.start("a")
         await traffic.flows()
@@ -22,15 +22,15 @@ describe("the runbook", { concurrent: false }, () => {
         await expectVoters(site, page, "abc")
       })
       await traffic.flows()
-      await site.follow("Grow to five nodes", async (page) => {
+      await site.follow("Add a node", async (page) => {
         for (const machine of "de") page.start(machine)
         await expectVoters(site, page, "abcde")
       })
       await traffic.flows()
-      await site.follow("Shrink to three nodes", async (page) => {
+      await site.follow("Remove a node", async (page) => {
         for (const machine of "ed") {
           await site.stop(machine)
-          await page.run(`remove-member ${machine}`)
+          await page.run(`remove ${machine}`)
         }
         await expectVoters(site, page, "abc")
       })

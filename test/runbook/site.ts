@@ -51,13 +51,17 @@ export const buildPrograms = async (): Promise<string> => {
   return outdir
 }
 
-/** The commands of each section of the page. */
+/** The commands of each section of the pages. */
 const procedures = new Map(
-  fs.readFileSync(join(root, "docs/guide/runbook.md"), "utf8").split(/^## /m).map((section) => [
+  ["backups", "members", "runbook"].flatMap((page) =>
+    fs.readFileSync(join(root, `docs/guide/${page}.md`), "utf8").split(/^## /m)
+  ).map((section) => [
     /\w.*/.exec(section)![0],
-    [...section.matchAll(/```sh\n(.*?)```/gs)].flatMap(([, block]) => block!.match(/^\w.*/gm)!)
+    [...section.matchAll(/```sh\n(.*?)```/gs)].flatMap(([, block]) => block!.match(/^\w.*/gm) ?? [])
   ])
 )
+
+const ofAnyNode = /^(status|members|remove|backup|verify|restore)\b/
 
 const assignmentsOf = (line: string): Variables =>
   Object.fromEntries([...line.matchAll(/\b(SYNOD_\w+)=(\S+)/g)].map(([, name, value]) => [name, value]))
@@ -173,7 +177,7 @@ export const makeSite = async (programs: string, database: Server | undefined, l
         const line = next("node bank.js")
         for (const machine of machines) start(machine, line)
       },
-      run: (action, options) => run(`synod actors ${action}`, options),
+      run: (action, options) => run(`synod ${ofAnyNode.test(action) ? "admin" : "actors"} ${action}`, options),
       command: (part) => run(part)
     })
     takeExports()
