@@ -26,7 +26,9 @@ import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js
 import * as Standstill from "../../../time/Standstill.js"
 import type { Participant, SharedParticipant, Transient, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
+import { unshared } from "./clusterWide.js"
 import type { Part, Work } from "./codec.js"
+import { setProblem, warnOf } from "./conditions.js"
 import { reported } from "./defects.js"
 import { callOf } from "./direct.js"
 import { ownStoreOf } from "./ownStore.js"
@@ -129,7 +131,7 @@ export class Participants {
     private readonly host: Host,
     private readonly fork: Fork
   ) {
-    const all = hosted.map((one) => "participant" in one ? one.participant : one)
+    const all = hosted.map(unshared)
     // a participant only receives payloads that were created for it, by `enlist` or by its own codec
     this.known = new Map(all.map((one) => [one.id, one as unknown as Participant<unknown>]))
     this.codecs = new Map(hosted.flatMap((one) => "participant" in one ? [[one.participant.id, one.payload]] : []))
@@ -209,7 +211,8 @@ export class Participants {
             }
             return ++failures % failuresPerWarning !== quietFailures
               ? Effect.void
-              : Effect.logWarning(
+              : warnOf(
+                "start",
                 `The node ${node} starts when ${id} has listed its prepared transactions: ${error.message}`
               )
           }
@@ -222,9 +225,19 @@ export class Participants {
         })).pipe(
           Effect.tapError(onFailure),
           Effect.retry({ schedule: patience, while: (error) => !(error instanceof RecoveryFailed) }),
-          Effect.catchTag("Transient", Effect.die)
+          Effect.catchTag("Transient", Effect.die),
+          Effect.tap(() => setProblem("start", undefined))
         )
     }, { discard: true })
+  }
+
+  /**
+   * Returns the branches that `recover` has found, and makes their decisions go to every participant. A former process
+   * that still runs may have prepared more of them meanwhile.
+   */
+  inherit(): ReadonlyArray<TxId> {
+    for (const branch of this.branches.values()) branch.participants = [...this.known.keys()]
+    return this.undecided()
   }
 
   /** The transactions in which a participant may hold locks. */
@@ -266,7 +279,10 @@ export class Participants {
         const isDue = branch.owing.length > 0 && branch.looks++ % looksPerWarning === quietLooks
         return isDue ? [`The ${branch.decision} of ${tx} still waits for ${branch.owing.join(", ")}`] : []
       })
-      return late === undefined ? Effect.void : Effect.logWarning(
+      const isAnyLate = [...this.branches.values()].some(({ looks, owing }) => owing.length > 0 && looks > quietLooks)
+      if (!isAnyLate) return setProblem("decision", undefined)
+      return late === undefined ? Effect.void : warnOf(
+        "decision",
         `${late}, and keeps its locks. A call that hangs is not repeated: give it a timeout, or restart the process.`
       )
     }),
