@@ -56,12 +56,12 @@ export const track = (plan: Plan, storage: StorageService): Effect.Effect<Journa
       Effect.acquireRelease(Effect.sync(() => open.add(name)), () => Effect.sync(() => open.delete(name)))
     return {
       storage: { ...storage, open: (options) => Effect.tap(storage.open(options), () => noted(options.journal ?? "")) },
-      hadData: (yield* idle).length > 0,
+      hadData: (yield* Effect.mapError(idle, explainRefusal(plan))).length > 0,
       isMarked: storage.journals !== undefined && (yield* mayHaveJournal(plan, storage, marker)),
       mayHavePastData: yield* mayHaveJournal(plan, storage, pastDataJournal),
       idle
     }
-  }).pipe(Effect.mapError(explainRefusal(plan)))
+  })
 
 /** Marks the folder of a node with peers, and refuses a start without peers in a marked folder. */
 export const mark = (
