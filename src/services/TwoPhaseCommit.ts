@@ -45,6 +45,7 @@ import type { Participant, SharedParticipant, TwoPhaseCommitService } from "./At
 import { TwoPhaseCommit } from "./AtomicCommit.js"
 import { currentLostAfter, stretched } from "./internal/cluster-node/lostAfter.js"
 import { isPlaced, type NodeLayer, onNode, type Unplaced } from "./internal/cluster-node/onNode.js"
+import { joinBackups } from "./internal/commit/backup.js"
 import { clusterWideOf, unshared } from "./internal/commit/clusterWide.js"
 import { make as decisionLog } from "./internal/commit/decisionLog.js"
 import { needsOfMember, startMember } from "./internal/commit/member.js"
@@ -289,7 +290,7 @@ const serve = (
 ): Effect.Effect<TwoPhaseCommitService, NetworkJoinError, Network | Scope.Scope> =>
   Effect.gen(function*() {
     yield* checkOwners(node.settings)
-    const service = make(node, yield* join(node))
+    const service = make(node, yield* join(node), yield* joinBackups(node.settings.participants))
     yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
     yield* Effect.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.suspect))
     if (node.settings.member !== undefined) yield* Effect.forkScoped(takeOver(node, outcomeOfHeld(node, service)))

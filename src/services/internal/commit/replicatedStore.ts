@@ -32,6 +32,7 @@ import type { Decision, TxId } from "../../AtomicCommit.js"
 import { Transient } from "../../AtomicCommit.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
+import { ofReplicatedStore } from "./backup.js"
 import type { ClusterWide } from "./clusterWide.js"
 import { decision, extended, noTransactions, transaction } from "./codec.js"
 import { operationsCodec, storeCodec } from "./storeCodec.js"
@@ -115,6 +116,7 @@ export const replicate = (name: string): Effect.Effect<Log, StartError, Consensu
           state,
           initial,
           isInitialFixed: true,
+          backup: ofReplicatedStore,
           version: 2,
           apply,
           growth,
