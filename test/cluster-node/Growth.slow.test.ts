@@ -1,59 +1,15 @@
 /** A cluster grows, shrinks and gets a blank disk by the same steps for all its services. */
 import { describe, expect } from "@effect/vitest"
-import { Effect, Fiber, Layer, Logger, Stream } from "effect"
+import { Effect, Fiber, Layer, Stream } from "effect"
 import { ClusterNode, Datasets, DistributedGraph, DistributedSort, GraphProtocol, MutualExclusion } from "synod/cluster"
 import { SimulatedNode } from "synod/cluster/internal/simulated"
 import { Nodes, TestCluster } from "synod/testing"
-import { earnings } from "../../examples/scheduler/billing.js"
-import { resultsOf } from "../../examples/scheduler/customer.js"
-import { main } from "../../examples/scheduler/main.js"
-import { submit, waiting } from "../../examples/scheduler/queue.js"
 import { scaled } from "../scale.js"
 import { it } from "../simulated.js"
+import { ofLosses, overheard } from "./advice.js"
 import { count, isReady, on, soon, Total, total } from "./support.js"
 
 const sim = () => ({ seeds: scaled(1), timeout: 280_000 })
-
-/** Records what a node logs, and each problem that its health has for a moment. */
-const overheard = <A, E>(node: Layer.Layer<A | ClusterNode.ClusterNode, E>, said: Set<string>) => {
-  const look = Effect.map(ClusterNode.health, ({ problems }) => problems.forEach((problem) => said.add(problem)))
-  const looking = Layer.scopedDiscard(Effect.forkScoped(Effect.forever(Effect.delay(look, 100))))
-  const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => void said.add(String(message))))
-  return Layer.provide(Layer.provideMerge(looking, node), logger)
-}
-
-const ofLosses = (said: Set<string>) => [...said].filter((text) => /SYNOD_ACCEPT_DISK|accept the loss/.test(text))
-
-it.sim(
-  "the scheduler grows to five nodes, gets a blank disk and shrinks, with one release and no token",
-  sim(),
-  Effect.gen(function*() {
-    const said = new Set<string>()
-    const cluster = yield* TestCluster.make(overheard(main, said), { nodes: ["a"], links: { loss: 0.01 } })
-    const { a } = cluster.nodes
-    const documents: Array<string> = []
-    // the next change begins while the task is being done
-    const orderAt = (node: typeof a) => {
-      const id = String(documents.length)
-      documents.push(id)
-      return soon(node.run(submit({ id, customer: "ann", document: id })))
-    }
-    yield* orderAt(a)
-    const added = yield* Effect.forEach(["b", "c", "d", "e"], (name) => Effect.tap(cluster.add(name), orderAt))
-    yield* cluster.wipe(a) // it leads, so it has coordinated the transactions
-    yield* orderAt(a)
-    yield* soon(a.run(Effect.map(waiting, (tasks) => expect(tasks).toEqual([]))))
-    for (const node of [a, ...added]) yield* soon(node.run(isReady))
-    yield* orderAt(a)
-    yield* cluster.remove(a)
-    const last = added[3]!
-    yield* orderAt(last)
-    yield* soon(last.run(Effect.map(waiting, (tasks) => expect(tasks).toEqual([]))))
-    expect(yield* soon(last.run(Effect.zip(resultsOf("ann"), earnings)))).toEqual([documents, 5 * documents.length])
-    for (const node of added) yield* soon(node.run(isReady))
-    expect(ofLosses(said)).toEqual([])
-  })
-)
 
 it.sim(
   "new members advise no loss while the only copy is at a node that starts slowly",
