@@ -6,7 +6,7 @@ import { ClusterNode } from "./types.js"
 /** The default `lostAfter` in milliseconds. The defaults of the network and of the services suit it. */
 export const usualLostAfter = 2_500
 
-/** The `lostAfter` of the surrounding `ClusterNode`, or the default if there is none. */
+/** The `lostAfter` of the surrounding `ClusterNode`, or the default outside such a node. */
 export const currentLostAfter: Effect.Effect<number> = Effect.map(
   Effect.serviceOption(ClusterNode),
   (node) => Option.getOrUndefined(node)?.lostAfter ?? usualLostAfter
