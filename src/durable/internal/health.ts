@@ -16,16 +16,17 @@ const ended = (problem: string, isLive: boolean): Health => ({ isReady: false, i
 
 export const healthOf = ({ caller, env, refusal }: Node): Health => {
   const replica = replicaProblemOf(env.store)
+  const replicas = replicasOf(env.store)
+  const status = replicas && Effect.runSync(replicas.status)
   // no restart mends a release that is refused
   if (caller.problem !== undefined) return ended(caller.problem.detail, refusal.isKnown())
-  if (replica?.end !== undefined) return ended(replica.detail, replica.end === "operator")
+  if (replica?.isFinal === true) return ended(replica.detail, status?.haltedBy !== undefined)
   const obstacles = [...obstaclesOf(env)]
   const full = env.capacity.isTight ? "the store is full, and refuses steps that make it grow" : undefined
   const others = [env.driver.progress.hasView ? env.driver.peers.problem : undefined, full, replica?.detail]
   const problems = [...new Set([...obstacles, ...others])].filter((problem) => problem !== undefined)
   const health = { isReady: obstacles.length === 0, isLive: true, problems }
-  const status = replicasOf(env.store)?.status
-  return status === undefined ? health : withReplica(health, Effect.runSync(status))
+  return status === undefined ? health : withReplica(health, status)
 }
 
 function* obstaclesOf(

@@ -18,15 +18,13 @@ export interface ReplicatedStore extends ActorStoreService {
 
 export const replicasOf = (store: ReplicatedStore): Replicas | undefined => store.replicas
 
-/** Why the replica of this node cannot serve now, if it has one. `end` says what can start it again, if it has ended. */
+/** Why the replica of this node cannot serve now, if it has one. With `isFinal`, only a new process can help. */
 export const replicaProblemOf = (
   { replicas }: ReplicatedStore
-): { readonly detail: string; readonly end: "restart" | "operator" | undefined } | undefined => {
+): { readonly detail: string; readonly isFinal: boolean } | undefined => {
   if (replicas === undefined) return undefined
   const detail = replicas.mismatch()
-  if (detail !== undefined) return { detail, end: "restart" }
-  const { haltedBy, isDiskFull, problem, role } = Effect.runSync(replicas.status)
-  if (problem === undefined) return undefined
-  const hasEnded = role === "stopped" && isDiskFull !== true
-  return { detail: problem, end: hasEnded ? haltedBy === undefined ? "restart" : "operator" : undefined }
+  if (detail !== undefined) return { detail, isFinal: true }
+  const { isDiskFull, problem, role } = Effect.runSync(replicas.status)
+  return problem === undefined ? undefined : { detail: problem, isFinal: role === "stopped" && isDiskFull !== true }
 }
