@@ -7,6 +7,7 @@ import type { OpenError } from "../../storage/StorageError.js"
 import { listedIn } from "./consensus.js"
 import { refusal } from "./foundation.js"
 import type { Plan } from "./plan.js"
+import { explainRefusal } from "./refusals.js"
 import type { InvalidSettings } from "./settings.js"
 
 export interface Journals {
@@ -55,7 +56,7 @@ export const track = (plan: Plan, storage: StorageService): Effect.Effect<Journa
       Effect.acquireRelease(Effect.sync(() => open.add(name)), () => Effect.sync(() => open.delete(name)))
     return {
       storage: { ...storage, open: (options) => Effect.tap(storage.open(options), () => noted(options.journal ?? "")) },
-      hadData: (yield* idle).length > 0,
+      hadData: (yield* Effect.mapError(idle, explainRefusal(plan))).length > 0,
       isMarked: storage.journals !== undefined && (yield* mayHaveJournal(plan, storage, marker)),
       mayHavePastData: yield* mayHaveJournal(plan, storage, pastDataJournal),
       idle

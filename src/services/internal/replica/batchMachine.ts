@@ -123,6 +123,7 @@ const textOf = (error: unknown): string => {
 export const known = ({ name, version: highest = 1 }: Pick<Untyped, "name" | "version">, version: number): number => {
   if (version <= highest) return version
   throw new NodeHalted({
+    blames: "release",
     detail: `version ${version} of the machine ${JSON.stringify(name)} is in force, and this node knows version ` +
       `${highest}; start it with a release that has version ${version}`
   })
