@@ -55,3 +55,21 @@ describe("new segments under load", () => {
       }
     }))
 })
+
+it.live("segments begin small, and grow with use up to their limit, also across restarts", () =>
+  Effect.gen(function*() {
+    const directory = fs.mkdtempSync(path.join(os.tmpdir(), "synod-growing-"))
+    const layer = Storage.layerFile({ directory, segmentBytes: 2 << 20 })
+    const kibibytesAfter = (frames: number) =>
+      Effect.gen(function*() {
+        const journal = yield* (yield* Storage.Storage).open(options)
+        for (let i = 0; i < frames; i++) yield* journal.append([new Uint8Array(size)])
+        const names = fs.readdirSync(directory).filter((name) => name.endsWith(".log")).toSorted()
+        return names.map((name) => fs.statSync(path.join(directory, name)).size / 1_024)
+      }).pipe(Effect.scoped, Effect.provide(layer))
+    expect(yield* kibibytesAfter(1)).toEqual([256])
+    expect(yield* kibibytesAfter(9)).toEqual([256, 1_024])
+    expect(yield* kibibytesAfter(50)).toEqual([256, 1_024, 2_048, 2_048])
+    expect(yield* Effect.provide(read, layer)).toHaveLength(60)
+    fs.rmSync(directory, { recursive: true })
+  }))

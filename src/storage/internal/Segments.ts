@@ -41,6 +41,12 @@ const pieceBytes = 1 << 20
  */
 const maxRetired = 4
 
+/** The size of the first segment. A node has many journals, and most of them never fill it. */
+const firstBytes = 256 * 1024
+
+/** Each segment is this many times as large as the one before it, so a busy journal has only three below 16 MiB. */
+const growth = 4
+
 const fill = (files: FileSystem, path: string, capacity: number): Promise<void> =>
   withFile(files, path, "w", async (fd) => {
     const zeros = new Uint8Array(Math.min(capacity, pieceBytes))
@@ -88,7 +94,7 @@ export class SegmentFiles {
   constructor(
     private readonly files: FileSystem,
     private readonly directory: string,
-    /** The size of every file that is prepared or set aside. */
+    /** The size to which segments grow. Only files of this size are set aside. */
     private readonly capacity: number
   ) {}
 
@@ -99,7 +105,7 @@ export class SegmentFiles {
   /** Prepares the file of a later segment, because filling 16 MiB with zeros when it is needed would delay a commit. */
   prepare(index: number): void {
     const path = `${this.directory}/${segmentName(index)}`
-    this.prepared = { path, content: this.ready(temporaryOf(path)) }
+    this.prepared = { path, content: this.ready(temporaryOf(path), this.capacityOf(index)) }
   }
 
   /** Creates a segment that can hold `needed` bytes. */
@@ -108,7 +114,7 @@ export class SegmentFiles {
     const path = `${directory}/${segmentName(header.index)}`
     const temporary = temporaryOf(path)
     this.prepared = undefined
-    let capacity = this.capacity
+    let capacity = this.capacityOf(header.index)
     // if the preparation failed, the file is created again, and the error shows then
     let content = prepared?.path === path ? await prepared.content : "none"
     if (content === "none" || capacity < needed) {
@@ -154,14 +160,19 @@ export class SegmentFiles {
     for (const path of paths) await this.files.unlink(path).catch(() => undefined)
   }
 
-  private async ready(path: string): Promise<Content> {
-    const old = this.retired.shift()
+  private capacityOf(index: number): number {
+    return Math.min(firstBytes * growth ** (index - 1), this.capacity)
+  }
+
+  private async ready(path: string, capacity: number): Promise<Content> {
+    // earlier releases began with segments of the full size
+    const old = capacity === this.capacity ? this.retired.shift() : undefined
     try {
       if (old !== undefined) {
         await this.files.rename(old, path)
         return "recycled"
       }
-      await fill(this.files, path, this.capacity)
+      await fill(this.files, path, capacity)
       return "zeros"
     } catch {
       return "none"

@@ -195,7 +195,10 @@ export interface FileOptions {
    * has when the layer is built.
    */
   readonly directory: string | ((node: NodeId) => string)
-  /** Size of a preallocated segment file in bytes. Defaults to 16 MiB, and is at least 4 KiB. */
+  /**
+   * The size in bytes to which the preallocated segment files grow. The first has at most 256 KiB, and each further one
+   * four times as much. Defaults to 16 MiB, and is at least 4 KiB.
+   */
   readonly segmentBytes?: number
   /** Maximum frame size in bytes. Defaults to 8 MiB. */
   readonly maxFrameBytes?: number
