@@ -199,3 +199,17 @@ describe("a pause", () => {
     expect((yield* operatorAt(a).overview()).isPaused).toBe(false)
   }, { partitions: 1 })
 })
+
+story("the descriptions of both ends say why a send waits, as the overview does", function*({ caller, host }) {
+  const Shop = shop({ stall: () => Effect.never })
+  const a = yield* host("a", [Shop])
+  const operator = operatorAt(yield* caller("web", [Shop]))
+  const problemsOf = (id: string) => Effect.map(operator.describe({ ...x, id }), ({ problems }) => problems)
+  yield* a.run(call(Shop, "y", "send stall"))
+  expect(yield* problemsOf("y")).toEqual([])
+  yield* Effect.delay(a.run(call(Shop, "z", "send note later")), 1_000)
+  yield* Effect.sleep(12_000)
+  const [first, second] = (yield* operator.overview()).hosts[0].report.waitingSends
+    .map(({ key, reason }) => expect.stringMatching(`${key}.* has waited .*: ${reason}`))
+  expect(yield* Effect.forEach(["x", "y", "z"], problemsOf)).toEqual([[first, second], [first], [second]])
+})

@@ -1,6 +1,6 @@
 /** All that the store and its owner have of one actor. */
 import * as Effect from "effect/Effect"
-import type { Activity, Description } from "../../../contract/actors/data.js"
+import type { Activity, Description, HostReport } from "../../../contract/actors/data.js"
 import { isHost } from "../../../protocols/durable-actors/Imports.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
@@ -21,6 +21,7 @@ import {
   timeOfReminder,
   unescaped
 } from "../rows/rowKeys.js"
+import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { messageIn, partIn, readable, type Row } from "../stores/listings.js"
 import { afterAllKeys, type Range } from "../stores/types.js"
@@ -215,6 +216,24 @@ const withoutStore = (owner: string, activity: Activity | null, cause: string): 
   deadLetters: unread
 })
 
+/** Says why sends of an actor or to it wait. The hosts of their senders know that, and each is asked once. */
+const reasonsOfSends = (node: Node, { incoming, sends }: Stored): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.gen(function*() {
+    const keys = new Set([...sends.items, ...incoming.items].map(({ key }) => key))
+    const sources = Array.from(keys, (key) => Number(key.split("/")[1]))
+    const byOwner = new Map(sources.map((source) => [node.env.driver.state.routes[source]!.owner, source]))
+    const answers = yield* Effect.forEach(
+      [...byOwner.values()],
+      (partition) => owners.read<HostReport>(node, { action: "report", partition }),
+      { concurrency: 64 }
+    )
+    return answers.flatMap(({ report }) => report?.waitingSends ?? [])
+      .filter(({ isPaused, key }) => !isPaused && keys.has(key))
+      .map(({ key, reason, seconds, tag, to }) =>
+        `${tag} for ${nameOf(to.type, to.id)} (${key}) has waited for ${Math.round(seconds)} seconds: ${reason}`
+      )
+  })
+
 export const describe = (node: Node, { id, type: name }: Address) =>
   Effect.gen(function*() {
     const { env, env: { driver, settings, store } } = node
@@ -225,7 +244,7 @@ export const describe = (node: Node, { id, type: name }: Address) =>
       inTime(storedOf(env, type, id, partition), Math.max(settings.timeout, 10_000)),
       ({ message }) => Effect.succeed(withoutStore(driver.state.routes[partition]!.owner, activity, message))
     )
-    const problems = problem === null ? stored.problems : [problem, ...stored.problems]
+    const problems = [...problem === null ? [] : [problem], ...stored.problems, ...yield* reasonsOfSends(node, stored)]
     const description: Description = { type: name, id, partition, activity, ...stored, problems }
     return description
   })
