@@ -8,3 +8,6 @@ export const onlyError = <E>(cause: Cause.Cause<E>): E | undefined => cause._tag
 /** Returns the cause that a rejection of `Effect.runPromise` wraps. Effect 4 rejects with the error itself. */
 export const ofRejection = (reason: unknown): Cause.Cause<unknown> | undefined =>
   Runtime.isFiberFailure(reason) ? reason[Runtime.FiberFailureCauseId] : undefined
+
+/** Effect 4 signals the end of a stream or a queue as an error. */
+export const isEndOfStream = (_error: unknown): boolean => false

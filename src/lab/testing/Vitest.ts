@@ -96,15 +96,17 @@ const pagesOf = ({ id, name }: { readonly id: string; readonly name: string }): 
   return shared ? [...new Set([shared, shared.replace(/\.html?$/i, `.${own}$&`)])] : undefined
 }
 
+/** A seed or a search blocks its thread, so no other test may run beside it. */
+const alone = { timeout: 0, concurrent: false, sequential: true }
+
 const sim: Sim = (name, options, program) =>
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
-  effectIt(name, { timeout: 0 }, async ({ task }) => {
+  effectIt(name, { ...alone }, async ({ annotate, task }) => {
     const { page = pagesOf(task), ...given } = fromEnvironment(options)
+    // this waits for the worker's open calls to vitest, which would time out during a seed of more than a minute
+    await annotate("a simulation")
     await simulate(name, { ...given, page }, program, (seed) => `replay: ${replayLine(seed, task.file.name, name)}`)
   })
-
-/** A search blocks its thread, so no other test may run beside it. */
-const alone = { timeout: 0, concurrent: false, sequential: true }
 
 const check: Check = <R, P>(name: string, options: ActorCheck.Options<R, P> & Pick<SimOptions, "page">) =>
   effectIt(name, { ...alone }, async ({ annotate, task }) => {

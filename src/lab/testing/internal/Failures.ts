@@ -49,6 +49,7 @@ export class Failures {
   readonly others = new Map<unknown, Failure>()
 
   add(failure: Failure, isPrinted: boolean): void {
+    if (Causes.isEndOfStream(failure.error)) return
     const table = isAssertion(failure.error) ? this.assertions : isPrinted ? this.others : undefined
     if (table === undefined || table.size >= capacity || table.get(failure.error)?.isFinal === true) return
     table.set(failure.error, failure)
