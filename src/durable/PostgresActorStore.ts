@@ -57,6 +57,7 @@ import * as Durations from "../time/Durations.js"
 import { checkPartitions } from "./internal/stores/arguments.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { prepareJson } from "./internal/stores/postgres/json.js"
+import { creationIn, findCreation } from "./internal/stores/postgres/markers.js"
 import { callsOf, failure } from "./internal/stores/postgres/store.js"
 import { allowReplicas, prepare, reindex, startFailure } from "./internal/stores/postgres/tables.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
@@ -120,7 +121,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
     ActorStore,
     Effect.gen(function*() {
       const [client, network] = [yield* PgClient, yield* Network]
-      const { found, partitions, trustedMillis } = yield* Effect.mapError(
+      const { creation, found, partitions, trustedMillis } = yield* Effect.mapError(
         beforeJoining(network, awaitDatabase(open(client, schema, wanted), startMillis)),
         startFailure
       )
@@ -136,7 +137,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
         node,
         network,
         prepareJson: prepareJson(client.withoutTransforms(), schema),
-        ...callsOf(runner, { partitions, schema, timeoutMillis, now, apart: sessions })
+        ...callsOf(runner, { creation, partitions, schema, timeoutMillis, now, apart: sessions })
       }
     })
   )
@@ -153,7 +154,8 @@ const open = (client: SqlClient, schema: string, wanted: number | undefined) =>
       sql.unsafe<Row>("SELECT setting FROM pg_settings WHERE name = 'statement_timeout'"),
       (rows) => integer(onlyRow(rows), "setting")
     )
-    return { found, partitions, trustedMillis }
+    const creation = yield* reading(sql.unsafe<Row>(findCreation(identifier(schema))), creationIn)
+    return { creation, found, partitions, trustedMillis }
   })
 
 /**

@@ -72,7 +72,8 @@ export class Lineage {
     const isLost = ({ epoch, owner }: Ownership, i: number) =>
       (partitions[i]?.epoch ?? -1) < epoch || (partitions[i]!.epoch === epoch && partitions[i]!.owner !== owner)
     return routes.some(isLost)
-      ? "the store has lost data that this node has seen. Stop all nodes, restore the data, and start the nodes again"
+      ? "the store has lost data that this node has seen. Stop all nodes, restore the data, and start the nodes again. " +
+        "If you have reset the store on purpose, only restart them"
       : undefined
   }
 

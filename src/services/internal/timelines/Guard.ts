@@ -122,6 +122,8 @@ export class Guard {
   /** The server to which this node has moved from a lower timeline while it ran. */
   private followed: Timeline | undefined = undefined
   private evidence = new Evidence()
+  /** True if this node has moved to a new database. It stops for the loss of its data, and must not bar later nodes. */
+  private isReset = false
   /** The last heartbeat of each host, with the hosts that were seen longest ago first. */
   private readonly beats = new Map<NodeId, number>()
   private readonly reports = new Map<string, Report>()
@@ -430,7 +432,8 @@ export class Guard {
     }
     const { notes, own } = sight
     const hasMoved = before !== undefined && before.own.started !== own.started
-    if (hasMoved) this.onMove(before)
+    if (hasMoved) this.onMove(before, sight)
+    if (this.isReset) this.evidence = new Evidence()
     if (this.used !== undefined && isReplaced(this.used, own)) this.followed = own
     const hasFollowed = this.followed !== undefined && isSameTimeline(this.followed, own)
     const isFailover = hasFollowed || Notes.recordsFailover(sight)
@@ -459,8 +462,9 @@ export class Guard {
   }
 
   /** The new server may be an old copy, which does not list the hosts that this one must wait for. */
-  private onMove(from: Observation): void {
+  private onMove(from: Observation, to: Sight): void {
     const { node, isHost } = this.port
+    this.isReset = Notes.isUnrelated(from, to)
     this.rival = undefined
     if (!isHost) return
     const listed = from.hosts().map(([other]) => other)

@@ -52,6 +52,10 @@ export const descendsFrom = (at: Noted, { started }: Timeline): boolean =>
   at.own.started === started ||
   runsAt(at).some((run, i) => run.started === started || (i >= maxRuns && run.started > started))
 
+/** Whether a server has a new database, as after a reset. A copy would share a run with its original. */
+export const isUnrelated = (former: Noted, at: Noted): boolean =>
+  former.own.store !== at.own.store && isAccepted(former) && !runsAt(former).some(({ key }) => at.notes.has(key))
+
 /** Returns the writes that accept this run of the server, and delete the notes that no longer apply. */
 export const accepting = (at: Noted, isFailover: boolean): ReadonlyArray<Note> => {
   const [own, value] = [runsOf(at.own) + at.own.started, Number(isFailover)]

@@ -9,14 +9,17 @@
  * a new version of the tables, this needs no rights of the owner, and lets hosts of earlier releases start. If all markers
  * are missing, `hasLostAll` tells an emptied store from one of an earlier release.
  *
+ * The marker of `members` holds the time of that first start, or nothing if 0.5.0 has written it. A dump and a standby keep
+ * it, so it tells a store that has gone back from a new one in its place.
+ *
  * @internal
  */
 import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import { boolean, onlyRow, reading, type Row, type Rows, text } from "../../../../postgres/columns.js"
+import { boolean, onlyRow, orNull, reading, type Row, type Rows, text } from "../../../../postgres/columns.js"
 import { exclusively, type Layout } from "../../../../postgres/schema.js"
-import { hiding, identifier, quoted, serverWaiting } from "../../../../postgres/sql.js"
+import { hiding, identifier, quoted, server, serverWaiting } from "../../../../postgres/sql.js"
 import { isIncomplete } from "../../../../protocols/durable-actors/Imports.js"
 import { ownedTables, sharedTables, type Table } from "../../../../protocols/durable-actors/Rows.js"
 import { ActorStoreError, type ActorStoreService } from "../types.js"
@@ -52,14 +55,24 @@ export const unmarkedIn = (rows: Rows): ReadonlyArray<Table> => {
   return tables.filter((table) => names.includes(table))
 }
 
-const insertion = (schema: string, table: Table): string =>
-  `INSERT INTO ${schema}.${table} VALUES (${marker.partition}, '${marker.key}', '')`
+/** A statement that any server answers, whatever its timeline. `schema` is an identifier. */
+export const findCreation = (schema: string): string =>
+  `SELECT standby, (
+    SELECT encode(value, 'hex') FROM ${schema}.members WHERE partition = ${marker.partition} AND key = '${marker.key}'
+  ) AS creation FROM ${server}`
+
+/** Returns null for a store that has no markers yet. */
+export const creationIn = (rows: Rows): string | null => orNull(text, onlyRow(rows), "creation")
+
+const insertion = (schema: string, table: Table, value = "''"): string =>
+  `INSERT INTO ${schema}.${table} VALUES (${marker.partition}, '${marker.key}', ${value})`
 
 const emptied = (schema: string, unmarked: ReadonlyArray<Table>): ActorStoreError =>
   new ActorStoreError({
     detail: `PostgreSQL: the store has lost the rows of ${unmarked.map((table) => `${schema}.${table}`).join(", ")}, ` +
       "as after a TRUNCATE or a restore that has left a table out. Stop the hosts, and restore a whole backup into " +
-      "an empty schema. To accept the loss instead, stop the hosts and run this statement: " +
+      "an empty schema. In development, drop the schema. " +
+      "To accept the loss instead, stop the hosts and run this statement: " +
       unmarked.map((table) => `${insertion(schema, table)};`).join(" ")
   })
 
@@ -73,7 +86,9 @@ export const establishMarkers = (sql: SqlClient, layout: Layout): Effect.Effect<
       const mark = Effect.gen(function*() {
         // another node may have been first
         if ((yield* find).length < tables.length || (yield* hasLostAll(sql, layout))) return
-        for (const table of tables) yield* sql.unsafe(insertion(schema, table))
+        for (const table of tables) {
+          yield* sql.unsafe(insertion(schema, table, table === "members" ? "timestamptz_send(now())" : undefined))
+        }
       })
       yield* exclusively(sql, layout, mark)
       unmarked = yield* find

@@ -5,6 +5,7 @@
  * A database goes back when a backup is restored, or an asynchronous standby is promoted. An owner would then write on
  * top of rows that are gone, or share its epoch with another node. So each view and each batch is compared with what
  * this node has seen. If the database lacks that, this node seals the store until an operator accepts the loss.
+ * A new store in the place of the old one has lost nothing, so this node only stops writing.
  *
  * @internal
  */
@@ -41,7 +42,7 @@ import { readsInPortions } from "../portions.js"
 import { bounded } from "../snapshots.js"
 import type { ActorStoreService, Page, Range } from "../types.js"
 import { ActorStoreError, afterAllKeys, serverChanged } from "../types.js"
-import { findUnmarked, markersOf, MarkerWatch, unmarkedIn } from "./markers.js"
+import { creationIn, findCreation, findUnmarked, markersOf, MarkerWatch, unmarkedIn } from "./markers.js"
 import { indexPlansOnly } from "./routines.js"
 import { repeatableRead } from "./transaction.js"
 
@@ -78,6 +79,8 @@ interface Seen {
 type Calls = Omit<ActorStoreService, "network" | "node">
 
 interface Settings {
+  /** What `findCreation` has returned at the start. */
+  readonly creation: string | null
   readonly partitions: number
   readonly schema: string
   readonly timeoutMillis: number
@@ -107,6 +110,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const watch = new MarkerWatch(identifier(schema), Effect.suspend(() => run(unmarkedIn, statements.unmarked)), now)
   let seen: Array<Seen | undefined> = []
   let identity: number | undefined
+  let isReset = false
   const seenOf = ({ epoch, partition }: Batch<unknown>) =>
     seen[partition]?.epoch === epoch ? seen[partition] : undefined
 
@@ -117,7 +121,8 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   ): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
     Effect.gen(function*() {
       const [before, expected] = [[...seen], identity] // the answer of a later call may arrive first
-      const view = yield* Effect.mapError(coordinate(writes, changes, at), counted)
+      const view = yield* Effect.mapError(isReset ? coordinate([], []) : coordinate(writes, changes, at), counted)
+      if (isReset) return view // the node stops when it sees this view
       const found = identityIn(view)
       // another identity is another store, which has lost nothing. A node that has served stops when it sees one
       const isLost = found === expected && lacks(view, timelineOf(view), before)
@@ -133,7 +138,9 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   /** All partitions are sealed, because the others may have received what a lost commit has sent. */
   const seal = (view: View<Uint8Array>, known: typeof seen): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
     Effect.gen(function*() {
-      yield* Effect.logError(lossNotice)
+      if (yield* isNewStore(run, view, settings)) isReset = true
+      yield* Effect.logError(isReset ? resetNotice : lossNotice)
+      if (isReset) return view
       for (const one of known) if (one !== undefined) one.loss = { at: timelineOf(view) } // until no host has a partition
       const next = (epoch: number, partition: number) => Math.max(epoch, known[partition]?.epoch ?? 0) + 1
       const seals = view.partitions.flatMap(({ epoch, owner }, partition) =>
@@ -144,7 +151,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
 
   const commit: Calls["commit"] = (batches, expected = 0) =>
     Effect.suspend(() => {
-      if (expected !== (identity ?? expected)) return Effect.succeed(batches.map((): Verdict => "Fenced"))
+      if (isReset || expected !== (identity ?? expected)) return Effect.succeed(batches.map((): Verdict => "Fenced"))
       const [known, at] = [batches.map(seenOf), boundTo()]
       const answer = run(codesOf(batches.length), statements.commit, waitMillis, ...argumentsOf(batches, known))
       return Effect.flatMap(answer, (codes) => {
@@ -220,6 +227,15 @@ const coordinatorOf = (runner: Runner, statements: ReturnType<typeof statementsO
 
 const lossNotice = "durable actors: PostgreSQL has lost confirmed commits, so this node seals the store. " +
   "A backup was restored, or an asynchronous standby was promoted"
+
+const resetNotice = "durable actors: the database was reset, and has a new store. Restart this node to use that store"
+
+/** A start creates the tables before their markers. A dump of 0.4.0 has no markers either, but has been served. */
+const isNewStore = (run: Run, { partitions }: View<unknown>, { creation, schema }: Settings) =>
+  Effect.map(
+    run(creationIn, findCreation(identifier(schema))),
+    (found) => found === null ? partitions.every(({ epoch }) => epoch === 0) : found !== creation
+  )
 
 const sizesOf = (rows: Rows) =>
   Object.fromEntries(rows.map((row) => [Columns.text(row, "name"), Columns.integer(row, "bytes")]))

@@ -106,7 +106,9 @@ export const prepare = (
     )
     const store = `the store in the schema ${identifier(schema)}`
     if (last !== count - 1) {
-      return yield* new ActorStoreError({ detail: `${store} lacks rows of its table partitions; restore the database` })
+      return yield* new ActorStoreError({
+        detail: `${store} lacks rows of its table partitions; restore the database, or in development drop the schema`
+      })
     }
     yield* establishMarkers(sql, layout)
     return yield* checkRecorded(wanted, count) ?? Effect.succeed(count)

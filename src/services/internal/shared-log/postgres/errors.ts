@@ -19,7 +19,7 @@ export const lostRows = (name: string, table: string, lack: string) =>
     engine,
     reason: "Damaged",
     detail: `the table ${table} lacks ${lack} of the log ${JSON.stringify(name)}, as after a TRUNCATE or a restore ` +
-      "that has left a table out; restore a whole backup into an empty schema"
+      "that has left a table out; restore a whole backup into an empty schema, or in development drop the schema"
   })
 
 /** A request that has no effect if it fails. */

@@ -125,9 +125,8 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
       campaign({
         millis: leaseMillis,
         acquire: run(optionalInteger("term"), statements.acquire, id, printable(candidate), leaseMillis),
-        renew: (term) =>
-          run((rows) => Columns.optionalRow(rows) !== undefined, statements.renew, id, term, leaseMillis),
-        release: (term) => run(nothing, statements.release, id, term)
+        renew: (term) => run(hasRow, statements.renew, id, term, printable(candidate), leaseMillis),
+        release: (term) => run(nothing, statements.release, id, term, printable(candidate))
       }),
     snapshot: snapshotsOf(run, statements, name, head),
     compact
@@ -163,6 +162,8 @@ class Last {
       })
   )
 }
+
+const hasRow = (rows: Rows): boolean => Columns.optionalRow(rows) !== undefined
 
 /** Reads the one column of a write that returns a row only if it took effect. */
 const optionalInteger = (name: string) => (rows: Rows): number | undefined => {

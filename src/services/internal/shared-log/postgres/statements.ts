@@ -131,14 +131,18 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables, check: st
     WHERE ${check} ORDER BY page.position`
   ),
 
-  /** $1 log, $2 candidate, $3 milliseconds. The time is that of the server. */
+  /**
+   * $1 log, $2 candidate, $3 milliseconds. The time is that of the server. A client may outlive its database, and `find`
+   * would take its lease in the new one for the remains of a lost log.
+   */
   acquire: `INSERT INTO ${lease} AS held (log, term, candidate, until)
-    VALUES ($1, 1, $2, clock_timestamp() + $3 * interval '1 ms')
+    SELECT id, 1, $2::text, clock_timestamp() + $3 * interval '1 ms' FROM ${log} WHERE id = $1
     ON CONFLICT (log) DO UPDATE SET term = held.term + 1, candidate = excluded.candidate, until = excluded.until
     WHERE held.until < clock_timestamp() RETURNING term`,
-  renew:
-    `UPDATE ${lease} SET until = clock_timestamp() + $3 * interval '1 ms' WHERE log = $1 AND term = $2 RETURNING term`,
-  release: `UPDATE ${lease} SET until = '-infinity' WHERE log = $1 AND term = $2`,
+  /** $1 log, $2 term, $3 candidate, $4 milliseconds. Terms begin again in a new database. */
+  renew: `UPDATE ${lease} SET until = clock_timestamp() + $4 * interval '1 ms'
+    WHERE log = $1 AND term = $2 AND candidate = $3 RETURNING term`,
+  release: `UPDATE ${lease} SET until = '-infinity' WHERE log = $1 AND term = $2 AND candidate = $3`,
 
   /** $1 log, $2 position */
   compact: `UPDATE ${log} SET floor = greatest(floor, $2) WHERE id = $1 AND ${check}
