@@ -21,19 +21,19 @@ services:
     <<: *node
     environment: { <<: *settings, SYNOD_ID: a }
     ports: ["127.0.0.1:3001:3000", "127.0.0.1:8081:8080"]
-    volumes: ["a:/app/data"]
+    volumes: ["data-a:/app/data"]
   b:
     <<: *node
     environment: { <<: *settings, SYNOD_ID: b }
     ports: ["127.0.0.1:3002:3000", "127.0.0.1:8082:8080"]
-    volumes: ["b:/app/data"]
+    volumes: ["data-b:/app/data"]
   c:
     <<: *node
     environment: { <<: *settings, SYNOD_ID: c }
     ports: ["127.0.0.1:3003:3000", "127.0.0.1:8083:8080"]
-    volumes: ["c:/app/data"]
+    volumes: ["data-c:/app/data"]
 
 volumes:
-  a:
-  b:
-  c:
+  data-a:
+  data-b:
+  data-c:

@@ -15,7 +15,7 @@ const exceptions = {
   "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/cluster",
   "it runs the released code of 0.3.0, which has only Effect 3": "durable-actors/Upgrade",
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
-  "other parts of verify.mjs check the same in the package": "examples released shop swarm",
+  "other parts of verify.mjs check the same in the package": "examples released scheduler shop swarm",
   "they are written with functions of Effect 3 that have no adapter; `test/edition` tests these parts":
     "actor applications client codec lab node time"
 }
