@@ -52,6 +52,7 @@ describe.skipIf(binaries() === undefined)("a database under running nodes", () =
   const openStore = (schema: string) => start(storeOf(login(), schema)).runPromise(ActorStore)
   const nodeOn = (postgresUrl: string, secret = "the secret of the first nodes") =>
     start(on(Layer.merge(Total.layer, actors), { ...patient, postgresUrl, secret, listen: "127.0.0.1:0" }))
+  const hasHalted = soon(Effect.map(ClusterNode.health, ({ isLive }) => expect(isLive).toBe(false)))
   const use = Effect.zipRight(soon(isReady), Effect.all([count(), add()]))
 
   it("gets no lease from a client of its former log", async () => {
@@ -93,7 +94,7 @@ describe.skipIf(binaries() === undefined)("a database under running nodes", () =
     psql("DROP DATABASE development WITH (FORCE); CREATE DATABASE development")
     const next = nodeOn(urlOf("development"))
     expect(await next.runPromise(use)).toEqual([1, 1])
-    await old.runPromise(soon(Effect.map(ClusterNode.health, ({ isLive }) => expect(isLive).toBe(false))))
+    await old.runPromise(hasHalted)
     await old.dispose()
     expect(await next.runPromise(use)).toEqual([2, 2])
   })
@@ -114,6 +115,7 @@ describe.skipIf(binaries() === undefined)("a database under running nodes", () =
     routes[1]!.lead(undefined)
     routes[0]!.lead(other)
     const notes = () => psql("SELECT encode(data, 'escape') FROM synod_actors.piece WHERE log = 0", url)
+    await old[0]!.runPromise(hasHalted)
     await expect.poll(notes, { timeout: 60_000, interval: 500 }).not.toBe("")
     routes[1]!.lead(other)
     await Promise.all(old.map((node) => node.dispose()))

@@ -44,7 +44,6 @@ it("its three containers serve from small folders, and lose no request at SIGTER
   expect(await Promise.all(refused.map((body) => post(a.url, body)))).toEqual([400, 400, 400, 413])
   expect((await fetch(`${a.admin}/api/members`, { headers: { authorization: `Bearer ${secret}` } })).status).toBe(200)
   for (const { volume } of nodes) expect(bytesIn(volume)).toSatisfy((bytes: number) => bytes > 0 && bytes < 10_000_000)
-  console.log("XX", nodes.map(({ volume }) => bytesIn(volume)), bytesIn(`${home}/image`))
 
   const open = request(`${a.url}/tasks`, { method: "POST", headers: { expect: "100-continue" } })
   await once(open, "continue")

@@ -84,7 +84,7 @@ export const compose = async (home: string, image: Awaited<ReturnType<typeof bui
     const files = join(home, name)
     cpSync(image.files, files, { recursive: true })
     const volume = join(files, volumes[0].split(":")[1])
-    expect(volumes[0]).not.toMatch(/^\w:/) // Compose takes one letter for a drive of Windows
+    expect(volumes[0]).not.toMatch(/^\w:/) // Compose takes such a short name for a drive of Windows
     expect(existsSync(volume)).toBe(true)
     const run = ([program, ...args]: ReadonlyArray<string>) => {
       const child = spawn(program!, args, { cwd: join(files, image.workdir), env })

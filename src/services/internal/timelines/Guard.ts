@@ -339,7 +339,7 @@ export class Guard {
     }
     const report = [...reports.values()].find((one) => isElsewhere(one, last) && makesWay(this.sideOf(last), one.side))
     this.rival = report && { report, since: this.rival?.since ?? now }
-    if (this.port.isHost && last.winner === undefined) this.gatherEvidence(last)
+    if (this.port.isHost && last.winner === undefined && !this.isReset) this.gatherEvidence(last)
     const { isUnopposed } = this
     if (!this.isInquiring && isUnopposed) inquiries.clear()
     this.opposedSince = isUnopposed ? undefined : this.opposedSince ?? now
@@ -433,7 +433,6 @@ export class Guard {
     const { notes, own } = sight
     const hasMoved = before !== undefined && before.own.started !== own.started
     if (hasMoved) this.onMove(before, sight)
-    if (this.isReset) this.evidence = new Evidence()
     if (this.used !== undefined && isReplaced(this.used, own)) this.followed = own
     const hasFollowed = this.followed !== undefined && isSameTimeline(this.followed, own)
     const isFailover = hasFollowed || Notes.recordsFailover(sight)
@@ -465,6 +464,7 @@ export class Guard {
   private onMove(from: Observation, to: Sight): void {
     const { node, isHost } = this.port
     this.isReset = Notes.isUnrelated(from, to)
+    if (this.isReset) this.evidence = new Evidence()
     this.rival = undefined
     if (!isHost) return
     const listed = from.hosts().map(([other]) => other)

@@ -54,7 +54,7 @@ export const descendsFrom = (at: Noted, { started }: Timeline): boolean =>
 
 /** Whether a server has a new database, as after a reset. A copy would share a run with its original. */
 export const isUnrelated = (former: Noted, at: Noted): boolean =>
-  former.own.store !== at.own.store && isAccepted(former) && !runsAt(former).some(({ key }) => at.notes.has(key))
+  at.own.number === 1 && isAccepted(former) && !runsAt(former).some(({ key }) => at.notes.has(key))
 
 /** Returns the writes that accept this run of the server, and delete the notes that no longer apply. */
 export const accepting = (at: Noted, isFailover: boolean): ReadonlyArray<Note> => {
