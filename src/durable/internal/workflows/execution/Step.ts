@@ -3,7 +3,19 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { hashed } from "../../rows/rowKeys.js"
 import type { Settings } from "../settings.js"
-import { anyKey, type Entry, entryOf, type Event, hasEnded, sizeOf, type State, type Status } from "./data.js"
+import {
+  anyKey,
+  attentionNumber,
+  type Compensation,
+  type Entry,
+  entryOf,
+  type Event,
+  hasEnded,
+  maxToldParents,
+  sizeOf,
+  type State,
+  type Status
+} from "./data.js"
 import {
   Cascade,
   ChildEnded,
@@ -23,6 +35,8 @@ export type Self = Parameters<Extract<Handlers, (self: never) => unknown>>[0]
 export interface Circumstances {
   readonly settings: Settings
   readonly now: number
+  /** True in a model check. */
+  readonly isCheck: boolean
   readonly maxValueBytes: number
 }
 
@@ -32,6 +46,8 @@ const batchSize = 64
 const maxPageEntries = 1_000
 
 export const timerName = (hash: string): string => `timer ${hash}`
+
+export const attentionJob = "attention"
 
 export class Step {
   private hasPublished: Event | undefined = undefined
@@ -65,6 +81,7 @@ export class Step {
     this.self.run(new Run({ job: run + 1, version, edition, heldFor }), { name: "run" })
     const status = heldFor === null ? "running" : "blocked"
     this.set({ job: run + 1, run: run + 1, status, detail: heldFor ?? "", failure: "" })
+    if (this.state.failureKind !== undefined) this.set({ failureKind: undefined })
   }
 
   /** Makes sure that a run sees the latest entry. A job that ends has seen all entries, so no wake is lost in between. */
@@ -128,9 +145,33 @@ export class Step {
     if (millis < Infinity) this.self.remind("expire", { after: millis }, new Expire())
   }
 
-  end(status: Status, exit: string, detail: string): Effect.Effect<void> {
+  /** A job that only waits shows it as stuck at each host that takes it over. */
+  askForAttention(detail: string): void {
+    const { edition, key, version } = this.state
+    this.set({ needsAttention: true })
+    if (this.circumstances.isCheck) return
+    const heldFor = `a compensation${key === undefined ? "" : ` of ${JSON.stringify(key)}`} has failed. ` +
+      `Retry or dismiss it with \`synod actors workflows\`: ${detail}`
+    this.self.run(new Run({ job: attentionNumber, version, edition, heldFor }), { name: attentionJob })
+  }
+
+  /** Makes sure that a parent gets the result. */
+  link(parent: string): Effect.Effect<void> {
+    return hasEnded(this.state.status)
+      ? Effect.map(this.exit, (exit) => this.tell(parent, exit))
+      : Effect.sync(() => this.self.collections.parents.set(hashed(parent), parent))
+  }
+
+  private tell(parent: string, exit: string): void {
+    const { self, state: { status, toldParents = [] } } = this
+    self.send(Execution, parent, new ChildEnded({ child: self.id, exit }))
+    if (status !== "failed" || toldParents.length >= maxToldParents || toldParents.includes(parent)) return
+    this.set({ toldParents: [...toldParents, parent].sort() })
+  }
+
+  end(status: Status, exit: string, detail: string, compensations?: ReadonlyArray<Compensation>): Effect.Effect<void> {
     const { now } = this.circumstances
-    this.append(entryOf("result", { value: exit }))
+    this.append(entryOf("result", { value: exit, ...compensations && { compensations } }))
     this.set({ status, detail, failure: "", waits: [], job: 0, run: this.state.run + 1, isActive: false, endedAt: now })
     this.publish("end")
     return this.tidy(exit)
@@ -148,10 +189,10 @@ export class Step {
       }
       for (const [hash, parent] of parentCount === 0 ? [] : yield* parents.range({ limit })) {
         parents.remove(hash)
-        self.send(Execution, parent, new ChildEnded({ child: self.id, exit }))
+        this.tell(parent, exit)
       }
       if (timerCount > batchSize || parentCount > limit) self.send(Execution, self.id, new Tidy())
-      else this.expireAfter(settings.retention)
+      else if (this.state.needsAttention !== true) this.expireAfter(settings.retention)
     })
   }
 

@@ -1,4 +1,4 @@
-/** What the actor of an execution stores: a small state, and a history to which entries are only appended. */
+/** What the actor of an execution stores: a small state, and a history. Only the repairs of an operator change an entry of it. */
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 
@@ -43,6 +43,49 @@ const Turn = Schema.Struct({
 })
 export type Turn = typeof Turn.Type
 
+const Kind = Schema.Literal(
+  "payload",
+  "activity",
+  "signal",
+  "timer",
+  "time",
+  "child",
+  "received",
+  "sleep",
+  "start",
+  "detach",
+  "patch",
+  "calls",
+  "interrupt",
+  "resume",
+  "skip",
+  "asked",
+  "forget",
+  "ending",
+  "result",
+  "begin",
+  "cut"
+)
+
+/** A finalizer of the workflow that has run. Its first two fields name it in each replay. */
+export const Compensation = Schema.Struct({
+  /** The position of the last activity or child that the body had got when it added the finalizer, or -1. */
+  after: Int,
+  /** The number of finalizers that it had added since then. */
+  index: Int,
+  /** True if it is the compensation of that step. */
+  undoes: Flag,
+  /** The positions of the results that it has got. */
+  results: Schema.Array(Int),
+  /** True if it has called actors outside of activities. */
+  hasCalls: Flag,
+  hasFailed: Flag
+})
+export type Compensation = typeof Compensation.Type
+
+/** An `error` is one that the workflow declares. */
+export const FailureKind = Schema.Literal("error", "defect")
+
 /**
  * | kind | name | number | value |
  * |---|---|---|---|
@@ -66,38 +109,24 @@ export type Turn = typeof Turn.Type
  * | `forget` | a plain sleep that must end anew, if any | the number of turns after which the time must be read anew | |
  * | `ending` | | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
+ *
+ * A `cut` without a name does nothing in a replay, also at a host of 0.5.0. Repairs use it with `aside` or `repair`.
  */
 export const Entry = Schema.Struct({
-  kind: Schema.Literal(
-    "payload",
-    "activity",
-    "signal",
-    "timer",
-    "time",
-    "child",
-    "received",
-    "sleep",
-    "start",
-    "detach",
-    "patch",
-    "calls",
-    "interrupt",
-    "resume",
-    "skip",
-    "asked",
-    "forget",
-    "ending",
-    "result",
-    "begin",
-    "cut"
-  ),
+  kind: Kind,
   name: Text,
   number: Num,
   value: Text,
   turn: Schema.NullOr(Turn),
   /** The time of day of its step, and how long an activity has run. Only operators read them. */
   at: Num,
-  millis: Num
+  millis: Num,
+  /** What the entry was before a repair has set it aside. */
+  aside: Schema.optional(Schema.Struct({ kind: Kind, name: Text })),
+  /** Marks the moment of a repair. */
+  repair: Schema.optional(Schema.Literal("retry", "restart")),
+  /** The `result` of a failure has all that have run, and the mark of a retry those that have succeeded. */
+  compensations: Schema.optional(Schema.Array(Compensation))
 })
 export type Entry = typeof Entry.Type
 
@@ -159,6 +188,9 @@ export const racePrefix = "raceAll/"
 /** The calls that compensations make directly count as those of an activity with this name, which never gets a result. */
 export const compensations = "(compensations)"
 
+export const Trace = Schema.Struct({ traceId: Text, spanId: Text })
+
+/** The optional fields are missing in what a host of 0.5.0 has written. */
 export const State = Schema.Struct({
   workflow: Text,
   version: Int,
@@ -194,9 +226,25 @@ export const State = Schema.Struct({
   /** The number of the actor's last event. */
   event: Num,
   startedAt: Num,
-  endedAt: Num
+  endedAt: Num,
+  /** Its idempotency key, if that is known. */
+  key: Schema.optional(Text),
+  /** The span of its start. */
+  trace: Schema.optional(Trace),
+  payloadHash: Schema.optional(Text),
+  /** It applies while the status is `failed` or `suspended`. */
+  failureKind: Schema.optional(FailureKind),
+  /** True if a compensation has failed, until an operator retries or dismisses it. Its retention waits for that. */
+  needsAttention: Schema.optional(Flag),
+  /** The parents that were told of its failure, and at most `maxToldParents`. */
+  toldParents: Schema.optional(Schema.Array(Text))
 })
 export type State = typeof State.Type
+
+export const maxToldParents = 16
+
+/** The number of the job that shows an execution which needs attention. No run has it. */
+export const attentionNumber = -1
 
 export const initialOf = (actorId: string): State => ({
   workflow: workflowIn(actorId),

@@ -1,15 +1,19 @@
-/** The type of actors that has one actor for each execution. Each of its messages can be repeated, so none needs a key. */
+/**
+ * The type of actors that has one actor for each execution. Each of its messages can be repeated, so none needs a key.
+ *
+ * An earlier host refuses a message with a field that it does not know. So only the messages of a run, which stay at one host, gain fields.
+ */
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../declare/Actor.js"
 import { make, map } from "../../../../declare/DurableActor.js"
 import { edition } from "../../../../edition/Workflows.js"
-import { endings, Entry, Event, initialOf, State, Status, typeName } from "./data.js"
+import { Compensation, endings, Entry, Event, FailureKind, initialOf, State, Status, Trace, typeName } from "./data.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
-/** `exit` is the result of one that has ended, or the failure of a suspended one. */
-const Summary = Schema.Struct({ status: Status, exit: Text, event: Num })
+/** `exit` is the result of one that has ended, or the failure of a suspended one. Only `Start` sets `hasOtherPayload`. */
+const Summary = Schema.Struct({ status: Status, exit: Text, event: Num, hasOtherPayload: Schema.optional(Flag) })
 export type Summary = typeof Summary.Type
 
 /** Some entries of a history that has `length` of them. */
@@ -38,17 +42,53 @@ export class Terminate extends Request("Terminate", { payload: { parent: Schema.
 export class Resume extends Request("Resume", { payload: { force: Flag }, success: Status }) {}
 export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text }) {}
 
+// ---- Repairs. The first two answer with false unless the execution is still as the operator has seen it.
+
+const seen = { startedAt: Num, length: Int }
+
+export class Dismiss extends Request("Dismiss", { payload: seen, success: Flag }) {}
+/** Changes the history of a failed or blocked execution, and runs it again. */
+export class Amend extends Request("Amend", {
+  payload: {
+    ...seen,
+    needsAttention: Flag,
+    replaced: Schema.Array(Schema.Struct({ position: Int, entry: Entry })),
+    freedBytes: Num,
+    added: Schema.Array(Entry),
+    /** The keys that can get a result again. */
+    unsettled: Schema.Array(Text),
+    /** The sleeps and the children that it waits for again. */
+    timers: Schema.Array(Schema.Struct({ name: Text, dueAt: Num })),
+    children: Schema.Array(Schema.Struct({ id: Text, position: Int }))
+  },
+  success: Flag
+}) {}
+/** A repaired parent asks for the result again. */
+export class Join extends Message("Join", { parent: Text }) {}
+
 // ---- From a run. The answer `null` tells it that another run has taken over.
+
+/** A run passes the idempotency key if it knows it, and the actor does not. */
+const key = Schema.optional(Text)
 
 export class Begin extends Request("Begin", {
   payload: { job: Int, incarnation: Text },
   success: Schema.NullOr(
-    Schema.Struct({ run: Int, wasLost: Flag, hasWaited: Flag, incarnation: Text, page: Page })
+    Schema.Struct({
+      run: Int,
+      wasLost: Flag,
+      hasWaited: Flag,
+      incarnation: Text,
+      page: Page,
+      key: Schema.optional(Text),
+      trace: Schema.optional(Trace),
+      startedAt: Schema.optional(Num)
+    })
   )
 }) {}
 /** `isExact` is true if the history now is its first `from` entries, followed by these. */
 export class Write extends Request("Write", {
-  payload: { run: Int, number: Int, from: Int, entries: Schema.Array(Entry), attempting: Text },
+  payload: { run: Int, number: Int, from: Int, entries: Schema.Array(Entry), attempting: Text, key },
   success: Schema.NullOr(Schema.Struct({ isExact: Flag, event: Num }))
 }) {}
 /**
@@ -64,7 +104,9 @@ export class Rest extends Request("Rest", {
     failure: Text,
     leaves: Flag,
     /** True if activities of a lost run have still to finish. */
-    isActive: Flag
+    isActive: Flag,
+    failureKind: Schema.optional(FailureKind),
+    key
   },
   success: Schema.NullOr(Flag)
 }) {}
@@ -72,7 +114,14 @@ export class Block
   extends Request("Block", { payload: { run: Int, cause: Text, isActive: Flag }, success: Schema.NullOr(Flag) })
 {}
 export class End extends Request("End", {
-  payload: { run: Int, status: Schema.Literal(...endings), exit: Text },
+  payload: {
+    run: Int,
+    status: Schema.Literal(...endings),
+    exit: Text,
+    needsAttention: Schema.optional(Flag),
+    compensations: Schema.optional(Schema.Array(Compensation)),
+    key
+  },
   success: Schema.NullOr(Flag)
 }) {}
 
@@ -109,7 +158,10 @@ export const Execution = make(typeName, {
     Block,
     End,
     Tidy,
-    Cascade
+    Cascade,
+    Dismiss,
+    Amend,
+    Join
   ],
   private: [OnEffect, Fire, Expire, Quarantined],
   jobs: [Run],
@@ -135,7 +187,12 @@ export const Execution = make(typeName, {
     children: map(Text, Schema.Struct({ id: Text, position: Int }))
   },
   indexes: {
-    status: ({ status, version, workflow }) => status === "absent" ? undefined : [status, workflow, version] as const
+    status: ({ status, version, workflow }) => status === "absent" ? undefined : [status, workflow, version] as const,
+    started: {
+      version: 1,
+      value: ({ needsAttention, startedAt, status, workflow }) =>
+        status === "absent" ? undefined : [needsAttention === true ? "attention" : status, workflow, startedAt] as const
+    }
   },
   events: Event,
   keptEvents: 4

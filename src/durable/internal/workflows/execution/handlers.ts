@@ -1,11 +1,15 @@
 /** What the actor of an execution does with each message. No handler runs code of the application. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { withFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import * as Spans from "../../../../edition/Spans.js"
 import { edition } from "../../../../edition/Workflows.js"
 import { hashed } from "../../rows/rowKeys.js"
-import { describeExit, interruptedExit, voidExit } from "../exits.js"
+import { describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
 import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, keys, sizeOf } from "./data.js"
 import * as messages from "./declaration.js"
+import { keyIn, maxKeyLength } from "./ids.js"
 import { type Step, timerName } from "./Step.js"
 
 const { ChildEnded, Execution, Fire, Start } = messages
@@ -23,21 +27,29 @@ const otherEdition = (theirs: number): string =>
   `the caller runs on Effect ${theirs}, and the hosts on Effect ${edition}. The two derive different execution ids from ` +
   `one idempotency key, so move the caller to Effect ${edition}`
 
+const noteKey = (step: Step, key: string | undefined): void => {
+  if (key !== undefined && key !== step.state.key && key.length <= maxKeyLength) step.set({ key })
+}
+
+const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(Fibers.spanOf(fiber))))
+
 export const start = Effect.fnUntraced(function*(step: Step, message: messages.Start) {
   const { circumstances, self, state: { status } } = step
   const { parent } = message
+  const payloadHash = hashed(message.payload)
   if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
   if (status === "absent" || status === "early") {
     if (status === "early") self.cancel("expire")
-    step.set({ version: message.version, edition: message.edition, startedAt: circumstances.now })
+    step.set({ version: message.version, edition: message.edition, startedAt: circumstances.now, payloadHash })
+    noteKey(step, keyIn(self.id, message.payload))
+    const span = circumstances.isCheck ? undefined : yield* currentSpan
+    if (span !== undefined) step.set({ trace: Spans.toTrace(span) })
     step.append(entryOf("payload", { value: message.payload }))
     step.startJob()
   }
   const summary = yield* step.summary
-  if (parent === null) return summary
-  if (hasEnded(status)) self.send(Execution, parent, new ChildEnded({ child: self.id, exit: summary.exit }))
-  else self.collections.parents.set(hashed(parent), parent)
-  return summary
+  if (parent !== null) yield* step.link(parent)
+  return (step.state.payloadHash ?? payloadHash) === payloadHash ? summary : { ...summary, hasOtherPayload: true }
 })
 
 /**
@@ -158,13 +170,13 @@ export const quarantined = (step: Step, { cause, job }: messages.Quarantined): v
 // ---- A run
 
 export const begin = (step: Step, { incarnation, job }: messages.Begin) => {
-  const { state } = step
+  const { state, state: { key, startedAt, trace } } = step
   if (state.job !== job) return Effect.succeed(null)
   const own = { run: state.run + 1, incarnation: state.incarnation || incarnation }
   step.set({ ...own, write: 0, status: "running", detail: "", isActive: true, attempting: "" })
   return Effect.map(
     step.page(state.bytes <= maxBeginBytes ? 0 : state.length),
-    (page) => ({ ...own, wasLost: state.isActive, hasWaited: state.waits.length > 0, page })
+    (page) => ({ ...own, wasLost: state.isActive, hasWaited: state.waits.length > 0, page, key, trace, startedAt })
   )
 }
 
@@ -205,6 +217,7 @@ export const write = Effect.fnUntraced(function*(step: Step, message: messages.W
   if (state.run !== run) return null
   if (number <= state.write) return { isExact: false, event: state.event }
   step.set({ write: number, status: "running", waits: [], isActive: true, attempting })
+  noteKey(step, message.key)
   for (const entry of entries) {
     const rest = apply(step, entry)
     if (rest !== undefined) yield* rest
@@ -212,12 +225,15 @@ export const write = Effect.fnUntraced(function*(step: Step, message: messages.W
   return { isExact: state.length === from && step.state.length === from + entries.length, event: state.event }
 })
 
-export const rest = (step: Step, { failure, isActive, leaves, run, seen, status, waits }: messages.Rest) => {
+export const rest = (step: Step, message: messages.Rest) => {
+  const { failure, failureKind, isActive, key, leaves, run, seen, status, waits } = message
   const { state } = step
   if (state.run !== run) return null
   if (state.length !== seen) return false
   const detail = failure === "" ? "" : describeExit(failure)
   step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive })
+  if (failureKind !== undefined) step.set({ failureKind })
+  noteKey(step, key)
   if (leaves) step.set({ job: 0, run: run + 1 })
   if (status !== state.status) step.publish("rest")
   return true
@@ -230,7 +246,11 @@ export const block = (step: Step, { cause, isActive, run }: messages.Block) => {
   return true
 }
 
-export const end = (step: Step, { exit, run, status }: messages.End) =>
-  step.state.run === run
-    ? Effect.as(step.end(status, exit, status === "failed" ? describeExit(exit) : ""), true)
-    : Effect.succeed(null)
+export const end = (step: Step, { compensations, exit, key, needsAttention, run, status }: messages.End) => {
+  if (step.state.run !== run) return Effect.succeed(null)
+  const detail = status === "failed" ? describeExit(exit) : ""
+  noteKey(step, key)
+  if (status === "failed") step.set({ failureKind: hasDefects(exit) ? "defect" : "error" })
+  if (needsAttention === true) step.askForAttention(detail)
+  return Effect.as(step.end(status, exit, detail, compensations), true)
+}

@@ -1,0 +1,27 @@
+/** Effect hashes an idempotency key into the execution id, and gives an engine only that id. */
+import { createHash } from "node:crypto"
+import { edition } from "../../../../edition/Workflows.js"
+import { executionIdIn, workflowIn } from "./data.js"
+
+/** Each step rewrites the state, so it does not take a longer key. */
+export const maxKeyLength = 200
+
+const maxCandidates = 32
+
+/** Does what `executionId` of a workflow does, without the workflow and without a promise. */
+export const executionIdOf = (workflow: string, key: string): string =>
+  createHash("sha256").update(edition === 3 ? `${workflow}-${key}` : `${workflow.length}:${workflow}:${key}`)
+    .digest("hex").slice(0, 32)
+
+/** Returns the idempotency key of an execution if it is one of the first values in the JSON of its payload. */
+export const keyIn = (actorId: string, payload: string): string | undefined => {
+  const [workflow, executionId] = [workflowIn(actorId), executionIdIn(actorId)]
+  const values: Array<unknown> = [JSON.parse(payload)]
+  for (const value of values) {
+    if (typeof value === "object") values.push(...Object.values(value ?? {}).slice(0, maxCandidates - values.length))
+    else if (String(value).length <= maxKeyLength && executionIdOf(workflow, String(value)) === executionId) {
+      return String(value)
+    }
+  }
+  return undefined
+}

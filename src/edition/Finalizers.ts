@@ -1,0 +1,23 @@
+/** Effect shows neither when a Scope gets a finalizer, nor which one has failed. Both editions keep them in the same private map. */
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import type * as Scope from "effect/Scope"
+import * as Fibers from "./Fibers.js"
+
+export type Finalizer = (exit: Exit.Exit<unknown, unknown>) => Effect.Effect<unknown>
+
+/** Effect 4 has a field for it, and Effect 3 the lowest of its flags. */
+const isInterruptible = (fiber: object): boolean =>
+  Reflect.get(fiber, "interruptible") ?? (Reflect.get(fiber, "currentRuntimeFlags") & 1) === 1
+
+/** Lets a new Scope store what `wrap` makes of each finalizer. `wrap` also learns whether the adding fiber can be interrupted. */
+export const intercept = (
+  scope: Scope.Scope,
+  wrap: (finalizer: Finalizer, isInterruptible: boolean) => Finalizer
+): void => {
+  // Effect 4 would drop a map that has become empty
+  const finalizers = new Map<unknown, Finalizer>([[scope, () => Effect.void]])
+  const set = finalizers.set.bind(finalizers)
+  finalizers.set = (key, finalizer) => set(key, wrap(finalizer, isInterruptible(Fibers.current() ?? {})))
+  Object.assign(scope, { state: { _tag: "Open", finalizers } })
+}
