@@ -11,6 +11,7 @@ import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
 import { editionTag, Execution } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
+import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
@@ -24,7 +25,12 @@ const handlersOf = (self: Self) => {
     Effect.flatMap(CurrentEngine, ({ ground, settings }) =>
       Effect.flatMap(ground.node, ({ env }) => {
         const now = ground.isCheck ? 0 : env.time.now()
-        const step = new Step(self, state, { settings, now, maxValueBytes: maxValueBytesOf(env) })
+        const step = new Step(self, state, {
+          settings,
+          now,
+          isCheck: ground.isCheck,
+          maxValueBytes: maxValueBytesOf(env)
+        })
         const result = handle(step, message)
         const answer = (Effect.isEffect(result) ? result : Effect.succeed(result)) as Effect.Effect<A> // no answer is an Effect
         return Effect.map(answer, (value) => {
@@ -45,6 +51,9 @@ const handlersOf = (self: Self) => {
     Interrupt: answering(handlers.interrupt),
     Terminate: answering(handlers.terminate),
     Resume: answering(handlers.resume),
+    Dismiss: answering(repairs.dismiss),
+    Amend: answering(repairs.amend),
+    Join: silent(repairs.join),
     ChildEnded: silent(handlers.childEnded),
     Begin: answering(handlers.begin),
     Write: answering(handlers.write),

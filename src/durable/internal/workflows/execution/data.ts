@@ -185,6 +185,9 @@ export const plainPrefix = `${clockPrefix}#`
 /** Effect stores the result of a durable race as a deferred with this prefix. */
 export const racePrefix = "raceAll/"
 
+/** The worker of a `DurableQueue` completes a deferred with this prefix. */
+export const queuePrefix = "DurableQueue/"
+
 /** The calls that compensations make directly count as those of an activity with this name, which never gets a result. */
 export const compensations = "(compensations)"
 

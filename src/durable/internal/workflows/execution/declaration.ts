@@ -105,6 +105,8 @@ export class Rest extends Request("Rest", {
     leaves: Flag,
     /** True if activities of a lost run have still to finish. */
     isActive: Flag,
+    /** Why a waiting one makes no progress. */
+    trouble: Schema.optional(Text),
     failureKind: Schema.optional(FailureKind),
     key
   },

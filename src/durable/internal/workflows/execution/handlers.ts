@@ -226,11 +226,11 @@ export const write = Effect.fnUntraced(function*(step: Step, message: messages.W
 })
 
 export const rest = (step: Step, message: messages.Rest) => {
-  const { failure, failureKind, isActive, key, leaves, run, seen, status, waits } = message
+  const { failure, failureKind, isActive, key, leaves, run, seen, status, trouble = "", waits } = message
   const { state } = step
   if (state.run !== run) return null
   if (state.length !== seen) return false
-  const detail = failure === "" ? "" : describeExit(failure)
+  const detail = failure === "" ? trouble : describeExit(failure)
   step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive })
   if (failureKind !== undefined) step.set({ failureKind })
   noteKey(step, key)

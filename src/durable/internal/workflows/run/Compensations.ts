@@ -3,10 +3,11 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { type Finalizer, intercept } from "../../../../edition/Finalizers.js"
 import type { Origin } from "../../step/Origin.js"
-import { type Compensation, isSleep } from "../execution/data.js"
+import { type Compensation, isSleep, keys, queuePrefix } from "../execution/data.js"
 import type { Run } from "./Run.js"
 
-const isStep = (key: string): boolean => /^(activity|child|start) /.test(key) && !isSleep(key)
+const isStep = (key: string): boolean =>
+  (/^(activity|child|start) /.test(key) && !isSleep(key)) || key.startsWith(keys.deferred(queuePrefix))
 
 export class Compensations {
   private readonly ended: Array<Compensation> = []
