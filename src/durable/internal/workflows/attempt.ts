@@ -8,7 +8,7 @@ import { CurrentOrigin, type Origin } from "../step/Origin.js"
 import type { JobContext } from "../types.js"
 import { Client } from "./client.js"
 import { CurrentEngine, type Engine, type Registration } from "./Engine.js"
-import { executionIdIn, workflowIn } from "./execution/data.js"
+import { attentionNumber, executionIdIn, workflowIn } from "./execution/data.js"
 import { Begin, Block, type Run as Job } from "./execution/declaration.js"
 import { Body } from "./run/Body.js"
 import { keyless } from "./run/calls.js"
@@ -85,6 +85,9 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   const [engine, origin] = [yield* CurrentEngine, yield* CurrentOrigin]
   const { epoch, epoch: { env: { settings: { handoverTimeout, lostAfter }, tasks } } } = origin
   const name = workflowIn(context.id)
+  if (job.heldFor !== null && job.job === attentionNumber) {
+    return yield* new Parked({ message: job.heldFor, until: Durations.sleep(Infinity), obstacle: job.heldFor })
+  }
   if (job.heldFor !== null) return yield* blocked(job.heldFor, Durations.sleep(Infinity))
   const moved = () => parked("its partition is moving", Durations.sleep(lostAfter))
   if (epoch.handover !== undefined) return yield* moved()

@@ -37,6 +37,7 @@ import {
   isSuccess
 } from "../exits.js"
 import { originOfBody } from "./calls.js"
+import { Compensations } from "./Compensations.js"
 import { CurrentScene, type Run, type Stop } from "./Run.js"
 import { Time } from "./Time.js"
 
@@ -53,6 +54,7 @@ export class Body {
   /** Set when its compensations and finalizers have ended too. */
   outcome: Outcome | undefined = undefined
   readonly time: Time
+  readonly compensations: Compensations
   private readonly fibers: Array<AnyFiber> = []
   private readonly origin: Origin
   /** Lets a body that has stopped close its own Scope. */
@@ -61,6 +63,7 @@ export class Body {
   constructor(private readonly run: Run, private readonly registration: Registration) {
     this.origin = originOfBody(run)
     this.time = new Time(run)
+    this.compensations = new Compensations(run, this.origin)
     protectFinalizers(run.setup.instance)
   }
 

@@ -433,9 +433,11 @@ export class Driver {
 
   private end(outcome: Outcome): Move {
     const { origins, setup: { link, place } } = this.run
-    return Effect.map(link.line.ask(new End({ run: link.run, ...outcome })), (isAccepted): Verdict => {
+    const report = outcome.status === "failed" ? this.body.compensations.report : undefined
+    return Effect.map(link.line.ask(new End({ run: link.run, ...outcome, ...report })), (isAccepted): Verdict => {
       if (isAccepted === null) return fenced
-      for (const origin of origins) place.retire(origin)
+      // a repair of a failed execution repeats calls, which must be recognized
+      for (const origin of report === undefined ? origins : []) place.retire(origin)
       return { _tag: "Done" }
     })
   }

@@ -1,6 +1,6 @@
 /** The history of an execution as a run has it in memory, arranged for the questions of a replay. */
 import type { JobNote } from "../../rows/records.js"
-import { type Entry, forces, isSleep, keys, signalSources, sizeOf, type Turn } from "../execution/data.js"
+import { type Compensation, type Entry, forces, isSleep, keys, signalSources, sizeOf, type Turn } from "../execution/data.js"
 
 export interface Result {
   readonly exit: string
@@ -82,9 +82,13 @@ export class History {
   interruption: { readonly position: number; readonly awaitsActivities: boolean } | undefined = undefined
   /** Set when the outcome is fixed, and only compensations remain. */
   ending: { readonly exit: string; readonly isInterrupted: boolean } | undefined = undefined
+  /** The compensations that had succeeded before an operator's retry. */
+  compensated: ReadonlyArray<Compensation> = []
+  /** How often repairs have set the result of a deferred aside, by its name. */
+  readonly setAside = new Map<string, number>()
 
   add(entry: Entry): void {
-    const { kind, millis, name, number, value } = entry
+    const { aside, kind, millis, name, number, value } = entry
     const turn = entry.turn !== null && this.ending !== undefined ? { ...entry.turn, isFinal: true } : entry.turn
     const position = this.length++
     this.bytes += sizeOf(entry)
@@ -101,6 +105,8 @@ export class History {
         if (!this.firstStarts.has(name)) this.firstStarts.set(name, position)
         return void this.starts.set(name, { ...turn!, key: name, position, occurrence: value, bytes: sizeOf(entry) }) // a start has a turn
       case "cut":
+        if (entry.repair !== undefined) this.compensated = entry.compensations ?? []
+        if (aside?.kind === "signal") this.setAside.set(aside.name, (this.setAside.get(aside.name) ?? 0) + 1)
         return this.closeStart(name)
       case "activity":
         this.closeStart(keys.activity(name, number))
