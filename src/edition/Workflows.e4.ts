@@ -9,7 +9,8 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import type * as Activity from "effect/workflow/Activity"
+import * as Tracer from "effect/Tracer"
+import * as Activity from "effect/workflow/Activity"
 import type * as DurableClock from "effect/workflow/DurableClock"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
@@ -31,6 +32,9 @@ type AnySchema = Schema.Codec<unknown, unknown>
 export const edition: number = 4
 
 export const nameOf = (workflow: AnyWorkflow): string => workflow._tag
+
+export const idempotencyKeyOf = (workflow: AnyWorkflow, payload: unknown): string | undefined =>
+  workflow.idempotencyKey(payload)
 
 export const interruption: Cause.Cause<never> = Cause.interrupt()
 
@@ -93,8 +97,39 @@ const noTry = { ...Schedule.CurrentMetadata.defaultValue() }
 
 export const betweenTries: Context.Context<never> = Context.make(Schedule.CurrentMetadata, noTry)
 
-export const isBetweenTries = (context: Context.Context<never>): boolean =>
-  Context.get(context, Schedule.CurrentMetadata) === noTry
+export const iterationOf = (context: Context.Context<never>): Schedule.Metadata =>
+  Context.get(context, Schedule.CurrentMetadata)
+
+export const repetitionsOf = ({ attempt }: Schedule.Metadata): number => attempt
+
+export const isBetweenTries = (context: Context.Context<never>): boolean => iterationOf(context) === noTry
+
+export interface Observer {
+  /** Effect begins the span of an activity before it asks the engine. `name` is that of any span. */
+  readonly hasSpan: (name: string, attempt: number) => boolean
+  readonly onOperation: (fiber: Fiber.Fiber<unknown, unknown>) => void
+  readonly onFailure: (fiber: Fiber.Fiber<unknown, unknown>, cause: Cause.Cause<unknown>) => void
+}
+
+export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Observer): Effect.Effect<A, E, R> =>
+  Effect.flatMap(Effect.tracer, (tracer) =>
+    Effect.withTracer(
+      effect,
+      Tracer.make({
+        span: (options) =>
+          observer.hasSpan(options.name, Fiber.getCurrent()?.getRef(Activity.CurrentAttempt) ?? 1)
+            ? tracer.span(options)
+            : new Tracer.NativeSpan(options),
+        context: (operation, fiber) => {
+          observer.onOperation(fiber)
+          // a Schedule that has ended fails with `Done`
+          if (Exit.isExit(operation) && operation._tag === "Failure" && !Cause.isDone(Cause.squash(operation.cause))) {
+            observer.onFailure(fiber, operation.cause)
+          }
+          return tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber)
+        }
+      })
+    ))
 
 export const CompletedDeferred = Context.Reference<AnyDeferred | undefined>("synod/ActorWorkflows/Deferred", {
   defaultValue: () => undefined

@@ -1,5 +1,5 @@
 /** The workflows of Effect, as far as an engine needs them. Effect 3 has them in `@effect/workflow`, and Effect 4 in `effect`. */
-import type * as Activity from "@effect/workflow/Activity"
+import * as Activity from "@effect/workflow/Activity"
 import type * as DurableClock from "@effect/workflow/DurableClock"
 import type * as DurableDeferred from "@effect/workflow/DurableDeferred"
 import * as Workflow from "@effect/workflow/Workflow"
@@ -7,6 +7,7 @@ import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "@effect/workflow/W
 import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import { liveServices } from "effect/DefaultServices"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -16,7 +17,9 @@ import * as HashSet from "effect/HashSet"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import * as Tracer from "effect/Tracer"
 import * as Clocks from "./Clocks.js"
+import * as Fibers from "./Fibers.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "@effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -34,6 +37,9 @@ type AnySchema = Schema.Schema<unknown, unknown>
 export const edition: number = 3
 
 export const nameOf = (workflow: AnyWorkflow): string => workflow.name
+
+/** Effect 3 keeps the function to itself. */
+export const idempotencyKeyOf: (workflow: AnyWorkflow, payload: unknown) => string | undefined = () => undefined
 
 export const interruption: Cause.Cause<never> = Cause.interrupt(FiberId.none)
 
@@ -106,8 +112,48 @@ const noTry = { ...Schedule.CurrentIterationMetadata.defaultValue() }
  */
 export const betweenTries: Context.Context<never> = Context.make(Schedule.CurrentIterationMetadata, noTry)
 
-export const isBetweenTries = (context: Context.Context<never>): boolean =>
-  Context.get(context, Schedule.CurrentIterationMetadata) === noTry
+/** Returns what the innermost `Effect.retry` or `Effect.repeat` knows of its present attempt. */
+export const iterationOf = (context: Context.Context<never>): Schedule.IterationMetadata =>
+  Context.get(context, Schedule.CurrentIterationMetadata)
+
+export const repetitionsOf = ({ recurrence }: Schedule.IterationMetadata): number => recurrence
+
+export const isBetweenTries = (context: Context.Context<never>): boolean => iterationOf(context) === noTry
+
+export interface Observer {
+  /** Effect begins the span of an activity before it asks the engine. `name` is that of any span. */
+  readonly hasSpan: (name: string, attempt: number) => boolean
+  readonly onOperation: (fiber: Fiber.RuntimeFiber<unknown, unknown>) => void
+  readonly onFailure: (fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>) => void
+}
+
+/** Its spans go nowhere. */
+const nativeTracer = Context.get(liveServices, Tracer.Tracer)
+
+/** Runs an effect with a Tracer that tells the observer what its fibers do. */
+export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Observer): Effect.Effect<A, E, R> =>
+  Effect.tracerWith((tracer) =>
+    Effect.withTracer(
+      effect,
+      Tracer.make({
+        span: (...args) => {
+          const fiber = Fibers.current()
+          const isReplayed = fiber !== undefined && args[6]?.captureStackTrace === false &&
+            !observer.hasSpan(args[0], Context.get(fiber.currentContext, Activity.CurrentAttempt))
+          return (isReplayed ? nativeTracer : tracer).span(...args)
+        },
+        context: (operation, fiber) => {
+          observer.onOperation(fiber)
+          const next = tracer.context(operation, fiber)
+          if (isFailure(next)) observer.onFailure(fiber, next.cause)
+          return next
+        }
+      })
+    )
+  )
+
+const isFailure = (value: unknown): value is Exit.Failure<unknown, unknown> =>
+  (value as AnyExit | undefined)?._tag === "Failure" && Exit.isExit(value) // most operations fail the cheap test
 
 /** The deferred of a running `deferredDone`. Effect passes only its name to the engine. */
 export class CompletedDeferred extends Context.Reference<CompletedDeferred>()("synod/ActorWorkflows/Deferred", {

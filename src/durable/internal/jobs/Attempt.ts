@@ -18,7 +18,7 @@ import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
 import { isAbandoned, runWithin } from "../step/timeouts.js"
 import { attempt, Hopeless, Parked } from "./attempts.js"
 import { callsByContent, contentIn, gateAtOwner, type KeyUse } from "./callKeys.js"
-import { type Job, subjectOf } from "./Job.js"
+import { type Diagnosis, type Job, subjectOf } from "./Job.js"
 import { formatsOfCall } from "./migrations.js"
 
 export type Outcome = Exit.Exit<ReadonlyArray<Send>, unknown>
@@ -49,6 +49,8 @@ export class Attempt implements RunningJob {
   disowned: { readonly reason: string; readonly at: number } | undefined = undefined
   /** Called when the handover of its partition begins. A handler that can stop at a safe point sets it. */
   onHandover: (() => void) | undefined = undefined
+  /** A handler that knows what fails or takes long inside it sets this. */
+  diagnose?: () => Diagnosis | undefined
   private readonly isByContent: boolean
 
   constructor(

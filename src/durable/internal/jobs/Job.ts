@@ -10,6 +10,13 @@ import { type Attempted, nameIn } from "./attempts.js"
 import { classOf, type Placed } from "./Places.js"
 import type { Slot } from "./Pool.js"
 
+/** What a handler knows of its own trouble. The fields are those of a `Trouble`. */
+export interface Diagnosis {
+  readonly reason: string
+  readonly since: number
+  readonly isSlow: boolean
+}
+
 export interface Job extends Attempted, Placed {
   /** The key of its row. */
   readonly key: string
@@ -31,7 +38,7 @@ export interface Job extends Attempted, Placed {
   /** The ticket of the step that has last written its notes, or 0 for an earlier owner's. Undefined if it has none. */
   notedAt: number | undefined
   /** The attempt that runs at this node. */
-  attempt?: { disown(reason: string): void } | undefined
+  attempt?: { disown(reason: string): void; readonly diagnose?: () => Diagnosis | undefined } | undefined
   /** The epoch of the former owner at which it runs instead. */
   lease: number | undefined
   /** The fiber of its attempt, or of whatever it waits for. It is interrupted when the job is removed. */

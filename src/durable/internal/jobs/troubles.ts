@@ -8,7 +8,7 @@ import { type Job, subjectOf } from "./Job.js"
 import type { JobRunner } from "./JobRunner.js"
 
 /** A job that has failed this often is reported, however young it is. */
-const stuckFailures = 3
+export const stuckFailures = 3
 
 /** The note of a job has the time of its first failure, so a job that another owner has begun counts at least from there. */
 const firstAttemptOf = ({ epoch, failures, firstStartedAt }: Job, now: number): number => {
@@ -44,6 +44,11 @@ const troubleOf = (job: Job): Trouble | undefined => {
       isRunning,
       reason: `the job ${tag} has failed ${times}${lastError ? `: ${lastError}` : ""}`
     }
+  }
+  if (isRunning && job.attempt?.diagnose !== undefined) {
+    const own = job.attempt.diagnose()
+    const isDue = own !== undefined && (!own.isSlow || now - own.since >= settings.warnAfter)
+    return isDue ? { type, id, topic, isRunning, ...own } : undefined
   }
   if (!isOld || !isRunning) return undefined
   // an attempt with a timeout fails if it hangs, and is reported then. Without one, nothing tells a hang from long work

@@ -1,5 +1,6 @@
 /** One attempt of the job that runs an execution: it finds the body, reads the history, and drives a run. */
 import * as Effect from "effect/Effect"
+import * as Spans from "../../../edition/Spans.js"
 import { edition } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
 import { lastingMark } from "../attachments.js"
@@ -77,7 +78,12 @@ const runOnce = Effect.fnUntraced(
       mustStay,
       now
     })
-    return yield* new Driver(run, new Body(run, registration)).drive
+    run.reports.key = begun.key
+    place.onDiagnose(run.reports.diagnose)
+    const { drive } = new Driver(run, new Body(run, registration))
+    // the job belongs to the trace of whatever has woken the execution
+    const trace = env.settings.tracing ? begun.trace : undefined
+    return yield* trace === undefined ? drive : Effect.withParentSpan(drive, Spans.fromTrace(trace))
   }
 )
 

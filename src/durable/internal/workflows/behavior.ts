@@ -1,6 +1,7 @@
 /** Puts the engine together: the type of the executions with its handlers, its pool, and the services that it brings along. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { hasProperty } from "effect/Predicate"
 import { reply } from "../../../declare/Actor.js"
 import { WorkflowEngine } from "../../../edition/Workflows.js"
 import type { Attachment } from "../attachments.js"
@@ -17,6 +18,7 @@ import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
 import { operatorOf } from "./operations/operator.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
+import { countTransition, warnOfOtherPayload } from "./transitions.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 
@@ -35,6 +37,10 @@ const handlersOf = (self: Self) => {
         const answer = (Effect.isEffect(result) ? result : Effect.succeed(result)) as Effect.Effect<A> // no answer is an Effect
         return Effect.map(answer, (value) => {
           if (step.state.event !== state.event) notifyNeighbours(env, self.id)
+          if (!ground.isCheck) {
+            countTransition(env, state, step.state)
+            if (hasProperty(value, "hasOtherPayload")) warnOfOtherPayload(env, self.id, state)
+          }
           return { value, state: step.state }
         })
       }))

@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import { type AnyWorkflow, interruption, jsonOf } from "../../../edition/Workflows.js"
 import { briefOf, textOf } from "../errors.js"
+import { defectOf, type Detail, details, jsonOfDefect, printDefect } from "./defects.js"
 
 export type AnyExit = Exit.Exit<unknown, unknown>
 
@@ -17,28 +18,28 @@ type Stored =
 export const voidExit = "{}"
 export const interruptedExit = JSON.stringify({ errors: [], defects: [] })
 
-/** Any value can be a defect, so this must not throw. */
-const jsonOfDefect = (defect: unknown): unknown => {
-  if (defect instanceof Error) return { name: defect.name, message: defect.message.slice(0, 4_000) }
-  try {
-    const text = JSON.stringify(defect)
-    return text.length <= 4_000 ? JSON.parse(text) : textOf(defect)
-  } catch {
-    return textOf(defect)
-  }
-}
+/** The state of a suspended execution keeps no larger failure. */
+const maxFailureBytes = 2_000
 
-const defectOf = (json: unknown): unknown => {
-  const { message, name } = Object(json) as { readonly name?: unknown; readonly message?: unknown }
-  return typeof message === "string" && typeof name === "string" ? Object.assign(new Error(message), { name }) : json
+/** Leaves out details of the defects until the failure fits. */
+const storedFailure = (
+  errors: ReadonlyArray<unknown>,
+  defects: ReadonlyArray<unknown>,
+  maxBytes: number,
+  most: Detail
+): Stored => {
+  const stored = { errors: errors.map((error) => ({ error })), defects: defects.map((one) => jsonOfDefect(one, most)) }
+  return defects.length === 0 || most === details.none || Buffer.byteLength(JSON.stringify(stored)) <= maxBytes
+    ? stored
+    : storedFailure(errors, defects, maxBytes, most === details.full ? details.short : details.none)
 }
 
 export const defectExit = (message: string): string =>
   JSON.stringify({ errors: [], defects: [{ name: "Error", message }] })
 
 /** Returns the exit that stands for the failure of a suspended execution. Effect reports any such failure as a defect. */
-export const failureText = (cause: Cause.Cause<unknown>): string =>
-  JSON.stringify({ errors: [], defects: [jsonOfDefect(Cause.squash(cause))] })
+export const failureText = (cause: Cause.Cause<unknown>, detail: Detail): string =>
+  JSON.stringify(storedFailure([], [Cause.squash(cause)], maxFailureBytes, detail))
 
 /** Returns the JSON of an encoded value. Throws unless it has one of at most `maxBytes`. */
 export const jsonWithin = (value: unknown, maxBytes: number): string => {
@@ -51,11 +52,10 @@ export const jsonWithin = (value: unknown, maxBytes: number): string => {
 }
 
 /** Returns the text of an exit whose value and errors are encoded. It throws like `jsonWithin`. */
-export const textOfExit = (exit: AnyExit, maxBytes: number): string => {
-  const stored: Stored = exit._tag === "Success" ? { value: exit.value } : {
-    errors: [...Cause.failures(exit.cause)].map((error) => ({ error })),
-    defects: [...Cause.defects(exit.cause)].map(jsonOfDefect)
-  }
+export const textOfExit = (exit: AnyExit, maxBytes: number, detail: Detail = details.none): string => {
+  const stored: Stored = exit._tag === "Success"
+    ? { value: exit.value }
+    : storedFailure([...Cause.failures(exit.cause)], [...Cause.defects(exit.cause)], maxBytes, detail)
   return jsonWithin(stored, maxBytes)
 }
 
@@ -85,6 +85,19 @@ export const describeExit = (text: string): string => {
   return exit._tag === "Success" ? "" : Cause.isInterruptedOnly(exit.cause) ? "it was interrupted" : briefOf(exit.cause)
 }
 
+const maxPrinted = 5
+
+/** Returns the errors and defects of a failure with their fields, stacks and causes, on several lines. */
+export const detailOfCause = (cause: Cause.Cause<unknown>): string =>
+  [...Cause.failures(cause), ...Cause.defects(cause)].slice(0, maxPrinted)
+    .map((one) => one instanceof Error ? printDefect(jsonOfDefect(one, details.full)) : textOf(one)).join("\n")
+
+/** The same for a stored exit. It is empty for a success. */
+export const detailOfExit = (text: string): string => {
+  const exit = exitOf(text)
+  return exit._tag === "Success" ? "" : detailOfCause(exit.cause)
+}
+
 const convert = (
   { errorSchema, successSchema }: AnyWorkflow,
   exit: AnyExit,
@@ -101,9 +114,16 @@ export const decodeResult = (workflow: AnyWorkflow, text: string): Effect.Effect
   convert(workflow, exitOf(text), (schema) => Schema.decodeUnknown(schema))
 
 /** Fails unless the text can be stored, and can be decoded again. */
-export const encodeResult = (workflow: AnyWorkflow, exit: AnyExit, maxBytes: number): Effect.Effect<string, unknown> =>
+export const encodeResult = (
+  workflow: AnyWorkflow,
+  exit: AnyExit,
+  maxBytes: number,
+  detail: Detail
+): Effect.Effect<string, unknown> =>
   convert(workflow, exit, (schema) => Schema.encodeUnknown(schema)).pipe(
-    Effect.flatMap((encoded) => Effect.try({ try: () => textOfExit(encoded, maxBytes), catch: (error) => error })),
+    Effect.flatMap((encoded) =>
+      Effect.try({ try: () => textOfExit(encoded, maxBytes, detail), catch: (error) => error })
+    ),
     Effect.tap((text) => decodeResult(workflow, text))
   )
 

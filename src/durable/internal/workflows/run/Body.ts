@@ -15,7 +15,10 @@ import { surrounded } from "../../../../edition/Surroundings.js"
 import {
   abandon,
   CaptureDefects,
+  idempotencyKeyOf,
   interruption,
+  nameOf,
+  observed,
   protectFinalizers,
   release,
   SuspendOnFailure,
@@ -25,7 +28,8 @@ import {
 import { briefOf } from "../../errors.js"
 import { CurrentOrigin, type Origin } from "../../step/Origin.js"
 import type { Registration } from "../Engine.js"
-import { type endings, entryOf } from "../execution/data.js"
+import { type endings, entryOf, keys } from "../execution/data.js"
+import { executionIdOf, maxKeyLength } from "../execution/ids.js"
 import {
   type AnyExit,
   decodePayload,
@@ -60,7 +64,7 @@ export class Body {
   /** Lets a body that has stopped close its own Scope. */
   private unwind = (): void => {}
 
-  constructor(private readonly run: Run, private readonly registration: Registration) {
+  constructor(private readonly run: Run, readonly registration: Registration) {
     this.origin = originOfBody(run)
     this.time = new Time(run)
     this.compensations = new Compensations(run, this.origin)
@@ -100,13 +104,39 @@ export class Body {
     const main = Effect.flatMap(payload, (decoded) => {
       run.mainFiber = Fibers.current()
       const whole = body(decoded as object, instance.executionId) // its Schema is a struct
-      return Effect.scoped(Effect.onExit(whole, (exit) => this.beforeUnwinding(exit)))
+      return this.reported(decoded, Effect.scoped(Effect.onExit(whole, (exit) => this.beforeUnwinding(exit))))
     })
     return this.fork(Effect.onExit(this.time.provide(main), (exit) =>
       Effect.sync(() => {
         this.exit ??= exit
         run.wake()
       })))
+  }
+
+  /** Names the execution in the application's log lines, gives recorded activities no span, and watches for retries. */
+  private reported<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const { registration: { workflow }, run: { history, reports, retries: { onFailure, onOperation }, setup } } = this
+    if (setup.engine.ground.isCheck) return body
+    const { executionId } = setup.instance
+    const key = reports.key ??= this.keyOf(payload)
+    const hasSpan = (name: string, attempt: number) => !history.results.has(keys.activity(name, attempt))
+    return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), {
+      workflow: nameOf(workflow),
+      executionId,
+      ...key !== undefined && { idempotencyKey: key }
+    })
+  }
+
+  /** The application's function may be random, or may have changed since the start. */
+  private keyOf(payload: unknown): string | undefined {
+    const { registration: { workflow }, run: { setup: { instance } } } = this
+    try {
+      const key = idempotencyKeyOf(workflow, payload)
+      const fits = key !== undefined && key.length <= maxKeyLength
+      return fits && executionIdOf(nameOf(workflow), key) === instance.executionId ? key : undefined
+    } catch {
+      return undefined
+    }
   }
 
   /**
@@ -146,7 +176,9 @@ export class Body {
   private stopFor(exit: AnyExit | undefined): Stop | undefined {
     const { annotations } = this.registration.workflow
     if (exit?._tag !== "Failure" || isInterruption(exit)) return undefined
-    if (Context.get(annotations, SuspendOnFailure)) return { _tag: "Suspend", failure: failureText(exit.cause) }
+    if (Context.get(annotations, SuspendOnFailure)) {
+      return { _tag: "Suspend", failure: failureText(exit.cause, this.run.detail), isDefect: Cause.isDie(exit.cause) }
+    }
     return !Context.get(annotations, CaptureDefects) && Cause.isDie(exit.cause)
       ? { _tag: "Crash", cause: exit.cause }
       : undefined
@@ -155,7 +187,7 @@ export class Body {
   /** A result that cannot be stored is a defect of the workflow. */
   private encoded(exit: AnyExit): Effect.Effect<readonly [AnyExit, string]> {
     const { registration: { workflow }, run: { setup: { link } } } = this
-    return Effect.matchCause(encodeResult(workflow, exit, link.line.maxValueBytes), {
+    return Effect.matchCause(encodeResult(workflow, exit, link.line.maxValueBytes, this.run.detail), {
       onSuccess: (text) => [exit, text],
       onFailure: (cause) => {
         const text = defectExit(`the result of the workflow cannot be stored: ${briefOf(cause)}`)
@@ -180,8 +212,10 @@ export class Body {
     }
     return Effect.tap(
       this.encoded(isInterrupted ? Exit.failCause(interruption) : exit!), // only an interruption closes a body that runs
-      ([, value]) =>
-        isSuccess(value) ? Effect.void : run.record(entryOf("ending", { number: Number(isInterrupted), value }))
+      ([decided, value]) => {
+        if (decided._tag === "Failure") run.reports.onFailure(decided.cause)
+        return isSuccess(value) ? Effect.void : run.record(entryOf("ending", { number: Number(isInterrupted), value }))
+      }
     )
   }
 
@@ -195,15 +229,22 @@ export class Body {
       if (run.phase !== "closing") return
       run.phase = "ending"
       run.turns.beginEnding()
+      run.reports.onEnding()
+      const isCutOff = this.exit === undefined
       instance.interrupted = isInterrupted
       instance.suspended = false
       Fibers.interrupt(main)
       this.unwind()
       run.wake()
       yield* Fibers.exitOf(main)
+      const own = this.exit
+      if (isCutOff && own?._tag === "Failure" && Cause.isDie(own.cause)) {
+        run.reports.onFailedFinalizer("finalizer", own.cause)
+      }
       if (exit._tag === "Failure") this.warnOfUnfinished()
       const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
       const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)
+      if (!isClean) run.reports.onFailedFinalizer("compensation", closed.cause)
       const [, last] = isClean ? [exit, text] : yield* this.encoded(
         Exit.failCause(exit._tag === "Success" ? closed.cause : Cause.sequential(exit.cause, closed.cause))
       )

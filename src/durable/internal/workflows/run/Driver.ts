@@ -7,9 +7,10 @@ import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Durations from "../../../../time/Durations.js"
-import { anyKey, describeKey, entryOf, keys, plainPrefix } from "../execution/data.js"
+import { anyKey, describeKey, entryOf, isSleep, keys, plainPrefix } from "../execution/data.js"
 import { Block, End, Rest, Resume } from "../execution/declaration.js"
 import type { Body, Outcome } from "./Body.js"
+import { noteWritten } from "./divergences.js"
 import { Lag } from "./Lag.js"
 import type { Run, Stop } from "./Run.js"
 
@@ -38,6 +39,9 @@ const maxWaits = 64
 const minIdleMillis = 50
 
 const maxExtraIdleMillis = 600_000
+
+/** A run whose activity keeps failing stays this long for its next attempt, because only its job shows it as stuck. */
+const maxFailingMillis = 7_200_000
 
 /** What a waiting run takes beside its history. */
 const runBytes = 32_768
@@ -87,6 +91,7 @@ export class Driver {
   }).pipe(Effect.ensuring(Effect.suspend(() => {
     const { body, run } = this
     run.setup.engine.waiting.remove(this)
+    if (body.outcome === undefined) noteWritten(run, body.registration)
     return Effect.map(body.abandon, () => {
       run.isOver = true
       body.time.endDue()
@@ -119,6 +124,7 @@ export class Driver {
     engine.waiting.remove(this)
     this.quietSince = undefined
     this.isEvicted = false
+    this.run.reports.onProgress()
     return place.hasSlot ? Effect.sync(f) : place.acquireSlot
   }
 
@@ -138,7 +144,7 @@ export class Driver {
       origin.epoch.env.tasks.warn("long history", text)
     }
     this.restsOn = undefined
-    return Effect.map(link.write(this.attempting), () => void (run.isActive = true))
+    return Effect.map(link.write(this.attempting, run.reports.key), () => void (run.isActive = true))
   }
 
   private get interruptedMillis(): number {
@@ -153,12 +159,13 @@ export class Driver {
 
   /**
    * Waits until something happens, or the time is over. Meanwhile it follows the actor, unless it only waits for activities,
-   * whose results would bring it up to date.
+   * whose results would bring it up to date. One that retries may never have a result.
    */
   private pause(millis = Infinity): Move {
     const { run, run: { questions } } = this
     const change = millis === Infinity ? run.nextChange : Effect.raceFirst(run.nextChange, Durations.sleep(millis))
-    if (questions.hasWaits || (run.phase === "body" && !this.isWorking && !run.turns.isReplaying)) {
+    const expectsResult = this.isWorking && run.retries.isEmpty
+    if (questions.hasWaits || (run.phase === "body" && !expectsResult && !run.turns.isReplaying)) {
       return this.watcher === undefined ? Effect.zipRight(this.watch, change) : change
     }
     if (this.watcher !== undefined) Fibers.interrupt(this.watcher)
@@ -257,7 +264,7 @@ export class Driver {
   private wait(): Move {
     const { body, body: { time }, run, run: { history: { ending, interruption }, phase, questions, setup } } = this
     const { engine, link, place } = setup
-    if (this.isWorking) return this.pause()
+    if (this.isWorking) return this.awaitActivities()
     const running = [...run.running.values()]
     const isInterrupted = phase === "body" && (ending?.isInterrupted ?? interruption !== undefined)
     if (isInterrupted && yieldsToInterruption(run.stop)) {
@@ -296,6 +303,21 @@ export class Driver {
     return mayWork && !engine.ground.isCheck ? this.announce() ?? this.pause() : this.idle()
   }
 
+  private awaitActivities(): Move {
+    const { history, phase, retries, running, setup: { engine, place } } = this.run
+    // a short sleep inside an activity, as in `DurableRateLimiter`
+    if (
+      [...running.values()].every(({ concurrent, key, nested }) => isSleep(key) || (nested > 0 && concurrent === 0))
+    ) {
+      place.releaseSlot()
+    }
+    if (phase !== "body" || history.interruption === undefined || retries.isEmpty) return this.pause()
+    // a retry that succeeds soon is still compensated
+    const left = engine.settings.replayTimeout - this.interruptedMillis
+    if (left <= 0) retries.end()
+    return this.pause(left > 0 ? left : Infinity)
+  }
+
   private get waits(): ReadonlyArray<string> {
     const waits = this.run.questions.waits(maxWaits + 1)
     return waits.length > maxWaits ? [anyKey] : waits.toSorted()
@@ -316,6 +338,8 @@ export class Driver {
       ? 0
       : place.isLeaving || this.isEvicted
       ? questions.ofMain === undefined ? suspendAfter : minIdleMillis
+      : this.run.reports.trouble !== undefined
+      ? suspendAfter + maxFailingMillis
       : suspendAfter + Math.min(maxExtraIdleMillis, history.length * suspendAfter / 10)
     const left = patience - this.quietMillis
     if (left <= 0) return this.suspend()
@@ -364,11 +388,23 @@ export class Driver {
     return look()
   })
 
-  private rest(fields: Pick<Rest, "failure" | "leaves" | "status" | "waits">, onRest: () => Move): Move {
-    const { run, run: { history, setup: { link } } } = this
+  private rest(
+    fields: Pick<Rest, "failure" | "failureKind" | "leaves" | "status" | "waits">,
+    onRest: () => Move
+  ): Move {
+    const { run, run: { history, reports: { key, trouble }, setup: { link } } } = this
     run.isActive = false
     return Effect.flatMap(
-      link.line.ask(new Rest({ ...fields, run: link.run, seen: history.length, isActive: this.hasLostWork })),
+      link.line.ask(
+        new Rest({
+          ...fields,
+          key,
+          trouble: fields.status === "waiting" ? trouble : undefined,
+          run: link.run,
+          seen: history.length,
+          isActive: this.hasLostWork
+        })
+      ),
       (isAccepted) => isAccepted === null ? Effect.succeed(fenced) : isAccepted ? onRest() : link.catchUp
     )
   }
@@ -423,10 +459,17 @@ export class Driver {
     const { failure } = stop
     // what would wake it has already come
     if ((failure === "" ? latest.arrival : latest.resume) >= firstLength) return Effect.succeed({ _tag: "Again" })
+    if (failure !== "") this.run.reports.onSuspended(failure)
     return this.rest(
       failure === ""
         ? { status: "waiting", waits: [anyKey], failure, leaves: true }
-        : { status: "suspended", waits: [], failure, leaves: true },
+        : {
+          status: "suspended",
+          waits: [],
+          failure,
+          failureKind: stop.isDefect === true ? "defect" : "error",
+          leaves: true
+        },
       () => Effect.succeed({ _tag: "Done" })
     )
   }
@@ -434,11 +477,14 @@ export class Driver {
   private end(outcome: Outcome): Move {
     const { origins, setup: { link, place } } = this.run
     const report = outcome.status === "failed" ? this.body.compensations.report : undefined
-    return Effect.map(link.line.ask(new End({ run: link.run, ...outcome, ...report })), (isAccepted): Verdict => {
-      if (isAccepted === null) return fenced
-      // a repair of a failed execution repeats calls, which must be recognized
-      for (const origin of report === undefined ? origins : []) place.retire(origin)
-      return { _tag: "Done" }
-    })
+    return Effect.map(
+      link.line.ask(new End({ run: link.run, key: this.run.reports.key, ...outcome, ...report })),
+      (isAccepted): Verdict => {
+        if (isAccepted === null) return fenced
+        // a repair of a failed execution repeats calls, which must be recognized
+        for (const origin of report === undefined ? origins : []) place.retire(origin)
+        return { _tag: "Done" }
+      }
+    )
   }
 }

@@ -1,6 +1,15 @@
 /** The history of an execution as a run has it in memory, arranged for the questions of a replay. */
 import type { JobNote } from "../../rows/records.js"
-import { type Compensation, type Entry, forces, isSleep, keys, signalSources, sizeOf, type Turn } from "../execution/data.js"
+import {
+  type Compensation,
+  type Entry,
+  forces,
+  isSleep,
+  keys,
+  signalSources,
+  sizeOf,
+  type Turn
+} from "../execution/data.js"
 
 export interface Result {
   readonly exit: string

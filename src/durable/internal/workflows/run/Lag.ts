@@ -4,8 +4,9 @@
  * time that it took in the first run, and more.
  */
 import { briefOf } from "../../errors.js"
-import { describeKey, divergence, entryOf, keys } from "../execution/data.js"
+import { describeKey, entryOf } from "../execution/data.js"
 import type { Body } from "./Body.js"
+import { causeOf } from "./divergences.js"
 import type { Cue, Trace } from "./History.js"
 import type { Run } from "./Run.js"
 
@@ -86,7 +87,8 @@ export class Lag {
     return other === undefined || phase !== "ending" ? "" : `, and a compensation asks for ${describeKey(other.key)}`
   }
 
-  private diverge({ asked, key, occurrence }: Trace, what: string): Remedy {
+  private diverge(missing: Trace, what: string): Remedy {
+    const { asked, key, occurrence } = missing
     const { history, questions, setup: { link }, starts, turns } = this.run
     const later = [...questions.held].filter(({ turn }) => turn !== null && turn.asked >= asked)
     if (occurrence !== undefined && starts.adopt(key, later)) return { _tag: "Act", act: () => {} }
@@ -101,17 +103,6 @@ export class Lag {
       }
       return { _tag: "Act", act }
     }
-    if (key.startsWith(keys.patch(""))) {
-      return {
-        _tag: "Block",
-        cause: `${divergence}${
-          describeKey(key).replace(/^the /, "")
-        }, which this release lacks. Deploy a release that has it`
-      }
-    }
-    const cause =
-      `${divergence}${describeKey(key).replace(/^the /, "")}, but the body ${what}. Deploy the code that it has ` +
-      "started with, and make the change with a version or a patch. A resume with force lets it leave its recorded work aside instead"
-    return { _tag: "Block", cause }
+    return { _tag: "Block", cause: causeOf(this.run, this.body.registration, missing, what) }
   }
 }

@@ -91,7 +91,7 @@ export class Link {
   })
 
   /** Stores the first of the queued entries, as many as fit into one step. Without any it only marks the execution as active. */
-  write(attempting: string): Effect.Effect<void> {
+  write(attempting: string, key: string | undefined): Effect.Effect<void> {
     const { history, line, queue, run } = this
     let bytes = 0
     const end = queue.findIndex(({ entry }, i) =>
@@ -99,7 +99,7 @@ export class Link {
     )
     const batch = queue.splice(0, end < 0 ? queue.length : end)
     const entries = batch.map(({ entry }) => entry)
-    const message = new Write({ run, number: ++this.writes, from: history.length, entries, attempting })
+    const message = new Write({ run, number: ++this.writes, from: history.length, entries, attempting, key })
     return Effect.flatMap(line.ask(message), (answer) => {
       if (answer === null) return Effect.sync(() => void (this.isFenced = true))
       const page = { entries, event: answer.event, length: history.length + entries.length }

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { Attempt } from "../../jobs/Attempt.js"
-import { noteObstacle } from "../../jobs/Job.js"
+import { type Diagnosis, noteObstacle } from "../../jobs/Job.js"
 import type { Origin } from "../../step/Origin.js"
 import type { Leaver } from "../Runs.js"
 
@@ -20,6 +20,8 @@ export interface Place extends Leaver {
   onProgress(): void
   /** Tells operators why the run cannot go on, or that it can again. */
   report(obstacle: string | undefined): void
+  /** Sets what is asked for the trouble of the job. */
+  onDiagnose(f: () => Diagnosis | undefined): void
   /** Lets the automatic keys of these calls be deleted early. Call it when the execution has ended. */
   retire(origin: Origin): void
 }
@@ -36,6 +38,7 @@ export const nowhere: Place = {
   isSuspect: false,
   onProgress: constVoid,
   report: constVoid,
+  onDiagnose: constVoid,
   retire: constVoid
 }
 
@@ -65,6 +68,7 @@ export const placeOf = ({ job: attempt }: Origin): Place => {
     },
     onProgress: () => suspects.clear(job.suspect),
     report: (obstacle) => obstacle === undefined ? job.obstacle = undefined : noteObstacle(job, obstacle),
+    onDiagnose: (f) => attempt.diagnose = f,
     retire: (origin) => spentKeys.add(origin, 0)
   }
 }

@@ -12,6 +12,7 @@ import * as Fibers from "../../../../edition/Fibers.js"
 import * as Requests from "../../../../edition/Requests.js"
 import type { Instance } from "../../../../edition/Workflows.js"
 import type { Origin } from "../../step/Origin.js"
+import { type Detail, details } from "../defects.js"
 import type { Engine } from "../Engine.js"
 import { type Entry, entryOf, keys, type Turn } from "../execution/data.js"
 import type { History, Result } from "./History.js"
@@ -19,12 +20,19 @@ import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
+import { Reports } from "./Reports.js"
+import { Retries } from "./Retries.js"
 import { Starts } from "./Starts.js"
 import { Turns } from "./Turns.js"
 
 /** An activity that has begun and not ended. */
 export interface Running {
   readonly key: string
+  readonly name: string
+  /** The monotonic time of its start. */
+  readonly since: number
+  /** True if an interruption has ended its retries. */
+  isGivenUp: boolean
   readonly instance: Instance
   readonly origin: Origin
   /** True for a short sleep of the body. It takes no concurrency slot, and nothing waits for its end. */
@@ -55,7 +63,7 @@ export type Stop =
   /** With `isInterruptible` it hides no step that needs a compensation, so an interruption goes before it. */
   | { readonly _tag: "Block"; readonly cause: string; readonly isInterruptible?: boolean }
   /** `failure` is an exit, or empty after `Workflow.suspend`. */
-  | { readonly _tag: "Suspend"; readonly failure: string }
+  | { readonly _tag: "Suspend"; readonly failure: string; readonly isDefect?: boolean }
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
   | { readonly _tag: "Again" }
 
@@ -107,6 +115,10 @@ export class Run {
   readonly turns: Turns
   readonly questions: Questions
   readonly starts: Starts
+  readonly reports: Reports
+  readonly retries: Retries = new Retries(this, (fiber) => sceneOf(fiber)?.within)
+  /** How much of a defect its history keeps. */
+  readonly detail: Detail
   /** The length of the history when the run began. */
   readonly firstLength: number
   /** True if something has happened since the driver has last looked. */
@@ -118,6 +130,8 @@ export class Run {
   constructor(readonly setup: Setup) {
     const { link, now, place } = setup
     this.history = link.history
+    this.reports = new Reports(this)
+    this.detail = setup.engine.ground.isCheck ? details.withoutStack : details.full
     this.starts = new Starts(link)
     this.turns = new Turns(link.history, this.starts.isReached)
     this.questions = new Questions(link.history, this.turns)

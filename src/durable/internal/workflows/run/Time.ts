@@ -107,6 +107,7 @@ export class Time {
     const millis = Duration.toMillis(duration)
     return withFiber((fiber) => {
       const scene = sceneOf(fiber)
+      if (scene?.within !== undefined) return run.retries.sleep(fiber, real.sleep(duration))
       const asked = this.records(scene) && millis > 0 && millis < Infinity ? turnIn(scene, fiber) : null
       if (asked === null) return real.sleep(duration)
       // it never counts as the question of the body's own fiber, so code may add a sleep between recorded steps

@@ -54,6 +54,11 @@ export class Turns {
     return this.aside.delete(key)
   }
 
+  /** It is known only during a replay. */
+  hasAsked(key: string): boolean {
+    return this.asked.has(key)
+  }
+
   /** True if the turn of this key is over, so that a further question for it needs none. */
   hasPassed(key: string): boolean {
     return this.passed.has(key)

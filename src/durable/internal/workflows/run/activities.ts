@@ -27,7 +27,7 @@ import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./R
 /** Returns the text that stands for an activity's exit. One that cannot be stored becomes a defect, so that it does not run again. */
 const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<string> =>
   Effect.suspend(() => {
-    const text = textOfExit(exit, run.setup.link.line.maxValueBytes)
+    const text = textOfExit(exit, run.setup.link.line.maxValueBytes, run.detail)
     return Effect.as(checkExit(activity, exitOf(text)), text)
   }).pipe(Effect.catchAllCause((cause) =>
     Effect.succeed(
@@ -56,6 +56,9 @@ const perform = (
     run.starts.onBegin(key)
     const running: Running = {
       key,
+      name,
+      since: beganAt,
+      isGivenUp: false,
       instance,
       origin,
       isSleep: isNap,
@@ -72,13 +75,19 @@ const perform = (
     )
     run.running.set(key, running)
     if (!isSleep(key) && turn?.races === undefined) run.unfinished.add(name)
+    run.reports.onBegin(running)
+    let ownExit: AnyExit | undefined
+    let stored: string | undefined
     const record = (exit: AnyExit) =>
       Effect.map(textOf(run, activity, exit), (value) => {
+        stored = value
         run.unrecorded.add(key)
         link.add(entryOf("activity", { name, number: attempt, value, turn, millis: Math.round(now() - beganAt) }))
         return undefined
       })
-    const execute = withFiber((fiber) => (running.fiber = fiber, activity.executeEncoded))
+    const execute = withFiber((fiber) => (running.fiber = fiber, activity.executeEncoded)).pipe(
+      Effect.catchAllCause((cause) => ownExit = Exit.failCause(cause))
+    )
     // `intoResult` lets the activity be interrupted, and the fiber that asks has the services that it needs
     const work = intoResult(execute) as Effect.Effect<Returned, never, WorkflowInstance>
     const guarded = mayBeCut ? work : run.shielded(work)
@@ -95,7 +104,8 @@ const perform = (
           if (result._tag === "Suspended") {
             return Effect.succeed({
               _tag: "Suspend",
-              failure: result.cause === undefined ? "" : failureText(result.cause)
+              failure: result.cause === undefined ? "" : failureText(result.cause, run.detail),
+              isDefect: ownExit?._tag === "Failure" && Cause.isDie(ownExit.cause)
             })
           }
           const { exit } = result
@@ -106,6 +116,7 @@ const perform = (
       Effect.ensuring(Effect.sync(() => {
         origin.isEnded = true
         run.running.delete(key)
+        run.reports.onEnd(running, attempt, ownExit, stored)
         run.wake()
       }))
     )
@@ -126,6 +137,7 @@ export const activity = (
   const complete = ({ exit: text, position }: Result): Effect.Effect<Returned> => {
     const exit = exitOf(text)
     run.unfinished.delete(name)
+    run.reports.onResult(name, attempt, text)
     // this run has checked its own results before it stored them
     const check = position < run.firstLength ? decoded(run, key, () => checkExit(given, exit)) : Effect.void
     return Effect.as(check, new Complete({ exit }))
@@ -145,6 +157,7 @@ export const activity = (
     )
   })
   warnOfReuse(run, key)
+  if (attempt === 1) run.reports.onStep(name)
   const result = isClock
     ? resultOf(scene, key, turn)
     : Effect.onInterrupt(obtain, () => Effect.sync(() => run.cut(key, occurrence)))

@@ -82,6 +82,7 @@ export const resultOf = ({ run, within }: Scene, key: string, turn: Turn | null)
 export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> => {
   const { run, run: { history, races, turns } } = scene
   const [key, turn] = [keys.deferred(given.name), run.turnOf(scene, instance)]
+  run.reports.onStep(given.name)
   // Effect looks the result of a race up before the race begins. That is no wait
   if (given.name.startsWith(racePrefix)) {
     warnOfReuse(run, key)
@@ -169,6 +170,7 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
     return isAwaited ? Effect.die(new Error(`the execution ${actorId} cannot wait for itself`)) : Effect.void
   }
   const turn = run.turnOf(scene, instance)
+  run.reports.onStep(actorId)
   const isBegun = () => isDetached ? started.has(key) : started.get(key) === true
   const write = (value: string | undefined) =>
     run.mark(

@@ -1,0 +1,184 @@
+/**
+ * What a run tells operators of the application's code: lines of the log, metrics, and the trouble of its job. Only new work is
+ * logged and counted, so a replay adds nothing.
+ *
+ * A line has the text of its error and no Cause, because the tools for tests take a logged defect for a crash. These defects are
+ * results, which a workflow or its caller may handle.
+ */
+import * as Cause from "effect/Cause"
+import type { Diagnosis } from "../../jobs/Job.js"
+import { stuckFailures } from "../../jobs/troubles.js"
+import type { Environment } from "../../partition/Environment.js"
+import type { Wait } from "../../runtime/Waits.js"
+import { clockPrefix, workflowIn } from "../execution/data.js"
+import { type AnyExit, describeExit, detailOfCause, detailOfExit, hasDefects, isSuccess } from "../exits.js"
+import { type ActivityOutcome, metricsOf, type WorkflowMetrics } from "../metrics.js"
+import { subjectOf } from "../transitions.js"
+import type { Run, Running } from "./Run.js"
+
+/** Failures of one activity, with no success between them. `since` is monotonic. */
+export interface Streak {
+  readonly name: string
+  readonly count: number
+  readonly error: string
+  readonly since: number
+}
+
+/** Effect makes activities of its own for short sleeps, and for the Schedule of `Activity.retry`. */
+const isOfEffect = (name: string): boolean => name.startsWith(clockPrefix) || name.startsWith("Activity.retry/")
+
+const timesOf = (count: number): string => count === 1 ? "once" : `${count} times`
+
+const activityOf = (name: string): string => `the activity ${JSON.stringify(name.slice(0, 200))}`
+
+const reasonOf = ({ count, error, name }: Streak): string =>
+  `${activityOf(name)} has failed ${timesOf(count)}: ${error}`
+
+export class Reports {
+  /** The idempotency key, if it is known. */
+  key: string | undefined = undefined
+  /** Both are undefined in a model check and in the check of a deploy. */
+  private readonly env: Environment | undefined
+  private readonly metrics: WorkflowMetrics | undefined
+  private readonly workflow: string
+  /** The activities that the body may be repeating, by their names. */
+  private readonly streaks = new Map<string, Streak>()
+  private readonly waits = new Map<Running, Wait>()
+  /** When the body has last got a result. */
+  private steppedAt: number
+
+  constructor(private readonly run: Run) {
+    const { actorId, engine, isDry, origin } = run.setup
+    this.steppedAt = run.setup.now()
+    this.workflow = workflowIn(actorId)
+    this.env = engine.ground.isCheck || isDry === true ? undefined : origin.epoch.env
+    this.metrics = this.env && metricsOf(this.env, this.workflow)
+  }
+
+  private get subject(): string {
+    return subjectOf(this.run.setup.actorId, this.key)
+  }
+
+  private log(text: string): void {
+    if (this.run.phase !== "abandoned") this.env?.tasks.log(text)
+  }
+
+  /** An outage fails the same activity in all executions, so they share one limit. */
+  private warnOf(name: string, attempt: number, verb: string, detail: string): void {
+    this.env?.tasks.warn(
+      `activity ${this.workflow} ${this.metrics?.labelOf(name)} ${verb}`,
+      `attempt ${attempt} of ${activityOf(name)} of ${this.subject} has ${verb}: ${detail}`
+    )
+  }
+
+  // ---- Activities that run
+
+  onBegin(running: Running): void {
+    const { env } = this
+    if (env === undefined || isOfEffect(running.name)) return
+    this.waits.set(running, env.waits.begin("job", () => `${activityOf(running.name)} of ${this.subject}`))
+    env.ticker.rouse()
+  }
+
+  /** `exit` is what its code has given, and `stored` the text of its result if it has one. */
+  onEnd(running: Running, attempt: number, exit: AnyExit | undefined, stored: string | undefined): void {
+    const [{ isGivenUp, name, since }, wait] = [running, this.waits.get(running)]
+    if (!this.waits.delete(running)) return
+    this.env?.waits.end(wait)
+    const cause = exit?._tag === "Failure" && !Cause.isInterruptedOnly(exit.cause) ? exit.cause : undefined
+    const outcome: ActivityOutcome = isGivenUp || (stored ?? cause) === undefined
+      ? "interrupted"
+      : stored !== undefined && isSuccess(stored)
+      ? "success"
+      : (stored === undefined ? Cause.isDie(cause!) : hasDefects(stored))
+      ? "defect"
+      : "failure"
+    this.metrics?.onActivity(name, outcome, this.run.setup.now() - since)
+    // the failure of one without a result ends the run, which reports it
+    if (stored === undefined || outcome === "success" || outcome === "interrupted") return
+    this.warnOf(name, attempt, outcome === "defect" ? "died" : "failed", detailOfExit(stored))
+  }
+
+  onRetry(name: string, count: number, error: unknown): void {
+    this.metrics?.onRetry(name)
+    this.warnOf(name, count, "failed, and is retried", detailOfCause(Cause.fail(error)))
+  }
+
+  onGivenUp(name: string, count: number): void {
+    this.log(
+      `${this.subject} was interrupted, so ${activityOf(name)} is not retried after it has failed ${timesOf(count)}. ` +
+        "That step is not compensated. Check whether a failed attempt has had its effect"
+    )
+  }
+
+  // ---- What the body does, also in a replay
+
+  onProgress(): void {
+    this.steppedAt = this.run.setup.now()
+  }
+
+  onResult(name: string, attempt: number, exit: string): void {
+    if (this.env === undefined || isOfEffect(name)) return
+    if (isSuccess(exit)) return void this.streaks.delete(name)
+    const { count = 0, since = this.run.setup.now() } = this.streaks.get(name) ?? {}
+    this.streaks.set(name, { name, count: Math.max(attempt, count + 1), error: describeExit(exit), since })
+  }
+
+  /** A body that asks for something new has handled its failures. `name` is that of an activity, a deferred or a child. */
+  onStep(name: string): void {
+    if (this.streaks.size > 0 && !isOfEffect(name) && !this.streaks.has(name)) this.streaks.clear()
+  }
+
+  // ---- The end
+
+  /** Each defect is logged, because somebody may have to repair each of these executions. */
+  onFailure(cause: Cause.Cause<unknown>): void {
+    if (this.env === undefined || Cause.isInterruptedOnly(cause)) return
+    if (Cause.isDie(cause)) {
+      this.log(`${this.subject} has died of a defect, so its compensations run: ${detailOfCause(cause)}`)
+    } else this.env.tasks.warn(`failure ${this.workflow}`, `${this.subject} has failed: ${detailOfCause(cause)}`)
+  }
+
+  onEnding(): void {
+    this.streaks.clear()
+  }
+
+  onSuspended(failure: string): void {
+    const { run: { setup: { actorId, link } }, subject } = this
+    this.env?.tasks.warn(
+      `suspended ${actorId} ${link.run}`,
+      `${subject} is suspended until it is resumed: ${detailOfExit(failure)}`
+    )
+  }
+
+  onFailedFinalizer(what: "compensation" | "finalizer", cause: Cause.Cause<unknown>): void {
+    this.log(`a ${what} of ${this.subject} has failed: ${detailOfCause(cause)}`)
+  }
+
+  // ---- Troubles
+
+  private get failing(): Streak | undefined {
+    return [...this.streaks.values(), ...this.run.retries.streaks].find(({ count }) => count >= stuckFailures)
+  }
+
+  /** Says which activity keeps failing. */
+  get trouble(): string | undefined {
+    const { failing } = this
+    return failing && reasonOf(failing)
+  }
+
+  readonly diagnose = (): Diagnosis | undefined => {
+    const { failing, key, run: { phase }, waits: [oldest] } = this
+    const place = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}${
+      phase === "ending" ? "in a compensation, " : ""
+    }`
+    if (failing !== undefined) return { reason: place + reasonOf(failing), since: failing.since, isSlow: false }
+    if (oldest !== undefined) {
+      return { reason: `${place}${activityOf(oldest[0].name)} has not ended`, since: oldest[0].since, isSlow: true }
+    }
+    const { run: { questions }, steppedAt: since } = this
+    return questions.isEmpty
+      ? { reason: `${place}code outside of an activity has not ended`, since, isSlow: true }
+      : undefined
+  }
+}
