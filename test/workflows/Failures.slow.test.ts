@@ -32,7 +32,7 @@ const meter = Effect.map(Metric.snapshot, (before) => {
 function callLedger() {
   throw Object.assign(new TypeError("fetch failed", { cause: new Error("ECONNRESET") }), { status: 502 })
 }
-const bug = Effect.sync(callLedger)
+const bug = Effect.sync(() => callLedger())
 const origin = /TypeError: fetch failed \{"status":502\}\n +at \S*callLedger.*caused by: Error: ECONNRESET/s
 
 for (const place of ["the body", "an activity"]) {
@@ -50,7 +50,8 @@ for (const place of ["the body", "an activity"]) {
         .toEqual(["died: fetch failed", "died: fetch failed"])
       expect(logged(/\(key "p-\d"\) has died of a defect/)).toEqual(range(2).map(() => expect.stringMatching(origin)))
       expect(logged(/attempt 1 of the activity "book"/)).toHaveLength(Number(place !== "the body"))
-    }
+    },
+    { crashes: true }
   )
 }
 
@@ -230,7 +231,7 @@ story("metrics count each execution and each attempt once, by outcome", function
   expect(yield* grown("retries_total")).toEqual({ "a Job debit #": 8 })
   expect(yield* grown("execution_seconds")).toEqual({ "a Job": 4 })
   expect(yield* grown("activity_seconds")).toEqual({ "a Job debit #": 4, "a Job pay": 4 })
-})
+}, { crashes: true })
 
 story("the names of activities make a bounded number of series", function*({ host, step }) {
   const grown = yield* meter

@@ -64,9 +64,12 @@ const ownFields = (error: Error, count: number): object | undefined => {
   return JSON.stringify(deep).length <= maxFieldsLength ? deep : fieldsOf(error, names, count, 0)
 }
 
-/** The frames of Effect's runtime are the same for each error. */
+/** These frames run a fiber, and are the same for each error. */
+const runtime =
+  /node_modules.effect[/\\]|node:(internal|async_hooks)|edition.(Surroundings|Workflows)|step.asyncContext/
+
 const framesOf = (stack: unknown): ReadonlyArray<string> =>
-  String(stack).split("\n").filter((line) => /^\s+at /.test(line) && !/node_modules.effect\W|node:internal/.test(line))
+  String(stack).split("\n").filter((line) => /^\s+at /.test(line) && !runtime.test(line))
 
 const jsonOfError = (error: Error, detail: Detail): StoredError => {
   const { cause } = error

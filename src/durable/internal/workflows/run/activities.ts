@@ -85,8 +85,13 @@ const perform = (
         link.add(entryOf("activity", { name, number: attempt, value, turn, millis: Math.round(now() - beganAt) }))
         return undefined
       })
+    const isGivenUp = () => running.isGivenUp && ownExit !== undefined
     const execute = withFiber((fiber) => (running.fiber = fiber, activity.executeEncoded)).pipe(
-      Effect.catchAllCause((cause) => ownExit = Exit.failCause(cause))
+      Effect.catchAllCause((cause) => {
+        ownExit = Exit.failCause(cause)
+        // the defect that ends its retries is no crash of this fiber
+        return running.isGivenUp ? Effect.interrupt : ownExit
+      })
     )
     // `intoResult` lets the activity be interrupted, and the fiber that asks has the services that it needs
     const work = intoResult(execute) as Effect.Effect<Returned, never, WorkflowInstance>
@@ -94,13 +99,14 @@ const perform = (
     return Effect.mapInputContext(guarded, (given: Context.Context<never>) => Context.merge(given, own)).pipe(
       Effect.matchCauseEffect({
         onFailure: (cause): Effect.Effect<Stop | undefined> =>
-          Cause.isInterruptedOnly(cause)
+          isGivenUp() ? record(ownExit!) : Cause.isInterruptedOnly(cause)
             ? Effect.failCause(cause)
             // an interruption waits for the activity, which would otherwise be repeated without an end
             : run.phase === "body" && run.history.interruption !== undefined
             ? record(Exit.failCause(cause))
             : Effect.succeed({ _tag: "Crash", cause }),
         onSuccess: (result): Effect.Effect<Stop | undefined> => {
+          if (isGivenUp()) return record(ownExit!)
           if (result._tag === "Suspended") {
             return Effect.succeed({
               _tag: "Suspend",
