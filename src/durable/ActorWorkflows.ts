@@ -5,12 +5,19 @@
  * @since 0.5.0
  */
 import * as Effect from "effect/Effect"
-import type { ExecutionDescription, ExecutionName, ExecutionPage } from "../contract/actors/executions.js"
+import type {
+  ExecutionDescription,
+  ExecutionName,
+  ExecutionPage,
+  RestartPreview
+} from "../contract/actors/executions.js"
 import { type AnyWorkflow, nameOf, type WorkflowEngine, type WorkflowInstance } from "../edition/Workflows.js"
 import {
   type ExecutionQuery,
   type Paging,
   type ReadError,
+  type RestartOptions,
+  type Revision,
   type SteeringError,
   workflowsAt
 } from "./internal/attachments.js"
@@ -27,6 +34,8 @@ import { type Options, settingsOf } from "./internal/workflows/settings.js"
 
 /** @since 0.5.0 */
 export type { ExecutionDescription, ExecutionSummary } from "../contract/actors/executions.js"
+/** @since 0.6.0 */
+export type { RestartPreview } from "../contract/actors/executions.js"
 export { Version } from "./internal/workflows/Engine.js"
 export type { Options } from "./internal/workflows/settings.js"
 
@@ -68,14 +77,14 @@ const executionOf = (workflow: AnyWorkflow | string, executionId: string): Execu
 export const list = (
   query: ExecutionQuery = {}
 ): Effect.Effect<ExecutionPage, ReadError | QueryRefused, DurableActors> => {
-  assertKnown("list", query, ["status", "workflow", "version", "cursor", "limit"])
+  assertKnown("list", query, ["status", "workflow", "version", "idempotencyKey", "trouble", "order", "cursor", "limit"])
   return Effect.flatMap(operator, (one) => one.list(query))
 }
 
 /**
  * Shows an execution, and a page of the timeline of its activities and waits. `limit` counts the entries of its history. It reads
- * the store, and does not wake the execution. Like the following calls, it takes a workflow or its name, and fails with
- * `OperationRefused` and the reason `NotFound` if the execution does not exist.
+ * the store, and does not wake the execution. Like the following calls, it takes a workflow or its name, and an execution id
+ * or an idempotency key. It fails with `OperationRefused` and the reason `NotFound` if the execution does not exist.
  *
  * @since 0.5.0
  * @category operations
@@ -129,6 +138,91 @@ export const resume = (
 ): Effect.Effect<boolean, SteeringError, DurableActors> => {
   assertKnown("resume", options, ["force"])
   return Effect.flatMap(operator, (one) => one.resume({ ...executionOf(workflow, executionId), ...options }))
+}
+
+/**
+ * Completes the deferred `name` with a `value` or an `error`, each in its encoded form. It refuses a value that does not fit the
+ * Schema, if this node has the workflow, and without `force` a name for which the execution does not wait. Returns false if the
+ * execution already has this signal with this value.
+ *
+ * @since 0.6.0
+ * @category operations
+ */
+export const signal = (
+  workflow: AnyWorkflow | string,
+  executionId: string,
+  name: string,
+  options: { readonly value?: unknown; readonly error?: unknown; readonly force?: boolean | undefined } = {}
+): Effect.Effect<boolean, SteeringError, DurableActors> => {
+  assertKnown("signal", options, ["value", "error", "force"])
+  const { error, force, value } = options
+  const isError = error !== undefined
+  const json = JSON.stringify(isError ? error : value)
+  return Effect.flatMap(
+    operator,
+    (one) => one.signal({ ...executionOf(workflow, executionId), name, json, isError, force })
+  )
+}
+
+/**
+ * Runs the failed compensations of an execution again, and does not wait for them. Returns false if it needs no attention.
+ *
+ * @since 0.6.0
+ * @category operations
+ */
+export const retry = (
+  workflow: AnyWorkflow | string,
+  executionId: string,
+  options: Revision = {}
+): Effect.Effect<boolean, SteeringError, DurableActors> => {
+  assertKnown("retry", options, ["revision"])
+  return Effect.flatMap(operator, (one) => one.retry({ ...executionOf(workflow, executionId), ...options }))
+}
+
+/**
+ * Gives up the failed compensations of an execution, and lets its retention begin. Returns false if it needs no attention.
+ *
+ * @since 0.6.0
+ * @category operations
+ */
+export const dismiss = (
+  workflow: AnyWorkflow | string,
+  executionId: string,
+  options: Revision = {}
+): Effect.Effect<boolean, SteeringError, DurableActors> => {
+  assertKnown("dismiss", options, ["revision"])
+  return Effect.flatMap(operator, (one) => one.dismiss({ ...executionOf(workflow, executionId), ...options }))
+}
+
+/**
+ * Says what `restart` would keep and run again, and changes nothing. It is refused where `restart` would be.
+ *
+ * @since 0.6.0
+ * @category operations
+ */
+export const previewRestart = (
+  workflow: AnyWorkflow | string,
+  executionId: string,
+  options: RestartOptions = {}
+): Effect.Effect<RestartPreview, ReadError, DurableActors> => {
+  assertKnown("previewRestart", options, ["from", "undone"])
+  return Effect.flatMap(operator, (one) => one.previewRestart({ ...executionOf(workflow, executionId), ...options }))
+}
+
+/**
+ * Runs a failed execution again from one of its steps. Give it the options and the `revision` of a preview. It refuses to keep a
+ * step that was compensated. Returns false if that revision has been restarted before.
+ *
+ * @since 0.6.0
+ * @category operations
+ */
+export const restart = (
+  workflow: AnyWorkflow | string,
+  executionId: string,
+  options: RestartOptions & { readonly revision: string }
+): Effect.Effect<boolean, SteeringError, DurableActors> => {
+  assertKnown("restart", options, ["from", "undone", "revision"])
+  return Effect.flatMap(operator, (one) => one.restart({ ...executionOf(workflow, executionId), ...options }))
 }
 
 /**

@@ -1,7 +1,14 @@
 /** The routes for the operators of a node. The HttpApi, its access rules and the command derive from this table. */
 import * as Schema from "effect/Schema"
 import { ActorPage, Answer, DeadLetterPage, Description, DuePage, Overview, RowPage } from "./data.js"
-import { execution, ExecutionDescription, ExecutionPage, ExecutionStatus } from "./executions.js"
+import {
+  execution,
+  ExecutionDescription,
+  ExecutionPage,
+  ExecutionStatus,
+  ExecutionTrouble,
+  RestartPreview
+} from "./executions.js"
 import { Members } from "./members.js"
 
 const { Array: List, Boolean: Flag, optional, String: Text, Struct } = Schema
@@ -55,6 +62,8 @@ const page = {
   limit: optional(Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, maxPageSize)))
 }
 const bounds = { equals: optional(Text), prefix: optional(Text), from: optional(Text), to: optional(Text) }
+const seen = { ...execution, revision: optional(Text) }
+const restart = { ...execution, from: optional(Text), undone: optional(List(Text)) }
 
 const Version = Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, Number.MAX_SAFE_INTEGER))
 const Probe = Struct({ status: Schema.Literal("ok") })
@@ -78,7 +87,15 @@ export const routes = {
   executions: read(
     "/api/executions",
     "The executions of workflows",
-    { status: optional(ExecutionStatus), workflow: optional(Text), version: optional(Version), ...page },
+    {
+      status: optional(ExecutionStatus),
+      workflow: optional(Text),
+      version: optional(Version),
+      idempotencyKey: optional(Text),
+      trouble: optional(ExecutionTrouble),
+      order: optional(Schema.Literal("newest", "status")),
+      ...page
+    },
     ExecutionPage
   ),
   execution: read("/api/execution", "An execution, and its timeline", { ...execution, ...page }, ExecutionDescription),
@@ -103,6 +120,20 @@ export const routes = {
     { ...execution, force: optional(Flag) },
     Changed
   ),
+  signalExecution: write("/api/signal-execution", "Sends a signal to an execution", {
+    ...execution,
+    name: Text,
+    json: optional(Text),
+    isError: optional(Flag),
+    force: optional(Flag)
+  }, Changed),
+  retryExecution: write("/api/retry-execution", "Runs the failed compensations of an execution again", seen, Changed),
+  dismissExecution: write("/api/dismiss-execution", "Gives up its failed compensations", seen, Changed),
+  previewRestart: write("/api/preview-restart", "Says what a restart would run again", restart, RestartPreview),
+  restartExecution: write("/api/restart-execution", "Runs a failed execution again from a step", {
+    ...restart,
+    revision: Text
+  }, Changed),
   backup: admin(
     "/api/backup",
     "An archive of one moment of the durable actors",

@@ -1,7 +1,7 @@
 /** What an operator learns of the executions of workflows. Times are milliseconds since 1970. */
 import * as Schema from "effect/Schema"
 
-const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, String: Text, Struct } = Schema
+const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, optional, String: Text, Struct } = Schema
 
 /** A list has this order, so that the executions which need an operator come first. */
 export const executionStatuses = [
@@ -19,6 +19,12 @@ export const executionStatuses = [
 export const ExecutionStatus = Literal(...executionStatuses)
 export type ExecutionStatus = typeof ExecutionStatus.Type
 
+/** A compensation has failed, and needs attention; it has failed with a defect; or it sleeps between failed attempts of an activity. */
+export const executionTroubles = ["compensation", "defect", "retries"] as const
+
+export const ExecutionTrouble = Literal(...executionTroubles)
+export type ExecutionTrouble = typeof ExecutionTrouble.Type
+
 export const execution = { workflow: Text, executionId: Text }
 const ExecutionName = Struct(execution)
 export type ExecutionName = typeof ExecutionName.Type
@@ -27,6 +33,7 @@ export type ExecutionName = typeof ExecutionName.Type
 const Wait = Struct({ kind: Literal("signal", "sleep", "child", "activity", "any"), name: Text })
 export type Wait = typeof Wait.Type
 
+/** A node of 0.5.0 does not send the optional fields. */
 const summary = {
   ...execution,
   /** Null, like `startedAt`, while it has only signals. */
@@ -42,7 +49,16 @@ const summary = {
   endedAt: NullOr(Num),
   /** The size of its history. */
   entries: Num,
-  bytes: Num
+  bytes: Num,
+  /** Null if the engine does not know it. */
+  idempotencyKey: optional(NullOr(Text)),
+  traceId: optional(NullOr(Text)),
+  /** Whether a failed or suspended one has an error that it declares, or a defect. */
+  failureKind: optional(NullOr(Literal("error", "defect"))),
+  /** True from the failure of a compensation until a retry or a dismissal. */
+  needsAttention: optional(Flag),
+  /** A repair that names it is made only if the history is still the same. */
+  revision: optional(Text)
 }
 
 const ExecutionSummary = Struct(summary)
@@ -86,7 +102,11 @@ const Span = Struct({
   detail: NullOr(Text),
   /** The payload or the result, as JSON text. Null if the line has no value, or if `detail` says that it is too large. */
   json: NullOr(Text),
-  child: NullOr(ExecutionName)
+  child: NullOr(ExecutionName),
+  /** Set for a `resume` that is a repair. `name` then is the step from which it has restarted. */
+  repair: optional(Literal("retry", "restart")),
+  /** True if a repair has set it aside, so that the body no longer sees it. */
+  isSetAside: optional(Flag)
 })
 export type Span = typeof Span.Type
 
@@ -102,3 +122,20 @@ export const ExecutionDescription = Struct({
   timeline: Struct({ items: List(Span), cursor: NullOr(Text) })
 })
 export type ExecutionDescription = typeof ExecutionDescription.Type
+
+export const RestartPreview = Struct({
+  revision: Text,
+  /** The first step that is set aside. Null if the body goes on after its last one. */
+  from: NullOr(Text),
+  steps: List(Struct({
+    /** An `item` is one of a `DurableQueue`. The name of a child is `WORKFLOW/ID`. */
+    kind: Literal("activity", "child", "item", "signal"),
+    name: Text,
+    outcome: Literal("succeeded", "failed", "abandoned"),
+    /** With `repeat` and `redo` it runs again. Only with `redo` do its calls of actors take effect again. */
+    action: Literal("keep", "repeat", "redo")
+  })),
+  /** The parents that have failed with it. They need a repair of their own afterwards. */
+  parents: List(ExecutionName)
+})
+export type RestartPreview = typeof RestartPreview.Type

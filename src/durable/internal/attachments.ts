@@ -9,7 +9,9 @@ import type {
   ExecutionDescription,
   ExecutionName,
   ExecutionPage,
-  ExecutionStatus
+  ExecutionStatus,
+  ExecutionTrouble,
+  RestartPreview
 } from "../../contract/actors/executions.js"
 import type { OutcomeUnknown } from "../../services/ReplicatedStateMachine.js"
 import { OperationRefused, type QueryRefused, type Refused, type StepFailed } from "./errors.js"
@@ -73,6 +75,30 @@ export interface ExecutionQuery extends Paging {
   readonly workflow?: string | undefined
   /** It needs `workflow`. */
   readonly version?: number | undefined
+  /** The whole key. It finds the executions of all workflows, on one page. */
+  readonly idempotencyKey?: string | undefined
+  readonly trouble?: ExecutionTrouble | undefined
+  /** Defaults to `status`. With `newest`, only those that need an operator come before the newest. */
+  readonly order?: "newest" | "status" | undefined
+}
+
+export interface Revision {
+  /** That of the execution as you have seen it. With it, a repeated call cannot repair twice. */
+  readonly revision?: string | undefined
+}
+
+export interface RestartOptions {
+  /** The name of an activity. Defaults to the first step that was compensated, or else to the one that has failed. */
+  readonly from?: string | undefined
+  /** Further activities that count as compensated, because an error handler or a person has undone them. */
+  readonly undone?: ReadonlyArray<string> | undefined
+}
+
+export interface SignalInput {
+  readonly name: string
+  readonly json?: string | undefined
+  readonly isError?: boolean | undefined
+  readonly force?: boolean | undefined
 }
 
 /** A change of an operator that is meant for any type of actors. */
@@ -91,6 +117,13 @@ export interface WorkflowOperator {
   readonly terminate: (name: ExecutionName) => Effect.Effect<boolean, SteeringError>
   readonly resume: (
     name: ExecutionName & { readonly force?: boolean | undefined }
+  ) => Effect.Effect<boolean, SteeringError>
+  readonly signal: (input: ExecutionName & SignalInput) => Effect.Effect<boolean, SteeringError>
+  readonly retry: (input: ExecutionName & Revision) => Effect.Effect<boolean, SteeringError>
+  readonly dismiss: (input: ExecutionName & Revision) => Effect.Effect<boolean, SteeringError>
+  readonly previewRestart: (input: ExecutionName & RestartOptions) => Effect.Effect<RestartPreview, ReadError>
+  readonly restart: (
+    input: ExecutionName & RestartOptions & { readonly revision: string }
   ) => Effect.Effect<boolean, SteeringError>
   /** Refuses a repair that would leave an execution waiting forever. */
   readonly guard: (repair: Repair) => Effect.Effect<void, ReadError>

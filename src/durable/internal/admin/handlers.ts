@@ -91,6 +91,11 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
       execution: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.describe(input))),
       interruptExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.interrupt(input))),
       terminateExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.terminate(input))),
+      signalExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.signal(input))),
+      retryExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.retry(input))),
+      dismissExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.dismiss(input))),
+      restartExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.restart(input))),
+      previewRestart: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.previewRestart(input))),
       resumeExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.resume(input))),
       backup: (options, client) => backup(node, options, client),
       unseal: (_, client) => change(atStore(node, client, "unseal the store", ActorArchive.unseal))

@@ -239,10 +239,24 @@ export const State = Schema.Struct({
   failureKind: Schema.optional(FailureKind),
   /** True if a compensation has failed, until an operator retries or dismisses it. Its retention waits for that. */
   needsAttention: Schema.optional(Flag),
+  /** It applies while the status is `waiting`: the wait lies between the attempts of an activity that keeps failing. */
+  isRetrying: Schema.optional(Flag),
   /** The parents that were told of its failure, and at most `maxToldParents`. */
   toldParents: Schema.optional(Schema.Array(Text))
 })
 export type State = typeof State.Type
+
+/** Returns the trouble of an execution, or else its status. The index `started` needs a new version if this changes. */
+export const categoryOf = ({ failureKind, isRetrying, needsAttention, status }: State): string => {
+  if (status === "failed") {
+    return needsAttention === true
+      ? "compensation"
+      : failureKind === "defect"
+      ? "defect"
+      : status
+  }
+  return status === "waiting" && isRetrying === true ? "retries" : status
+}
 
 export const maxToldParents = 16
 

@@ -8,7 +8,19 @@ import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../declare/Actor.js"
 import { make, map } from "../../../../declare/DurableActor.js"
 import { edition } from "../../../../edition/Workflows.js"
-import { Compensation, endings, Entry, Event, FailureKind, initialOf, State, Status, Trace, typeName } from "./data.js"
+import {
+  categoryOf,
+  Compensation,
+  endings,
+  Entry,
+  Event,
+  FailureKind,
+  initialOf,
+  State,
+  Status,
+  Trace,
+  typeName
+} from "./data.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
@@ -192,8 +204,8 @@ export const Execution = make(typeName, {
     status: ({ status, version, workflow }) => status === "absent" ? undefined : [status, workflow, version] as const,
     started: {
       version: 1,
-      value: ({ needsAttention, startedAt, status, workflow }) =>
-        status === "absent" ? undefined : [needsAttention === true ? "attention" : status, workflow, startedAt] as const
+      value: (state) =>
+        state.status === "absent" ? undefined : [categoryOf(state), state.workflow, state.startedAt] as const
     }
   },
   events: Event,

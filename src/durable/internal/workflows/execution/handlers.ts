@@ -216,7 +216,7 @@ export const write = Effect.fnUntraced(function*(step: Step, message: messages.W
   const { state } = step
   if (state.run !== run) return null
   if (number <= state.write) return { isExact: false, event: state.event }
-  step.set({ write: number, status: "running", waits: [], isActive: true, attempting })
+  step.set({ write: number, status: "running", detail: "", waits: [], isActive: true, attempting })
   noteKey(step, message.key)
   for (const entry of entries) {
     const rest = apply(step, entry)
@@ -232,6 +232,7 @@ export const rest = (step: Step, message: messages.Rest) => {
   if (state.length !== seen) return false
   const detail = failure === "" ? trouble : describeExit(failure)
   step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive })
+  if (trouble !== "" || state.isRetrying === true) step.set({ isRetrying: trouble !== "" })
   if (failureKind !== undefined) step.set({ failureKind })
   noteKey(step, key)
   if (leaves) step.set({ job: 0, run: run + 1 })

@@ -10,7 +10,7 @@ import { findReminder, isByName } from "../../reminders/handles.js"
 import { deadLetterRow } from "../../rows/records.js"
 import { messageIn, readable, tableOf } from "../../stores/listings.js"
 import { hasEnded, typeName } from "../execution/data.js"
-import { conflict, nameIn, storedOf, subjectOf } from "./stored.js"
+import { conflict, findStored, nameIn, subjectOf } from "./stored.js"
 
 /** Returns the actor for which the message with this key of `discard` is stored. */
 const receiverOf = ({ env: { store } }: Node, name: string) =>
@@ -41,9 +41,9 @@ const obstacleTo = (node: Node, repair: Repair) =>
         "Interrupt, terminate or resume the execution instead"
     }
     // a purge is the only way to be rid of one that cannot be read
-    const status = yield* Effect.matchEffect(storedOf(node, name), {
+    const status = yield* Effect.matchEffect(findStored(node, name), {
       onFailure: (error) => error._tag === "OperationRefused" ? Effect.succeed(undefined) : Effect.fail(error),
-      onSuccess: ({ state }) => Effect.succeed(state.status)
+      onSuccess: (found) => Effect.succeed(found?.state.status)
     })
     return status === undefined || status === "early" || hasEnded(status)
       ? undefined

@@ -1,16 +1,17 @@
 /** The calls of an operator for executions. Each change is logged with the operator's name, like those of other actors. */
 import * as Effect from "effect/Effect"
 import type { ExecutionName } from "../../../../contract/actors/executions.js"
-import type { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
 import type { WorkflowOperator } from "../../attachments.js"
-import { call } from "../../calls/calls.js"
-import { type Refused, type StepFailed, textOf } from "../../errors.js"
+import { textOf } from "../../errors.js"
 import type { Node } from "../../node.js"
-import { anyKey, hasEnded, type State, type Status } from "../execution/data.js"
+import { anyKey, hasEnded, type State } from "../execution/data.js"
 import { Interrupt, Resume, Terminate } from "../execution/declaration.js"
 import { guard } from "./guards.js"
-import { describe, list } from "./reads.js"
-import { conflict, missing, storedOf, subjectOf } from "./stored.js"
+import { list } from "./lists.js"
+import { describe } from "./reads.js"
+import { dismiss, previewRestart, restart, retry } from "./repairs.js"
+import { signal } from "./signals.js"
+import { ask, conflict, missing, storedOf, subjectOf } from "./stored.js"
 
 /** Returns whether there was anything to do. It reads the store first, so a mistyped id wakes no actor. */
 const steer = (
@@ -20,20 +21,22 @@ const steer = (
   isNeeded: (state: State) => boolean
 ) =>
   Effect.gen(function*() {
-    const { state, target } = yield* storedOf(node, name)
+    const stored = yield* storedOf(node, name)
+    const { state } = stored
     if (state.status === "early") {
       return yield* conflict(`${subjectOf(name)} has signals, but has not started. A purge of its actor deletes them`)
     }
     if (hasEnded(state.status) || !isNeeded(state)) return false
     // all three answer with the status that they have found
-    const ask = call(target, message, "ask", undefined) as Effect.Effect<Status, Refused | OutcomeUnknown | StepFailed>
-    const found = yield* ask
+    const found = yield* ask(stored, message)
     return found === "absent" || found === "early" ? yield* missing(name) : !hasEnded(found)
   })
 
 /** `Workflow.suspend` waits for any key. Other waits would only be replayed, and reach the same place. */
 const isResumable = ({ status, waits }: State): boolean =>
   status === "blocked" || status === "suspended" || (status === "waiting" && waits.includes(anyKey))
+
+const quoted = (name: string): string => JSON.stringify(name.slice(0, 200))
 
 export const operatorOf = (node: Node, by: string): WorkflowOperator => {
   const { tasks } = node.env
@@ -57,6 +60,15 @@ export const operatorOf = (node: Node, by: string): WorkflowOperator => {
       logged(
         `resume ${subjectOf(name)}${force ? " with force" : ""}`,
         steer(node, name, new Resume({ force }), isResumable)
+      ),
+    signal: (input) => logged(`signal ${quoted(input.name)} to ${subjectOf(input)}`, signal(node, input)),
+    retry: (input) => logged(`retry the compensations of ${subjectOf(input)}`, retry(node, input)),
+    dismiss: (input) => logged(`dismiss ${subjectOf(input)}`, dismiss(node, input)),
+    previewRestart: (input) => previewRestart(node, input),
+    restart: (input) =>
+      logged(
+        `restart ${subjectOf(input)}${input.from === undefined ? "" : ` from ${quoted(input.from)}`}`,
+        restart(node, input)
       ),
     guard: (repair) => Effect.tapError(guard(node, repair), ({ message }) => log(repair.action, message))
   }

@@ -1,25 +1,25 @@
-/** Lists executions, and describes one. */
+/** Describes an execution. */
 import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
-import {
-  type ExecutionDescription,
-  type ExecutionName,
-  type ExecutionPage,
-  executionStatuses,
-  type ExecutionSummary
-} from "../../../../contract/actors/executions.js"
-import type { ExecutionQuery, Paging } from "../../attachments.js"
-import * as queries from "../../indexes/find.js"
+import type { ExecutionDescription, ExecutionName, ExecutionSummary } from "../../../../contract/actors/executions.js"
+import type { Paging } from "../../attachments.js"
 import type { Node } from "../../node.js"
 import { limitOf } from "../../operations/pages.js"
 import { invalid, listLength } from "../../operations/values.js"
-import { typeOf } from "../../schemas/ActorType.js"
 import { hasEnded } from "../execution/data.js"
-import { Execution } from "../execution/declaration.js"
-import { checkName, missing, nameIn, type PresentState, storedOf, valuesOf } from "./stored.js"
+import { hasDefects } from "../exits.js"
+import { findStored, missing, nameIn, type PresentState, revisionOf, storedOf, valuesOf } from "./stored.js"
 import { timelineOf, waitOf } from "./timeline.js"
 
-const summaryOf = (actorId: string, state: PresentState): ExecutionSummary => {
+/** A host of 0.5.0 has stored it only in the result. */
+const failureKindOf = Effect.fnUntraced(function*(node: Node, actorId: string, state: PresentState) {
+  const { failureKind, length, status } = state
+  if (status !== "failed") return status === "suspended" ? failureKind : undefined
+  const stored = failureKind === undefined ? yield* findStored(node, nameIn(actorId)) : undefined
+  const result = stored && (yield* valuesOf(stored, "history", 1, length - 1)).items[0]
+  return result === undefined ? failureKind : hasDefects(result.value) ? "defect" as const : "error" as const
+})
+
+export const summaryOf = Effect.fnUntraced(function*(node: Node, actorId: string, state: PresentState) {
   const { bytes, detail, endedAt, isInterrupted, length, startedAt, status, version, waits } = state
   return {
     ...nameIn(actorId),
@@ -32,41 +32,16 @@ const summaryOf = (actorId: string, state: PresentState): ExecutionSummary => {
     startedAt: status === "early" ? null : startedAt,
     endedAt: hasEnded(status) ? endedAt : null,
     entries: length,
-    bytes
-  }
-}
+    bytes,
+    idempotencyKey: state.key ?? null,
+    traceId: state.trace?.traceId ?? null,
+    failureKind: (yield* failureKindOf(node, actorId, state)) ?? null,
+    needsAttention: state.needsAttention === true,
+    revision: revisionOf(state)
+  } satisfies ExecutionSummary
+})
 
-const foreignCursor = () => invalid("the cursor is not one of this list; begin without it")
-
-/** The index begins with the status, so a list of all statuses is one query for each. Its cursor names the status too. */
-export const list = ({ env }: Node, query: ExecutionQuery) =>
-  Effect.gen(function*() {
-    const { cursor, status, version, workflow } = query
-    const limit = yield* limitOf(query)
-    const statuses = executionStatuses.filter((one) => status === undefined || one === status)
-    if (statuses.length === 0) return yield* invalid(`a status is one of ${executionStatuses.join(", ")}`)
-    if (workflow !== undefined) yield* checkName(workflow)
-    if (version !== undefined && (workflow === undefined || !Number.isSafeInteger(version) || version < 1)) {
-      return yield* invalid("a version is a positive integer, and needs the name of its workflow")
-    }
-    const first = cursor === undefined ? 0 : statuses.findIndex((one) => cursor.startsWith(`${one}.`))
-    if (first < 0) return yield* foreignCursor()
-    const found: Array<{ readonly item: ExecutionSummary; readonly cursor: string }> = []
-    for (const one of statuses.slice(first)) {
-      if (found.length > limit) break
-      const results = queries.find<ReadonlyArray<string | number>>(env, typeOf(Execution.declared), "status", {
-        prefix: [one, workflow ?? [], version ?? []].flat(),
-        cursor: one === statuses[first] ? cursor?.slice(one.length + 1) : undefined,
-        limit: limit + 1 - found.length
-      })
-      for (const { cursor, id, state } of yield* Stream.runCollect(results)) {
-        // its Schema has decoded it, and the index has no absent one
-        found.push({ item: summaryOf(id, state as PresentState), cursor: `${one}.${cursor}` })
-      }
-    }
-    const items = found.slice(0, limit).map(({ item }) => item)
-    return { items, cursor: found.length > limit ? found[limit - 1]!.cursor : null } satisfies ExecutionPage
-  })
+export const foreignCursor = () => invalid("the cursor is not one of this list; begin without it")
 
 /** `limit` counts the entries of the history. A page has fewer lines, because a wait takes two or three entries. */
 export const describe = (node: Node, query: ExecutionName & Paging) =>
@@ -86,7 +61,7 @@ export const describe = (node: Node, query: ExecutionName & Paging) =>
     const parents = yield* valuesOf(stored, "parents", listLength)
     const children = yield* valuesOf(stored, "children", listLength)
     return {
-      ...summaryOf(target.id, state),
+      ...yield* summaryOf(node, target.id, state),
       isPaused,
       parents: { ...parents, items: parents.items.map(nameIn) },
       children: { ...children, items: children.items.map(({ id }) => nameIn(id)) },

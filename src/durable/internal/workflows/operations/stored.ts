@@ -1,9 +1,11 @@
 /** Reads an execution from the store. That wakes no actor, and also works while the actor is paused or has no host. */
 import * as Effect from "effect/Effect"
+import type { AnyRequest, Success, Tagged } from "../../../../actor/Actor.js"
 import type { ExecutionName } from "../../../../contract/actors/executions.js"
 import type { Range } from "../../../../declare/internal/collections.js"
-import { readValue, type Target, targetOf } from "../../calls/calls.js"
-import { OperationRefused, textOf } from "../../errors.js"
+import type { OutcomeUnknown } from "../../../../services/ReplicatedStateMachine.js"
+import { call, readValue, type Target, targetOf } from "../../calls/calls.js"
+import { OperationRefused, type Refused, type StepFailed, textOf } from "../../errors.js"
 import type { Node } from "../../node.js"
 import { invalid } from "../../operations/values.js"
 import { pauseKeyOf } from "../../partition/Pauses.js"
@@ -14,6 +16,7 @@ import { entryOf } from "../../schemas/ActorType.js"
 import type { ActorStoreError } from "../../stores/types.js"
 import { actorIdOf, type Entry, executionIdIn, type State, workflowIn } from "../execution/data.js"
 import { Execution } from "../execution/declaration.js"
+import { executionIdOf } from "../execution/ids.js"
 import { maxNameLength } from "../settings.js"
 
 type Reading<A> = Effect.Effect<A, ActorStoreError | OperationRefused>
@@ -49,8 +52,7 @@ export const missing = (name: ExecutionName) =>
   new OperationRefused({
     reason: "NotFound",
     detail: `${subjectOf(name)} does not exist. It has never started, or its retention has ended, or it was purged. ` +
-      "Give the execution id, and not the idempotency key: `synod actors workflows list` shows it, and the workflow's " +
-      "`executionId(payload)` computes it"
+      "Give its execution id or its whole idempotency key: `synod actors workflows list` shows them"
   })
 
 export const checkName = (name: string): Effect.Effect<void, OperationRefused> =>
@@ -65,7 +67,7 @@ const orUnreadable = <A>({ id }: Target, read: Reading<A>): Reading<A> =>
   )
 
 /** It sees each step that was answered before. */
-export const storedOf = (node: Node, name: ExecutionName): Reading<Stored> =>
+export const findStored = (node: Node, name: ExecutionName): Reading<Stored | undefined> =>
   Effect.gen(function*() {
     const { store } = node.env
     yield* Effect.zipRight(checkName(name.workflow), checkName(name.executionId))
@@ -81,7 +83,7 @@ export const storedOf = (node: Node, name: ExecutionName): Reading<Stored> =>
       Effect.gen(function*() {
         const row = value && actorRow.decode(value)
         const state = row?.state && ((yield* readValue(node, type, "state", row.state, id)) as State) // its Schema has decoded it
-        if (state === undefined || state.status === "absent") return yield* missing(name)
+        if (state === undefined || state.status === "absent") return undefined
         const { status } = state
         return {
           target,
@@ -91,6 +93,34 @@ export const storedOf = (node: Node, name: ExecutionName): Reading<Stored> =>
         }
       })
     )
+  })
+
+/** Takes an execution id or an idempotency key. */
+export const storedOf = Effect.fnUntraced(function*(node: Node, name: ExecutionName) {
+  const { executionId: key, workflow } = name
+  const byId = yield* findStored(node, name)
+  if (byId !== undefined) return byId
+  const byKey = yield* findStored(node, { workflow, executionId: executionIdOf(workflow, key) })
+  return byKey === undefined ? yield* missing(name) : { ...byKey, state: { ...byKey.state, key } }
+})
+
+/** Each repair adds an entry, and a later execution with the same id has another start. */
+export const revisionOf = ({ length, startedAt }: State): string => `${Math.floor(startedAt).toString(36)}-${length}`
+
+/** Makes one call of its actor. */
+export const ask = <Q extends Tagged & AnyRequest>({ target }: Stored, request: Q) =>
+  // its Schema has decoded the answer, and it declares no failure
+  call(target, request, "ask", undefined) as Effect.Effect<Success<Q>, Refused | OutcomeUnknown | StepFailed>
+
+export const historyOf = (stored: Stored): Reading<ReadonlyArray<Entry>> =>
+  Effect.gen(function*() {
+    const [entries, { length }] = [new Array<Entry>(), stored.state]
+    while (entries.length < length) {
+      const { items } = yield* valuesOf(stored, "history", Math.min(1_000, length - entries.length), entries.length)
+      if (items.length === 0) return yield* missing(nameIn(stored.target.id))
+      entries.push(...items)
+    }
+    return entries
   })
 
 /** Returns at most `limit` values of a collection. `from` is a position of the history. */

@@ -96,15 +96,17 @@ class Timeline {
   }
 
   add(entry: Entry, position: number): void {
-    const { at, kind, millis, name, number, turn, value } = entry
+    const { at, kind, millis, name, number, repair, turn, value } = { ...entry, ...entry.aside }
+    const aside = entry.aside && { isSetAside: true }
     const line = (fields: Partial<Span> & Pick<Span, "kind">): number =>
-      this.spans.push({ ...blank, position, startedAt: at, endedAt: at, ...fields }) - 1
+      this.spans.push({ ...blank, position, startedAt: at, endedAt: at, ...aside, ...fields }) - 1
     const begin = (key: string, fields: Partial<Span> & Pick<Span, "kind">) =>
       this.waits.set(key, line({ ...fields, endedAt: null }))
     const end = (key: string, fields: Partial<Span> & Pick<Span, "kind">) => {
       const index = this.waits.get(key)
-      if (index === undefined) this.waits.set(key, line({ ...fields, ...resultOf(value) }))
-      else this.spans[index] = { ...this.spans[index]!, ...resultOf(value), endedAt: at }
+      if (index === undefined || this.spans[index]!.endedAt !== null) {
+        this.waits.set(key, line({ ...fields, ...resultOf(value) }))
+      } else this.spans[index] = { ...this.spans[index]!, ...resultOf(value), ...aside, endedAt: at }
     }
     const unfinished = (activity: string) =>
       cached(this.unfinished, activity, () => ({ position, at, types: new Set<string>() }))
@@ -161,15 +163,31 @@ class Timeline {
         unfinished(waitOf(name).name)
         break
       case "cut":
+        if (repair !== undefined) {
+          this.abandonAll(at)
+          line({ kind: "resume", name: value, repair })
+        }
         if (this.unfinished.get(waitOf(name).name)?.types.size === 0) this.unfinished.delete(waitOf(name).name)
         break
       case "calls": {
+        if (value === "[]") break
         const { types } = unfinished(name)
         for (const [type] of JSON.parse(value) as ReadonlyArray<readonly [string]>) types.add(type) // a run has written it
       }
     }
     const isTurn = kind !== "begin" && kind !== "calls" && kind !== "sleep" && kind !== "time" && kind !== "asked"
     if (isTurn && turn !== null) this.times.push(at)
+  }
+
+  /** What a repair has set aside does not go on, and a later step of the same name gets a line of its own. */
+  private abandonAll(endedAt: number): void {
+    this.unfinished.clear()
+    for (const [key, index] of this.waits) {
+      const span = this.spans[index]!
+      if (span.isSetAside !== true) continue
+      if (span.outcome === "open") this.spans[index] = { ...span, outcome: "abandoned", endedAt }
+      this.waits.delete(key)
+    }
   }
 
   /** No entry marks the beginning of a wait for a signal. It began when the body got the last result before it asked. */

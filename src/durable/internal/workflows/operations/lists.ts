@@ -1,0 +1,144 @@
+/** Lists executions: by their statuses, by the times of their starts, or by an idempotency key. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { type ExecutionPage, executionStatuses, executionTroubles } from "../../../../contract/actors/executions.js"
+import type { ExecutionQuery } from "../../attachments.js"
+import * as queries from "../../indexes/find.js"
+import type { Node } from "../../node.js"
+import { limitOf } from "../../operations/pages.js"
+import { invalid } from "../../operations/values.js"
+import { hashed } from "../../rows/rowKeys.js"
+import { typeOf } from "../../schemas/ActorType.js"
+import { categoryOf } from "../execution/data.js"
+import { Execution } from "../execution/declaration.js"
+import { executionIdOf } from "../execution/ids.js"
+import { foreignCursor, summaryOf } from "./reads.js"
+import { checkName, findStored, type PresentState } from "./stored.js"
+
+type Found = queries.Found<PresentState>
+type Key = ReadonlyArray<string | number>
+
+const statusOf: Readonly<Record<string, string>> = { compensation: "failed", defect: "failed", retries: "waiting" }
+
+/** These categories come before the newest of all others. */
+const urgent: ReadonlyArray<string> = ["blocked", "suspended", "compensation"]
+
+const find = ({ env }: Node, index: "started" | "status", options: queries.Options<Key>) =>
+  Effect.map(
+    Stream.runCollect(queries.find<Key>(env, typeOf(Execution.declared), index, options)),
+    (found) => [...found] as Array<Found> // their Schema has decoded them, and an index has no absent one
+  )
+
+/** Both indexes have the name in the second place. Each query jumps to the next one. */
+const workflowsIn = Effect.fnUntraced(function*(node: Node, index: "started" | "status", first: string) {
+  const names: Array<string> = []
+  for (;;) {
+    const before = names.length === 0 ? undefined : [first, names.at(-1)!]
+    // an execution that has just changed is left out, and the query then reads on
+    const [next] = yield* find(node, index, { prefix: [first], before, reverse: true, limit: 1 })
+    if (next === undefined) return names
+    names.push(next.state.workflow)
+  }
+})
+
+const statusesOf = ({ status }: ExecutionQuery) => executionStatuses.filter((one) => one === (status ?? one))
+
+/** Returns more than `limit` if there is another page. The cursor names the status too. */
+const byStatus = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, limit: number) {
+  const [{ cursor, version, workflow }, statuses] = [query, statusesOf(query)]
+  const first = cursor === undefined ? 0 : statuses.findIndex((one) => cursor.startsWith(`${one}.`))
+  if (first < 0) return yield* foreignCursor()
+  const found: Array<Found> = []
+  for (const status of statuses.slice(first)) {
+    if (found.length > limit) break
+    const page = yield* find(node, "status", {
+      prefix: [status, workflow ?? [], version ?? []].flat(),
+      cursor: status === statuses[first] ? cursor?.slice(status.length + 1) : undefined,
+      limit: limit + 1 - found.length
+    })
+    for (const one of page) found.push({ ...one, cursor: `${status}.${one.cursor}` })
+  }
+  return found
+})
+
+const timedCursor = /^(\d)~(\d{1,16}(?:\.\d{1,20})?)~([^~]+)~(.+)$/
+
+/** Merges one range for each category and workflow. A hash of those two orders the executions of one millisecond. */
+const byStart = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, limit: number) {
+  const { cursor, status, trouble, workflow } = query
+  const [, lastRank = "-1", lastTime, lastRange = "", lastCursor] = timedCursor.exec(cursor ?? "") ?? []
+  if (cursor !== undefined && lastTime === undefined) return yield* foreignCursor()
+  let found: Array<Found & { readonly rank: number; readonly range: string }> = []
+  for (const category of trouble === undefined ? [...executionTroubles, ...executionStatuses] : [trouble]) {
+    const rank = urgent.includes(category) ? urgent.indexOf(category) : urgent.length
+    if (status !== undefined && status !== (statusOf[category] ?? category)) continue
+    if (rank < Number(lastRank) || rank > (found[limit]?.rank ?? Infinity)) continue
+    for (const name of workflow === undefined ? yield* workflowsIn(node, "started", category) : [workflow]) {
+      const [prefix, range, oldest] = [[category, name], hashed(`${category} ${name}`), found[limit]]
+      const isContinued = rank === Number(lastRank)
+      const bounds = isContinued && range === lastRange ? { cursor: lastCursor } : {
+        ...isContinued && { [range < lastRange ? "before" : "to"]: [...prefix, Number(lastTime)] },
+        ...oldest?.rank === rank && { from: [...prefix, oldest.state.startedAt] }
+      }
+      const page = yield* find(node, "started", { prefix, ...bounds, reverse: true, limit: limit + 1 })
+      found = [...found, ...page.map((one) => ({ ...one, rank, range }))].sort((a, b) =>
+        a.rank - b.rank || b.state.startedAt - a.state.startedAt ||
+        Number(a.range > b.range) - Number(a.range < b.range)
+      ).slice(0, limit + 1)
+    }
+  }
+  return found.map((one): Found => ({
+    ...one,
+    cursor: [one.rank, one.state.startedAt, one.range, one.cursor].join("~")
+  }))
+})
+
+/** A key has at most one execution of each workflow, so they all fit on one page. */
+const byKey = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, key: string) {
+  const { status, trouble, version, workflow } = query
+  // the only execution of a workflow may move to a status that the first pass has left behind
+  const statuses = [...executionStatuses, "running", "waiting", "blocked", "suspended"]
+  const names = workflow === undefined
+    ? (yield* Effect.forEach(statuses, (one) => workflowsIn(node, "status", one))).flat()
+    : [workflow]
+  const found: Array<Found> = []
+  for (const name of new Set(names)) {
+    const stored = yield* findStored(node, { workflow: name, executionId: executionIdOf(name, key) })
+    if (stored !== undefined) found.push({ id: stored.target.id, state: { ...stored.state, key }, cursor: "" })
+  }
+  return found.filter(({ state }) =>
+    state.status === (status ?? state.status) && state.version === (version ?? state.version) &&
+    (trouble === undefined || categoryOf(state) === trouble)
+  ).sort((a, b) => b.state.startedAt - a.state.startedAt)
+})
+
+const faultOf = (query: ExecutionQuery): string | undefined => {
+  const { order = "status", trouble, version, workflow } = query
+  if (statusesOf(query).length === 0) return `a status is one of ${executionStatuses.join(", ")}`
+  if (order !== "status" && order !== "newest") return "the order is status or newest"
+  if (trouble !== undefined && (!executionTroubles.includes(trouble) || version !== undefined)) {
+    return `a trouble is one of ${executionTroubles.join(", ")}, and cannot be combined with a version`
+  }
+  return version !== undefined && (workflow === undefined || !Number.isSafeInteger(version) || version < 1)
+    ? "a version is a positive integer, and needs the name of its workflow"
+    : undefined
+}
+
+const search = (node: Node, query: ExecutionQuery, limit: number) => {
+  const { cursor, order, trouble, version } = query
+  if (trouble !== undefined || timedCursor.test(cursor ?? "")) return byStart(node, query, limit)
+  if (order !== "newest" || version !== undefined || cursor !== undefined) return byStatus(node, query, limit)
+  // a host of 0.5.0 does not keep the index of the starts
+  return Effect.catchTag(byStart(node, query, limit), "QueryRefused", () => byStatus(node, query, limit))
+}
+
+export const list = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery) {
+  const { idempotencyKey: key, workflow = "" } = query
+  const [size, fault] = [yield* limitOf(query), faultOf(query)]
+  if (fault !== undefined) return yield* invalid(fault)
+  yield* checkName(workflow)
+  const found = key === undefined ? yield* search(node, query, size) : yield* byKey(node, query, key)
+  const limit = key === undefined ? size : found.length
+  const items = yield* Effect.forEach(found.slice(0, limit), ({ id, state }) => summaryOf(node, id, state))
+  return { items, cursor: found.length > limit ? found[limit - 1]!.cursor : null } satisfies ExecutionPage
+})
