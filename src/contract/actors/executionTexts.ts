@@ -1,5 +1,5 @@
 /** What the command and the inspector say of an execution. It imports only types, so the page needs no Effect. */
-import type { ExecutionSummary, Span } from "./executions.js"
+import type { ExecutionSummary, RestartPreview, Span } from "./executions.js"
 
 /** Returns why an execution does not go on, or has failed. `quote` shows a name that the application has chosen. */
 export const reasonOf = (
@@ -14,6 +14,23 @@ export const reasonOf = (
     ...waits.length > 0 ? [`waits for ${waits.join(", ")}`] : []
   ].join(", and ") || null
 }
+
+/** Returns the words that tell the kinds of failure apart. */
+export const failureOf = ({ failureKind, needsAttention }: ExecutionSummary): string | undefined =>
+  needsAttention === true ? "needs attention" : failureKind ?? undefined
+
+/** Returns what a restart does with a step. */
+export const actionOf = ({ action, kind }: RestartPreview["steps"][number]): string => {
+  if (action === "keep") return "keeps its result"
+  if (kind === "child") return "is asked for its result again, so restart a failed child first"
+  if (kind === "item") return "is processed again"
+  return action === "redo"
+    ? "was undone, and takes effect again"
+    : "runs again; its calls of actors take no second effect"
+}
+
+export const restartCaution = "An activity that runs again repeats its requests to other systems. " +
+  "A compensation counts only for the last activity before it."
 
 /** What `interrupt` and `resume` achieve for a blocked execution. It follows a name, or "The execution". */
 export const ifBlocked = {

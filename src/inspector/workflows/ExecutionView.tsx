@@ -4,11 +4,12 @@ import { barsOf, reasonOf } from "../../contract/actors/executionTexts.js"
 import { useReading } from "../data/reading.js"
 import { linkTo, type Params } from "../data/routes.js"
 import { dateTime, duration, idText, number, visible } from "../data/text.js"
-import { ChangeButton } from "../parts/Change.js"
+import { ChangeButton, DialogButton } from "../parts/Change.js"
 import { Badge, Card, Empty, Heading, Loaded, Notice } from "../parts/layout.js"
 import { Pages, Table } from "../parts/tables.js"
 import { Cause, Json, Time } from "../parts/values.js"
 import * as changes from "./changes.js"
+import { Restart, SendSignal } from "./repairs.js"
 import { actorIdOf, ExecutionLink, executionType, Name, Status, statusTones } from "./values.js"
 
 /** The entries of the history that one page reads. */
@@ -43,24 +44,48 @@ export const ExecutionView = ({ params: { cursor, executionId = "", workflow = "
 
 const Summary = ({ found }: { found: ExecutionDescription }) => {
   const { endedAt, executionId, isInterrupted, isPaused, status, version, waitsFor, workflow } = found
+  const { idempotencyKey: key, needsAttention, revision, traceId } = found
   const name = { workflow, executionId }
   const reason = reasonOf(found, idText)
   const isOpen = endedAt === null && status !== "early"
   const isResumable = status === "blocked" || status === "suspended" || waitsFor.some(({ kind }) => kind === "any")
   const text = (
     <>
-      <Status status={status} />
+      <Status of={found} />
+      {key && (
+        <span>
+          Key <bdi class="id">{idText(key)}</bdi> ·{" "}
+        </span>
+      )}
       {version !== null && `Version ${version} · `}
+      {traceId && `Trace ${visible(traceId)} · `}
       <a href={linkTo("actor", { type: executionType, id: actorIdOf(name) })}>Its actor</a>
     </>
   )
   return (
     <>
       <Heading title={<Name {...name} />} text={text}>
+        {needsAttention && <ChangeButton {...changes.retry(name, revision)} />}
+        {needsAttention && <ChangeButton {...changes.dismiss(name, revision)} />}
+        {status === "failed" && !needsAttention && (
+          <DialogButton verb="Restart">
+            <Restart execution={name} />
+          </DialogButton>
+        )}
+        {isOpen && (
+          <DialogButton verb="Send a signal">
+            <SendSignal execution={name} awaited={waitsFor.find(({ kind }) => kind === "signal")?.name} />
+          </DialogButton>
+        )}
         {isResumable && <ChangeButton {...changes.resume(name, status === "blocked")} />}
         {isOpen && !isInterrupted && <ChangeButton {...changes.interrupt(name, status === "blocked")} />}
         {isOpen && <ChangeButton {...changes.terminate(name)} />}
       </Heading>
+      {needsAttention && (
+        <Notice tone="warn" title="A compensation has failed">
+          Remove its cause and retry it, or do its work by hand and dismiss it. The execution is kept until then.
+        </Notice>
+      )}
       {isPaused && (
         <Notice tone="warn" title="Its actor is paused">
           It takes no step until you resume the actor.
@@ -97,11 +122,12 @@ const Timeline = ({ spans }: { spans: ReadonlyArray<Span> }) => {
       keyOf={({ name, position }) => position ?? name}
       columns={[
         ["Time", ({ startedAt }) => startedAt !== null && <Time millis={startedAt} />, "tight"],
-        ["Step", ({ attempt, child, kind, name }) => (
+        ["Step", ({ attempt, child, isSetAside, kind, name, repair }) => (
           <>
-            <span class="quiet">{kind}</span>{" "}
+            <span class="quiet">{repair ?? kind}</span>{" "}
             {child ? <ExecutionLink {...child} /> : name && <bdi class="id">{idText(name)}</bdi>}{" "}
             {attempt !== null && attempt > 1 && <Badge>attempt {attempt}</Badge>}
+            {isSetAside && <Badge>set aside</Badge>}
           </>
         )],
         ["Course", (span) => <Bar span={span} {...barOf(span)} />, "tight"],

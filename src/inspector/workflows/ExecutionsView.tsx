@@ -1,6 +1,6 @@
 /** Lists the executions of workflows. The form writes the address, and the results follow that. */
 import { useLayoutEffect, useState } from "preact/hooks"
-import type { ExecutionStatus } from "../../contract/actors/executions.js"
+import type { ExecutionStatus, ExecutionTrouble } from "../../contract/actors/executions.js"
 import { reasonOf } from "../../contract/actors/executionTexts.js"
 import { useReading } from "../data/reading.js"
 import { go, type Params } from "../data/routes.js"
@@ -11,7 +11,9 @@ import { Pages, Table } from "../parts/tables.js"
 import { Cause, Time } from "../parts/values.js"
 import { ExecutionLink, Status, statusTones } from "./values.js"
 
-const texts = [["workflow", "Workflow"], ["version", "Version"]] as const
+const troubles: ReadonlyArray<ExecutionTrouble> = ["compensation", "defect", "retries"]
+const choices = [["status", "Status", Object.keys(statusTones)], ["trouble", "Trouble", troubles]] as const
+const texts = [["idempotencyKey", "Idempotency key"], ["workflow", "Workflow"], ["version", "Version"]] as const
 
 const Search = ({ params }: { params: Params }) => {
   const [draft, setDraft] = useState(params)
@@ -19,15 +21,6 @@ const Search = ({ params }: { params: Params }) => {
   const search = (changed: Params = {}) => go("workflows", { ...draft, ...changed, cursor: undefined })
   return (
     <form role="search" onSubmit={submitted(() => search())}>
-      <Field label="Status">
-        <select
-          value={draft["status"] ?? ""}
-          onChange={(event) => search({ status: event.currentTarget.value || undefined })}
-        >
-          <option value="">any</option>
-          {options(Object.keys(statusTones))}
-        </select>
-      </Field>
       {texts.map(([name, label]) => (
         <Field key={name} label={label}>
           <input
@@ -37,22 +30,36 @@ const Search = ({ params }: { params: Params }) => {
           />
         </Field>
       ))}
+      {choices.map(([name, label, values]) => (
+        <Field key={name} label={label}>
+          <select
+            value={draft[name] ?? ""}
+            onChange={(event) => search({ [name]: event.currentTarget.value || undefined })}
+          >
+            <option value="">any</option>
+            {options(values)}
+          </select>
+        </Field>
+      ))}
       <button class="primary">Search</button>
     </form>
   )
 }
 
 export const ExecutionsView = ({ params }: { params: Params }) => {
-  const { cursor, status, version, workflow } = params
+  const { cursor, idempotencyKey, status, trouble, version, workflow } = params
   const reading = useReading("executions", {
     status: status as ExecutionStatus | undefined, // the node refuses any other
+    trouble: trouble as ExecutionTrouble | undefined,
+    idempotencyKey,
+    order: "newest",
     workflow,
     version: version === undefined ? undefined : Number(version),
     cursor
   })
   return (
     <>
-      <Heading title="Workflows" text="The executions that need an operator come first. A search wakes none of them." />
+      <Heading title="Workflows" text="The executions that need an operator come first, and then the newest." />
       <Card>
         <Search params={params} />
         <Pages reading={reading} empty={<Empty title="No executions found" />}>
@@ -62,8 +69,9 @@ export const ExecutionsView = ({ params }: { params: Params }) => {
               keyOf={({ executionId, status, workflow }) => [status, workflow, executionId]}
               columns={[
                 ["Execution", (one) => <ExecutionLink {...one} />],
+                ["Key", ({ idempotencyKey: key }) => key && <bdi class="id">{idText(key)}</bdi>],
                 ["Version", ({ version }) => version, "number"],
-                ["Status", ({ status }) => <Status status={status} />, "tight"],
+                ["Status", (one) => <Status of={one} />, "tight"],
                 ["Started", ({ startedAt }) => startedAt !== null && <Time millis={startedAt} />, "tight"],
                 ["Reason", (one) => <Cause text={reasonOf(one, idText) ?? ""} />]
               ]}

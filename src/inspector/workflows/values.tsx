@@ -1,5 +1,6 @@
 /** The name and the status of an execution. */
-import type { ExecutionName, ExecutionStatus } from "../../contract/actors/executions.js"
+import type { ExecutionName, ExecutionStatus, ExecutionSummary } from "../../contract/actors/executions.js"
+import { failureOf } from "../../contract/actors/executionTexts.js"
 import { linkTo } from "../data/routes.js"
 import { Badge } from "../parts/layout.js"
 import { ActorName } from "../parts/values.js"
@@ -16,7 +17,15 @@ export const statusTones = {
   succeeded: "good"
 } as const satisfies Record<ExecutionStatus, string>
 
-export const Status = ({ status }: { status: ExecutionStatus }) => <Badge tone={statusTones[status]}>{status}</Badge>
+export const Status = ({ of }: { of: ExecutionSummary }) => {
+  const failure = failureOf(of)
+  return (
+    <>
+      <Badge tone={statusTones[of.status]}>{of.status}</Badge>{" "}
+      {failure && <Badge tone={failure === "error" ? "neutral" : "bad"}>{failure}</Badge>}
+    </>
+  )
+}
 
 export const Name = ({ executionId, workflow }: ExecutionName) => <ActorName type={workflow} id={executionId} />
 

@@ -8,6 +8,7 @@ import * as Options from "../arguments/inputs.js"
 import { integer } from "../arguments/options.js"
 import { actor, flag, maybe, remote } from "./action.js"
 import type { Problem } from "./connection.js"
+import { countTroubles } from "./executions.js"
 import { report } from "./report.js"
 import { type Cell, nameOf, safe, table, time, word } from "./text.js"
 import { descriptionLines, missingMembers, orderOf, overviewLines, problemsOf } from "./views.js"
@@ -40,10 +41,21 @@ export const status = remote(
           onFailure: ({ message }) => void problems.push(`the executions cannot be read: ${message}`),
           onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
         })
+      const troubles = suspendedExecutions && (yield* countTroubles(api))
       report(
         json,
-        { ...overview, problems, deadLetters, suspendedExecutions },
-        overviewLines(overview, problems, deadLetters, suspendedExecutions)
+        {
+          ...overview,
+          problems,
+          deadLetters,
+          suspendedExecutions,
+          troubledExecutions: troubles?.map((one) => one.json)
+        },
+        overviewLines(overview, problems, deadLetters, suspendedExecutions).toSpliced(
+          1,
+          0,
+          ...troubles?.flatMap((one) => one.lines) ?? []
+        )
       )
       if (problems.length > 0) return yield* new CheckFailed({ message: safe(problems[0]!) })
     })

@@ -1,13 +1,14 @@
 /** The actions of `synod actors workflows`. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import {
   type ExecutionDescription,
   type ExecutionName,
   executionStatuses,
+  type ExecutionSummary,
+  executionTroubles,
   type Span
 } from "../../../contract/actors/executions.js"
-import { barsOf, ifBlocked, reasonOf } from "../../../contract/actors/executionTexts.js"
+import { barsOf, failureOf, ifBlocked, reasonOf } from "../../../contract/actors/executionTexts.js"
 import { BadInput } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
@@ -15,37 +16,32 @@ import { choice, integer } from "../arguments/options.js"
 import { flag, maybe, remote } from "./action.js"
 import { saying } from "./changes.js"
 import type { Api } from "./connection.js"
+import { execution, listed, nameOf, resolve } from "./executions.js"
 import { paging, printPages } from "./reads.js"
+import { dismiss, restart, retry, signal } from "./repairs.js"
 import { report } from "./report.js"
-import { type Cell, duration, table, time, word } from "./text.js"
-
-/** Logs and reports have both names in one word. That of a workflow may have slashes, so those of an id are escaped there. */
-const execution = Options.all({
-  first: Options.argument("WORKFLOW"),
-  id: Options.argument("ID").pipe(
-    Options.withDefault(undefined),
-    Options.withDescription("the execution id, not the idempotency key; WORKFLOW/ID, as the log has it, works too")
-  )
-}).pipe(Options.parse(({ first, id }): Either.Either<ExecutionName, Options.Problem> => {
-  if (id !== undefined) return Either.right({ workflow: first, executionId: id })
-  const [, workflow, escaped] = /^(.+)\/([^/]+)$/s.exec(first) ?? []
-  return workflow === undefined || escaped === undefined
-    ? Options.refuse("ID is missing; give WORKFLOW ID or WORKFLOW/ID")
-    : Either.right({ workflow, executionId: escaped.replaceAll("%2F", "/").replaceAll("%25", "%") })
-}))
-
-const nameOf = ({ executionId, workflow }: ExecutionName): string => `${word(workflow)} ${word(executionId)}`
+import { type Cell, duration, safe, table, time, word } from "./text.js"
 
 const timeOf = (millis: number | null): Cell => millis === null ? null : time(millis)
 
+const reasonIn = (one: ExecutionSummary): Cell =>
+  [failureOf(one), reasonOf(one, word)].filter(Boolean).join(": ") || null
+
+const keyIn = ({ idempotencyKey: key = null }: ExecutionSummary): Cell => key === null ? null : word(key)
+
 const list = remote(
-  "list the executions, beginning with those that need an operator",
+  "list the executions: those that need an operator, and then the newest",
   {
     status: choice("status", executionStatuses).pipe(
       Options.withDefault(undefined),
       Options.withDescription("only those with this status")
     ),
     workflow: maybe("workflow", "only those of this workflow"),
+    idempotencyKey: maybe("idempotency-key", "only those with this key"),
+    trouble: choice("trouble", executionTroubles).pipe(
+      Options.withDefault(undefined),
+      Options.withDescription("only those with a failed compensation, a defect, or an activity that keeps failing")
+    ),
     // every command has --version
     version: integer("workflow-version", { min: 1, max: 1e15 }).pipe(
       Options.withDefault(undefined),
@@ -56,8 +52,8 @@ const list = remote(
   (api, given) =>
     printPages(
       given,
-      (page) => api.call("executions", { ...given, ...page }),
-      ["WORKFLOW", "ID", "VERSION", "STATUS", "STARTED", "REASON"],
+      (page) => listed(api, { ...given, ...page, order: "newest" }),
+      ["WORKFLOW", "ID", "VERSION", "STATUS", "STARTED", "KEY", "REASON"],
       (
         one
       ) => [
@@ -66,7 +62,8 @@ const list = remote(
         one.version,
         one.status,
         timeOf(one.startedAt),
-        reasonOf(one, word)
+        keyIn(one),
+        reasonIn(one)
       ]
     )
 )
@@ -87,7 +84,7 @@ const timelineLines = (spans: ReadonlyArray<Span>): ReadonlyArray<string> => {
   return table(
     ["TIME", "TOOK", "", "STEP", "OUTCOME", "DETAIL"],
     spans.map((span) => {
-      const { attempt, endedAt, kind, name, outcome, startedAt } = span
+      const { attempt, endedAt, isSetAside, kind, name, outcome, repair, startedAt } = span
       const { from, to } = barOf(span)
       const first = Math.min(barWidth - 1, Math.floor(from * barWidth))
       const mark = startedAt === endedAt ? "|" : kind === "activity" ? "#" : "-"
@@ -95,8 +92,9 @@ const timelineLines = (spans: ReadonlyArray<Span>): ReadonlyArray<string> => {
         timeOf(startedAt),
         startedAt === null || endedAt === null || startedAt === endedAt ? "" : duration((endedAt - startedAt) / 1_000),
         (" ".repeat(first) + mark.repeat(Math.max(1, Math.round(to * barWidth) - first))).padEnd(barWidth),
-        [kind, name && word(name), attempt !== null && attempt > 1 && `(attempt ${attempt})`].filter(Boolean).join(" "),
-        outcome ?? "",
+        [repair ?? kind, name && word(name), attempt !== null && attempt > 1 && `(attempt ${attempt})`].filter(Boolean)
+          .join(" "),
+        [outcome, isSetAside && "(set aside)"].filter(Boolean).join(" "),
         detailOf(span)
       ]
     })
@@ -108,16 +106,25 @@ const summaryLines = (found: ExecutionDescription): ReadonlyArray<string> => {
     [...items.map(nameOf), ...isComplete ? [] : ["and more"]].map((name, i) => [i === 0 ? title : "", name])
   const rows: ReadonlyArray<ReadonlyArray<Cell>> = [
     ["Execution", nameOf(found)],
+    ["Key", keyIn(found)],
     ["Version", found.version],
     ["Status", found.isPaused ? `${found.status}, and its actor is paused` : found.status],
-    ["Reason", reasonOf(found, word)],
+    ["Reason", reasonIn(found)],
     ["Started", timeOf(found.startedAt)],
     ["Ended", timeOf(found.endedAt)],
     ["History", `${found.entries} entries, ${found.bytes} bytes`],
+    ["Revision", found.revision ?? null],
+    ["Trace", found.traceId ?? null],
     ...relatives("Parents", found.parents),
     ...relatives("Children", found.children)
   ]
   return table([], rows.filter(([, value]) => value !== null))
+}
+
+/** A line of the timeline has only the beginning of an error, so this prints the stack and the causes of the last one. */
+const failureLines = (spans: ReadonlyArray<Span>): ReadonlyArray<string> => {
+  const lines = spans.findLast((one) => one.outcome === "failed" && !one.isSetAside)?.detail?.split("\n") ?? []
+  return lines.length <= 1 ? [] : ["", "Last failure", ...lines.map((line) => `  ${safe(line)}`)]
 }
 
 /** The largest page lets the most waits have both of their ends in one line. */
@@ -134,11 +141,17 @@ const show = remote(
   },
   (api, { all, cursor: first, execution, json, limit }) =>
     Effect.gen(function*() {
+      const name = yield* resolve(api, execution)
       let [cursor, left, isFirst] = [first, limit ?? (all ? Infinity : maxEntries), true]
       do {
         const size = Math.min(maxEntries, left)
-        const found = yield* api.call("execution", { ...execution, cursor, limit: size })
-        report(json, found, [...isFirst ? summaryLines(found) : [], "", ...timelineLines(found.timeline.items)])
+        const found = yield* api.call("execution", { ...name, cursor, limit: size })
+        report(json, found, [
+          ...isFirst ? summaryLines(found) : [],
+          "",
+          ...timelineLines(found.timeline.items),
+          ...failureLines(found.timeline.items)
+        ])
         cursor = found.timeline.cursor ?? undefined
         left -= size
         isFirst = false
@@ -147,9 +160,14 @@ const show = remote(
     })
 )
 
-/** Returns the cause of a block, or null. Read it before a change, which makes the execution `running` for a moment. */
-const blockOf = (api: Api, name: ExecutionName) =>
-  Effect.map(api.call("execution", { ...name, limit: 1 }), ({ cause, status }) => status === "blocked" ? cause : null)
+/** Adds the cause of a block, or null. Read it before a change, which makes the execution `running` for a moment. */
+const withBlock = (api: Api, given: Parameters<typeof resolve>[1]) =>
+  Effect.flatMap(
+    resolve(api, given),
+    (name) =>
+      Effect.map(api.call("execution", { ...name, limit: 1 }), ({ cause, status }) =>
+        [name, status === "blocked" ? cause : null] as const)
+  )
 
 const saidOf = (name: ExecutionName, json: boolean, cause: string | null, changed: string, unchanged: string) =>
   Effect.map((answer: { readonly changed: boolean }) =>
@@ -163,9 +181,9 @@ const interrupt = remote(
   "end an execution after its running activities, and run its compensations",
   { execution },
   (api, { execution, json }) =>
-    Effect.flatMap(blockOf(api, execution), (cause) =>
-      api.call("interruptExecution", execution).pipe(saidOf(
-        execution,
+    Effect.flatMap(withBlock(api, execution), ([name, cause]) =>
+      api.call("interruptExecution", name).pipe(saidOf(
+        name,
         json,
         cause,
         cause === null ? "is being interrupted." : ifBlocked.interrupt,
@@ -179,30 +197,34 @@ const terminate = remote(
   "end an execution and its children at once, without compensations",
   { execution, yes: flag("yes", "confirm it; what the execution has done is not undone") },
   (api, { execution, json, yes }) =>
-    yes
-      ? api.call("terminateExecution", execution).pipe(
-        saying(json, `${nameOf(execution)} is terminated.`, `${nameOf(execution)} has already ended.`)
-      )
-      : new BadInput({
-        message: `terminating ${nameOf(execution)} skips its compensations, and cannot be undone; confirm it with --yes`
-      })
+    Effect.flatMap(resolve(api, execution), (name) =>
+      yes
+        ? api.call("terminateExecution", name).pipe(
+          saying(json, `${nameOf(name)} is terminated.`, `${nameOf(name)} has already ended.`)
+        )
+        : new BadInput({
+          message: `terminating ${nameOf(name)} skips its compensations, and cannot be undone; confirm it with --yes`
+        }))
 )
 
 const resume = remote(
   "run a suspended or blocked execution again",
   { execution, force: flag("force", "skip recorded work, or repeat calls, as the cause of its block offers") },
   (api, { execution, force, json }) =>
-    Effect.flatMap(blockOf(api, execution), (cause) =>
-      api.call("resumeExecution", { ...execution, force }).pipe(saidOf(
-        execution,
-        json,
-        cause,
-        cause === null ? "runs again." : ifBlocked.resume,
-        "is neither suspended nor blocked."
-      )))
+    Effect.flatMap(
+      withBlock(api, execution),
+      ([name, cause]) =>
+        api.call("resumeExecution", { ...name, force }).pipe(saidOf(
+          name,
+          json,
+          cause,
+          cause === null ? "runs again." : ifBlocked.resume,
+          "is neither suspended nor blocked."
+        ))
+    )
 )
 
 export const workflows = {
-  summary: "list, show, interrupt, terminate and resume the executions of workflows",
-  actions: { list, show, interrupt, terminate, resume }
+  summary: "find, show, steer and repair the executions of workflows",
+  actions: { list, show, interrupt, terminate, resume, signal, retry, dismiss, restart }
 }

@@ -3,8 +3,10 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Admin } from "../../../cluster/internal/Services.js"
 import type { Histogram } from "../../../contract/actors/data.js"
+import { executionTroubles } from "../../../contract/actors/executions.js"
 import type * as Prometheus from "../../../http/prometheus.js"
 import * as Durations from "../../../time/Durations.js"
+import { findWorkflows } from "../attachments.js"
 import { healthOf } from "../health.js"
 import type { Node } from "../node.js"
 import type { Usage } from "../stores/types.js"
@@ -14,27 +16,48 @@ import { sizesOf } from "./sizes.js"
 const measureMillis = 10_000
 const waitMillis = 1_000
 
+type Counts = ReadonlyArray<readonly [trouble: string, count: number]>
+
+/** These executions have no run, so no host knows them. Counting reads their states, and so stops at 100. */
+const troublesOf = (node: Node): Effect.Effect<Counts> => {
+  const workflows = findWorkflows(node, "a scrape")
+  if (workflows === undefined) return Effect.succeed([])
+  return Effect.forEach([...executionTroubles, "suspended" as const], (one) =>
+    Effect.map(
+      workflows.list({ ...one === "suspended" ? { status: one } : { trouble: one }, limit: 100 }),
+      ({ items }) => [one, items.length] as const
+    )).pipe(Effect.orElseSucceed(() => []))
+}
+
 export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, Scope> =>
   Effect.gen(function*() {
     const [scope, now] = [yield* Effect.scope, yield* Durations.makeStopwatch]
     const sizes = Effect.orElseSucceed(sizesOf(node.env.store), (): Usage["tables"] => ({}))
     let tables: Usage["tables"] = {}
+    let troubles: Counts = []
     let dueAt = 0
     const measure = Effect.suspend(() => {
       if (now() < dueAt) return Effect.void
       dueAt = Infinity
       return Effect.ensuring(
-        Effect.map(sizes, (found) => void (tables = found)),
+        Effect.zipRight(
+          Effect.map(sizes, (found) => void (tables = found)),
+          Effect.map(troublesOf(node), (found) => void (troubles = found))
+        ),
         Effect.sync(() => dueAt = now() + measureMillis)
       )
     })
     return Effect.gen(function*() {
       yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)
-      return familiesOf(node, tables)
+      return familiesOf(node, tables, troubles)
     })
   })
 
-const familiesOf = (node: Node, tables: Usage["tables"]): ReadonlyArray<Prometheus.Family | Prometheus.Histogram> => {
+const familiesOf = (
+  node: Node,
+  tables: Usage["tables"],
+  troubles: Counts
+): ReadonlyArray<Prometheus.Family | Prometheus.Histogram> => {
   const labels = { node: node.env.store.node }
   const gauge = (name: string, help: string, samples: Prometheus.Family["samples"]) =>
     ({ name: `synod_durable_${name}`, help, type: "gauge", samples }) as const
@@ -51,6 +74,11 @@ const familiesOf = (node: Node, tables: Usage["tables"]): ReadonlyArray<Promethe
       "Estimated size of each table of the whole store.",
       Object.entries(tables).map(([table, value]) => ({ labels: { ...labels, table }, value }))
     ),
+    ...troubles.length === 0 ? [] : [gauge(
+      "troubled_executions",
+      "Executions of the whole store with each trouble, counted up to 100.",
+      troubles.map(([trouble, value]) => ({ labels: { ...labels, trouble }, value }))
+    )],
     histogram("step_seconds", "Durations of steps.", stepSeconds),
     histogram("call_seconds", "Times from a call of the node to its answer.", callSeconds)
   ]

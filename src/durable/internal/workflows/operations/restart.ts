@@ -114,6 +114,13 @@ export const restartOf = (
       "Start a new execution with another key"
   }
   const failed = failedStepOf(entries, end, steps)
+  const isFailed = ({ result }: Step) => result !== undefined && !isSuccess(entries[result]!.value)
+  const handled = outer.findLast(isFailed)
+  const handler = handled && outer.find(({ begin }) => begin > handled.result!)
+  if (handler !== undefined && from === undefined && undone.length === 0) {
+    return `${quoted(handler)} has run after ${quoted(handled!)} had failed, and may have undone earlier steps. ` +
+      "Choose the step to restart from, and name the activities that were undone"
+  }
   const first = outer.find((one) => from === undefined ? one.isUndone || one === failed : one.name === from)
   const cut = first?.begin ?? end
   const lost = outer.find(({ begin, isUndone }) => isUndone && begin < cut)

@@ -35,7 +35,7 @@ const blockOf = ({ state, target: { id: actorId, node: { env } } }: Stored, entr
   // a task of the node has the engine, and nothing waits for a body that cannot be interrupted
   const cause = Effect.async<string>((resume) => {
     const fiber = env.tasks.run(Effect.map(replay, (objection) => resume(Effect.succeed(objection?.cause ?? ""))))
-    return Effect.sync(() => Fibers.interrupt(fiber))
+    return Effect.sync(() => fiber && Fibers.interrupt(fiber))
   })
   return Effect.raceFirst(cause, Effect.as(Durations.sleep(maxCheckMillis), ""))
 }

@@ -15,7 +15,7 @@ import {
   racePrefix,
   type State
 } from "../execution/data.js"
-import { describeExit, exitOf, interruptedExit, isSuccess } from "../exits.js"
+import { detailOfExit, exitOf, interruptedExit, isSuccess } from "../exits.js"
 import { nameIn } from "./stored.js"
 
 /** Where a page begins: its position, the number of results that the body had got by then, and the time of the last one. */
@@ -47,7 +47,7 @@ const shown = (json: string | undefined): Pick<Span, "detail" | "json"> =>
 
 const resultOf = (text: string): Pick<Span, "detail" | "json" | "outcome"> => {
   if (text === interruptedExit) return { outcome: "interrupted", detail: null, json: null }
-  if (!isSuccess(text)) return { outcome: "failed", detail: describeExit(text), json: null }
+  if (!isSuccess(text)) return { outcome: "failed", detail: detailOfExit(text), json: null }
   const exit = exitOf(text)
   return { outcome: "succeeded", ...shown(exit._tag === "Success" ? JSON.stringify(exit.value) : undefined) }
 }

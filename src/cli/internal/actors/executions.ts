@@ -1,0 +1,68 @@
+/** How the command names an execution, and counts those that have a trouble. */
+import * as Effect from "effect/Effect"
+import type { Input } from "../../../contract/actors/api.js"
+import type { ExecutionName } from "../../../contract/actors/executions.js"
+import { BadInput } from "../../Errors.js"
+import * as Options from "../arguments/inputs.js"
+import type { Api, Problem } from "./connection.js"
+import { word } from "./text.js"
+
+export const execution = Options.all({
+  first: Options.argument("WORKFLOW"),
+  id: Options.argument("ID").pipe(
+    Options.withDefault(undefined),
+    Options.withDescription("the idempotency key or the execution id; the key alone, or WORKFLOW/ID, works too")
+  )
+})
+
+export const nameOf = ({ executionId, workflow }: ExecutionName): string => `${word(workflow)} ${word(executionId)}`
+
+/** A node of 0.5.0 ignores the filters that it does not know, and would answer with other executions. */
+export const listed = (api: Api, query: Input<"executions">) =>
+  Effect.filterOrFail(
+    api.call("executions", query),
+    ({ items }) =>
+      (query.idempotencyKey ?? query.trouble) === undefined || items.every((one) => one.revision !== undefined),
+    () => new BadInput({ message: "this node runs Synod 0.5.0, which finds no key and no trouble; ask a later one" })
+  )
+
+/** Logs and reports have both names in one word. That of a workflow may have slashes, so those of an id are escaped there. */
+export const resolve = (
+  api: Api,
+  { first, id }: { readonly first: string; readonly id: string | undefined }
+): Effect.Effect<ExecutionName, Problem> =>
+  Effect.gen(function*() {
+    if (id !== undefined) return { workflow: first, executionId: id }
+    const [, workflow, escaped] = /^(.+)\/([^/]+)$/s.exec(first) ?? []
+    if (workflow !== undefined && escaped !== undefined) {
+      return { workflow, executionId: escaped.replaceAll("%2F", "/").replaceAll("%25", "%") }
+    }
+    const names = (yield* listed(api, { idempotencyKey: first })).items.map((one) => one.workflow)
+    if (names.length === 1) return { workflow: names[0]!, executionId: first }
+    return yield* new BadInput({
+      message: names.length === 0
+        ? `no execution has the key ${word(first)}. If that is a workflow, its ID is missing`
+        : `the workflows ${names.map(word).join(", ")} have the key ${word(first)}; put one of them before it`
+    })
+  })
+
+const titles = [
+  ["compensation", "Executions whose compensation has failed"],
+  ["defect", "Executions that have failed with a defect"],
+  ["retries", "Executions that keep retrying an activity"]
+] as const
+
+/** Returns undefined during an upgrade from 0.5.0, whose hosts lack the index. */
+export const countTroubles = (api: Api) =>
+  Effect.forEach(
+    titles,
+    ([trouble, title]) =>
+      Effect.map(listed(api, { trouble, limit: 100 }), ({ cursor, items: { length: count } }) => ({
+        json: { trouble, count, isComplete: cursor === null },
+        lines: count === 0 ? [] : [
+          `${title}: ${count}${
+            cursor === null ? "" : " or more"
+          }. \`synod actors workflows list --trouble ${trouble}\` lists them.`
+        ]
+      }))
+  ).pipe(Effect.orElseSucceed(() => undefined))

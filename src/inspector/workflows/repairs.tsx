@@ -1,0 +1,112 @@
+/** The dialogs that send a signal, and that restart an execution. */
+import { useEffect, useState } from "preact/hooks"
+import type { ExecutionName, RestartPreview } from "../../contract/actors/executions.js"
+import { actionOf, restartCaution } from "../../contract/actors/executionTexts.js"
+import { messageOf } from "../data/api.js"
+import { useInspector } from "../data/context.js"
+import type { Reading } from "../data/reading.js"
+import { idText } from "../data/text.js"
+import { Dialog } from "../parts/Dialog.js"
+import { Field, type Fields, options, verbatim } from "../parts/forms.js"
+import { Notice } from "../parts/layout.js"
+import { Table } from "../parts/tables.js"
+import { Name } from "./values.js"
+
+export const SendSignal = ({ awaited, execution }: { execution: ExecutionName; awaited: string | undefined }) => {
+  const { api } = useInspector()
+  const submit = async ({ force, isError, json, name = "" }: Fields) => {
+    const signal = { name, json: json || undefined, isError: isError !== undefined, force: force !== undefined }
+    const { changed } = await api.change("signalExecution", { ...execution, ...signal })
+    return changed ? "The signal was sent." : "The execution already had that signal."
+  }
+  return (
+    <Dialog title="Send a signal" verb="Send" submit={submit}>
+      <div class="subject">
+        <Name {...execution} />
+      </div>
+      <Field label="Name of the deferred">
+        <input {...verbatim} name="name" required defaultValue={awaited} />
+      </Field>
+      <Field label="Value as JSON, unless it has none">
+        <textarea {...verbatim} name="json" rows={4} />
+      </Field>
+      <label class="check">
+        <input type="checkbox" name="isError" /> The value is an error
+      </label>
+      <label class="check">
+        <input type="checkbox" name="force" /> Force: the execution does not wait for it now
+      </label>
+    </Dialog>
+  )
+}
+
+interface Choice {
+  readonly from?: string | undefined
+  readonly undone: ReadonlyArray<string>
+}
+
+/** The button restarts only the revision whose preview is shown. */
+export const Restart = ({ execution }: { execution: ExecutionName }) => {
+  const { api } = useInspector()
+  const [choice, choose] = useState<Choice>({ undone: [] })
+  const [answer, setAnswer] = useState<Reading<RestartPreview> & { readonly choice?: Choice }>({})
+  useEffect(() => {
+    let isCurrent = true
+    api.change("previewRestart", { ...execution, ...choice }).then(
+      (value) => isCurrent && setAnswer({ value, choice }),
+      (error: unknown) => isCurrent && setAnswer((last) => ({ ...last, error: messageOf(error) }))
+    )
+    return () => void (isCurrent = false)
+  }, [choice])
+  const { parents = [], revision = "", steps = [] } = answer.value ?? {}
+  const [isReady, { undone }] = [answer.choice === choice, choice]
+  const toggle = (name: string) =>
+    choose({ ...choice, undone: undone.includes(name) ? undone.filter((one) => one !== name) : [...undone, name] })
+  const submit = async () =>
+    (await api.change("restartExecution", { ...execution, ...choice, revision })).changed
+      ? "The execution was restarted."
+      : "The execution had been restarted before."
+  return (
+    <Dialog title="Restart this execution?" verb="Restart" isDestructive isReady={isReady} submit={submit}>
+      <div class="subject">
+        <Name {...execution} />
+      </div>
+      <Field label="From">
+        <select onChange={({ currentTarget }) => choose({ undone, from: currentTarget.value || undefined })}>
+          <option value="">the first step that was compensated or has failed</option>
+          {options(steps.filter(({ kind }) => kind !== "signal").map(({ name }) => name))}
+        </select>
+      </Field>
+      <Table
+        rows={steps}
+        keyOf={({ kind, name }) => [kind, name]}
+        columns={[
+          ["Step", ({ name, outcome }) => (
+            <>
+              <bdi class="id">{idText(name)}</bdi>
+              <p class="quiet">{outcome}</p>
+            </>
+          )],
+          ["At the restart", (step) => isReady && actionOf(step)],
+          ["Undone", ({ action, kind, name }) =>
+            kind === "activity" && (
+              <input
+                type="checkbox"
+                aria-label={`${idText(name)} was undone`}
+                checked={action === "redo" || undone.includes(name)}
+                disabled={action === "redo" && !undone.includes(name)}
+                onChange={() => toggle(name)}
+              />
+            ), "tight"]
+        ]}
+      />
+      {parents.map((one) => (
+        <p>
+          Its parent <Name {...one} /> has failed too. Repair that one afterwards.
+        </p>
+      ))}
+      <p class="quiet">{restartCaution} Mark any other activity that was undone.</p>
+      {answer.error && <Notice tone="bad">{answer.error}</Notice>}
+    </Dialog>
+  )
+}
