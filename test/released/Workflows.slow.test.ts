@@ -1,16 +1,20 @@
-/** Workflows beside hosts of 0.4.0, which know neither their type nor their pool. */
-import { Cause, Effect, Schema } from "effect"
+/** Workflows beside hosts of 0.4.0, which know neither their type nor their pool, and beside hosts of 0.5.0. */
+import { Workflow } from "@effect/workflow"
+import { Cause, Effect, Layer, Schema } from "effect"
 import { mkdirSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import * as present from "synod/durable"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { range, together } from "../durable-actors/stage.js"
-import { body, finish, sleep, start, story } from "../workflows/office.js"
+import { body, finish, signal, sleep, start, story, wait } from "../workflows/office.js"
 import { unpackDurable } from "./support.js"
 
 const folder = fileURLToPath(new URL("../../build/released/workflows", import.meta.url))
 mkdirSync(folder, { recursive: true })
 const released = await import(/* @vite-ignore */ unpackDurable("385f6c4", folder))
+mkdirSync(`${folder}/0.5.0`, { recursive: true })
+const previous = await import(/* @vite-ignore */ unpackDurable("6224560", `${folder}/0.5.0`))
 
 const sumOf = ({ Actor, DurableActor }) => {
   class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -49,3 +53,37 @@ story("a start at an old host is refused, and open executions outlast a rollback
   const sums = ids.flatMap((id) => Number(id) % 2 === 0 ? id : [id, `slow ${id}`])
   expect(yield* b.run(together(sums, (id) => add(id, 0)))).toEqual(sums.map(() => 1))
 })
+
+story("hosts of 0.5.0 work beside new ones, and continue a restarted execution after a rollback", function*(office) {
+  const [own, theirs, ids] = [sumOf(present), sumOf(previous), range(8).map(String)]
+  let isBroken = true
+  const layerOf = ({ add }) =>
+    body(function*(id) {
+      yield* Workflow.withCompensation(office.step("debit", Effect.orDie(add(id, -5))), () => Effect.orDie(add(id, 5)))
+      yield* office.step("pay", Effect.suspend(() => isBroken ? Effect.die("a bug") : Effect.void))
+      return yield* wait("go")
+    })
+  const oldLayer = () =>
+    Layer.provideMerge(layerOf(theirs), previous.DurableActors.layer([theirs.Sum, previous.ActorWorkflows.engine()]))
+  const old = yield* office.start("old", oldLayer())
+  yield* old.run(finish("before"))
+  const a = yield* office.host("a", layerOf(own), { actors: [own.Sum] })
+  yield* Effect.sleep(10_000)
+  for (const node of [a, old]) {
+    expect(yield* node.run(together(ids, (id) => finish(id)))).toEqual(ids.map(() => "died: a bug"))
+  }
+  expect((yield* a.run(ActorWorkflows.list({ order: "newest" }))).items).toHaveLength(9)
+  const { items } = yield* a.run(ActorWorkflows.list({ idempotencyKey: "before" }))
+  expect(items).toMatchObject([{ status: "failed", failureKind: "defect" }])
+  yield* old.stop
+  yield* Effect.delay(a.run(finish("after")), 10_000)
+  const newest = (yield* a.run(ActorWorkflows.list({ order: "newest" }))).items
+  expect([newest[0].idempotencyKey, newest[9].executionId]).toEqual(["after", items[0].executionId])
+  expect((yield* a.run(Effect.flip(ActorWorkflows.previewRestart("Job", "before")))).message).toMatch(/0\.5\.0/)
+  isBroken = false
+  yield* a.run(ActorWorkflows.restart("Job", "after", { revision: newest[0].revision }))
+  const back = yield* office.start("back", oldLayer())
+  yield* Effect.delay(a.stop, 10_000)
+  const rest = Effect.all([signal("go", "go", "after"), finish("after"), theirs.add("after", 0)])
+  expect(yield* back.run(Effect.timeout(rest, "1 minute"))).toEqual([undefined, "go", -5])
+}, { crashes: true })

@@ -47,13 +47,44 @@ describe("synod actors workflows", () => {
     const id = await begin("long", "blocked")
     expect((await actors(`workflows show Payout/${id}`)).stdout).toMatch(/Status +blocked/)
     expect(refusal(await actors("workflows show Payout"))).toMatch(/ID is missing/)
-    expect(refusal(await actors("workflows resume Payout/long"))).toMatch(/not the idempotency key.*workflows list/)
+    expect(refusal(await actors("workflows resume Payout/lon"))).toMatch(/whole idempotency key.*workflows list/)
     expect(refusal(await actors("workflows show a/b/c%2Fd"))).toContain(`"c/d" of "a/b" does not exist`)
     const other = await begin("long too", "blocked")
     for (const words of [`resume Payout/${other}`, `interrupt Payout/${id}`]) {
       expect((await actors(`workflows ${words}`)).stdout).toMatch(/is tried again.* stays blocked.*\n.*12 entries/)
     }
     expect((await actors(`workflows terminate Payout/${other} --yes`)).stdout).toMatch(/is terminated/)
+  })
+
+  it("notices and repairs an order of which only the number is known", async () => {
+    const { order, provider, reaches, url } = await operated()
+    const actors = commandAt(url)
+    const said = async (words) => (await actors(`workflows ${words}`)).stdout
+    await order("o-1")
+    await order("o-2")
+    await expect.poll(() => actors("status"), { timeout: 30_000, interval: 1_000 }).toMatchObject({
+      status: 1,
+      stdout: expect.stringMatching(/whose compensation has failed: 2\.[^]*a compensation of "o-1" has failed/)
+    })
+    const headers = { authorization: `Bearer ${secretOf("reader")}` }
+    await expect.poll(async () => (await fetch(`${url}/metrics`, { headers })).text(), { timeout: 30_000 })
+      .toMatch(/troubled_executions\{.*"compensation"\} 2/)
+    expect(await said("list")).toMatch(/o-2 +needs attention.*\n.*o-1/)
+    expect(await said("list --idempotency-key o-1")).not.toContain("o-2")
+    expect(await said("show o-1")).toMatch(/Key +o-1[^]*Last failure[^]*operated\.ts/)
+    expect(refusal(await actors("workflows dismiss o-2"))).toMatch(/--yes/)
+    expect(await said("dismiss o-2 --yes")).toMatch(/is dismissed/)
+    provider.isBroken = false
+    expect(await said("retry o-1")).toMatch(/runs its failed compensations again/)
+    await reaches("o-1", "failed", "Order")
+    const preview = await said("restart o-1")
+    expect(preview).toMatch(/check +succeeded +keeps.*\n.*debit +succeeded +was undone/)
+    expect(await said(`restart o-1 ${/--revision \S+/.exec(preview)}`)).toMatch(/is restarted/)
+    await reaches("o-1", "waiting", "Order")
+    expect(refusal(await actors("workflows signal o-1 --name webhook --value paid"))).toMatch(/must be JSON/)
+    expect(await said(`signal o-1 --name webhook --value "paid"`)).toMatch(/has got the signal/)
+    await reaches("o-1", "succeeded", "Order")
+    await expect.poll(() => actors("status"), { timeout: 30_000, interval: 1_000 }).toMatchObject({ status: 0 })
   })
 
   it("refuses the repairs that would strand an execution", async () => {
@@ -88,9 +119,11 @@ describe("synod actors workflows", () => {
     const { begin, send } = await operated()
     const usual = { workflow: "Payout", executionId: await begin("a", "waiting") }
     const routes = {
-      executions: ["status", "workflow", "version", "cursor"],
+      executions: ["status", "workflow", "version", "cursor", "idempotencyKey", "trouble"],
       execution: ["workflow", "executionId", "cursor"],
       "resume-execution": ["workflow", "executionId"],
+      "signal-execution": ["executionId", "name"],
+      "restart-execution": ["executionId", "revision"],
       discard: ["key"]
     }
     for (const [route, names] of Object.entries(routes)) {

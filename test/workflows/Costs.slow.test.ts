@@ -67,7 +67,7 @@ story("an execution takes four commits, and each of its activities two more", fu
   const costOf = yield* meterOf(a)
   const [empty, ten] = [yield* costOf(toItsEnd(a, "0")), yield* costOf(toItsEnd(a, "10"))]
   // the commits are for the start, the beginning and the end of the run, and the end of its job
-  expect(empty).toMatchObject({ steps: 4, commits: 4, rows: 13, deletions: 5, reads: 1 })
+  expect(empty).toMatchObject({ steps: 4, commits: 4, rows: 15, deletions: 6, reads: 1 })
   // its start and its result each write an entry, the state, and the receipt of the call, which a later commit deletes
   expect(minus(ten, empty)).toMatchObject({ steps: 20, commits: 20, rows: 60, deletions: 20, reads: 0 })
 }, options)

@@ -6,7 +6,7 @@ import { secretOf } from "../operations/served.js"
 import { operated } from "./operated.js"
 
 it.skipIf(chromium === undefined)(`the inspector lists, draws and steers executions${skipped}`, async () => {
-  const { begin, provider, reaches, url } = await operated()
+  const { begin, order, provider, reaches, url } = await operated()
   const [waiting, broken] = [await begin("a", "waiting"), await begin("broken", "suspended")]
   const browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
   onTestFinished(() => browser.close())
@@ -45,5 +45,25 @@ it.skipIf(chromium === undefined)(`the inspector lists, draws and steers executi
   await follow(waiting)
   await confirm("Interrupt")
   await sees("refund")
+
+  provider.isBroken = true
+  await order("o-1")
+  provider.isBroken = false
+  await follow("Workflows")
+  await sees("needs attention")
+  await page.getByLabel("Idempotency key").fill("o-1")
+  await page.getByRole("button", { name: "Search" }).click()
+  await page.getByRole("link", { name: broken }).waitFor({ state: "detached" })
+  await follow("Order")
+  await sees("A compensation has failed")
+  await confirm("Retry")
+  await page.locator("main").getByRole("button", { name: "Restart" }).click()
+  await page.locator("dialog").getByText("was undone, and takes effect again").waitFor()
+  await page.locator("dialog").getByRole("button", { name: "Restart" }).click()
+  await sees("waits for signal webhook")
+  await page.getByRole("button", { name: "Send a signal" }).click()
+  await page.getByLabel("Value as JSON").fill(`"paid"`)
+  await page.locator("dialog").getByRole("button", { name: "Send" }).click()
+  await reaches("o-1", "succeeded", "Order")
   expect(complaints).toEqual([])
 })

@@ -247,3 +247,11 @@ story("a child restarts only if no parent has acted on its failure", function*({
   expect((yield* a.run(restart({}, "a", Child))).parents).toMatchObject([{ workflow: "Job" }])
   expect(yield* a.run(Effect.zipRight(restart(), finish()))).toBe("work")
 }, { crashes: true })
+
+story("a restart begins at an activity that a timeout has cut off", function*({ host, step }) {
+  let work = Effect.never
+  const a = yield* host("a", Job.toLayer(() => Effect.orDie(Effect.timeout(step("pay", work), 5_000))))
+  yield* a.run(finish())
+  work = Effect.void
+  expect(yield* a.run(Effect.zipRight(restart(), finish()))).toBe("pay")
+})

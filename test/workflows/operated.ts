@@ -12,6 +12,9 @@ export const oddName = "<img src=x onerror=alert(1)>\u001b[2J"
 
 const Payout = declare("Payout").annotate(Workflow.SuspendOnFailure, true)
 
+/** It fails while the provider is broken, and so does its refund. */
+const Order = declare("Order")
+
 /** The execution "long" is blocked by its history, and "broken" fails until it is repaired. */
 export const operated = async () => {
   const log = []
@@ -24,11 +27,18 @@ export const operated = async () => {
     if (id === "broken" && provider.isBroken) yield* Effect.fail(oddName)
     return yield* race("answer", [wait("webhook"), Effect.as(sleep("patience", "3 days"), "late")])
   }, Payout)
+  const call = Effect.suspend(() => provider.isBroken ? Effect.die(new Error("the provider says 502")) : Effect.void)
+  const orders = body(function*() {
+    yield* step("check")
+    yield* Workflow.withCompensation(step("debit"), () => Effect.orDie(step("refund", call)))
+    yield* step("pay", call)
+    return yield* wait("webhook")
+  }, Order)
   let url
   const served = Effect.map(ActorAdmin.serve({ http: "127.0.0.1:0", tokens }), (server) => url = server.url)
   const logger = Logger.make(({ message }) => void log.push([message].flat().join(" ")))
   const runtime = ManagedRuntime.make(
-    Layer.merge(layer, Layer.scopedDiscard(served)).pipe(
+    Layer.mergeAll(layer, orders, Layer.scopedDiscard(served)).pipe(
       Layer.provideMerge(DurableActors.layer([Account, ActorWorkflows.engine({ maxHistoryEntries: 12 })])),
       Layer.provide(ActorStore.layerMemoryWith({ partitions: 4 })),
       Layer.provideMerge(Logger.replace(Logger.defaultLogger, logger))
@@ -36,8 +46,8 @@ export const operated = async () => {
   )
   onTestFinished(() => runtime.dispose())
   await runtime.runPromise(DurableActors.ready)
-  const reaches = (executionId, status) =>
-    expect.poll(async () => (await runtime.runPromise(ActorWorkflows.describe(Payout, executionId))).status, {
+  const reaches = (executionId, status, workflow = "Payout") =>
+    expect.poll(async () => (await runtime.runPromise(ActorWorkflows.describe(workflow, executionId))).status, {
       timeout: 30_000
     }).toBe(status)
   /** Starts an execution, and returns its id when it has this status. */
@@ -46,5 +56,6 @@ export const operated = async () => {
     await reaches(executionId, status)
     return executionId
   }
-  return { begin, log, provider, reaches, url, send: clientOf(url) }
+  const order = (id) => runtime.runPromise(Effect.exit(Order.execute({ id })))
+  return { order, begin, log, provider, reaches, url, send: clientOf(url) }
 }

@@ -46,6 +46,7 @@ const Summary = ({ found }: { found: ExecutionDescription }) => {
   const { endedAt, executionId, isInterrupted, isPaused, status, version, waitsFor, workflow } = found
   const { idempotencyKey: key, needsAttention, revision, traceId } = found
   const name = { workflow, executionId }
+  const activities = found.timeline.items.filter(({ isSetAside, kind }) => kind === "activity" && !isSetAside)
   const reason = reasonOf(found, idText)
   const isOpen = endedAt === null && status !== "early"
   const isResumable = status === "blocked" || status === "suspended" || waitsFor.some(({ kind }) => kind === "any")
@@ -69,7 +70,7 @@ const Summary = ({ found }: { found: ExecutionDescription }) => {
         {needsAttention && <ChangeButton {...changes.dismiss(name, revision)} />}
         {status === "failed" && !needsAttention && (
           <DialogButton verb="Restart">
-            <Restart execution={name} />
+            <Restart activities={[...new Set(activities.map((one) => one.name))]} execution={name} />
           </DialogButton>
         )}
         {isOpen && (

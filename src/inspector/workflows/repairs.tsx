@@ -30,10 +30,10 @@ export const SendSignal = ({ awaited, execution }: { execution: ExecutionName; a
       <Field label="Value as JSON, unless it has none">
         <textarea {...verbatim} name="json" rows={4} />
       </Field>
-      <label class="check">
+      <label>
         <input type="checkbox" name="isError" /> The value is an error
       </label>
-      <label class="check">
+      <label>
         <input type="checkbox" name="force" /> Force: the execution does not wait for it now
       </label>
     </Dialog>
@@ -45,8 +45,8 @@ interface Choice {
   readonly undone: ReadonlyArray<string>
 }
 
-/** The button restarts only the revision whose preview is shown. */
-export const Restart = ({ execution }: { execution: ExecutionName }) => {
+/** The button restarts only the revision whose preview is shown. `activities` are the choices while there is no preview. */
+export const Restart = ({ activities, execution }: { activities: ReadonlyArray<string>; execution: ExecutionName }) => {
   const { api } = useInspector()
   const [choice, choose] = useState<Choice>({ undone: [] })
   const [answer, setAnswer] = useState<Reading<RestartPreview> & { readonly choice?: Choice }>({})
@@ -74,7 +74,11 @@ export const Restart = ({ execution }: { execution: ExecutionName }) => {
       <Field label="From">
         <select onChange={({ currentTarget }) => choose({ undone, from: currentTarget.value || undefined })}>
           <option value="">the first step that was compensated or has failed</option>
-          {options(steps.filter(({ kind }) => kind !== "signal").map(({ name }) => name))}
+          {options(
+            answer.value === undefined
+              ? activities
+              : steps.filter(({ kind }) => kind !== "signal").map(({ name }) => name)
+          )}
         </select>
       </Field>
       <Table

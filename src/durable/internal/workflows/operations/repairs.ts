@@ -68,7 +68,7 @@ const failureOf = Effect.fnUntraced(function*(stored: Stored, verb: Verb) {
   return yield* refusal(stored, verb, reason)
 })
 
-/** Returns the parents that have failed with the execution, and have undone nothing. Any other must not have acted on its failure. */
+/** Returns the failed parents that have undone nothing, or that need it for a compensation. Any other must not have acted on its failure. */
 const failedParentsOf = Effect.fnUntraced(function*(stored: Stored, verb: Verb) {
   const { state: { toldParents = [] }, target: { id, node } } = stored
   if (toldParents.length >= maxToldParents) return yield* refusal(stored, verb, "too many parents have got its failure")
@@ -77,16 +77,11 @@ const failedParentsOf = Effect.fnUntraced(function*(stored: Stored, verb: Verb) 
     const parent = yield* findStored(node, name)
     if (parent === undefined) continue
     const [{ status }, entries] = [parent.state, yield* historyOf(parent)]
-    const hasUndone = entries.at(-1)!.compensations?.some(({ undoes }) => undoes) !== false
-    if (status === "failed" && !hasUndone) failed.push(name)
+    const { compensations } = entries.at(-1)!
+    const isInCompensation = parent.state.needsAttention === true &&
+      compensations?.some(({ hasFailed, results }) => hasFailed && results.some((i) => entries[i]!.name === id))
+    if (isInCompensation || compensations?.every(({ undoes }) => !undoes)) failed.push(name)
     else if (status !== "succeeded" || hasTaken(entries, id)) {
-      // a failed compensation waits for just this
-      const isAwaited = parent.state.needsAttention === true &&
-        entries.at(-1)!.compensations?.some((one) => one.hasFailed && one.results.some((i) => entries[i]!.name === id))
-      if (isAwaited === true) {
-        failed.push(name)
-        continue
-      }
       const what = status === "failed"
         ? "has run its compensations"
         : hasEnded(status)

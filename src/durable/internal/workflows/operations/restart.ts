@@ -45,10 +45,13 @@ const stepsOf = (entries: ReadonlyArray<Entry>, end: number): ReadonlyMap<string
   return steps
 }
 
-/** The body has failed at its last result if that is a failure, and otherwise in code of its own. */
+/** The body has failed at its last result if that is a failure, at an activity that it has cut off since, or in code of its own. */
 const failedStepOf = (entries: ReadonlyArray<Entry>, end: number, steps: ReadonlyMap<string, Step>) => {
-  const last = entries.slice(0, end).findLast((one) => isWork(one))
-  return last === undefined || isSuccess(last.value) ? undefined : steps.get(last.name)
+  const last = entries.slice(0, end).findLastIndex((one) =>
+    isWork(one) && (one.kind !== "activity" || one.turn !== null)
+  )
+  if (last >= 0 && !isSuccess(entries[last]!.value)) return steps.get(entries[last]!.name)
+  return [...steps.values()].find(({ begin, kind }) => kind === "activity" && begin > last)
 }
 
 /** Returns entries that give new automatic keys to the calls of these activities, and of all that has run after the body. */

@@ -56,7 +56,7 @@ export const retryOf = (entries: ReadonlyArray<Entry>, compensations: ReadonlyAr
       .map(({ name }) => name)
   )
   const fateOf = (entry: Entry, position: number): Fate => {
-    if (outdated.has(position) && !isOutsideSignal(entry)) return "aside"
+    if (outdated.has(position) && !isOutsideSignal(entry) && entry.kind !== "patch") return "aside"
     if (position < first) return "stays"
     switch (entry.kind) {
       case "sleep":
