@@ -26,10 +26,11 @@ export const actionOf = ({ action, kind }: RestartPreview["steps"][number]): str
   if (kind === "item") return "is processed again"
   return action === "redo"
     ? "was undone, and takes effect again"
-    : "runs again; its calls of actors take no second effect"
+    : "runs again; equal calls of actors take no second effect"
 }
 
-export const restartCaution = "An activity that runs again repeats its requests to other systems. " +
+export const restartCaution =
+  "An activity that runs again repeats its requests to other systems, with the same idempotency keys. " +
   "A compensation counts only for the last activity before it."
 
 /** What `interrupt` and `resume` achieve for a blocked execution. It follows a name, or "The execution". */
