@@ -111,6 +111,8 @@ const features = {
       "reminders",
       "transactions"
     ),
+    queues: onCore("events", "workflows"),
+    "rate-limits": onCore("workflows"),
     workflows: onCore("deploys", "events", "indexes", "jobs", "keys", "operations", "reminders"),
     admin: onCore("operations"),
     "actor-node": onCore("admin")

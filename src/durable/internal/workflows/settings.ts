@@ -25,6 +25,13 @@ export interface Options {
   readonly timeout?: Duration.DurationInput | undefined
   /** Maximum number of executions that run activities at one node at once. Defaults to 512. */
   readonly maxRunning?: number | undefined
+  /**
+   * Maximum number of executions that run across all hosts, by the name of their workflow. An execution counts from its first run
+   * to its end, and further ones begin in the order of their starts. Defaults to no limit.
+   *
+   * @since 0.6.0
+   */
+  readonly concurrency?: Readonly<Record<string, number>> | undefined
   /** Maximum memory of the executions that wait at one node. Beyond it, the oldest leave early. Defaults to 64 MiB. */
   readonly maxWaitingBytes?: number | undefined
   /** An execution that has written this many entries is blocked. As many signals can come on top. Defaults to 50,000. */
@@ -54,21 +61,36 @@ const counts = {
 }
 
 /** Durations are in milliseconds. */
-export type Settings = Readonly<typeof durations & typeof counts>
+export interface Settings extends Readonly<typeof durations & typeof counts> {
+  readonly concurrency: ReadonlyMap<string, number>
+  /** False in a model check, whose limits never change. */
+  readonly reviewsPermits: boolean
+}
+
+const limitsOf = (concurrency: Options["concurrency"] = {}): Settings["concurrency"] => {
+  if (typeof concurrency !== "object") {
+    throw new RangeError("workflows: concurrency has a limit for each name of a workflow, such as { Payout: 10 }")
+  }
+  for (const [name, limit] of Object.entries(concurrency)) {
+    if (Number.isSafeInteger(limit) && limit >= 1) continue
+    throw new RangeError(`workflows: the concurrency of ${name} must be a positive integer, got ${limit}`)
+  }
+  return new Map(Object.entries(concurrency))
+}
 
 /** Throws a `RangeError` for an unknown or invalid option. */
 export const settingsOf = (options: Options): Settings => {
-  const settings = { ...durations, ...counts }
+  const settings = { ...durations, ...counts, concurrency: limitsOf(options.concurrency) }
   assertKnown("workflows", options, Object.keys(settings))
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined) continue
+    if (value === undefined || name === "concurrency") continue
     const number: unknown = name in durations ? Duration.toMillis(value) : value
     if (typeof number !== "number" || !(number >= 1)) {
       throw new RangeError(`workflows: ${name} must be at least 1, got ${String(number)}`)
     }
     Object.assign(settings, { [name]: number })
   }
-  return settings
+  return { ...settings, reviewsPermits: true }
 }
 
 /** The name of a workflow is a part of the key of an index, which is limited. */

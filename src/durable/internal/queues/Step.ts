@@ -1,0 +1,142 @@
+/** One step of a queue's actor. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { Execution, Signal } from "../workflows/execution/declaration.js"
+import { defectExit } from "../workflows/exits.js"
+import { Due, type Item, type Offer, type Queue, type Renew, type Settle, type State, type Take } from "./declaration.js"
+import type { Settings } from "./settings.js"
+
+export type Self = Parameters<Extract<Parameters<typeof Queue.on>[0], (self: never) => unknown>>[0]
+
+const hasEnded = ({ status }: Item): boolean => status === "done" || status === "failed"
+
+export class Step {
+  constructor(private readonly self: Self, public state: State, private readonly settings: Settings) {}
+
+  offer({ delay, element, id, key, reopens, waiter }: Offer): Effect.Effect<boolean> {
+    return Effect.gen(this, function*() {
+      const { elements, failed } = this.self.collections
+      const known = yield* this.find(key)
+      if (known !== undefined && !(reopens && hasEnded(known))) return true
+      if (this.state.unfinished >= this.settings.maxItems) return false
+      if (known !== undefined) {
+        failed.remove(key)
+        this.self.cancel(key)
+      }
+      const item: Item = { id, status: "delayed", position: this.next(), lease: 0, attempts: 0, maxAttempts: 0, waiter }
+      elements.set(key, element)
+      this.state = { ...this.state, unfinished: this.state.unfinished + 1 }
+      if (delay > 0) this.keep(key, item, delay)
+      else yield* this.makeReady(key, item)
+      return true
+    })
+  }
+
+  take({ maxAttempts }: Take) {
+    return Effect.gen(this, function*() {
+      const { self: { collections: { elements, items, ready } }, state: { event } } = this
+      const [first] = (yield* ready.size) === 0 ? [] : yield* ready.range({ limit: 1 })
+      if (first === undefined) return { taken: null, event }
+      const [, key] = first
+      const item = Option.getOrThrow(yield* items.get(key))
+      const [lease, attempt] = [this.next(), item.attempts + 1]
+      this.lease(key, { ...item, lease, attempts: attempt, maxAttempts })
+      return { taken: { key, lease, id: item.id, attempt, element: Option.getOrThrow(yield* elements.get(key)) }, event }
+    })
+  }
+
+  /** A lease that has ended during an outage goes on, unless another worker has taken the item. */
+  renew({ key, lease }: Renew): Effect.Effect<boolean> {
+    return Effect.map(this.find(key), (item) => {
+      if (item?.lease !== lease) return false
+      this.lease(key, item)
+      return true
+    })
+  }
+
+  settle({ cause, delay, key, lease, outcome }: Settle): Effect.Effect<void> {
+    return Effect.flatMap(this.find(key), (item) => {
+      // a success counts also after its lease, but not for a later item with the same id
+      const isValid = item !== undefined && !hasEnded(item) &&
+        (outcome === "success" ? lease > item.position : lease === item.lease)
+      if (!isValid) return Effect.void
+      if (item.status === "ready") this.self.collections.ready.remove(item.position)
+      if (outcome === "success") return Effect.sync(() => this.end(key, item, "done"))
+      if (outcome === "interruption") {
+        this.self.cancel(key)
+        return this.makeReady(key, { ...item, lease: 0, attempts: item.attempts - 1 })
+      }
+      return item.attempts >= item.maxAttempts || delay === Infinity
+        ? this.giveUp(key, item, cause)
+        : Effect.sync(() => this.keep(key, { ...item, status: "delayed", lease: 0 }, delay))
+    })
+  }
+
+  due({ key }: Due): Effect.Effect<void> {
+    return Effect.gen(this, function*() {
+      const { failed, items } = this.self.collections
+      const item = Option.getOrThrow(yield* items.get(key))
+      if (item.status === "failed") failed.remove(key)
+      if (hasEnded(item)) return items.remove(key)
+      if (item.status === "leased") {
+        if (item.attempts >= item.maxAttempts) return yield* this.giveUp(key, item, "its worker was lost")
+        yield* Effect.logWarning(`durable actors: ${this.nameOf(item)} has lost its worker in attempt ${item.attempts}`)
+      }
+      yield* this.makeReady(key, item)
+    })
+  }
+
+  private find(key: string): Effect.Effect<Item | undefined> {
+    return Effect.map(this.self.collections.items.get(key), Option.getOrUndefined)
+  }
+
+  private nameOf({ id }: Item): string {
+    return `the item ${JSON.stringify(id)} of the queue ${JSON.stringify(this.self.id)}`
+  }
+
+  private next(): number {
+    this.state = { ...this.state, counter: this.state.counter + 1 }
+    return this.state.counter
+  }
+
+  /** Stores an item whose status lasts for this time. */
+  private keep(key: string, item: Item, millis: number): void {
+    this.self.collections.items.set(key, item)
+    this.self.remind(key, { after: millis }, new Due({ key }))
+  }
+
+  private lease(key: string, item: Item): void {
+    if (item.status === "ready") this.self.collections.ready.remove(item.position)
+    this.keep(key, { ...item, status: "leased" }, this.settings.lease)
+  }
+
+  /** A worker waits only after it has found no item, so only the first one needs an event. */
+  private makeReady(key: string, item: Item): Effect.Effect<void> {
+    const { items, ready } = this.self.collections
+    return Effect.map(ready.size, (size) => {
+      items.set(key, { ...item, status: "ready" })
+      ready.set(item.position, key)
+      if (size === 0) this.state = { ...this.state, event: this.self.publish("ready") }
+    })
+  }
+
+  private end(key: string, item: Item, status: "done" | "failed"): void {
+    this.self.collections.elements.remove(key)
+    this.state = { ...this.state, unfinished: this.state.unfinished - 1 }
+    this.keep(key, { ...item, status, lease: 0, waiter: null }, this.settings.retention)
+  }
+
+  private giveUp(key: string, item: Item, cause: string): Effect.Effect<void> {
+    const { self, self: { collections: { elements, failed } } } = this
+    const { attempts, id, waiter } = item
+    const text = `${this.nameOf(item)} was given up in attempt ${attempts}: ${cause}`
+    return Effect.flatMap(elements.get(key), (element) => {
+      failed.set(key, { id, element: Option.getOrThrow(element), cause })
+      this.end(key, item, "failed")
+      if (waiter !== null) {
+        self.send(Execution, waiter.execution, new Signal({ name: waiter.deferred, exit: defectExit(text) }))
+      }
+      return Effect.logError(`durable actors: ${text}`)
+    })
+  }
+}

@@ -1,0 +1,141 @@
+/** The workers of one node: they wait for items, renew their leases, and report how each attempt has ended. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import * as Fibers from "../../../edition/Fibers.js"
+import type { QueueStore, TakeOptions } from "../../../edition/stores.js"
+import * as Durations from "../../../time/Durations.js"
+import { type Target, targetOf } from "../calls/calls.js"
+import { briefOf, EventsLost } from "../errors.js"
+import { events } from "../events/subscriptions.js"
+import type { Node } from "../node.js"
+import { cached } from "../schemas/manifests.js"
+import { listenHere } from "../workflows/neighbours.js"
+import { persistently } from "../workflows/retries.js"
+import { ask } from "./calls.js"
+import { type Lease, Queue, Renew, Settle, Take } from "./declaration.js"
+import type { Settings } from "./settings.js"
+
+/** How long a worker that stops waits for its queue. The end of its lease frees the item otherwise. */
+const releaseMillis = 1_000
+
+/** Effect's worker takes again at once after a failure. */
+const pauseMillis = 1_000
+
+/** Repeats a call for as long as the node runs. */
+const patiently = <A, E>({ node }: Target, call: Effect.Effect<A, E>) =>
+  persistently(call, { isOver: () => node.caller.problem !== undefined })
+
+const release = (queue: Target, { key, lease }: Lease): Effect.Effect<void> =>
+  Effect.ignore(
+    ask(queue, new Settle({ key, lease, outcome: "interruption", cause: "", delay: 0 }), { timeout: releaseMillis })
+  )
+
+/** Waits for an event after this one, and returns its number. */
+const nextEvent = (queue: Target, after: number): Effect.Effect<number, Error> =>
+  patiently(
+    queue,
+    Stream.runHead(events(queue, after, true)).pipe(
+      Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
+      Effect.catchAll((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
+    )
+  )
+
+/** One worker's wait for an item. Its calls outlast its interruption, so that it can give back what they take. */
+class Claim {
+  private last: Effect.Effect<Lease | null, Error> = Effect.succeed(null)
+  private event = 0
+
+  constructor(private readonly queue: Target, private readonly request: Take) {}
+
+  readonly once: Effect.Effect<Lease | null, Error> = Effect.suspend(() => {
+    const call = Effect.map(ask(this.queue, this.request), ({ event, taken }) => {
+      this.event = Math.max(this.event, event)
+      return taken
+    })
+    const begin = Effect.map(Effect.forkDaemon(Effect.exit(call)), (fiber) => {
+      return this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
+    })
+    return patiently(this.queue, Effect.flatten(Effect.uninterruptible(begin)))
+  })
+
+  readonly wait: Effect.Effect<Lease, Error> = Effect.suspend(() => {
+    const here = listenHere(this.queue)
+    const poll = () => Effect.map(nextEvent(this.queue, this.event), (event) => void (this.event = event))
+    return this.once.pipe(
+      Effect.tap((taken) => taken === null ? here?.change ?? poll() : Effect.void),
+      Effect.ensuring(Effect.sync(() => here?.stop())),
+      Effect.flatMap((taken) => taken === null ? this.wait : Effect.succeed(taken))
+    )
+  })
+
+  readonly withdraw: Effect.Effect<void> = Effect.sync(() =>
+    void this.queue.node.env.tasks.run(
+      Effect.ignore(Effect.flatMap(this.last, (taken) => taken === null ? Effect.void : release(this.queue, taken)))
+    )
+  )
+}
+
+export class Workers {
+  /** By the name of a queue. Only one of its idle workers follows it, so a new item does not make all of them call. */
+  private readonly idle = new Map<string, { count: number; readonly turn: ReturnType<typeof Effect.unsafeMakeSemaphore> }>()
+
+  constructor(private readonly settings: Settings) {}
+
+  take(node: Node, options: TakeOptions): ReturnType<QueueStore["take"]> {
+    const { maxAttempts, name } = options
+    const queue = targetOf(node, Queue, name)
+    const claim = new Claim(queue, new Take({ maxAttempts }))
+    const next = claim.once.pipe(
+      Effect.flatMap((taken) => taken === null ? this.inTurn(name, claim.wait) : Effect.succeed(taken)),
+      Effect.tapError(() => Durations.sleep(pauseMillis))
+    )
+    return Effect.uninterruptibleMask((restore) =>
+      Effect.gen(this, function*() {
+        const taken = yield* Effect.onInterrupt(restore(next), () => claim.withdraw)
+        // it ends with the worker, whose Scope Effect 3 leaves open after an interruption at this point
+        const renewal = yield* Effect.fork(Effect.interruptible(this.renew(queue, taken)))
+        yield* Effect.addFinalizer((exit) => (Fibers.interrupt(renewal), this.settle(queue, taken, exit, options)))
+        const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
+        return { id: taken.id, attempt: taken.attempt, element: value }
+      })
+    )
+  }
+
+  private inTurn<A, E>(name: string, wait: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const join = Effect.sync(() => {
+      const idle = cached(this.idle, name, () => ({ count: 0, turn: Effect.unsafeMakeSemaphore(1) }))
+      idle.count++
+      return idle
+    })
+    return Effect.acquireUseRelease(
+      join,
+      ({ turn }) => turn.withPermits(1)(wait),
+      (idle) => Effect.sync(() => void (--idle.count === 0 && this.idle.delete(name)))
+    )
+  }
+
+  private renew(queue: Target, { key, lease }: Lease): Effect.Effect<void> {
+    const once = Effect.catchAll(ask(queue, new Renew({ key, lease })), () => Effect.succeed(true))
+    return Effect.gen(this, function*() {
+      do yield* Durations.sleep(this.settings.lease / 3)
+      while (yield* once)
+    })
+  }
+
+  private settle(queue: Target, taken: Lease, exit: Exit.Exit<unknown, unknown>, { retryDelay }: TakeOptions) {
+    if (Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)) return release(queue, taken)
+    const { attempt, id, key, lease } = taken
+    return Effect.gen(this, function*() {
+      const message = Exit.isFailure(exit)
+        ? { outcome: "failure" as const, cause: briefOf(exit.cause), delay: yield* retryDelay(attempt, exit.cause) }
+        : { outcome: "success" as const, cause: "", delay: 0 }
+      yield* ask(queue, new Settle({ key, lease, ...message }), { timeout: this.settings.lease })
+    }).pipe(Effect.catchAll((error) => {
+      const text = `the queue ${queue.id} may not know the outcome of its item ${id}, and then repeats it`
+      return Effect.sync(() => queue.node.env.tasks.warn(`queue ${queue.id}`, text, Cause.fail(error)))
+    }))
+  }
+}

@@ -1,0 +1,46 @@
+/** Puts the queues together: their type of actors with its handlers, and the services that it brings along. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { reply } from "../../../declare/Actor.js"
+import { servicesOf } from "../../../edition/Queues.js"
+import type { Attachment, Ground } from "../attachments.js"
+import { notifyNeighbours } from "../workflows/neighbours.js"
+import { Queue, type State } from "./declaration.js"
+import { offer } from "./offers.js"
+import type { Settings } from "./settings.js"
+import { type Self, Step } from "./Step.js"
+import { Workers } from "./Workers.js"
+
+class CurrentGround extends Context.Tag("synod/ActorQueues/Ground")<CurrentGround, Ground>() {}
+
+export const behaviorOf = (settings: Settings) => {
+  const run = <A>(self: Self, state: State, handle: (step: Step) => Effect.Effect<A>) =>
+    Effect.gen(function*() {
+      const step = new Step(self, state, settings)
+      const value = yield* handle(step)
+      if (step.state.event !== state.event) notifyNeighbours((yield* (yield* CurrentGround).node).env, self.id)
+      return { value, next: step.state }
+    })
+  const behavior = Queue.on((self) => {
+    const answer = <A>(state: State, handle: (step: Step) => Effect.Effect<A>) =>
+      Effect.map(run(self, state, handle), ({ next, value }) => reply(value, next))
+    return {
+      Offer: (state, message) => answer(state, (step) => step.offer(message)),
+      Take: (state, message) => answer(state, (step) => step.take(message)),
+      Renew: (state, message) => answer(state, (step) => step.renew(message)),
+      Settle: (state, message) => answer(state, (step) => step.settle(message)),
+      Due: (state, message) => Effect.map(run(self, state, (step) => step.due(message)), ({ next }) => next)
+    }
+  })
+  const attachment: Attachment = {
+    servicesOn: (ground) => {
+      const workers = new Workers(settings)
+      const services = servicesOf({
+        offer: (options) => Effect.flatMap(ground.node, (node) => offer(node, options)),
+        take: (options) => Effect.flatMap(ground.node, (node) => workers.take(node, options))
+      })
+      return Context.add(services, CurrentGround, ground)
+    }
+  }
+  return { ...behavior, attachment }
+}

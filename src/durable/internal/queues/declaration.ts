@@ -1,0 +1,72 @@
+/**
+ * The type of actors that has one actor for each queue. An item that is not ready has one reminder, so no handler reads a clock.
+ *
+ *     Offer -> delayed -Due-> ready -Take-> leased -Settle-> done or failed -Due-> (deleted)
+ *
+ * A leased item is delayed after a failure, and is ready again when its lease ends or its worker is interrupted.
+ */
+import * as Schema from "effect/Schema"
+import { Message, Request } from "../../../declare/Actor.js"
+import { make, map } from "../../../declare/DurableActor.js"
+
+const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
+
+/** The actor of the execution that waits for an item, and the name of its deferred. */
+const Waiter = Schema.NullOr(Schema.Struct({ execution: Text, deferred: Text }))
+
+const Item = Schema.Struct({
+  id: Text,
+  status: Schema.Literal("delayed", "ready", "leased", "done", "failed"),
+  /** Its place in the queue, which it keeps through its attempts. */
+  position: Int,
+  /** The number of its last lease, or 0. Positions and leases come from one counter. */
+  lease: Int,
+  attempts: Int,
+  maxAttempts: Num,
+  waiter: Waiter
+})
+export type Item = typeof Item.Type
+
+const Lease = Schema.Struct({ key: Text, lease: Int, id: Text, attempt: Int, element: Text })
+export type Lease = typeof Lease.Type
+
+/** `key` is a hash that stands for the id. It answers with false if the queue is full. */
+export class Offer extends Request("Offer", {
+  payload: { key: Text, id: Text, element: Text, delay: Num, reopens: Flag, waiter: Waiter },
+  success: Flag
+}) {}
+/** If no item is ready, the next one comes with an event after `event`. */
+export class Take extends Request("Take", {
+  payload: { maxAttempts: Num },
+  success: Schema.Struct({ taken: Schema.NullOr(Lease), event: Num })
+}) {}
+/** Answers with false if the item has ended, or has gone to another worker. */
+export class Renew extends Request("Renew", { payload: { key: Text, lease: Int }, success: Flag }) {}
+/** A failure has a `cause`, and the `delay` of the next attempt. */
+export class Settle extends Request("Settle", {
+  payload: { key: Text, lease: Int, outcome: Schema.Literal("success", "failure", "interruption"), cause: Text, delay: Num },
+  success: Schema.Void
+}) {}
+export class Due extends Message("Due", { key: Text }) {}
+
+/** `unfinished` counts the items that are delayed, ready or leased. `event` is the number of the last event. */
+const State = Schema.Struct({ unfinished: Int, counter: Int, event: Num })
+export type State = typeof State.Type
+
+export const Queue = make("WorkflowQueue", {
+  messages: [Offer, Take, Renew, Settle],
+  private: [Due],
+  state: State,
+  initial: () => ({ unfinished: 0, counter: 0, event: 0 }),
+  collections: {
+    items: map(Text, Item),
+    /** The JSON of the unfinished items. It is apart, so that it is written once. */
+    elements: map(Text, Text),
+    /** The keys of the ready items, by their positions. */
+    ready: map(Int, Text),
+    /** The items that were given up. Only operators read them. */
+    failed: map(Text, Schema.Struct({ id: Text, element: Text, cause: Text }))
+  },
+  events: Schema.Literal("ready"),
+  keptEvents: 1
+})

@@ -1,0 +1,66 @@
+/** Adds an item to a queue. `DurableQueue.process` does that in the body of a workflow, and so again in each replay. */
+import * as Effect from "effect/Effect"
+import { withFiber } from "../../../actor/internal/fiber.js"
+import type { OfferOptions } from "../../../edition/stores.js"
+import { targetOf } from "../calls/calls.js"
+import { briefOf } from "../errors.js"
+import type { Node } from "../node.js"
+import { hashed } from "../rows/rowKeys.js"
+import { keys } from "../workflows/execution/data.js"
+import { jsonWithin } from "../workflows/exits.js"
+import { inBody } from "../workflows/methods.js"
+import { persistently } from "../workflows/retries.js"
+import { nested } from "../workflows/run/operations.js"
+import { sceneOf } from "../workflows/run/Run.js"
+import { maxValueBytesOf } from "../workflows/settings.js"
+import { ask } from "./calls.js"
+import { Offer, Queue } from "./declaration.js"
+
+/** Effect gives the queue of a `DurableQueue` this prefix. The deferred of an item has the queue's name and the item's id. */
+const durablePrefix = "DurableQueue/"
+
+/** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
+const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
+  Effect.suspend(() => {
+    const { delay, element: value, id, name, reopens } = options
+    let element: string
+    try {
+      element = jsonWithin({ value }, maxValueBytesOf(node.env))
+    } catch (error) {
+      return Effect.die(new Error(`an item of the queue ${name} cannot be stored as JSON: ${briefOf(error)}`))
+    }
+    return ask(targetOf(node, Queue, name), new Offer({ key: hashed(key), id, element, delay, reopens, waiter }))
+  })
+
+/** It begins as a child does: not during a replay, not in the check of a deploy, and not after an interruption. */
+const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean> =>
+  inBody("a durable queue", (scene, instance) => {
+    const { run, run: { history, setup: { actorId, incarnation, place } }, within } = scene
+    const deferred = `${options.name}/${options.id}`
+    const key = keys.deferred(deferred)
+    // the queue may have forgotten the id
+    if (history.results.has(key)) return Effect.succeed(true)
+    // an earlier execution with this id has used the same ids for its items
+    const once = send(node, options, `${options.id} ${incarnation}`, { execution: actorId, deferred })
+    return Effect.zipRight(
+      nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within)),
+      run.busy(Effect.orDie(persistently(once, { report: place.report })))
+    )
+  })
+
+export const offer = (node: Node, options: OfferOptions): Effect.Effect<void, Error> =>
+  withFiber((fiber) => {
+    const { id, name } = options
+    const scene = sceneOf(fiber)
+    const sent = scene === undefined
+      ? send(node, options, id, null)
+      : name.startsWith(durablePrefix)
+      ? sendFromBody(node, options)
+      : scene.within === undefined
+      ? Effect.die(new Error(`each replay would offer to the queue ${name} again. Make the offer in an Activity`))
+      : persistently(send(node, options, id, null), { report: scene.run.setup.place.report })
+    return Effect.flatMap(
+      sent,
+      (isStored) => isStored ? Effect.void : Effect.fail(new Error(`the queue ${name} is full (maxItems)`))
+    )
+  })

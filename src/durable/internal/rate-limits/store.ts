@@ -1,0 +1,46 @@
+/** The store of Effect's `RateLimiter`: each of its methods is one call of an actor. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { Success } from "../../../actor/Actor.js"
+import { withFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import { servicesOf } from "../../../edition/RateLimits.js"
+import type { RateLimitStore } from "../../../edition/stores.js"
+import type { Attachment, Ground } from "../attachments.js"
+import { call, targetOf } from "../calls/calls.js"
+import { CurrentOrigin } from "../step/Origin.js"
+import { keyless } from "../workflows/run/calls.js"
+import { sceneOf } from "../workflows/run/Run.js"
+import { CoolDown, FixedWindow, Now, RateLimit, TokenBucket } from "./RateLimit.js"
+
+const storeOn = (ground: Ground): RateLimitStore => {
+  /** An activity that begins again after a long delay gets its first answer, and so keeps its turn. */
+  const ask = (key: string, messageOf: (attempt: string) => CoolDown | FixedWindow | TokenBucket) =>
+    Effect.flatMap(ground.node, (node) =>
+      withFiber((fiber) => {
+        const scene = sceneOf(fiber)
+        const origin = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
+        const message = messageOf(scene?.within?.key ?? "")
+        const target = targetOf(node, RateLimit, `${message._tag}/${key}`)
+        const once = call(target, message, "ask", undefined) as Effect.Effect<Success<CoolDown>, Error> // its Schema has decoded it
+        // the attempts of a job share their automatic keys, so its retries would pass the limit
+        const isOfJob = scene === undefined && origin?.job !== undefined
+        const answer = isOfJob ? Effect.provideService(once, CurrentOrigin, keyless(origin)) : once
+        return Effect.map(answer, ({ millis, tokens }) => [tokens, millis] as const)
+      }))
+  return {
+    fixedWindow: (key, options) => ask(key, (attempt) => new FixedWindow({ ...options, attempt })),
+    tokenBucket: (key, options) => ask(key, (attempt) => new TokenBucket({ ...options, attempt })),
+    coolDown: (key, millis) => Effect.map(ask(key, (attempt) => new CoolDown({ millis, attempt })), ([, left]) => left)
+  }
+}
+
+export const attachment: Attachment = {
+  servicesOn: (ground) =>
+    Context.add(
+      servicesOf(storeOn(ground)),
+      Now,
+      Effect.map(ground.node, ({ env }) => ground.isCheck ? 0 : env.time.now())
+    )
+}

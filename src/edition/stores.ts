@@ -1,0 +1,48 @@
+/** What the queues and the rate limiters of both editions need from a store. Durations are in milliseconds. */
+import type * as Cause from "effect/Cause"
+import type * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+
+export interface OfferOptions {
+  readonly name: string
+  readonly id: string
+  readonly element: unknown
+  readonly delay: number
+  /** Whether the id of an item that has ended is free again. */
+  readonly reopens: boolean
+}
+
+export interface TakeOptions {
+  readonly name: string
+  readonly maxAttempts: number
+  /** `Infinity` gives the item up. */
+  readonly retryDelay: (attempt: number, cause: Cause.Cause<unknown>) => Effect.Effect<number>
+}
+
+export interface QueueStore {
+  offer(options: OfferOptions): Effect.Effect<void, Error>
+  /** The exit of the Scope is that of the attempt. The first attempt has the number 1. */
+  take(
+    options: TakeOptions
+  ): Effect.Effect<{ readonly id: string; readonly attempt: number; readonly element: unknown }, Error, Scope.Scope>
+}
+
+export interface RateLimitStore {
+  /** Returns the count with these tokens, and the time that is left of the window. */
+  fixedWindow(key: string, options: {
+    readonly tokens: number
+    readonly limit: number | null
+    /** How long a new window lasts, and how much longer an open one. */
+    readonly opens: number
+    readonly extends: number
+  }): Effect.Effect<readonly [count: number, millis: number], Error>
+  /** Returns the tokens that are left, and the time since the last refill. */
+  tokenBucket(key: string, options: {
+    readonly tokens: number
+    readonly limit: number
+    readonly interval: number
+    readonly allowOverflow: boolean
+  }): Effect.Effect<readonly [tokens: number, millis: number], Error>
+  /** Lets the key's cooldown last for at least this time, and returns what is left of it. */
+  coolDown(key: string, millis: number): Effect.Effect<number, Error>
+}
