@@ -1,7 +1,13 @@
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import { make, RateLimiter, RateLimiterError, RateLimiterStore, RateLimitStoreError } from "effect/persistence/RateLimiter"
+import {
+  make,
+  RateLimiter,
+  RateLimiterError,
+  RateLimiterStore,
+  RateLimitStoreError
+} from "effect/persistence/RateLimiter"
 import type { RateLimitStore } from "./stores.js"
 
 export type Services = RateLimiter | RateLimiterStore

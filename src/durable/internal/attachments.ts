@@ -97,11 +97,11 @@ export interface WorkflowOperator {
 }
 
 export interface Attachment {
-  readonly pool: PoolOptions
+  readonly pool?: PoolOptions
   readonly servicesOn: (ground: Ground) => Context.Context<never>
   /** `by` is the name of the operator, for the log. */
-  readonly operatorOf: (node: Node, by: string) => WorkflowOperator
-  readonly presentation: Presentation
+  readonly operatorOf?: (node: Node, by: string) => WorkflowOperator
+  readonly presentation?: Presentation
 }
 
 /**
@@ -125,7 +125,7 @@ export const listedOf = ({ attachment, declared }: Entry, code: Code | undefined
 /** Returns undefined for a node without the engine of workflows. */
 export const findWorkflows = (node: Node, by: string): WorkflowOperator | undefined => {
   const types: ReadonlyArray<Attached> = [...node.env.types.values()]
-  return types.find(({ attachment }) => attachment !== undefined)?.attachment?.operatorOf(node, by)
+  return types.find(({ attachment }) => attachment?.operatorOf !== undefined)?.attachment?.operatorOf?.(node, by)
 }
 
 /** Each way to a repair begins with this. A node without the engine of workflows refuses none. */

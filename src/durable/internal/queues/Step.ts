@@ -3,7 +3,16 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Execution, Signal } from "../workflows/execution/declaration.js"
 import { defectExit } from "../workflows/exits.js"
-import { Due, type Item, type Offer, type Queue, type Renew, type Settle, type State, type Take } from "./declaration.js"
+import {
+  Due,
+  type Item,
+  type Offer,
+  type Queue,
+  type Renew,
+  type Settle,
+  type State,
+  type Take
+} from "./declaration.js"
 import type { Settings } from "./settings.js"
 
 export type Self = Parameters<Extract<Parameters<typeof Queue.on>[0], (self: never) => unknown>>[0]
@@ -41,7 +50,10 @@ export class Step {
       const item = Option.getOrThrow(yield* items.get(key))
       const [lease, attempt] = [this.next(), item.attempts + 1]
       this.lease(key, { ...item, lease, attempts: attempt, maxAttempts })
-      return { taken: { key, lease, id: item.id, attempt, element: Option.getOrThrow(yield* elements.get(key)) }, event }
+      return {
+        taken: { key, lease, id: item.id, attempt, element: Option.getOrThrow(yield* elements.get(key)) },
+        event
+      }
     })
   }
 

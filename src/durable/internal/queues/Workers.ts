@@ -80,7 +80,10 @@ class Claim {
 
 export class Workers {
   /** By the name of a queue. Only one of its idle workers follows it, so a new item does not make all of them call. */
-  private readonly idle = new Map<string, { count: number; readonly turn: ReturnType<typeof Effect.unsafeMakeSemaphore> }>()
+  private readonly idle = new Map<
+    string,
+    { count: number; readonly turn: ReturnType<typeof Effect.unsafeMakeSemaphore> }
+  >()
 
   constructor(private readonly settings: Settings) {}
 

@@ -44,7 +44,13 @@ export class Take extends Request("Take", {
 export class Renew extends Request("Renew", { payload: { key: Text, lease: Int }, success: Flag }) {}
 /** A failure has a `cause`, and the `delay` of the next attempt. */
 export class Settle extends Request("Settle", {
-  payload: { key: Text, lease: Int, outcome: Schema.Literal("success", "failure", "interruption"), cause: Text, delay: Num },
+  payload: {
+    key: Text,
+    lease: Int,
+    outcome: Schema.Literal("success", "failure", "interruption"),
+    cause: Text,
+    delay: Num
+  },
   success: Schema.Void
 }) {}
 export class Due extends Message("Due", { key: Text }) {}

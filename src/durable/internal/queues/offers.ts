@@ -6,7 +6,7 @@ import { targetOf } from "../calls/calls.js"
 import { briefOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { hashed } from "../rows/rowKeys.js"
-import { keys } from "../workflows/execution/data.js"
+import { keys, queuePrefix } from "../workflows/execution/data.js"
 import { jsonWithin } from "../workflows/exits.js"
 import { inBody } from "../workflows/methods.js"
 import { persistently } from "../workflows/retries.js"
@@ -15,9 +15,6 @@ import { sceneOf } from "../workflows/run/Run.js"
 import { maxValueBytesOf } from "../workflows/settings.js"
 import { ask } from "./calls.js"
 import { Offer, Queue } from "./declaration.js"
-
-/** Effect gives the queue of a `DurableQueue` this prefix. The deferred of an item has the queue's name and the item's id. */
-const durablePrefix = "DurableQueue/"
 
 /** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
 const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
@@ -40,8 +37,9 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     const key = keys.deferred(deferred)
     // the queue may have forgotten the id
     if (history.results.has(key)) return Effect.succeed(true)
-    // an earlier execution with this id has used the same ids for its items
-    const once = send(node, options, `${options.id} ${incarnation}`, { execution: actorId, deferred })
+    // the item had the same id before a restart, and in an earlier execution with this id
+    const unique = `${options.id} ${incarnation} ${history.setAside.get(deferred) ?? 0}`
+    const once = send(node, options, unique, { execution: actorId, deferred })
     return Effect.zipRight(
       nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within)),
       run.busy(Effect.orDie(persistently(once, { report: place.report })))
@@ -54,7 +52,7 @@ export const offer = (node: Node, options: OfferOptions): Effect.Effect<void, Er
     const scene = sceneOf(fiber)
     const sent = scene === undefined
       ? send(node, options, id, null)
-      : name.startsWith(durablePrefix)
+      : name.startsWith(queuePrefix)
       ? sendFromBody(node, options)
       : scene.within === undefined
       ? Effect.die(new Error(`each replay would offer to the queue ${name} again. Make the offer in an Activity`))

@@ -16,6 +16,7 @@ import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
 import { operatorOf } from "./operations/operator.js"
+import * as permits from "./permits/handlers.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
@@ -60,6 +61,10 @@ const handlersOf = (self: Self) => {
     Rest: answering(handlers.rest),
     Block: answering(handlers.block),
     End: answering(handlers.end),
+    Acquire: silent(permits.acquire),
+    Grant: silent(permits.granted),
+    Release: silent(permits.release),
+    Review: silent(permits.review),
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
     Tidy: silent(handlers.tidy),

@@ -63,8 +63,6 @@ const counts = {
 /** Durations are in milliseconds. */
 export interface Settings extends Readonly<typeof durations & typeof counts> {
   readonly concurrency: ReadonlyMap<string, number>
-  /** False in a model check, whose limits never change. */
-  readonly reviewsPermits: boolean
 }
 
 const limitsOf = (concurrency: Options["concurrency"] = {}): Settings["concurrency"] => {
@@ -90,7 +88,7 @@ export const settingsOf = (options: Options): Settings => {
     }
     Object.assign(settings, { [name]: number })
   }
-  return { ...settings, reviewsPermits: true }
+  return settings
 }
 
 /** The name of a workflow is a part of the key of an index, which is limited. */

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { hashed } from "../../rows/rowKeys.js"
+import { Acquire, keeperOf, Release } from "../permits/messages.js"
 import type { Settings } from "../settings.js"
 import {
   anyKey,
@@ -75,8 +76,29 @@ export class Step {
     this.hasPublished = event
   }
 
+  /** Asks for a permit if its workflow has a limit. An interrupted execution only undoes its work, and needs none. */
+  private awaitsPermit(): boolean {
+    const { circumstances: { settings }, self, state: { isInterrupted, job, permit, run, startedAt, workflow } } = this
+    if (job !== 0 || isInterrupted || (permit?.isHeld ?? !settings.concurrency.has(workflow))) return false
+    const claim = permit?.claim ?? `${startedAt}/${run}`
+    if (permit === undefined) self.send(Execution, keeperOf(workflow), new Acquire({ execution: self.id, claim }))
+    const detail = "it waits for a permit of its workflow (concurrency)"
+    this.set({ permit: { claim, isHeld: false }, status: "waiting", detail, failure: "" })
+    return true
+  }
+
+  private releasePermit(): void {
+    const { self, state: { permit, workflow } } = this
+    if (permit === undefined) return
+    if (permit.isHeld) {
+      self.send(Execution, keeperOf(workflow), new Release({ execution: self.id, claim: permit.claim }))
+    }
+    this.set({ permit: undefined })
+  }
+
   /** Starts a new job in place of any other. The next number keeps the run of that one from writing. */
   startJob(heldFor: string | null = null): void {
+    if (this.awaitsPermit()) return
     const { edition, run, version } = this.state
     this.self.run(new Run({ job: run + 1, version, edition, heldFor }), { name: "run" })
     const status = heldFor === null ? "running" : "blocked"
@@ -174,6 +196,7 @@ export class Step {
     this.append(entryOf("result", { value: exit, ...compensations && { compensations } }))
     this.set({ status, detail, failure: "", waits: [], job: 0, run: this.state.run + 1, isActive: false, endedAt: now })
     this.publish("end")
+    this.releasePermit()
     return this.tidy(exit)
   }
 

@@ -232,6 +232,10 @@ export const State = Schema.Struct({
   endedAt: Num,
   /** Its idempotency key, if that is known. */
   key: Schema.optional(Text),
+  /** Its request for a permit, if its workflow has a limit. */
+  permit: Schema.optional(Schema.Struct({ claim: Text, isHeld: Flag })),
+  /** Only at a keeper of permits: the number of executions that have entered its backlog. */
+  tickets: Schema.optional(Int),
   /** The span of its start. */
   trace: Schema.optional(Trace),
   payloadHash: Schema.optional(Text),

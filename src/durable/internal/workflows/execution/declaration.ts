@@ -8,6 +8,7 @@ import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../declare/Actor.js"
 import { make, map } from "../../../../declare/DurableActor.js"
 import { edition } from "../../../../edition/Workflows.js"
+import * as permits from "../permits/messages.js"
 import { Compensation, endings, Entry, Event, FailureKind, initialOf, State, Status, Trace, typeName } from "./data.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
@@ -143,7 +144,7 @@ class OnEffect extends Message(editionTag) {}
 /** Runs the body. With `heldFor` it only shows that cause to operators, until one of them replaces the job. */
 export class Run extends Message("Run", { job: Int, version: Int, edition: Int, heldFor: Schema.NullOr(Text) }) {}
 
-/** All collections but `history` have hashes as their keys, because a name may be longer than a key can be. */
+/** All collections but `history` and `backlog` have hashes as their keys, because a name may be longer than a key can be. */
 export const Execution = make(typeName, {
   messages: [
     Start,
@@ -159,13 +160,16 @@ export const Execution = make(typeName, {
     Rest,
     Block,
     End,
+    permits.Acquire,
+    permits.Grant,
+    permits.Release,
     Tidy,
     Cascade,
     Dismiss,
     Amend,
     Join
   ],
-  private: [OnEffect, Fire, Expire, Quarantined],
+  private: [OnEffect, Fire, Expire, Quarantined, permits.Review],
   jobs: [Run],
   jobOptions: {
     Run: {
@@ -178,6 +182,7 @@ export const Execution = make(typeName, {
   state: State,
   initial: initialOf,
   collections: {
+    ...permits.collections,
     history: map(Int, Entry),
     /** The deferreds and children that have a result. The first one stays. */
     settled: map(Text, Flag),

@@ -1,9 +1,9 @@
-/** Hands out the permits of one workflow, first come first served. The limit is always that of its present host. */
+/** A keeper hands out the permits of one workflow, first come first served. The limit is always that of its present host. */
 import * as Effect from "effect/Effect"
 import { hashed } from "../../rows/rowKeys.js"
 import { Execution } from "../execution/declaration.js"
 import type { Step } from "../execution/Step.js"
-import { type Acquire, type Claim, Grant, type Release, Review } from "./messages.js"
+import { type Acquire, type Claim, Grant, keeperOf, Release, Review } from "./messages.js"
 
 /** Maximum number of executions that one step sends to. */
 const batchSize = 16
@@ -20,8 +20,9 @@ const grant = ({ self }: Step, { claim, execution }: Claim): void => {
   self.send(Execution, execution, new Grant({ claim }))
 }
 
-const planReview = ({ circumstances: { settings }, self }: Step, millis: number, after = ""): void => {
-  if (settings.reviewsPermits) self.remind("review", { after: millis }, new Review({ after }))
+/** In a model check no limit changes. */
+const planReview = ({ circumstances: { isCheck }, self }: Step, millis: number, after = ""): void => {
+  if (!isCheck) self.remind("review", { after: millis }, new Review({ after }))
 }
 
 /** Gives the free permits to the backlog. Returns how many it has given. */
@@ -68,3 +69,12 @@ export const review = Effect.fnUntraced(function*(step: Step, { after }: Review)
   for (const [, { claim, execution }] of rows) self.send(Execution, execution, new Grant({ claim }))
   planReview(step, reviewMillis, rows[batchSize - 1]?.[0])
 })
+
+/** At an execution. One that has ended in the backlog returns its permit at once. */
+export const granted = (step: Step, { claim }: Grant): void => {
+  const { isOpen, self, state: { job, permit, status, workflow } } = step
+  const isOwn = permit?.claim === claim
+  if (isOwn) step.set({ permit: isOpen ? { claim, isHeld: true } : undefined })
+  if (!isOwn || !isOpen) self.send(Execution, keeperOf(workflow), new Release({ execution: self.id, claim }))
+  else if (!permit.isHeld && job === 0 && status === "waiting") step.startJob()
+}

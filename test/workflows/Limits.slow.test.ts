@@ -1,0 +1,140 @@
+import * as RateLimiter from "@effect/experimental/RateLimiter"
+import { expect, it } from "@effect/vitest"
+import { Activity } from "@effect/workflow"
+import { Duration, Effect, Layer } from "effect"
+import { ActorStore, DurableActors } from "synod"
+import * as ActorRateLimits from "synod/durable/ActorRateLimits"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { advance } from "synod/lab/testing/DurableActorTest"
+import { range, together } from "../durable-actors/stage.js"
+import { all } from "../durable-actors/worker.js"
+import { body, declare, finish, interrupt, Job, resume, signal, sleep, start, stateOf, story, wait } from "./office.js"
+
+const held = (step, workflow = Job) =>
+  body(function*(id) {
+    yield* step(id)
+    return yield* wait("go")
+  }, workflow)
+const limit = (count) => ({ engine: { concurrency: { Job: count } } })
+const terminate = (id) => Effect.flatMap(Job.executionId({ id }), (one) => ActorWorkflows.terminate(Job, one))
+const inTurn = (node, calls) => node.run(Effect.forEach(calls, (call) => Effect.zipRight(call, Effect.sleep(500))))
+
+story(
+  "the limit holds across hosts and a kill, and executions begin in the order of their starts",
+  function*({ host, log, step }) {
+    const Other = declare("Other")
+    const [a, b] = yield* together(["a", "b"], (name) => host(name, [held(step), held(step, Other)], limit(2)))
+    yield* Effect.sleep(3_000)
+    yield* inTurn(a, [...[..."12345"].map((id) => start(id)), start("x", Other), resume("5"), signal("go", "", "4")])
+    expect(yield* a.run(stateOf("3"))).toMatchObject({
+      status: "waiting",
+      job: 0,
+      detail: expect.stringContaining("permit")
+    })
+    yield* a.kill
+    yield* Effect.sleep(8_000)
+    expect(log.join("")).toBe("12x")
+    yield* inTurn(b, [signal("go", "", "2")])
+    expect(log.join("")).toBe("12x3")
+    yield* inTurn(b, [signal("go", "", "1")])
+    expect(log.join("")).toBe("12x345")
+    expect((yield* b.run(ActorWorkflows.list())).items).toHaveLength(6)
+  }
+)
+
+story("a termination or an interruption leaks no permit, before or after the grant", function*({ host, log, step }) {
+  const a = yield* host("a", held(step), limit(1))
+  yield* inTurn(a, [...[..."123456"].map((id) => start(id)), terminate("2"), interrupt("3")])
+  expect(yield* a.run(finish("3"))).toBe("interrupted")
+  yield* inTurn(a, [terminate("1"), interrupt("4")])
+  expect(log.join("")).toBe("145")
+})
+
+story("a release may raise, lower and remove the limit while executions wait", function*({ host, log, step }) {
+  const counts = []
+  const first = [start("first"), together(range(39), (n) => start(`${n}`))]
+  for (
+    const [options, calls] of [[limit(1), first], [limit(3), []], [limit(2), [signal("go", "", "first")]], [{}, []]]
+  ) {
+    const a = yield* host(`a${counts.length}`, held(step), options)
+    yield* inTurn(a, calls)
+    yield* Effect.delay(a.stop, 65_000)
+    counts.push(log.length)
+  }
+  expect(counts).toEqual([1, 3, 3, 40])
+})
+
+it("refuses an invalid limit", () => {
+  for (const concurrency of [5, { Job: 0 }, { Job: 1.5 }]) {
+    expect(() => ActorWorkflows.engine({ concurrency })).toThrow(RangeError)
+  }
+})
+
+const consume = (options) => Effect.flatMap(RateLimiter.RateLimiter, (limiter) => limiter.consume(options))
+const actors = [ActorRateLimits.store()]
+
+/** What `DurableRateLimiter` of Effect 3 does. */
+const throttle = (key, window) =>
+  Activity.make({
+    name: "limit",
+    execute: Effect.flatMap(
+      Effect.orDie(consume({ key, window, limit: 1, onExceeded: "delay" })),
+      ({ delay }) => sleep("limit", delay)
+    )
+  })
+
+story("executions that wait for one key take no slot from those of another", function*({ host, log, step }) {
+  const layer = body(function*(id) {
+    yield* throttle(id.split(" ")[0], 10_000)
+    return yield* step(id)
+  })
+  const a = yield* host("a", layer, { actors, engine: { maxRunning: 2 } })
+  yield* inTurn(a, [together(range(6), (n) => start(`large ${n}`)), finish("small")])
+  expect(log).toHaveLength(2)
+})
+
+story("an execution keeps its turn through a long delay and a kill", function*({ host, log, step }) {
+  const layer = body(function*(id) {
+    yield* throttle("key", 70_000)
+    return yield* step(id)
+  })
+  const a = yield* host("a", layer, { actors })
+  yield* inTurn(a, [start("1"), start("2"), start("3")])
+  yield* a.kill
+  const b = yield* host("b", layer, { actors })
+  yield* Effect.sleep(80_000)
+  expect(log).toEqual(["1", "2"])
+  expect((yield* b.run(consume({ key: "key", window: 70_000, limit: 1, onExceeded: "delay" }))).remaining).toBe(-3)
+})
+
+story("each attempt of an activity takes its own tokens", function*({ host, step }) {
+  const layer = body(function*() {
+    const work = Effect.flatMap(
+      consume({ key: "key", window: "1 day", limit: 9 }),
+      (one) => Effect.fail(`${one.remaining}`)
+    )
+    return yield* Activity.retry(step("call", work), { times: 2 })
+  })
+  expect(yield* (yield* host("a", layer, { actors })).run(finish())).toBe("failed: 6")
+})
+
+it.effect("answers as Effect's store in memory does, and keeps no idle key", () =>
+  Effect.gen(function*() {
+    const twin = yield* Layer.build(Layer.provide(RateLimiter.layer, RateLimiter.layerStoreMemory))
+    const answer = (options) =>
+      Effect.match(consume(options), {
+        onFailure: (error) => Duration.toMillis(error.retryAfter ?? error.reason.retryAfter),
+        onSuccess: ({ delay, remaining, resetAfter }) => [remaining, ...[delay, resetAfter].map(Duration.toMillis)]
+      })
+    for (const [i, millis] of [0, 0, 0, 500, 0, 1_500, 1_000, 0, 20_000, 0, 2_000, 0].entries()) {
+      yield* advance(millis)
+      for (const algorithm of ["fixed-window", "token-bucket"]) {
+        for (const key of ["fail", "delay"]) {
+          const call = answer({ algorithm, key, onExceeded: key, limit: 4, window: 4_000, tokens: 1 + i % 3 })
+          expect(yield* call, `${i} ${algorithm} ${key}`).toEqual(yield* Effect.provide(call, twin))
+        }
+      }
+    }
+    const count = Effect.map(all(DurableActors.ids(actors[0])), ({ length }) => length)
+    expect([yield* count, yield* Effect.zipRight(advance("2 minutes"), count)]).toEqual([4, 0])
+  }).pipe(Effect.scoped, Effect.provide(Layer.provide(DurableActors.layer(actors), ActorStore.layerMemory))))
