@@ -7,6 +7,7 @@ import * as Stream from "effect/Stream"
 import * as Fibers from "../../../edition/Fibers.js"
 import type { QueueStore, TakeOptions } from "../../../edition/stores.js"
 import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { type Target, targetOf } from "../calls/calls.js"
 import { briefOf, EventsLost } from "../errors.js"
 import { events } from "../events/subscriptions.js"
@@ -100,7 +101,9 @@ export class Workers {
         const taken = yield* Effect.onInterrupt(restore(next), () => claim.withdraw)
         // it ends with the worker, whose Scope Effect 3 leaves open after an interruption at this point
         const renewal = yield* Effect.fork(Effect.interruptible(this.renew(queue, taken)))
-        yield* Effect.addFinalizer((exit) => (Fibers.interrupt(renewal), this.settle(queue, taken, exit, options)))
+        yield* Effect.addFinalizer((
+          exit
+        ) => (Fibers.interrupt(renewal), Standstill.finalizer(this.settle(queue, taken, exit, options))))
         const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
         return { id: taken.id, attempt: taken.attempt, element: value }
       })

@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fibers from "../../../edition/Fibers.js"
-import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 
 export interface Leaver {
   /** Lets running activities end, and begins no further one. */
@@ -39,7 +39,10 @@ export class Runs {
       if (this.all.size === 0) resume(Effect.void)
       else this.onEmpty = () => resume(Effect.void)
     })
-    const wait = Effect.raceFirst(Effect.interruptible(empty), Effect.interruptible(Durations.sleep(first.patience)))
+    const wait = Effect.raceFirst(
+      Effect.interruptible(empty),
+      Effect.interruptible(Standstill.deadline(first.patience))
+    )
     // the closing fiber may have been interrupted, so the race needs one of its own
     return Effect.forkDaemon(wait).pipe(
       Effect.flatMap(Fibers.exitOf),
