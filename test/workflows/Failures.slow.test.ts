@@ -77,6 +77,19 @@ story("a failed compensation, a failed finalizer and a suspension are logged", f
     .toMatchObject([{ failureKind: "defect" }, { failureKind: "error" }])
 }, { crashes: true })
 
+story("a compensation that waits is not replayed until it is woken", function*({ host, step }) {
+  let runs = 0
+  const a = yield* host(
+    "a",
+    body(function*() {
+      runs++
+      yield* Workflow.withCompensation(step("debit"), () => sleep("undo", "70 seconds"))
+      return yield* Effect.fail("no")
+    })
+  )
+  expect([yield* a.run(finish()), runs]).toEqual(["failed: no", 2])
+})
+
 test("a stored defect keeps its origin, is bounded, and hides secrets", () => {
   const stored = (error, maxBytes = 2 ** 20) => textOfExit(Exit.die(error), maxBytes, details.full)
   const error = Cause.squash(Effect.runSyncExit(bug).cause)

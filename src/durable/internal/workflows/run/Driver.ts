@@ -363,7 +363,7 @@ export class Driver {
       this.rest(fields, () => {
         // nothing would wake the execution for a question that has come meanwhile
         const isChanged = questions.held.size > 0 || link.hasWrites || this.waits.join() !== waits.join() ||
-          this.body.exit !== undefined
+          (phase === "body" ? this.body.exit : this.body.outcome) !== undefined
         return isChanged ? Effect.zipRight(link.line.ask(new Resume({ force: false })), done) : done
       })
     )
