@@ -626,6 +626,125 @@ export const bugs = [
     at: "«self.cancel(timerName(hash))»",
     bug: "undefined",
     feature: "workflows"
+  },
+  {
+    name: "permits-ignore-their-limit",
+    file: "src/durable/internal/workflows/permits/handlers.ts",
+    at: "?? Infinity) - «held»",
+    bug: "held - 1",
+    feature: "workflows"
+  },
+  {
+    name: "last-execution-gets-the-permit",
+    file: "src/durable/internal/workflows/permits/handlers.ts",
+    at: "backlog.set(«tickets», {",
+    bug: "1_000 - tickets",
+    feature: "workflows"
+  },
+  {
+    name: "termination-leaks-its-permit",
+    file: "src/durable/internal/workflows/execution/Step.ts",
+    at: "«this.releasePermit()»",
+    bug: "status === \"terminated\" || this.releasePermit()",
+    feature: "workflows"
+  },
+  {
+    name: "lease-never-ends",
+    file: "src/durable/internal/queues/Step.ts",
+    at: "status: \"leased\" }, «this.settings.lease»)",
+    bug: "86_400_000",
+    feature: "workflows"
+  },
+  {
+    name: "failing-item-tells-nobody",
+    file: "src/durable/internal/queues/Step.ts",
+    at: "if («waiter !== null»)",
+    bug: "false",
+    feature: "workflows"
+  },
+  {
+    name: "replay-offers-a-second-item",
+    file: "src/durable/internal/queues/Step.ts",
+    at: "const known = «yield* this.find(key)»",
+    bug: "undefined",
+    feature: "workflows"
+  },
+  {
+    name: "restart-reuses-its-item",
+    file: "src/durable/internal/queues/offers.ts",
+    at: "${«history.repairs»}",
+    bug: "0",
+    feature: "workflows"
+  },
+  {
+    name: "retry-takes-no-token",
+    file: "src/durable/internal/rate-limits/store.ts",
+    at: "messageOf(«scene?.within?.key ?? \"\"»)",
+    bug: "\"\"",
+    feature: "workflows"
+  },
+  {
+    name: "retry-repeats-no-activity",
+    file: "src/durable/internal/workflows/execution/repairs.ts",
+    at: "of «message.replaced») history",
+    bug: "message.replaced.filter(({ entry }) => !message.needsAttention || entry.aside?.kind !== \"activity\")",
+    feature: "workflows"
+  },
+  {
+    name: "failed-compensation-expires",
+    file: "src/durable/internal/workflows/execution/Step.ts",
+    at: "else if («this.state.needsAttention !== true»)",
+    bug: "true",
+    feature: "workflows"
+  },
+  {
+    name: "dismissed-execution-never-expires",
+    file: "src/durable/internal/workflows/execution/repairs.ts",
+    at: "«step.expireAfter(step.circumstances.settings.retention)»",
+    bug: "undefined",
+    feature: "workflows"
+  },
+  {
+    name: "restart-keeps-the-keys-of-undone-calls",
+    file: "src/durable/internal/workflows/operations/restart.ts",
+    at: "number: «number + 1»",
+    bug: "number",
+    feature: "workflows"
+  },
+  {
+    name: "started-execution-expires-with-its-early-signals",
+    file: "src/durable/internal/workflows/execution/handlers.ts",
+    at: "if («status === \"early\"») self.cancel",
+    bug: "false",
+    feature: "workflows"
+  },
+  {
+    name: "keys-outlast-the-retention",
+    file: "src/durable/internal/workflows/execution/handlers.ts",
+    at: "«state.incarnation || incarnation»",
+    bug: "\"first\"",
+    feature: "workflows"
+  },
+  {
+    name: "parent-ends-a-shared-child",
+    file: "src/durable/internal/workflows/execution/handlers.ts",
+    at: "if («parent === undefined») return false",
+    bug: "true",
+    feature: "workflows"
+  },
+  {
+    name: "repeated-write-is-stored-again",
+    file: "src/durable/internal/workflows/execution/handlers.ts",
+    at: "if («number <= state.write») return",
+    bug: "false",
+    feature: "workflows"
+  },
+  {
+    name: "operators-signal-is-not-sent",
+    file: "src/durable/internal/workflows/operations/signals.ts",
+    at: "const refusal = «yield* ask(stored, new Signal({ name, exit }))»",
+    bug: "null",
+    feature: "workflows"
   }
 ]
 

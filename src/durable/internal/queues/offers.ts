@@ -38,7 +38,7 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     // the queue may have forgotten the id
     if (history.results.has(key)) return Effect.succeed(true)
     // the item had the same id before a restart, and in an earlier execution with this id
-    const unique = `${options.id} ${incarnation} ${history.setAside.get(deferred) ?? 0}`
+    const unique = `${options.id} ${incarnation} ${history.repairs}`
     const once = send(node, options, unique, { execution: actorId, deferred })
     return Effect.zipRight(
       nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within)),

@@ -15,9 +15,9 @@ import type { Host } from "./Plan.js"
 import { caller } from "./setting.js"
 import type { Release } from "./Specimen.js"
 
-/** A further type of actors at each node, and a layer that the hosts build on their node. */
+/** Further types of actors at each node, and a layer that the hosts build on their node. */
 export interface Addition {
-  readonly behavior: Behavior<never>
+  readonly behaviorsAt: (host: Host) => ReadonlyArray<Behavior<never>>
   readonly layerAt: (host: Host) => Layer.Layer<never, never, DurableActors.DurableActors>
 }
 
@@ -51,7 +51,8 @@ export class Fleet {
     return this.cluster.start(this.store ?? { layer: replicaAt }, (process) => {
       const release = this.releaseOf(this.release)
       this.running.set(process.name, release)
-      const [host, added] = [{ process, release }, additions.map(({ behavior }) => behavior)]
+      const host = { process, release }
+      const added = additions.flatMap(({ behaviorsAt }) => behaviorsAt(host))
       if (process.name === caller) return DurableActors.layerCaller([release.type, ...added], options)
       const node = DurableActors.layer([behaviorAt(host), ...added], options)
       return additions.reduce((below, { layerAt }) => Layer.provideMerge(layerAt(host), below), node)

@@ -1,11 +1,13 @@
 /**
  * Workflows. Each round starts executions of random programs, whose activities call the specimen. The limits of the engine are
- * so small that runs wait for slots, leave the memory, and are replayed.
+ * so small that runs wait for slots, leave the memory, and are replayed. A few fixed cases run beside them.
  *
  * Release 1 has version 1 without its patches. The later ones add the patches, and version 2.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as ActorQueues from "../../../../durable/ActorQueues.js"
+import * as ActorRateLimits from "../../../../durable/ActorRateLimits.js"
 import * as ActorWorkflows from "../../../../durable/ActorWorkflows.js"
 import * as DurableActors from "../../../../durable/DurableActors.js"
 import { actorKey, partitionOf } from "../../../../durable/internal/rows/rowKeys.js"
@@ -16,22 +18,19 @@ import type { Feature, Part, Run } from "../Feature.js"
 import type { Host } from "../Plan.js"
 import type { Replay } from "../Replay.js"
 import { caller } from "../setting.js"
-import { Body, declared, interrupted } from "../workflows/Body.js"
+import { Body, declared, interrupted, workerOf } from "../workflows/Body.js"
+import { Case } from "../workflows/Case.js"
+import { kinds, limited } from "../workflows/cases.js"
 import { Customers } from "../workflows/Customers.js"
 import { Journal } from "../workflows/Journal.js"
 import { type Cut, judge } from "../workflows/judges.js"
+import { Ledger } from "../workflows/Ledger.js"
+import { losingAnswers, lostAnswer } from "../workflows/lostAnswers.js"
 import { familyOf, type Program, Programs, worksOf } from "../workflows/Program.js"
+import { drawTuning, type Tuning } from "../workflows/tuning.js"
 
 /** How many executions a round may start, and after how many, with their children, a run starts no more. */
-const sizes = { usual: { ofRound: 2, ofRun: 4 }, focused: { ofRound: 4, ofRun: 10 } }
-
-const drawOptions = ({ design: { tempo }, stage: { draws } }: Run): ActorWorkflows.Options => ({
-  maxRunning: draws.pick([1, 2, 2, 8]),
-  // a waiting run counts a little over 32 KB
-  maxWaitingBytes: draws.pick([1, 40_000, 80_000, undefined]),
-  suspendAfter: draws.size(1, 2 * tempo),
-  timeout: 400 * tempo
-})
+const sizes = { usual: { ofRound: 2, ofRun: 4, cases: 1 }, focused: { ofRound: 4, ofRun: 8, cases: 2 } }
 
 class Workflows implements Part {
   private readonly journal: Journal
@@ -43,24 +42,45 @@ class Workflows implements Part {
   private readonly closed = new Set<Program>()
   /** When the layer of release 1 has closed after all of `handoverTimeout`, and so has cut its running activities off. */
   private readonly lateCloses: Array<Cut> = []
+  private readonly tuning: Tuning
+  private readonly taken: Array<string> = []
+  private cases: ReadonlyArray<Case> = []
   private size = sizes.usual
 
   constructor(private readonly run: Run) {
     this.journal = new Journal(run)
-    this.programs = new Programs(run, run.stage.draws.fork("programs"))
+    this.tuning = drawTuning(run)
+    this.programs = new Programs(run, run.stage.draws.fork("programs"), this.tuning.hasItems)
     this.customers = new Customers(run, this.journal)
   }
 
   readonly attach: NonNullable<Part["attach"]> = (isFocused) => {
     if (isFocused) this.size = sizes.focused
-    const options = drawOptions(this.run)
-    this.run.stage.tell(`the engine of workflows has the options ${JSON.stringify(options)}`)
+    const { customers, run, tuning } = this
+    if (tuning.lifetime !== undefined) this.size = { ofRound: 0, ofRun: 0, cases: 2 * this.size.cases }
+    const possible = kinds.filter(({ lifetimes }) => lifetimes !== (tuning.lifetime === undefined ? "short" : "long"))
+    const drawn = run.stage.draws.shuffled(possible).slice(0, this.size.cases)
+    this.cases = drawn.map((kind) => new Case(kind, run, tuning, customers))
+    run.stage.tell(`the workflows have the cases [${drawn.map(({ name }) => name)}] and ${JSON.stringify(tuning)}`)
+    run.fleet.cluster.expectedError = /a planted outage|"DurableQueue\/Poison" was given up/
     this.run.fleet.cluster.onLog = (text) => {
       const [, id, cause] = /the execution (\S+) is blocked, because (.*)/s.exec(text) ?? []
       const program = id && this.programs.all.find((one) => this.customers.actorIdOf(one) === id)
       if (program) this.judgeBlock(program, cause!)
     }
-    return { behavior: ActorWorkflows.engine(options), layerAt: (host) => this.layerAt(host) }
+    return { behaviorsAt: (host) => this.behaviorsAt(host), layerAt: (host) => this.layerAt(host) }
+  }
+
+  private behaviorsAt({ release }: Host) {
+    const { engine, limits, limitsPrograms, queues } = this.tuning
+    const limit = limits[release.number > 1 ? 1 : 0]
+    const concurrency = { [limited.name]: limit, ...limitsPrograms && { Flow: limit + 1 } }
+    return [
+      ActorWorkflows.engine({ ...engine, concurrency }),
+      ActorQueues.store(queues),
+      ActorRateLimits.store(),
+      Ledger
+    ]
   }
 
   private codeAt(host: Host, isLater: boolean) {
@@ -90,7 +110,13 @@ class Workflows implements Part {
         if (now() - closingSince >= options.handoverTimeout) this.lateCloses.push({ process: host.process, at: now() })
         yield* Layer.launch(this.codeAt(host, true))
       })))
-    return layer as Layer.Layer<never, never, DurableActors.DurableActors> // the node has the engine
+    const { hasItems, lifetime, loss } = this.tuning
+    return Layer.mergeAll(
+      layer,
+      hasItems && lifetime === undefined ? workerOf(this.taken) : Layer.empty,
+      loss > 0 ? losingAnswers(this.run.stage, loss) : Layer.empty,
+      ...this.cases.map((one) => one.layer)
+    ) as Layer.Layer<never, never, DurableActors.DurableActors> // the node has the engine and the stores
   }
 
   readonly accompany = Effect.suspend(() => {
@@ -101,7 +127,7 @@ class Workflows implements Part {
     )
     for (const root of fresh) this.roots.push(root)
     const starts = fresh.map((root) => Effect.delay(customers.begin(root), draws.size(1, tempo)))
-    return together([customers.continue(0.5), ...starts])
+    return together([customers.continue(0.5), ...starts, ...this.cases.map(({ accompany }) => accompany)])
   })
 
   /** Only code that has really changed may block an execution. */
@@ -157,7 +183,7 @@ class Workflows implements Part {
   })
 
   readonly settle = Effect.suspend(() => {
-    const { customers, results, run: { stage: { eventually } } } = this
+    const { cases, customers, results, run: { stage: { eventually } } } = this
     const answers = this.roots.map((root) =>
       Effect.map(customers.resultOf(root), (result) => results.set(root, result))
     )
@@ -169,7 +195,7 @@ class Workflows implements Part {
     return Effect.scoped(Effect.gen(function*() {
       let isAnswered = false
       yield* Effect.forkScoped(Effect.map(together(answers), () => isAnswered = true))
-      yield* ends
+      yield* together([ends, ...cases.map(({ settle }) => settle)])
       yield* eventually(
         "a waiting client gets the result",
         Effect.sync(() => isAnswered ? undefined : "one still waits")
@@ -193,7 +219,8 @@ class Workflows implements Part {
       if (undoers.size > 0) count(`${result === interrupted ? "an interruption" : "a failure"} is compensated`)
       if (undoers.size > 1) count("a later run continues the compensations")
       if (notes.some(({ kind }) => kind === "patches")) count("a patch applies")
-      return judge({ run, program, notes, result, tooLate, cuts: this.cutsOf(program) }, replay)
+      const taken = this.tuning.loss > 0 ? [] : this.taken
+      return judge({ run, program, notes, result, tooLate, taken, cuts: this.cutsOf(program) }, replay)
     })
 
   /** An execution that calls the actor has run at its host before the later step, and has gone on at the host of that step. */
@@ -207,6 +234,8 @@ class Workflows implements Part {
 }
 
 export const rareEvents = [
+  ...kinds.map(({ name }) => `workflow case: ${name}`),
+  lostAnswer,
   "a history is read in short pages",
   "an execution is paused",
   "an activity starts again",

@@ -2,6 +2,7 @@
 import * as Activity from "@effect/workflow/Activity"
 import * as DurableClock from "@effect/workflow/DurableClock"
 import * as DurableDeferred from "@effect/workflow/DurableDeferred"
+import * as DurableQueue from "@effect/workflow/DurableQueue"
 import * as Workflow from "@effect/workflow/Workflow"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -10,6 +11,8 @@ import type { Scope } from "effect/Scope"
 import * as ActorWorkflows from "../../../../durable/ActorWorkflows.js"
 import * as DurableActor from "../../../../durable/DurableActor.js"
 import type { DurableActors } from "../../../../durable/DurableActors.js"
+import type { Services as Queues } from "../../../../edition/Queues.js"
+import type { Services as RateLimits } from "../../../../edition/RateLimits.js"
 import type { WorkflowEngine, WorkflowInstance } from "../../../../edition/Workflows.js"
 import type { Failure } from "../Clients.js"
 import type { Run } from "../Feature.js"
@@ -37,6 +40,21 @@ export const workflowOf = ({ isChild, version }: Program) =>
 
 export const deferredOf = (name: string) => DurableDeferred.make(name, texts)
 
+const Items = DurableQueue.make({
+  ...texts,
+  name: "Items",
+  payload: { name: Schema.String, millis: Schema.Number, fails: Schema.Boolean },
+  idempotencyKey: ({ name }) => name
+})
+
+/** Adds the name of each item that it takes to a list. Each attempt has another result. */
+export const workerOf = (taken: Array<string>) =>
+  DurableQueue.worker(Items, ({ fails, millis, name }) =>
+    Effect.suspend(() => {
+      const result = `${name}#${taken.push(name)}`
+      return Effect.delay(fails ? Effect.fail(result) : Effect.succeed(result), millis)
+    }), { concurrency: 2 })
+
 export const interrupted = "interrupted"
 
 export const outcomeOf = (cause: Cause.Cause<unknown>): string =>
@@ -46,7 +64,9 @@ export const attemptOf = (activity: string, attempt: number): string => `${activ
 
 export const callOf = (activity: string, index: number): string => `call ${index + 1} of ${activity}`
 
-type Result = Effect.Effect<string, string, DurableActors | Scope | WorkflowEngine | WorkflowInstance>
+export type Needs = DurableActors | Queues | RateLimits | Scope | WorkflowEngine | WorkflowInstance
+
+type Result = Effect.Effect<string, string, Needs>
 
 export class Body {
   constructor(private readonly run: Run, private readonly journal: Journal, private readonly pass: Pass) {}
@@ -96,6 +116,8 @@ export class Body {
             }),
           name
         )
+      case "item":
+        return DurableQueue.process(Items, { name, millis: part.millis, fails: part.fails })
       case "child":
         return workflowOf(part.program).execute({ number: part.program.number, padding: "" })
       case "catch":

@@ -48,6 +48,7 @@ export type Part =
   | Signal
   | Pair
   | { readonly kind: "sleep"; readonly name: string; readonly millis: number; readonly way: (typeof sleeps)[number] }
+  | { readonly kind: "item"; readonly name: string; readonly millis: number; readonly fails: boolean }
   | { readonly kind: "child"; readonly name: string; readonly program: Program }
   | { readonly kind: "catch"; readonly name: string; readonly first: Part }
 
@@ -76,7 +77,7 @@ export class Programs {
   readonly all: Array<Program> = []
   private names = 0
 
-  constructor(private readonly run: Run, private readonly draws: Draws) {}
+  constructor(private readonly run: Run, private readonly draws: Draws, private readonly hasItems: boolean) {}
 
   /** Draws a program with its children, and adds them to `all`. */
   draw(version: Program["version"]): Program {
@@ -139,9 +140,11 @@ export class Programs {
   private leaf(shared: Plan, { isSteady, mayFail, mayHang }: Place): Part {
     const { draws, run: { design: { tempo } } } = this
     if (mayHang && draws.chance(0.1)) return this.endless()
-    const kind = draws.pick(["activity", "activity", "activity", "signal", "signal", "sleep"])
+    const items = this.hasItems ? ["item", "item"] as const : []
+    const kind = draws.pick(["activity", "activity", "activity", "signal", "signal", "sleep", ...items])
     const [name, fails] = [this.nameOf(kind), mayFail && draws.chance(0.12)]
     if (kind === "signal") return { kind, name, fails, time: draws.pick(["early", "on cue", "on cue", "late", "late"]) }
+    if (kind === "item") return { kind, name, fails, millis: draws.size(tempo / 20, 2 * tempo) }
     if (kind === "sleep") return { kind, name, millis: draws.size(tempo / 20, 4 * tempo), way: draws.pick(sleeps) }
     const retries = draws.pick([0, 0, 1, 2])
     const undo = draws.chance(0.7) ? this.work(`undo-${name}`, shared) : undefined
@@ -186,6 +189,8 @@ export const textOf = (part: Part): string => {
       return `${part.name}[${part.time}${part.fails ? ", fails" : ""}]`
     case "sleep":
       return `${part.name}[${part.millis} ms, ${part.way}]`
+    case "item":
+      return `${part.name}[${part.millis} ms${part.fails ? ", fails" : ""}]`
     case "child":
       return `${part.name}[execution ${part.program.number}]`
     case "catch":
@@ -215,6 +220,8 @@ export const outcomesOf = (part: Part): ReadonlyArray<string> => {
       return part.time === "never" ? [] : [part.fails ? failed + part.name : part.name]
     case "sleep":
       return part.millis === endlessMillis ? [] : [part.name]
+    case "item":
+      return [part.fails ? failed + part.name : part.name]
     case "child":
       return outcomesOf(part.program.body)
     case "catch":

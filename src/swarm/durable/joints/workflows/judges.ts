@@ -21,6 +21,8 @@ export interface Evidence {
   readonly result: string
   /** The signals that were first sent after the interruption of the execution had been answered. */
   readonly tooLate: ReadonlySet<string>
+  /** The items that workers have taken, unless answers were lost. */
+  readonly taken: ReadonlyArray<string>
   readonly cuts: ReadonlyArray<Cut>
 }
 
@@ -117,6 +119,14 @@ function* judgeStarts({ cuts, notes, program, run: { design, history } }: Eviden
   }
 }
 
+function* judgeItems({ program, run: { design, history }, taken }: Evidence): Iterable<Finding> {
+  const hasFault = design.storeFails || design.isReplicated ||
+    history.episodes.some(({ kind }) => moves.has(kind) || kind === "full store" || kind === "pause")
+  for (const { name } of hasFault ? [] : partsOf(program.body)) {
+    if (taken.indexOf(name) < taken.lastIndexOf(name)) yield ["without a fault an item is taken once", name]
+  }
+}
+
 function* judgeCompensations({ notes, program, result }: Evidence): Iterable<Finding> {
   const undoable = new Set(
     partsOf(program.body).filter((one) => one.kind === "activity" && one.undo).map((one) => one.name)
@@ -176,6 +186,7 @@ export const judge = (evidence: Evidence, replay: Replay): ReadonlyArray<Finding
   [
     ...judgeDecisions(evidence),
     ...judgeStarts(evidence),
+    ...judgeItems(evidence),
     ...judgeCompensations(evidence),
     ...judgeCalls(evidence, replay)
   ].map(([law, detail]) => [law, `execution ${evidence.program.number}: ${detail}`])
