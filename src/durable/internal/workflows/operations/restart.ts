@@ -45,10 +45,13 @@ const stepsOf = (entries: ReadonlyArray<Entry>, end: number): ReadonlyMap<string
   return steps
 }
 
-/** The body has failed at its last result if that is a failure, and otherwise in code of its own. */
+/** The body has failed at its last result if that is a failure, at an activity that it has cut off since, or in code of its own. */
 const failedStepOf = (entries: ReadonlyArray<Entry>, end: number, steps: ReadonlyMap<string, Step>) => {
-  const last = entries.slice(0, end).findLast((one) => isWork(one))
-  return last === undefined || isSuccess(last.value) ? undefined : steps.get(last.name)
+  const last = entries.slice(0, end).findLastIndex((one) =>
+    isWork(one) && (one.kind !== "activity" || one.turn !== null)
+  )
+  if (last >= 0 && !isSuccess(entries[last]!.value)) return steps.get(entries[last]!.name)
+  return [...steps.values()].find(({ begin, kind }) => kind === "activity" && begin > last)
 }
 
 /** Returns entries that give new automatic keys to the calls of these activities, and of all that has run after the body. */
@@ -114,6 +117,13 @@ export const restartOf = (
       "Start a new execution with another key"
   }
   const failed = failedStepOf(entries, end, steps)
+  const isFailed = ({ result }: Step) => result !== undefined && !isSuccess(entries[result]!.value)
+  const handled = outer.findLast(isFailed)
+  const handler = handled && outer.find(({ begin }) => begin > handled.result!)
+  if (handler !== undefined && from === undefined && undone.length === 0) {
+    return `${quoted(handler)} has run after ${quoted(handled!)} had failed, and may have undone earlier steps. ` +
+      "Choose the step to restart from, and name the activities that were undone"
+  }
   const first = outer.find((one) => from === undefined ? one.isUndone || one === failed : one.name === from)
   const cut = first?.begin ?? end
   const lost = outer.find(({ begin, isUndone }) => isUndone && begin < cut)
