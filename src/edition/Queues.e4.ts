@@ -1,3 +1,4 @@
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -14,6 +15,12 @@ export type Services = PersistedQueueFactory | PersistedQueueStore
 
 const errorOf = (cause: Error) => new PersistedQueueError({ message: cause.message, cause })
 
+/** Effect wraps the error of the Schema. */
+const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
+  isDeadLetterCause(cause)
+    ? new Error("its worker cannot decode it", { cause: Reflect.get(Object(Cause.squash(cause)), "cause") })
+    : undefined
+
 export const servicesOf = (own: QueueStore): Context.Context<Services> => {
   const store = PersistedQueueStore.of({
     offer: ({ deduplicate, delay = Duration.zero, element, id, name }) =>
@@ -25,8 +32,8 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
       own.take({
         name,
         maxAttempts,
-        retryDelay: (attempt, cause) =>
-          isDeadLetterCause(cause) ? Effect.succeed(Infinity) : Effect.map(retryDelay(attempt), Duration.toMillis)
+        retryDelay: (attempt) => Effect.map(retryDelay(attempt), Duration.toMillis),
+        fatalIn
       }).pipe(Effect.mapBoth({
         onFailure: errorOf,
         onSuccess: ({ attempt, element, id }) => ({ id, element, attempts: attempt })

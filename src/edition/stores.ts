@@ -15,8 +15,9 @@ export interface OfferOptions {
 export interface TakeOptions {
   readonly name: string
   readonly maxAttempts: number
-  /** `Infinity` gives the item up. */
-  readonly retryDelay: (attempt: number, cause: Cause.Cause<unknown>) => Effect.Effect<number>
+  readonly retryDelay: (attempt: number) => Effect.Effect<number>
+  /** Returns an error if this failure gives the item up at once. */
+  readonly fatalIn?: (cause: Cause.Cause<unknown>) => Error | undefined
 }
 
 export interface QueueStore {

@@ -138,7 +138,11 @@ story("a restart offers an item anew whose result has come after the failure", f
     yield* step("first")
     return yield* timed(print("x"), 2_000, Effect.fail("late"))
   })
-  const a = yield* host("a", [layer, worker(log, (id) => Effect.as(Effect.sleep(log.length < 3 ? 3_000 : 0), id))], queues())
+  const a = yield* host(
+    "a",
+    [layer, worker(log, (id) => Effect.as(Effect.sleep(log.length < 3 ? 3_000 : 0), id))],
+    queues()
+  )
   expect(yield* a.run(finish())).toBe("failed: late")
   const { revision } = yield* Effect.delay(a.run(ActorWorkflows.previewRestart("Job", "a", { from: "first" })), 3_000)
   yield* a.run(ActorWorkflows.restart("Job", "a", { from: "first", revision }))
@@ -148,8 +152,11 @@ story("a restart offers an item anew whose result has come after the failure", f
 story("a node that only calls checks a waiting execution, and works for it", function*({ host, log, start: launch }) {
   const a = yield* host("a", printing, queues({}, { concurrency: { Job: 1 } }))
   yield* a.run(Effect.all([start("a"), start("b"), Effect.sleep(3_000)]))
-  const caller = (layer) => Layer.provideMerge(layer, DurableActors.layerCaller([ActorQueues.store(), ActorWorkflows.engine()]))
-  expect(yield* (yield* launch("x", caller(printing))).run(ActorWorkflows.check())).toMatchObject({ counts: { open: 2, passed: 2 } })
+  const caller = (layer) =>
+    Layer.provideMerge(layer, DurableActors.layerCaller([ActorQueues.store(), ActorWorkflows.engine()]))
+  expect(yield* (yield* launch("x", caller(printing))).run(ActorWorkflows.check())).toMatchObject({
+    counts: { open: 2, passed: 2 }
+  })
   yield* launch("y", caller(worker(log)))
   expect(yield* a.run(finish("b"))).toBe("b")
   expect(log).toEqual(["a", "b"])

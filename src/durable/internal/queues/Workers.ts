@@ -9,7 +9,7 @@ import type { QueueStore, TakeOptions } from "../../../edition/stores.js"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { type Target, targetOf } from "../calls/calls.js"
-import { briefOf, EventsLost } from "../errors.js"
+import { EventsLost, textOf } from "../errors.js"
 import { events } from "../events/subscriptions.js"
 import type { Node } from "../node.js"
 import { cached } from "../schemas/manifests.js"
@@ -131,12 +131,17 @@ export class Workers {
     })
   }
 
-  private settle(queue: Target, taken: Lease, exit: Exit.Exit<unknown, unknown>, { retryDelay }: TakeOptions) {
+  private settle(queue: Target, taken: Lease, exit: Exit.Exit<unknown, unknown>, { fatalIn, retryDelay }: TakeOptions) {
     if (Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)) return release(queue, taken)
     const { attempt, id, key, lease } = taken
     return Effect.gen(this, function*() {
+      const fatal = Exit.isFailure(exit) ? fatalIn?.(exit.cause) : undefined
       const message = Exit.isFailure(exit)
-        ? { outcome: "failure" as const, cause: briefOf(exit.cause), delay: yield* retryDelay(attempt, exit.cause) }
+        ? {
+          outcome: "failure" as const,
+          cause: textOf(fatal ?? exit.cause),
+          delay: fatal === undefined ? yield* retryDelay(attempt) : Infinity
+        }
         : { outcome: "success" as const, cause: "", delay: 0 }
       yield* ask(queue, new Settle({ key, lease, ...message }), { timeout: this.settings.lease })
     }).pipe(Effect.catchAll((error) => {

@@ -42,7 +42,7 @@ export class Take extends Request("Take", {
 }) {}
 /** Answers with false if the item has ended, or has gone to another worker. */
 export class Renew extends Request("Renew", { payload: { key: Text, lease: Int }, success: Flag }) {}
-/** A failure has a `cause`, and the `delay` of the next attempt. */
+/** A failure has a `cause`, and the `delay` of the next attempt. `Infinity` gives the item up. */
 export class Settle extends Request("Settle", {
   payload: {
     key: Text,
