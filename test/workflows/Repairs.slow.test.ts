@@ -57,7 +57,7 @@ story("the pages of the newest have each execution once, with its kind of failur
   }
   const pages = []
   do pages.push(yield* a.run(list({ order: "newest", limit: 5, cursor: pages.at(-1)?.cursor })))
-  while (pages.at(-1).cursor !== null)
+  while (pages.at(-1).cursor !== null && pages.length < 12)
   const items = pages.flatMap((page) => page.items)
   const [times, keys] = [items.map((one) => one.startedAt), items.map((one) => Number(one.idempotencyKey))]
   expect(times).toEqual(times.toSorted((x, y) => y - x))
