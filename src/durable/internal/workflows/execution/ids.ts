@@ -18,8 +18,9 @@ export const keyIn = (actorId: string, payload: string): string | undefined => {
   const [workflow, executionId] = [workflowIn(actorId), executionIdIn(actorId)]
   const values: Array<unknown> = [JSON.parse(payload)]
   for (const value of values) {
-    if (typeof value === "object") values.push(...Object.values(value ?? {}).slice(0, maxCandidates - values.length))
-    else if (String(value).length <= maxKeyLength && executionIdOf(workflow, String(value)) === executionId) {
+    if (typeof value === "object") {
+      for (const one of Object.values(value ?? {}).slice(0, maxCandidates - values.length)) values.push(one)
+    } else if (String(value).length <= maxKeyLength && executionIdOf(workflow, String(value)) === executionId) {
       return String(value)
     }
   }

@@ -118,7 +118,7 @@ export const historyOf = (stored: Stored): Reading<ReadonlyArray<Entry>> =>
     while (entries.length < length) {
       const { items } = yield* valuesOf(stored, "history", Math.min(1_000, length - entries.length), entries.length)
       if (items.length === 0) return yield* missing(nameIn(stored.target.id))
-      entries.push(...items)
+      for (const item of items) entries.push(item)
     }
     return entries
   })
