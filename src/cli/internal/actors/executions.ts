@@ -17,13 +17,11 @@ export const execution = Options.all({
 
 export const nameOf = ({ executionId, workflow }: ExecutionName): string => `${word(workflow)} ${word(executionId)}`
 
-/** A node of 0.5.0 ignores the filters that it does not know, and would answer with other executions. */
-export const listed = (api: Api, query: Input<"executions">) =>
-  Effect.filterOrFail(
-    api.call("executions", query),
-    ({ items }) =>
-      (query.idempotencyKey ?? query.trouble) === undefined || items.every((one) => one.revision !== undefined),
-    () => new BadInput({ message: "this node runs Synod 0.5.0, which finds no key and no trouble; ask a later one" })
+/** A node of 0.5.0 refuses the order, and has only that of the statuses. */
+export const listNewest = (api: Api, query: Input<"executions">) =>
+  Effect.catchAll(
+    api.call("executions", { ...query, order: "newest" }),
+    (error) => error.message.includes("order: is unexpected") ? api.call("executions", query) : Effect.fail(error)
   )
 
 /** Logs and reports have both names in one word. That of a workflow may have slashes, so those of an id are escaped there. */
@@ -37,7 +35,7 @@ export const resolve = (
     if (workflow !== undefined && escaped !== undefined) {
       return { workflow, executionId: escaped.replaceAll("%2F", "/").replaceAll("%25", "%") }
     }
-    const names = (yield* listed(api, { idempotencyKey: first })).items.map((one) => one.workflow)
+    const names = (yield* api.call("executions", { idempotencyKey: first })).items.map((one) => one.workflow)
     if (names.length === 1) return { workflow: names[0]!, executionId: first }
     return yield* new BadInput({
       message: names.length === 0
@@ -57,7 +55,7 @@ export const countTroubles = (api: Api) =>
   Effect.forEach(
     titles,
     ([trouble, title]) =>
-      Effect.map(listed(api, { trouble, limit: 100 }), ({ cursor, items: { length: count } }) => ({
+      Effect.map(api.call("executions", { trouble, limit: 100 }), ({ cursor, items: { length: count } }) => ({
         json: { trouble, count, isComplete: cursor === null },
         lines: count === 0 ? [] : [
           `${title}: ${count}${

@@ -16,7 +16,7 @@ import { choice, integer } from "../arguments/options.js"
 import { flag, maybe, remote } from "./action.js"
 import { saying } from "./changes.js"
 import type { Api } from "./connection.js"
-import { execution, listed, nameOf, resolve } from "./executions.js"
+import { execution, listNewest, nameOf, resolve } from "./executions.js"
 import { paging, printPages } from "./reads.js"
 import { dismiss, restart, retry, signal } from "./repairs.js"
 import { report } from "./report.js"
@@ -52,7 +52,7 @@ const list = remote(
   (api, given) =>
     printPages(
       given,
-      (page) => listed(api, { ...given, ...page, order: "newest" }),
+      (page) => listNewest(api, { ...given, ...page }),
       ["WORKFLOW", "ID", "VERSION", "STATUS", "STARTED", "KEY", "REASON"],
       (
         one
