@@ -1,6 +1,10 @@
 /** When the application's code fails, hangs or repeats, somebody is told. */
 import { Activity, Workflow } from "@effect/workflow"
-import { Cause, Effect, Exit, Layer, Logger, Metric, Option, Redacted, Schedule, Tracer } from "effect"
+import { Cause, Effect, Exit, Option, Redacted, Schedule } from "effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Metric from "effect/Metric"
+import * as Tracer from "effect/Tracer"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { details } from "synod/durable/internal/workflows/defects"

@@ -93,11 +93,11 @@ export class History {
   ending: { readonly exit: string; readonly isInterrupted: boolean } | undefined = undefined
   /** The compensations that had succeeded before an operator's retry. */
   compensated: ReadonlyArray<Compensation> = []
-  /** How often repairs have set the result of a deferred aside, by its name. */
-  readonly setAside = new Map<string, number>()
+  /** The number of retries and restarts by operators. */
+  repairs = 0
 
   add(entry: Entry): void {
-    const { aside, kind, millis, name, number, value } = entry
+    const { kind, millis, name, number, value } = entry
     const turn = entry.turn !== null && this.ending !== undefined ? { ...entry.turn, isFinal: true } : entry.turn
     const position = this.length++
     this.bytes += sizeOf(entry)
@@ -115,7 +115,7 @@ export class History {
         return void this.starts.set(name, { ...turn!, key: name, position, occurrence: value, bytes: sizeOf(entry) }) // a start has a turn
       case "cut":
         if (entry.repair !== undefined) this.compensated = entry.compensations ?? []
-        if (aside?.kind === "signal") this.setAside.set(aside.name, (this.setAside.get(aside.name) ?? 0) + 1)
+        if (entry.repair !== undefined) this.repairs++
         return this.closeStart(name)
       case "activity":
         this.closeStart(keys.activity(name, number))
