@@ -10,11 +10,39 @@ import type { Diagnosis } from "../../jobs/Job.js"
 import { stuckFailures } from "../../jobs/troubles.js"
 import type { Environment } from "../../partition/Environment.js"
 import type { Wait } from "../../runtime/Waits.js"
+import type { Origin } from "../../step/Origin.js"
+import type { Engine } from "../Engine.js"
 import { clockPrefix, workflowIn } from "../execution/data.js"
 import { type AnyExit, describeExit, detailOfCause, detailOfExit, hasDefects, isSuccess } from "../exits.js"
 import { type ActivityOutcome, metricsOf, type WorkflowMetrics } from "../metrics.js"
 import { subjectOf } from "../transitions.js"
-import type { Run, Running } from "./Run.js"
+import type { Link } from "./Link.js"
+import type { Questions } from "./Questions.js"
+
+/** An activity that has begun. */
+export interface Begun {
+  readonly name: string
+  readonly origin: Origin
+  /** The monotonic time of its start. */
+  readonly since: number
+  /** True if an interruption has ended its retries. */
+  isGivenUp: boolean
+}
+
+/** What the reports need of their run. */
+export interface Reported {
+  readonly phase: "body" | "closing" | "ending" | "abandoned"
+  readonly questions: Questions
+  readonly retries: { readonly streaks: ReadonlyArray<Streak> }
+  readonly setup: {
+    readonly actorId: string
+    readonly engine: Engine
+    readonly isDry?: boolean
+    readonly link: Link
+    readonly now: () => number
+    readonly origin: Origin
+  }
+}
 
 /** Failures of one activity, with no success between them. `since` is monotonic. */
 export interface Streak {
@@ -43,11 +71,11 @@ export class Reports {
   private readonly workflow: string
   /** The activities that the body may be repeating, by their names. */
   private readonly streaks = new Map<string, Streak>()
-  private readonly waits = new Map<Running, Wait>()
+  private readonly waits = new Map<Begun, Wait>()
   /** When the body has last got a result. */
   private steppedAt: number
 
-  constructor(private readonly run: Run) {
+  constructor(private readonly run: Reported) {
     const { actorId, engine, isDry, origin } = run.setup
     this.steppedAt = run.setup.now()
     this.workflow = workflowIn(actorId)
@@ -73,7 +101,7 @@ export class Reports {
 
   // ---- Activities that run
 
-  onBegin(running: Running): void {
+  onBegin(running: Begun): void {
     const { env } = this
     if (env === undefined || isOfEffect(running.name)) return
     this.waits.set(running, env.waits.begin("job", () => `${activityOf(running.name)} of ${this.subject}`))
@@ -81,7 +109,7 @@ export class Reports {
   }
 
   /** `exit` is what its code has given, and `stored` the text of its result if it has one. */
-  onEnd(running: Running, attempt: number, exit: AnyExit | undefined, stored: string | undefined): void {
+  onEnd(running: Begun, attempt: number, exit: AnyExit | undefined, stored: string | undefined): void {
     const [{ isGivenUp, name, since }, wait] = [running, this.waits.get(running)]
     if (!this.waits.delete(running)) return
     this.env?.waits.end(wait)

@@ -11,8 +11,7 @@ import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { iterationOf, repetitionsOf } from "../../../../edition/Workflows.js"
 import { briefOf } from "../../errors.js"
-import type { Streak } from "./Reports.js"
-import type { Run, Running } from "./Run.js"
+import type { Begun, Reported, Reports, Streak } from "./Reports.js"
 
 interface Loop extends Streak {
   /** The metadata of its latest attempt. */
@@ -29,7 +28,10 @@ export class Retries {
   private lastContext: Context.Context<never> | undefined = undefined
   private isEnded = false
 
-  constructor(private readonly run: Run, private readonly activityOf: (fiber: AnyFiber) => Running | undefined) {}
+  constructor(
+    private readonly run: Pick<Reported, "phase"> & { readonly reports: Reports; wake(): void },
+    private readonly activityOf: (fiber: AnyFiber) => Begun | undefined
+  ) {}
 
   get isEmpty(): boolean {
     return this.loops.size === 0

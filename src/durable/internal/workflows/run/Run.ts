@@ -20,21 +20,15 @@ import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
-import { Reports } from "./Reports.js"
+import { type Begun, Reports } from "./Reports.js"
 import { Retries } from "./Retries.js"
 import { Starts } from "./Starts.js"
 import { Turns } from "./Turns.js"
 
 /** An activity that has begun and not ended. */
-export interface Running {
+export interface Running extends Begun {
   readonly key: string
-  readonly name: string
-  /** The monotonic time of its start. */
-  readonly since: number
-  /** True if an interruption has ended its retries. */
-  isGivenUp: boolean
   readonly instance: Instance
-  readonly origin: Origin
   /** True for a short sleep of the body. It takes no concurrency slot, and nothing waits for its end. */
   readonly isSleep: boolean
   /** True if an earlier run has begun it, or the activity around it. */
