@@ -1,6 +1,7 @@
 /** Puts the engine together: the type of the executions with its handlers, its pool, and the services that it brings along. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { hasProperty } from "effect/Predicate"
 import { reply } from "../../../declare/Actor.js"
 import { WorkflowEngine } from "../../../edition/Workflows.js"
 import type { Attachment } from "../attachments.js"
@@ -11,11 +12,14 @@ import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
 import { editionTag, Execution } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
+import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
 import { operatorOf } from "./operations/operator.js"
+import * as permits from "./permits/handlers.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
+import { countTransition, warnOfOtherPayload } from "./transitions.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 
@@ -24,11 +28,20 @@ const handlersOf = (self: Self) => {
     Effect.flatMap(CurrentEngine, ({ ground, settings }) =>
       Effect.flatMap(ground.node, ({ env }) => {
         const now = ground.isCheck ? 0 : env.time.now()
-        const step = new Step(self, state, { settings, now, maxValueBytes: maxValueBytesOf(env) })
+        const step = new Step(self, state, {
+          settings,
+          now,
+          isCheck: ground.isCheck,
+          maxValueBytes: maxValueBytesOf(env)
+        })
         const result = handle(step, message)
         const answer = (Effect.isEffect(result) ? result : Effect.succeed(result)) as Effect.Effect<A> // no answer is an Effect
         return Effect.map(answer, (value) => {
           if (step.state.event !== state.event) notifyNeighbours(env, self.id)
+          if (!ground.isCheck) {
+            countTransition(env, state, step.state)
+            if (hasProperty(value, "hasOtherPayload")) warnOfOtherPayload(env, self.id, state)
+          }
           return { value, state: step.state }
         })
       }))
@@ -45,12 +58,19 @@ const handlersOf = (self: Self) => {
     Interrupt: answering(handlers.interrupt),
     Terminate: answering(handlers.terminate),
     Resume: answering(handlers.resume),
+    Dismiss: answering(repairs.dismiss),
+    Amend: answering(repairs.amend),
+    Join: silent(repairs.join),
     ChildEnded: silent(handlers.childEnded),
     Begin: answering(handlers.begin),
     Write: answering(handlers.write),
     Rest: answering(handlers.rest),
     Block: answering(handlers.block),
     End: answering(handlers.end),
+    Acquire: silent(permits.acquire),
+    Grant: silent(permits.granted),
+    Release: silent(permits.release),
+    Review: silent(permits.review),
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
     Tidy: silent(handlers.tidy),

@@ -1,0 +1,46 @@
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import {
+  isDeadLetterCause,
+  makeFactory,
+  PersistedQueueError,
+  PersistedQueueFactory,
+  PersistedQueueStore
+} from "effect/persistence/PersistedQueue"
+import type { QueueStore } from "./stores.js"
+
+export type Services = PersistedQueueFactory | PersistedQueueStore
+
+const errorOf = (cause: Error) => new PersistedQueueError({ message: cause.message, cause })
+
+/** Effect wraps the error of the Schema. */
+const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
+  isDeadLetterCause(cause)
+    ? new Error("its worker cannot decode it", { cause: Reflect.get(Object(Cause.squash(cause)), "cause") })
+    : undefined
+
+export const servicesOf = (own: QueueStore): Context.Context<Services> => {
+  const store = PersistedQueueStore.of({
+    offer: ({ deduplicate, delay = Duration.zero, element, id, name }) =>
+      Effect.mapError(
+        own.offer({ name, id, element, delay: Duration.toMillis(delay), reopens: deduplicate === "untilExecuted" }),
+        errorOf
+      ),
+    take: ({ maxAttempts, name, retryDelay }) =>
+      own.take({
+        name,
+        maxAttempts,
+        retryDelay: (attempt) => Effect.map(retryDelay(attempt), Duration.toMillis),
+        fatalIn
+      }).pipe(Effect.mapBoth({
+        onFailure: errorOf,
+        onSuccess: ({ attempt, element, id }) => ({ id, element, attempts: attempt })
+      })),
+    // each item that has ended has a reminder that deletes it
+    cleanup: () => Effect.void
+  })
+  const factory = Effect.runSync(Effect.provideService(makeFactory, PersistedQueueStore, store))
+  return Context.add(Context.make(PersistedQueueStore, store), PersistedQueueFactory, factory)
+}
