@@ -667,7 +667,8 @@ export const bugs = [
     file: "src/durable/internal/queues/Step.ts",
     at: "const known = «yield* this.find(key)»",
     bug: "undefined",
-    feature: "workflows"
+    feature: "workflows",
+    disturbance: "sleep"
   },
   {
     name: "restart-reuses-its-item",

@@ -5,7 +5,9 @@ import { Duration, Effect, Layer } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { Execution, Expire } from "synod/durable/internal/workflows/execution/declaration"
 import { advance } from "synod/lab/testing/DurableActorTest"
+import { tell } from "../durable-actors/bank.js"
 import { range, together } from "../durable-actors/stage.js"
 import { all } from "../durable-actors/worker.js"
 import { body, declare, finish, interrupt, Job, resume, signal, sleep, start, stateOf, story, wait } from "./office.js"
@@ -62,6 +64,15 @@ story("a release may raise, lower and remove the limit while executions wait", f
     counts.push(log.length)
   }
   expect(counts).toEqual([1, 3, 3, 40])
+})
+
+story("the permit of an execution that has vanished comes back", function*({ host, log, step }) {
+  const a = yield* host("a", held(step), limit(1))
+  const vanish = Effect.flatMap(Job.executionId({ id: "1" }), (id) => tell(Execution, `Job/${id}`, new Expire()))
+  yield* inTurn(a, [start("1"), start("2"), Effect.delay(vanish, 3_000)])
+  expect(log).toEqual(["1"])
+  yield* Effect.sleep(65_000)
+  expect(log).toEqual(["1", "2"])
 })
 
 it("refuses an invalid limit", () => {

@@ -9,9 +9,11 @@ import * as Layer from "effect/Layer"
 import * as ActorQueues from "../../../../durable/ActorQueues.js"
 import * as ActorRateLimits from "../../../../durable/ActorRateLimits.js"
 import * as ActorWorkflows from "../../../../durable/ActorWorkflows.js"
+import * as DurableActor from "../../../../durable/DurableActor.js"
 import * as DurableActors from "../../../../durable/DurableActors.js"
 import { actorKey, partitionOf } from "../../../../durable/internal/rows/rowKeys.js"
 import { hasEnded, type State, typeName } from "../../../../durable/internal/workflows/execution/data.js"
+import { Read } from "../../../../durable/internal/workflows/execution/declaration.js"
 import { together } from "../../../workloads/callers.js"
 import type { Finding } from "../../judges/Chains.js"
 import type { Feature, Part, Run } from "../Feature.js"
@@ -161,8 +163,21 @@ class Workflows implements Part {
         violation("a finished execution keeps only the timer of its retention", `${name} has [${timers}]`)
       }
       if (program.isChild && !isUnborn) this.results.set(program, yield* customers.resultOf(program))
+      if (this.tuning.loss > 0) yield* this.judgeHistory(program)
       this.closed.add(program)
       return undefined
+    })
+  }
+
+  /** A replay takes the first of two equal entries, so no body would notice the second. */
+  private judgeHistory(program: Program): Effect.Effect<void> {
+    const { customers, run: { stage: { violation } } } = this
+    const read = Effect.flatMap(customers.refOf(program), (ref) => DurableActor.ask(ref, new Read({ from: 1 })))
+    return Effect.map(customers.insist(read, caller), ({ entries }) => {
+      const names = entries.filter(({ kind }) => kind === "activity" || kind === "ending")
+        .map(({ kind, name, number }) => `${kind} ${name} ${number}`)
+      const twice = names.find((name, i) => names.indexOf(name) < i)
+      if (twice !== undefined) violation("a repeated write is stored once", `execution ${program.number}: ${twice}`)
     })
   }
 

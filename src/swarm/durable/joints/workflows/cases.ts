@@ -173,7 +173,7 @@ const compensation = (name: string, action: "retry" | "dismiss"): Kind => ({
         needsAttention,
         self.expect(...before),
         repair,
-        self.repair(ActorWorkflows[action](self.workflow, "a")),
+        self.repair((action === "retry" ? ActorWorkflows.retry : ActorWorkflows.dismiss)(self.workflow, "a")),
         self.ended("a", "failed"),
         self.expect(...before, ...action === "retry" ? ["undo y"] : [])
       ]
