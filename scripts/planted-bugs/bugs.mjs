@@ -642,10 +642,10 @@ export const bugs = [
     feature: "workflows"
   },
   {
-    name: "termination-leaks-its-permit",
-    file: "src/durable/internal/workflows/execution/Step.ts",
-    at: "«this.releasePermit()»",
-    bug: "status === \"terminated\" || this.releasePermit()",
+    name: "ended-execution-keeps-its-grant",
+    file: "src/durable/internal/workflows/permits/handlers.ts",
+    at: "«self.send(Execution, keeperOf(workflow), new Release({ execution: self.id, claim }))»",
+    bug: "undefined",
     feature: "workflows"
   },
   {
@@ -653,7 +653,8 @@ export const bugs = [
     file: "src/durable/internal/queues/Step.ts",
     at: "status: \"leased\" }, «this.settings.lease»)",
     bug: "86_400_000",
-    feature: "workflows"
+    feature: "workflows",
+    disturbance: "crash"
   },
   {
     name: "failing-item-tells-nobody",
