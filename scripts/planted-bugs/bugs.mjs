@@ -668,8 +668,7 @@ export const bugs = [
     file: "src/durable/internal/queues/Step.ts",
     at: "const known = «yield* this.find(key)»",
     bug: "undefined",
-    feature: "workflows",
-    disturbance: "sleep"
+    feature: "workflows"
   },
   {
     name: "restart-reuses-its-item",

@@ -77,9 +77,11 @@ story("all idle workers of all hosts get items, and no item goes to two", functi
 })
 
 story("an item that no worker can read fails its execution, and is logged", function*({ host, logged }) {
-  const other = DurableQueue.worker(printsOf(Schema.Number), () => Effect.succeed(""))
+  const other = DurableQueue.worker(printsOf(Schema.Boolean), () => Effect.succeed(""))
   const a = yield* host("a", [printing, other], { ...queues(), lostAfter: 60_000 })
-  expect(yield* a.run(finish())).toMatch(/^died: the item .* of the queue "DurableQueue\/Prints" was given up.*number/s)
+  expect(yield* a.run(finish())).toMatch(
+    /^died: the item .* of the queue "DurableQueue\/Prints" was given up.*boolean/s
+  )
   expect(logged(/^durable actors: the item .* was given up/)).toHaveLength(1)
 }, { crashes: true })
 

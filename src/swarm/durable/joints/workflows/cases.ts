@@ -11,6 +11,9 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as ActorWorkflows from "../../../../durable/ActorWorkflows.js"
+import * as DurableActor from "../../../../durable/DurableActor.js"
+import * as DurableActors from "../../../../durable/DurableActors.js"
+import { Queue } from "../../../../durable/internal/queues/declaration.js"
 import { hasEnded } from "../../../../durable/internal/workflows/execution/data.js"
 import { keeperOf } from "../../../../durable/internal/workflows/permits/messages.js"
 import { deferredOf } from "./Body.js"
@@ -100,14 +103,28 @@ const rate: Kind = {
 
 const lease: Kind = {
   name: "Lease",
-  law: "the item of a lost worker goes to another one",
+  law: "an item is stored once, and outlasts its worker",
   lifetimes: "long",
   play: (self) => {
     const { item, worker } = queueOf(self, Effect.sleep(self.run.stage.draws.between(2, 8) * self.run.design.tempo))
+    const stored = self.customers.insist(
+      Effect.flatMap(DurableActor.ref(Queue, "DurableQueue/Lease"), DurableActors.describe)
+    )
     return {
       worker,
       body: () => Effect.all([item, self.step("done")]),
-      moves: [self.start("a"), self.until("a", "succeeded"), self.expect("done")]
+      moves: [
+        self.start("a"),
+        // a replay offers the item again
+        self.until("a", ({ job }) => job === 0),
+        self.call(self.workflow.resume(self.idOf("a"))),
+        self.until("a", "succeeded"),
+        self.expect("done"),
+        Effect.map(
+          stored,
+          ({ state }) => JSON.parse(state ?? "{}").unfinished === 0 ? undefined : `its queue has ${state}`
+        )
+      ]
     }
   }
 }
