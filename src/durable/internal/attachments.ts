@@ -48,6 +48,51 @@ export interface Committed {
   readonly rowsOf: (id: string, collection: string) => ReadonlyMap<unknown, unknown>
 }
 
+/** The JSON that decides what something can still do, and the numbers of the job and the run to which it belongs. */
+export interface Outline {
+  readonly shape: unknown
+  readonly job?: number | undefined
+  readonly run?: number | undefined
+}
+
+/** A job has got the `answer` to a `message` for its own actor, or has been told something `other`. */
+export interface Exchange {
+  readonly message?: { readonly _tag: string } | undefined
+  readonly answer?: unknown
+  readonly other?: unknown
+  /** True if it was waiting for nothing else. Otherwise `place` says which of its waits has ended. */
+  readonly isAlone: boolean
+  readonly place?: number
+  /** True if the exchange before it was a failure of the same call, which the user's code has not seen. */
+  readonly isRetry?: boolean
+}
+
+export interface RunOutline extends Outline {
+  /** The numbers of the actor's events that it has been told. They matter only for its waits for events. */
+  readonly events: ReadonlyArray<number>
+  /** Set if all that it does next is to send this to its actor. */
+  readonly next: Exchange["message"]
+  /** Returns the next message of a run with the same outline, as this run would send it. */
+  readonly renumber: (message: { readonly _tag: string }) => { readonly _tag: string }
+}
+
+/** `hasEvents` is true if anybody waits for events of the type, and `reusesNames` after a warning whose topic `isReuse`. */
+export interface Outlines {
+  readonly ofActor: (
+    state: unknown,
+    history: ReadonlyArray<unknown>,
+    hasEvents: boolean,
+    reusesNames: boolean
+  ) => Outline
+  readonly ofMessage: (message: { readonly _tag: string }) => Outline
+  readonly ofRun: (exchanges: ReadonlyArray<Exchange>, reusesNames: boolean) => RunOutline
+  /** The tags of the messages whose arrival a check leaves out if the job that has sent them is lost. */
+  readonly forgettable: ReadonlyArray<string>
+  /** The pause before it repeats a failed call for the first time. */
+  readonly retryMillis: number
+  readonly isReuse: (topic: string) => boolean
+}
+
 /** How claims and reports of a model check show the actors of such a type. */
 export interface Presentation {
   readonly executionsOf: (workflow: object, committed: Committed) => ReadonlyArray<object>
@@ -55,8 +100,7 @@ export interface Presentation {
   readonly retell: (records: ReadonlyArray<JournalRecord>) => ReadonlyArray<JournalRecord>
   /** The tags of the messages whose second arrival a check leaves out. `assumptions` must say so. */
   readonly repeatable: ReadonlyArray<string>
-  /** The numbers in its job and in the answer to that job's first call, which the job only copies into its messages to its actor. */
-  readonly echoed: { readonly ofJob: string; readonly ofAnswer: string }
+  readonly outlines: Outlines
   readonly assumptions: ReadonlyArray<string>
 }
 

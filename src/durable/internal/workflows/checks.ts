@@ -17,6 +17,7 @@ import {
 } from "./execution/data.js"
 import type * as messages from "./execution/declaration.js"
 import { describeExit, exitOf } from "./exits.js"
+import { outlines } from "./outlines.js"
 
 const decode = (schema: unknown, value: unknown): unknown => Schema.decodeUnknownSync(jsonOf(schema))(value)
 
@@ -183,7 +184,7 @@ export const presentation: Presentation = {
   // A second arrival of the first five changes nothing. One of the others can at most end the run that has sent it, or show it
   // later entries, as the loss of its host does. A second `Resume` or `Interrupt` can start another run, so these two are missing
   repeatable: ["Start", "Signal", "Terminate", "Look", "Read", "Begin", "Write", "Rest", "Block", "End"],
-  echoed: { ofJob: "job", ofAnswer: "run" },
+  outlines,
   assumptions: [
     "a call that the engine of workflows repeats does no more than a slow call or the loss of a host, unless it resumes or interrupts",
     "no execution of a workflow and no early signal expires, and each caller of a workflow outlasts any outage",

@@ -5,6 +5,7 @@
 import { cached } from "../../../../durable/internal/schemas/manifests.js"
 import type { Entry } from "../../../checker/internal/search/Frontier.js"
 import type { Sink, Space } from "../../../checker/internal/space/Space.js"
+import type { Equivalence } from "./Equivalence.js"
 import type { Symmetry } from "./Symmetry.js"
 import { applied, type Change, isIdle, type World, type Worlds } from "./Worlds.js"
 
@@ -27,7 +28,8 @@ export class ApplicationSpace implements Space {
   constructor(
     private readonly worlds: Worlds,
     private readonly symmetry: Symmetry,
-    private readonly first: ReadonlyArray<Change>
+    private readonly first: ReadonlyArray<Change>,
+    private readonly equivalence: Equivalence | undefined
   ) {}
 
   decode(vector: Int32Array, length: number): World {
@@ -49,7 +51,9 @@ export class ApplicationSpace implements Space {
     while (effects.length <= number) effects.push(undefined)
     if (effects[number] !== undefined) return effects[number]
     // an exchange mixes the classes up, so a search with symmetry only demands that a run goes on
-    const name = symmetry.exchanges.length > 0 ? "" : `${worlds.cells[cell]?.slot} ${label}`
+    const name = symmetry.exchanges.length > 0
+      ? ""
+      : this.equivalence?.classOf(cell, label) ?? `${worlds.cells[cell]?.slot} ${label}`
     const kind = {
       classes: isOptional ? [] : [cached(classes, name, () => classes.size)],
       postponed,
@@ -77,10 +81,12 @@ export class ApplicationSpace implements Space {
         low = (before[at]! + sums[at]!) | 0
         high = other
       }
+      const reduced = this.equivalence?.reduce(applied(world, change))
+      if (reduced !== undefined) ({ high, low } = reduced)
       high ^= Math.imul(low, 0x9e3779b1) // the least of several sums is not uniform
       this.hasTwins ||= low === from?.low && high === from.high
       if (!sink.edge(low, high, from === undefined ? -1 : event, label)) continue
-      const next = applied(world, change)
+      const next = reduced?.world ?? applied(world, change)
       sink.vector.set(next)
       sink.commit(next.length)
     }

@@ -10,6 +10,7 @@ import type { Move } from "../rules/Move.js"
 import { obstacleOf } from "../rules/rules.js"
 import { ApplicationSpace } from "./ApplicationSpace.js"
 import { eachComponent, endlessTask, waiveDoubtful, waivePostponed } from "./cycles.js"
+import { Equivalence } from "./Equivalence.js"
 import type { Judge, Violation } from "./Judge.js"
 import type { Symmetry } from "./Symmetry.js"
 import { applied, ascending, type Change, isIdle, type World, type Worlds } from "./Worlds.js"
@@ -45,6 +46,7 @@ export class Search {
   /** The states that have a task, and are no end. */
   private readonly busy = new Marks()
   private readonly goals: ReadonlyArray<Goal>
+  private readonly equivalence: Equivalence | undefined
   private readonly space: ApplicationSpace
   private readonly search: StateSearch
 
@@ -58,7 +60,8 @@ export class Search {
     this.goals = [...claims.filter(({ kind }) => kind === "eventually"), ...ending]
       .map((claim) => ({ claim, reached: new Marks() }))
     this.first = worlds.begin(faults)
-    this.space = new ApplicationSpace(worlds, symmetry, this.first.changes)
+    this.equivalence = Equivalence.of(worlds)
+    this.space = new ApplicationSpace(worlds, symmetry, this.first.changes, this.equivalence)
     const hasGraph = this.goals.length > 0 || !worlds.runner.application.allow.includes("deadlocks")
     this.search = new StateSearch(this.space, this.judge, { order: "breadth", isExact: false, hasGraph })
   }
@@ -138,11 +141,17 @@ export class Search {
     }
   }
 
+  /** A loop through equivalent states may be none of real states, and a report needs a real one. */
+  private requireRealLoops(): void {
+    if (this.equivalence !== undefined) throw new Restart({ mergesExecutions: false })
+  }
+
   private endlessRun(): Counterexample | undefined {
     const { parts: { symmetry }, search, space } = this
     if (this.goals.length > 0 && symmetry.exchanges.length === 0) waivePostponed(search, space)
     for (const { claim, reached } of this.goals) {
       const run = this.runWithout(reached)
+      if (run !== undefined || space.hasTwins) this.requireRealLoops()
       if (symmetry.exchanges.length > 0 && (run !== undefined || space.hasTwins)) {
         throw new Restart({ symmetry: [] }, "symmetry was not used, because some runs have no end")
       }
@@ -169,6 +178,7 @@ export class Search {
     eachComponent(search, (label) => space.classesOf(label).length > 0, (states, _, isClosed) => {
       if (isClosed && states.every((state) => busy.has(state))) suspects.push(states.reduce((a, b) => Math.max(a, b)))
     })
+    if (suspects.length > 0) this.requireRealLoops()
     for (const state of suspects.sort(ascending)) {
       if ((this.limit = this.reachedLimit()) !== undefined) break
       const path = pathTo(space, search, false, state)

@@ -8,9 +8,9 @@ import { Times } from "../times/Times.js"
 import type { View } from "../types.js"
 import type { Prepared } from "../variables/prepare.js"
 import type { Variables } from "../variables/Variables.js"
+import { Bodies } from "./Bodies.js"
 import { Cases } from "./Cases.js"
 import { Findings } from "./Findings.js"
-import { withoutNumbers } from "./numbers.js"
 import { perform, type Performed, placeOf, type Setup } from "./perform.js"
 import { decides, namesOf, probeFractions, unordered } from "./probes.js"
 import { ReusedHandlers } from "./ReusedHandlers.js"
@@ -28,7 +28,17 @@ const maxOvertakes = 1_000
 /** A watchdog costs more than most claims. After this many, only the deadline of the check ends a loop in one. */
 const maxGuardedDecisions = 1_000
 
-const unexplored: Run = { outputs: [], records: [], question: undefined, waits: [], end: undefined, isUnexplored: true }
+const unexplored: Run = {
+  outputs: [],
+  records: [],
+  question: undefined,
+  waits: [],
+  serial: 0,
+  end: undefined,
+  isUnexplored: true
+}
+/** Stands for a task that was not run. With more time it may be. */
+const late: Run = { ...unexplored }
 
 /** True if a run has done nothing yet. Whatever it does at other times shows in the runs that continue it. */
 const isPrelude = ({ end, outputs, question, waits }: Run): boolean =>
@@ -44,6 +54,8 @@ export class Runner {
   /** The tasks that have had a long tape. */
   readonly lengthy = new Set<string>()
   readonly cases: Cases
+  /** Set if the application has workflows. */
+  readonly bodies: Bodies | undefined
   /** Whether the deadline has kept a task from running. */
   isLate = false
   private readonly runs = new Map<string, Run>()
@@ -64,6 +76,8 @@ export class Runner {
   ) {
     this.variables = variables
     this.cases = new Cases(application)
+    const { engine, types } = application
+    this.bodies = engine && new Bodies(this, types.get(engine.name)!.type, engine.outlines)
     this.reused = new ReusedHandlers(variables)
     const storedTime = application.clock === "stored" ? startTime : undefined
     this.setup = { application, services, findings: this.findings, limits: new Map(), storedTime }
@@ -71,22 +85,28 @@ export class Runner {
 
   run(input: Input, tape: ReadonlyArray<Entry>): Run {
     const key = JSON.stringify([input, tape])
-    // a task that comes from a state has its fields in another order
-    let run = this.runs.get(key) ?? this.runs.get(canonical([input, tape]))
+    let run = this.runs.get(key)
     if (run !== undefined) return run
-    const shared = withoutNumbers(this.application, input, tape)
-    if (shared !== undefined) {
-      run = shared.restore(this.run(shared.input, shared.tape))
-      if (!run.isUnexplored) this.runs.set(key, run) // it may only be late
-      return run
-    }
+    // a task that comes from a state has its fields in another order
+    const sorted = canonical([input, tape])
+    if ((run = this.runs.get(sorted)) !== undefined) return run
+    const { application: { clock }, bodies } = this
+    const execute = () => this.execute(input, tape)
+    // if the clock moves, the times to try belong to the real tape
+    const isShared = bodies !== undefined && typeof clock !== "object" && tape.length <= maxTape
+    run = isShared && bodies.isBody(input) ? bodies.runOf(input, tape, execute) : execute()
+    if (run === late) return run
+    this.runs.set(key, run).set(sorted, run)
+    if (this.findings.reusesNames && !this.application.reusesNames) throw new Restart({ reusesNames: true })
+    this.times.restartIfLearnt()
+    return run
+  }
+
+  private execute(input: Input, tape: ReadonlyArray<Entry>): Run {
     this.histories.set(placeOf(input), (this.histories.get(placeOf(input)) ?? 0) + 1)
     if (tape.length > maxTape / 8) this.lengthy.add(placeOf(input))
     this.isLate ||= performance.now() > this.deadline
-    if (this.isLate || this.endless.has(placeOf(input))) return unexplored
-    this.runs.set(key, run = this.verified(input, tape)).set(canonical([input, tape]), run)
-    this.times.restartIfLearnt()
-    return run
+    return this.isLate || this.endless.has(placeOf(input)) ? late : this.verified(input, tape)
   }
 
   extend(deadline: number): void {
@@ -155,7 +175,11 @@ export class Runner {
 
   private perform(input: Input, tape: ReadonlyArray<Entry>, handlers?: Setup["handlers"]): Performed {
     const onSlept = () => this.variables.compare(placeOf(input))
-    return perform({ ...this.setup, handlers, probe: { onSlept } }, input, tape)
+    return perform(
+      { ...this.setup, handlers, interrupts: this.bodies?.isBody(input) === true, probe: { onSlept } },
+      input,
+      tape
+    )
   }
 
   /** A branch that only a probe takes may change a variable. The next run that is watched then gets the blame. */
@@ -171,8 +195,15 @@ export class Runner {
     return result ?? { ...unexplored, draws: 0, hasGuessed: false, hasRace: false, pauses: 0, readsAt: new Set() }
   }
 
-  private hasCleanup(input: Input, tape: ReadonlyArray<Entry>, interruptAt: number): boolean {
-    const run = this.probe(input, tape, { interruptAt })
+  private hasCleanup(
+    input: Input,
+    tape: ReadonlyArray<Entry>,
+    { interrupted, pauses }: Performed,
+    interruptAt: number
+  ): boolean {
+    const run = interrupted !== undefined && interruptAt === pauses - 1
+      ? interrupted
+      : this.probe(input, tape, { interruptAt })
     return run.isUnexplored || run.question !== undefined || run.waits.length > 0 ||
       run.outputs.some(({ _tag }) => _tag !== "Slept")
   }
@@ -196,13 +227,18 @@ export class Runner {
     const handlers = input._tag === "Step" && !isOwn
       ? reused.of(input.actor, application.types.get(input.actor.type)!.code)
       : undefined
-    const again = isOwn ? run : this.watched(placeOf(input), () => this.perform(input, tape, handlers))
+    // the body of a workflow is long, so the tapes that continue this one serve as its second run
+    const { beforeLast } = run
+    const again = isOwn || (beforeLast !== undefined && run.end?._tag !== "Failed")
+      ? run
+      : this.watched(placeOf(input), () => this.perform(input, tape, handlers))
     // the runs have not begun with the values of production, so a violation might not be real
     if (variables.hasChanged) return unexplored
     if (again !== run && effectsOf(again) !== effectsOf(run)) return note(impure)
+    if (beforeLast && effectsOf(beforeLast) !== effectsOf(this.run(input, tape.slice(0, -1)))) return note(impure)
     // a host that loses an actor interrupts its handler
     const isInterruptible = input._tag === "Job" || (input._tag === "Step" && application.maxFaults > 0)
-    if (isInterruptible && Array.from({ length: run.pauses }).some((_, at) => this.hasCleanup(input, tape, at))) {
+    if (isInterruptible && Array.from({ length: run.pauses }).some((_, at) => this.hasCleanup(input, tape, run, at))) {
       Object.assign(run, { hasCleanup: true })
       note(
         "goes on after an interruption, in a finalizer or an uninterruptible region. " +

@@ -66,6 +66,8 @@ export class Sandbox implements Driver {
   promises: Promises | undefined = undefined
   /** Why the running code must ask no question. */
   ban: string | undefined = undefined
+  /** What it had done when it took the last entry of its tape. */
+  beforeLast: Run | undefined = undefined
   private outputs: Array<Output> = []
   private records: Array<JournalRecord> = []
   private question: Question | undefined = undefined
@@ -156,8 +158,11 @@ export class Sandbox implements Driver {
     if (!this.isHalted) this.records.push(record)
   }
 
-  private next(): Entry | undefined {
+  private next(question?: Question): Entry | undefined {
     if (this.position === this.tape.length) return undefined
+    if (this.position === this.tape.length - 1) {
+      this.beforeLast = { ...this.result, ...question && { question, waits: [] } }
+    }
     this.outputs = []
     this.records = []
     this.elapsedAtEntry = this.elapsed
@@ -168,7 +173,7 @@ export class Sandbox implements Driver {
   ask(question: Question): number | string {
     if (this.isHalted) throw halt
     if (this.ban !== undefined) throw this.refuse(`uses time or chance${lineHere()}${this.ban}`)
-    const entry = this.next()
+    const entry = this.next(question)
     if (typeof entry === "object") throw this.refuse(impure)
     if (entry !== undefined) return entry
     if (this.isEager) {
@@ -332,11 +337,15 @@ export class Sandbox implements Driver {
       )
     }
     if (this.position < this.tape.length) this.refuse(impure)
-    const { end, isHalted, isUnexplored, outputs, question, records } = this
+    return this.result
+  }
+
+  private get result(): Run {
+    const { end, isHalted, isUnexplored, outputs, question, records, serial } = this
     const waits = isHalted || end !== undefined ? [] : [
       ...Array.from(this.waits, ([number, { wait }]) => [number, wait] as const),
       ...this.nextTimers().map(({ millis, number }) => [number, { _tag: "Timer", millis }] as const)
     ]
-    return { outputs, records, question, waits, end: isHalted ? undefined : end, isUnexplored }
+    return { outputs, records, question, waits, serial, end: isHalted ? undefined : end, isUnexplored }
   }
 }

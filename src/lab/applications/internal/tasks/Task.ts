@@ -236,6 +236,8 @@ export interface Run {
   readonly question: Question | undefined
   /** By their numbers. Timers that cannot be the next are left out. */
   readonly waits: ReadonlyArray<readonly [number, Wait]>
+  /** The number of its next wait. */
+  readonly serial: number
   readonly end: End | undefined
   /** Whether it has done something that the check cannot follow. */
   readonly isUnexplored: boolean

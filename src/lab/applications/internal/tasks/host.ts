@@ -178,6 +178,7 @@ export const nodeOf = (
         const [{ timeouts }, place] = [sandbox.findings, `${to.type}.${message[0]}`]
         timeouts.set(place, Math.min(timeout, timeouts.get(place) ?? Infinity))
       }
+      if (wait._tag === "Call" && timeout !== settings.timeout) sandbox.findings.impatient.add(sandbox.place)
       const text = yield* sandbox.wait(wait)
       if (text === undefined) return yield* new OutcomeUnknown({ reason: "Deadline" })
       const outcome = records.outcome.decode(bytesOf(text))

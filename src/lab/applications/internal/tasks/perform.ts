@@ -37,6 +37,8 @@ export interface Setup extends Pick<JobParts, "limits"> {
   readonly storedTime: number | undefined
   /** Replaces the handlers of the task's actor. */
   readonly handlers?: Code["handlers"] | undefined
+  /** If the task waits after its tape, it is then interrupted. */
+  readonly interrupts?: boolean
   readonly probe?: Partial<Pick<Sandbox, "interruptAt" | "isEager" | "onSlept" | "overtakes" | "redraw" | "shift">>
 }
 
@@ -172,7 +174,11 @@ const begin = (setup: Setup, input: Input, sandbox: Sandbox, sources: Sources, t
   else beginStep(sandbox, input, { epoch, type, code, rows, lastRecord: () => last })
 }
 
-export type Performed = Run & Pick<Sandbox, "draws" | "hasGuessed" | "hasRace" | "pauses" | "readsAt">
+export type Performed = Run & Pick<Sandbox, "draws" | "hasGuessed" | "hasRace" | "pauses" | "readsAt"> & {
+  /** Both need `interrupts`. */
+  readonly beforeLast?: Run | undefined
+  readonly interrupted?: Run | undefined
+}
 
 /** It requires the globals of `Sources.borrow`. */
 export const perform = (
@@ -190,6 +196,7 @@ export const perform = (
   const run = (references: References): void => {
     const tasks = new Tasks(references, clock)
     tasks.guard = (f) => f() // a defect must end the task as unexplored
+    tasks.warn = (topic) => setup.findings.reusesNames ||= setup.application.engine?.outlines.isReuse(topic) === true
     sandbox.scheduleTask(() => begin(setup, input, sandbox, sources, tasks))
   }
   watchFibers()
@@ -198,7 +205,14 @@ export const perform = (
     start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent, Context.empty())
     const result = sandbox.run()
     const { draws, hasGuessed, hasRace, pauses, readsAt } = sandbox
-    return { ...result, draws, hasGuessed, hasRace, pauses, readsAt }
+    const performed = { ...result, draws, hasGuessed, hasRace, pauses, readsAt: new Set(readsAt) }
+    if (setup.interrupts !== true) return performed
+    sandbox.interruptAt = pauses
+    return {
+      ...performed,
+      beforeLast: sandbox.beforeLast,
+      interrupted: result.waits.length > 0 ? sandbox.run() : undefined
+    }
   } finally {
     Globals.enter(undefined)
   }
