@@ -11,6 +11,7 @@ import * as Option from "effect/Option"
 import { choosePlan } from "../cluster/internal/choosePlan.js"
 import { NodeParts, refusal, serveOperators } from "../cluster/internal/foundation.js"
 import { admitActorStore } from "../cluster/internal/newActorStore.js"
+import { purpose } from "../cluster/internal/purpose.js"
 import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
@@ -18,9 +19,11 @@ import { provideMerge } from "../edition/Layers.js"
 import * as Requests from "../edition/Requests.js"
 import type { NetworkListenError } from "../network/Network.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
+import { layerMemoryWith } from "./ActorStore.js"
 import * as DurableActors from "./DurableActors.js"
 import { endOnRefusal } from "./internal/actor-node/refusal.js"
-import { chooseSchema, ownNode, type Parts, storeOn } from "./internal/actor-node/store.js"
+import { chooseSchema, ownNode, type Parts, type StoreError, storeOn } from "./internal/actor-node/store.js"
+import { visitStore } from "./internal/actor-node/visit.js"
 import type { Provided } from "./internal/attachments.js"
 import { declaration, reportingOf } from "./internal/service.js"
 import { settingsOf } from "./internal/settings.js"
@@ -123,10 +126,18 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
       yield* admitActorStore(node.plan, "ClusterNode")
       return yield* startOn(node)
     })
-  return Layer.unwrapEffect(Effect.map(Effect.serviceOption(NodeParts), (provided) =>
-    Option.isSome(provided)
+  return Layer.unwrapEffect(Effect.gen(function*() {
+    const [use, provided] = [yield* purpose, yield* Effect.serviceOption(NodeParts)]
+    if (use !== undefined) {
+      const store: Layer.Layer<ActorStore, StoreError> = use === "test"
+        ? layerMemoryWith({ partitions: 1 })
+        : Layer.scoped(ActorStore, visitStore(options))
+      return provideMerge(DurableActors.layer(behaviors, limits), store)
+    }
+    return Option.isSome(provided)
       ? Layer.scopedContext(onClusterNode(provided.value))
-      : Layer.provide(onOwnNode, soleNode("ActorNode"))))
+      : Layer.provide(onOwnNode, soleNode("ActorNode"))
+  }))
 }
 
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */

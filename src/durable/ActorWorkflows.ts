@@ -5,6 +5,8 @@
  * @since 0.5.0
  */
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { Purpose } from "../cluster/internal/purpose.js"
 import type { ExecutionDescription, ExecutionName, ExecutionPage } from "../contract/actors/executions.js"
 import { type AnyWorkflow, nameOf, type WorkflowEngine, type WorkflowInstance } from "../edition/Workflows.js"
 import {
@@ -153,3 +155,16 @@ export type { CheckReport } from "./internal/workflows/deploys/report.js"
  */
 export const check = (options: CheckOptions = {}): Effect.Effect<CheckReport, ActorStoreError, WorkflowEngine> =>
   checkDeploy(options)
+
+/**
+ * `check` for the layers of an application: its workflows on top of its `ActorNode.layer`. That node then reads the store which its
+ * settings name, and hosts no actor. All other layers are built as usual, so leave out those that serve requests.
+ *
+ * @since 0.6.0
+ * @category deploys
+ */
+export const checkRelease = <E, R>(
+  app: Layer.Layer<WorkflowEngine, E, R>,
+  options: CheckOptions = {}
+): Effect.Effect<CheckReport, E | ActorStoreError, R> =>
+  Effect.provideService(Effect.provide(check(options), Layer.fresh(app)), Purpose, "deploy check")

@@ -7,6 +7,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import { purpose } from "../cluster/internal/purpose.js"
 import type { Description } from "../contract/actors/data.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
@@ -50,7 +51,7 @@ const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
   list: List,
   options: Options,
   isHost: boolean
-) => {
+): Layer.Layer<DurableActors | Provided<List[number]>, NetworkJoinError, ActorStore> => {
   const types: Environment["types"] = new Map(list.map((one) => {
     const code = isHost && "code" in one ? one.code : undefined
     if (isHost && code === undefined) {
@@ -61,7 +62,9 @@ const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
   const twice = list.find(({ name }, i) => list.findIndex((other) => other.name === name) < i)
   if (twice !== undefined) throw new RangeError(`durable actors: two types have the name ${JSON.stringify(twice.name)}`)
   const settings = settingsOf(options)
-  return Layer.scopedContext(Effect.suspend(() => {
+  return Layer.scopedContext(Effect.flatMap(purpose, (use) => {
+    // a release that is only being checked must run no actor
+    if (isHost && use === "deploy check") return Layer.build(layerOf(list, options, false))
     let services = Context.empty()
     const attach = (node: Node) => services = attachedServices(list, { node: Effect.succeed(node), isCheck: false })
     return Effect.map(

@@ -8,6 +8,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { purpose } from "./purpose.js"
 import { InvalidSettings } from "./settings.js"
 
 type Kind = "ClusterNode" | "ActorNode"
@@ -23,11 +24,16 @@ const twoNodes =
 const sideBySide = "ActorNode.layer is beside a ClusterNode, and would start a second node. Provide the node to it: " +
   "Layer.provideMerge(ActorNode.layer([...]), ClusterNode.layer())"
 
+const realNodeIn = (use: string) =>
+  `ClusterNode.layer would start a real node in this ${use}. Pass only ActorNode.layer and the layers of the workflows` +
+  (use === "test" ? ", or start the whole application with TestCluster" : "")
+
 /** Several `ActorNode`s may share a graph: they have no layers above them that belong to one node. */
 export const soleNode = (kind: Kind): Layer.Layer<never, InvalidSettings> =>
   Layer.provide(
     Layer.scopedDiscard(Effect.flatMap(Graph, (nodes) => {
-      const enter = Effect.suspend(() => {
+      const enter = Effect.flatMap(purpose, (use) => {
+        if (kind === "ClusterNode" && use !== undefined) return new InvalidSettings({ problems: [realNodeIn(use)] })
         const other = nodes.find((one) => one === "ClusterNode" || kind === "ClusterNode")
         if (other === undefined) return Effect.succeed(nodes.push(kind))
         return new InvalidSettings({ problems: [other === kind ? twoNodes : sideBySide] })

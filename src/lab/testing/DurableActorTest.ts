@@ -8,8 +8,10 @@
  */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
+import { Purpose } from "../../cluster/internal/purpose.js"
 import type { Needs as NeedsOfAll, Program } from "../../declare/internal/generators.js"
 import type {
   Behavior,
@@ -165,7 +167,17 @@ export const run: <
 > = internal.run as never // the values of a handle have been decoded with the Schemas of its type
 
 /**
- * `TestClock.adjust` for a node that the test has built itself, on a store in memory. `adjust` does not wait for commits, so the
+ * Returns the layers of an application for a test. Its `ActorNode.layer` keeps its actors and their limits, and runs on a new store in
+ * memory. It reads no settings, and opens no folder and no port.
+ *
+ * @since 0.6.0
+ * @category layers
+ */
+export const layer = <A, E, R>(app: Layer.Layer<A, E, R>): Layer.Layer<A, E, R> =>
+  Layer.provide(Layer.fresh(app), Layer.succeed(Purpose, "test" as const))
+
+/**
+ * `TestClock.adjust` for the node of `layer`, or any other on a store in memory. `adjust` does not wait for commits, so the
  * time could pass before a reminder or the sleep of a workflow is stored. This waits until nothing is left to do: at first, at
  * each timer on the way, and at the end. Within `run`, use the `advance` of the handle.
  *
