@@ -1,5 +1,6 @@
 /** One attempt of the job that runs an execution: it finds the body, reads the history, and drives a run. */
 import * as Effect from "effect/Effect"
+import * as Spans from "../../../edition/Spans.js"
 import { edition } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
 import { lastingMark } from "../attachments.js"
@@ -8,7 +9,7 @@ import { CurrentOrigin, type Origin } from "../step/Origin.js"
 import type { JobContext } from "../types.js"
 import { Client } from "./client.js"
 import { CurrentEngine, type Engine, type Registration } from "./Engine.js"
-import { executionIdIn, workflowIn } from "./execution/data.js"
+import { attentionNumber, executionIdIn, workflowIn } from "./execution/data.js"
 import { Begin, Block, type Run as Job } from "./execution/declaration.js"
 import { Body } from "./run/Body.js"
 import { keyless } from "./run/calls.js"
@@ -77,7 +78,12 @@ const runOnce = Effect.fnUntraced(
       mustStay,
       now
     })
-    return yield* new Driver(run, new Body(run, registration)).drive
+    run.reports.key = begun.key
+    place.onDiagnose(run.reports.diagnose)
+    const { drive } = new Driver(run, new Body(run, registration))
+    // the job belongs to the trace of whatever has woken the execution
+    const trace = env.settings.tracing ? begun.trace : undefined
+    return yield* trace === undefined ? drive : Effect.withParentSpan(drive, Spans.fromTrace(trace))
   }
 )
 
@@ -85,6 +91,9 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   const [engine, origin] = [yield* CurrentEngine, yield* CurrentOrigin]
   const { epoch, epoch: { env: { settings: { handoverTimeout, lostAfter }, tasks } } } = origin
   const name = workflowIn(context.id)
+  if (job.heldFor !== null && job.job === attentionNumber) {
+    return yield* new Parked({ message: job.heldFor, until: Durations.sleep(Infinity), obstacle: job.heldFor })
+  }
   if (job.heldFor !== null) return yield* blocked(job.heldFor, Durations.sleep(Infinity))
   const moved = () => parked("its partition is moving", Durations.sleep(lostAfter))
   if (epoch.handover !== undefined) return yield* moved()
