@@ -15,6 +15,7 @@ import { purpose } from "../cluster/internal/purpose.js"
 import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
+import type { NeedsOf } from "../declare/internal/types.js"
 import { provideMerge } from "../edition/Layers.js"
 import * as Requests from "../edition/Requests.js"
 import type { NetworkListenError } from "../network/Network.js"
@@ -49,7 +50,6 @@ const defaults = {
   maxAwakeActors: 15_000
 } as const
 
-type Needs<B> = B extends Behavior<never, unknown, unknown, infer R> ? R : never
 
 /**
  * Hosts actors of these types, with their store. Without settings it is a single node, with its data in the folder
@@ -87,7 +87,7 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
 ): Layer.Layer<
   DurableActors.DurableActors | ActorStore | Provided<Behaviors[number]>,
   InvalidSettings | ActorStoreError | StartError | NetworkListenError,
-  Exclude<Exclude<Needs<Behaviors[number]>, Provided<Behaviors[number]>>, ActorStore>
+  Exclude<Exclude<NeedsOf<Behaviors[number]>, Provided<Behaviors[number]>>, ActorStore>
 > => {
   // a misspelt option stays among the limits also without a value, and is refused there
   const given = Object.entries(options)

@@ -9,6 +9,7 @@ import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { purpose } from "../cluster/internal/purpose.js"
 import type { Description } from "../contract/actors/data.js"
+import type { NeedsOf } from "../declare/internal/types.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import type { Ref } from "./DurableActor.js"
@@ -45,7 +46,6 @@ export { DurableActors, type Node } from "./internal/node.js"
 export type { Options } from "./internal/settings.js"
 
 type AnyBehavior = Behavior<never, unknown, unknown, unknown>
-type Needs<B> = B extends Behavior<never, unknown, unknown, infer R> ? R : never
 
 const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
   list: List,
@@ -102,7 +102,7 @@ export const layer = <const Behaviors extends ReadonlyArray<AnyBehavior>>(
 ): Layer.Layer<
   DurableActors | Provided<Behaviors[number]>,
   NetworkJoinError,
-  ActorStore | Exclude<Needs<Behaviors[number]>, Provided<Behaviors[number]>>
+  ActorStore | Exclude<NeedsOf<Behaviors[number]>, Provided<Behaviors[number]>>
 > => layerOf(behaviors, options, true)
 
 /**

@@ -187,3 +187,6 @@ export interface Code {
     >
   >
 }
+
+/** The services that a behaviour needs. Without `exactOptionalPropertyTypes`, the compiler infers `undefined` for none. */
+export type NeedsOf<B> = B extends Behavior<never, unknown, unknown, infer R> ? Exclude<R, undefined> : never

@@ -13,6 +13,7 @@ import type * as Scope from "effect/Scope"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
 import { Purpose } from "../../cluster/internal/purpose.js"
 import type { Needs as NeedsOfAll, Program } from "../../declare/internal/generators.js"
+import type { NeedsOf } from "../../declare/internal/types.js"
 import type {
   Behavior,
   CallOptions,
@@ -47,7 +48,6 @@ type Replacements<T> = {
 }
 
 type Values<A> = A[keyof A]
-type NeedsOf<T> = T extends Behavior<never, unknown, unknown, infer R> ? R : never
 
 /** The services of the handlers, of the jobs that stay, and of those that replace the others. */
 type Needs<T, Jobs> =
@@ -61,7 +61,7 @@ type Needs<T, Jobs> =
  * @since 0.4.0
  * @category models
  */
-export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>> extends DurableActors.Options {
+export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>, W = never> extends DurableActors.Options {
   /** The stored state. Defaults to the initial one. */
   readonly state?: NoInfer<StateOf<T>>
   /** The stored rows. */
@@ -72,6 +72,12 @@ export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>>
   readonly jobs?: Jobs & NoInfer<Replacements<T>>
   /** The other types that the actor uses. One with handlers runs. One without only receives messages. */
   readonly others?: Others
+  /**
+   * The layers of the workflows that it executes. They need `ActorWorkflows.engine()` in `others`.
+   *
+   * @since 0.6.0
+   */
+  readonly workflows?: Layer.Layer<never, unknown, W> | undefined
   /** The real time for which the test waits for an answer, a promise or the end of the work. Defaults to 3 seconds. */
   readonly patience?: Duration.DurationInput | undefined
 }
@@ -149,18 +155,19 @@ export const run: <
   E,
   R,
   Jobs,
-  const Others extends ReadonlyArray<Type<never>> = []
+  const Others extends ReadonlyArray<Type<never>> = [],
+  W = never
 >(
   behavior: T,
   id: string,
-  options: Options<T, Jobs, Others>,
+  options: Options<T, Jobs, Others, W>,
   test: (actor: Handle<T>) => Effect.Effect<A, E, R>
 ) => Effect.Effect<
   A,
   E,
   NoInfer<
     Exclude<
-      R | Needs<T, Jobs> | NeedsOf<Others[number]>,
+      R | W | Needs<T, Jobs> | NeedsOf<Others[number]>,
       Scope.Scope | DurableActors.DurableActors | Provided<Others[number]>
     >
   >

@@ -7,12 +7,17 @@ import { type AnyFiber, forkerOf, interruptAll, type References } from "../../..
 import * as AsyncContext from "../../../edition/AsyncContext.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import { poll } from "../../../edition/Fibers.js"
+import { shielded } from "../../../edition/Waits.js"
 import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { textOf } from "../errors.js"
 import { unescaped } from "../rows/rowKeys.js"
 
 /** A warning is repeated after this time at the earliest. */
 const quietMillis = 10_000
+
+/** The real time that fibers get to end while a TestClock stands still. */
+const stillMillis = 1_000
 
 export class Tasks {
   isStopped = false
@@ -115,7 +120,10 @@ export class Tasks {
     return Effect.suspend(() => {
       this.isStopped = true
       const watcher = this.fork(watch)
-      return Effect.zipRight(interruptAll([...this.fibers]), interruptAll([watcher]))
+      const ends = interruptAll([...this.fibers])
+      // a fiber that cannot be interrupted may sleep on a TestClock, which nobody moves any more
+      const wait = Clocks.asTestClock(this.clock) === undefined ? ends : shielded(Standstill.unlessStill(ends, stillMillis, undefined))
+      return Effect.zipRight(wait, interruptAll([watcher]))
     })
   }
 }

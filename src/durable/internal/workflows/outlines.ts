@@ -12,6 +12,7 @@
 import type { Exchange, Outline, Outlines } from "../attachments.js"
 import { compensations, type Entry, keys, racePrefix, signalSources, type State } from "./execution/data.js"
 import { type Page, Read } from "./execution/declaration.js"
+import { firstMillis } from "./retries.js"
 
 /** A plain sleep of the body writes its own timer, which has a turn. */
 const isArrival = ({ kind, number, turn }: Entry): boolean =>
@@ -166,6 +167,6 @@ export const outlines: Outlines = {
   ofRun,
   // a late `Begin` is like a repeated one, which `repeatable` leaves out
   forgettable: ["Begin", "Read", "Look"],
-  retryMillis: 50,
+  retryMillis: firstMillis,
   isReuse: (topic) => topic.startsWith("reuse ")
 }

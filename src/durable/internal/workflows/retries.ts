@@ -4,7 +4,8 @@ import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { briefOf, Refused } from "../errors.js"
 
-const [firstMillis, maxMillis] = [50, 5_000]
+export const firstMillis = 50
+const maxMillis = 5_000
 
 /** The other refusals would meet each repetition too. */
 const isPassing = (error: unknown): boolean =>

@@ -476,7 +476,9 @@ export class Driver {
 
   private end(outcome: Outcome): Move {
     const { origins, setup: { link, place } } = this.run
-    const report = outcome.status === "failed" ? this.body.compensations.report : undefined
+    const all = outcome.status === "failed" ? this.body.compensations.report : undefined
+    // a model check makes no repairs, and their positions would tell equal states apart
+    const report = all && this.run.setup.engine.ground.isCheck ? { needsAttention: all.needsAttention } : all
     return Effect.map(
       link.line.ask(new End({ run: link.run, key: this.run.reports.key, ...outcome, ...report })),
       (isAccepted): Verdict => {

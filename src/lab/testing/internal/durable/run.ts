@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { reply, type Tagged } from "../../../../actor/Actor.js"
 import { layerMemoryWith } from "../../../../durable/ActorStore.js"
@@ -27,13 +28,14 @@ import { DateClock } from "./dates.js"
 interface Options extends Contents, NodeOptions {
   readonly jobs?: Code["jobs"]
   readonly others?: ReadonlyArray<Type<never> | Behavior<never>>
+  readonly workflows?: Layer.Layer<never, unknown>
   readonly patience?: Duration.DurationInput
 }
 
 export const run = <A, E>(
   behavior: Behavior<never>,
   id: string,
-  { collections, jobs = {}, others = [], patience = 3_000, state, ...options }: Options,
+  { collections, jobs = {}, others = [], patience = 3_000, state, workflows = Layer.empty, ...options }: Options,
   test: (actor: object) => Effect.Effect<A, E>
 ) =>
   Effect.gen(function*() {
@@ -61,6 +63,7 @@ export const run = <A, E>(
       attached = attachedServices(others, { node: Effect.succeed(node), isCheck: false, ownOf })
     yield* bench.start(types, settings, attach)
     const body = Effect.suspend(() => test(handleOf(bench, behavior, id))).pipe(
+      Effect.provide(Layer.orDie(workflows)),
       Effect.provide(attached),
       Effect.provideService(DurableActors, bench.node),
       Effect.provideService(DateClock, bench.clock),
