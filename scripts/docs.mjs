@@ -1,5 +1,6 @@
 // Type-checks all examples: the `ts` blocks of README.md, docs/ and benchmarks/, and those in docstrings. An example in
 // a docstring must have its imports. Files with examples that have none are listed at the end.
+// Those of the README and the guide must also compile with plain `strict`.
 // If a page has `console` blocks, this script carries out its steps. A `ts` block that begins with `// name.ts` creates
 // that file, and a `diff` block changes it. Each command must print what the page shows.
 // A `ts` block that begins with `// examples/PATH` must equal that file, which `npm run check` compiles.
@@ -103,14 +104,17 @@ const follow = (page) => {
 }
 for (const page of files(path.join(root, "docs"), ".md")) follow(page)
 
-// the test in the README imports the application above it
-fs.writeFileSync(path.join(out, "app.ts"), blocks.find(({ code }) => code.startsWith("// app.ts\n")).code)
+// other blocks import these
+for (const name of ["app.ts", "payout.ts"]) {
+  fs.writeFileSync(path.join(out, name), blocks.find(({ code }) => code.startsWith(`// ${name}\n`)).code)
+}
 
 for (const [index, { at, code, file, text }] of blocks.entries()) {
   const line = text.slice(0, at).split("\n").length + 1
   const name = `${flatName(file)}_${line}.ts`
   fs.writeFileSync(path.join(out, name), `${code}\nexport const example${index} = 0\n`)
 }
+const paths = { synod: ["../../dist/index.d.ts"], "synod/*": ["../../dist/*.d.ts"] }
 fs.writeFileSync(
   path.join(out, "tsconfig.json"),
   JSON.stringify({
@@ -123,17 +127,28 @@ fs.writeFileSync(
       incremental: false,
       tsBuildInfoFile: null,
       types: ["node"],
-      paths: { synod: ["../../dist/index.d.ts"], "synod/*": ["../../dist/*.d.ts"] }
+      paths
     }
   })
 )
-if (blocks.length === 0) throw new Error("no example was found")
-const { status } = spawnSync(
-  process.execPath,
-  ["node_modules/@typescript/native/bin/tsc", "-p", path.join(out, "tsconfig.json"), "--noEmit"],
-  { cwd: root, stdio: "inherit" }
+// the project of a reader has only `strict`, under which the compiler infers other types
+fs.writeFileSync(
+  path.join(out, "tsconfig.plain.json"),
+  JSON.stringify({
+    include: ["./README_*.ts", "./docs_guide_*.ts"],
+    compilerOptions: { strict: true, module: "NodeNext", target: "ES2022", skipLibCheck: true, types: ["node"], paths }
+  })
 )
+if (blocks.length === 0) throw new Error("no example was found")
+for (const project of ["tsconfig.json", "tsconfig.plain.json"]) {
+  const { status } = spawnSync(
+    process.execPath,
+    ["node_modules/@typescript/native/bin/tsc", "-p", path.join(out, project), "--noEmit"],
+    { cwd: root, stdio: "inherit" }
+  )
+  if (status !== 0) failures.push(`the examples do not compile with ${path.join(out, project)}`)
+}
 console.log(`${blocks.length} examples in the documentation`)
 if (unchecked.length > 0) console.log(`not checked, because they import nothing: ${unchecked.join(", ")}`)
 for (const failure of failures) console.error(failure)
-process.exitCode = failures.length > 0 ? 1 : status ?? 1
+process.exitCode = failures.length > 0 ? 1 : 0

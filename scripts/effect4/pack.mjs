@@ -13,6 +13,7 @@ import { forward } from "../package/forward.mjs"
 import { writeLibrary } from "../package/library.mjs"
 import { manifest, root } from "../package/manifest.mjs"
 import { writeExamples } from "./examples.mjs"
+import { writeGuide } from "./guide.mjs"
 import { edition, modules } from "./manifest.mjs"
 import { withPlainTypes } from "./plainTypes.mjs"
 import { staged, write, writeManifest } from "./stage.mjs"
@@ -74,6 +75,7 @@ export const pack = async () => {
     cpSync(join(root, name), join(staged, name), { recursive: true })
   }
   writeExamples()
+  writeGuide()
   writeManifest({ ...edition, name: manifest.name, private: true })
   const { status } = spawnSync("npm", ["pack", "--ignore-scripts", "--loglevel=error"], {
     cwd: staged,

@@ -30,3 +30,7 @@ export const asTestClock = (clock: Clock.Clock) => {
   const { setTime, stateUnsafe } = clock as TestClock.TestClock
   return { setTime, sleeps: Effect.sync(() => stateUnsafe().sleeps.map(([end]) => end)) }
 }
+
+/** The TestClock of Effect 4 sets no real timers. */
+export const setTimeAtOnce = (clock: Pick<TestClock.TestClock, "setTime">, millis: number): Effect.Effect<void> =>
+  clock.setTime(millis)

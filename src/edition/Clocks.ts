@@ -26,3 +26,7 @@ export const make = (
 /** Returns undefined for a Clock that is no TestClock. `sleeps` has the times at which the sleeps end. */
 export const asTestClock = (clock: Clock.Clock) =>
   "setTime" in clock && "sleeps" in clock ? clock as TestClock.TestClock : undefined
+
+/** `setTime` of a TestClock without its three real timers before each step. The caller must wait for the fibers itself. */
+export const setTimeAtOnce = (clock: TestClock.TestClock, millis: number): Effect.Effect<void> =>
+  Object.create(clock, { awaitSuspended: { value: () => Effect.void } }).setTime(millis)

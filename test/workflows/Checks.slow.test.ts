@@ -103,6 +103,34 @@ it("the loss of a host repeats what an activity does outside", () =>
     "moves to another host"
   ))
 
+it("the loss of a host shows that a body relies on a variable which an activity has set", () => {
+  const services = body(function*() {
+    let result = "lost"
+    yield* activity("set", Effect.sync(() => result = "kept"))
+    yield* activity("later", Effect.void)
+    return result
+  })
+  const atEnd = { kept: ({ executionsOf }) => executionsOf(Job)[0].result === "kept" }
+  return gives(checkOf(services, { atEnd }), "violated", "moves to another host")
+})
+
+it("an activity that makes a request in its finalizer is not explored", () => {
+  const services = body(function*() {
+    yield* activity("mail", Effect.onInterrupt(mail, () => mail))
+    return "done"
+  })
+  return gives(checkOf(services, { maxFaults: 0 }), "unknown", "goes on after an interruption")
+})
+
+it("a body that does something else each time is not explored, also if variables are allowed", () => {
+  let runs = 0
+  const services = body(function*() {
+    yield* activity(`step ${runs++}`, Effect.void)
+    return "done"
+  })
+  return gives(checkOf(services, { maxFaults: 0, allow: ["variables"] }), "unknown", "behaves differently")
+})
+
 it("an interruption compensates whatever has been done, whenever it comes", () =>
   gives(
     checkOf(

@@ -3,7 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Activity, Workflow } from "@effect/workflow"
 import { Cause, Effect, Layer, Schedule, Schema } from "effect"
 import { ClusterNode } from "synod/cluster"
-import { ActorNode, DurableActor } from "synod/durable"
+import { ActorNode, DurableActor, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as DurableActorTest from "synod/lab/testing/DurableActorTest"
 import { body, declare, finish, Job, sleep, start, wait } from "./office.js"
@@ -34,9 +34,7 @@ describe.each(cases)("%s", (_, work, workflow = Job) => {
     Effect.gen(function*() {
       yield* start()
       yield* Effect.fork(finish())
-      const c = process.cpuUsage() // TEMP
-      yield* advance("6 hours")
-      console.log(_, process.cpuUsage(c).user / 1000) // TEMP
+      yield* advance("10 minutes")
       expect("this").toBe("that")
     })
 
@@ -62,3 +60,17 @@ it.effect("the layers of a test start no real node", () =>
     const app = Layer.provide(ActorNode.layer([Idle]), ClusterNode.layer({ create: false }))
     expect(yield* failureOf(Effect.provide(Effect.void, DurableActorTest.layer(app)))).toMatch("TestCluster")
   }))
+
+it.effect("a node whose activity keeps failing sets no timers of its own between the retries", () => {
+  const layer = body(function*() {
+    return yield* activity(retries)
+  })
+  return Effect.gen(function*() {
+    yield* start()
+    yield* DurableActorTest.advance("10 minutes")
+    const { ticker } = (yield* DurableActors.DurableActors).env
+    const before = ticker["timers"]
+    yield* DurableActorTest.advance("30 minutes")
+    expect(ticker["timers"] - before).toBeLessThan(30)
+  }).pipe(Effect.provide(DurableActorTest.layer(Layer.provideMerge(layer, ActorNode.layer([ActorWorkflows.engine()])))))
+})

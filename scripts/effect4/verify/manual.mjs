@@ -7,18 +7,19 @@ import { root } from "../../package/manifest.mjs"
 import { needsEffect3 } from "../examples.mjs"
 import { freePorts, kill, node, run, start, until } from "./processes.mjs"
 
-const blocksOf = (page, info = "ts") =>
+const blocksOf = (page, info = "ts", folder = root) =>
   Array.from(
-    readFileSync(join(root, page), "utf8").matchAll(new RegExp(`^\`\`\`${info}\n(.*?)^\`\`\``, "gms")),
+    readFileSync(join(folder, page), "utf8").matchAll(new RegExp(`^\`\`\`${info}\n(.*?)^\`\`\``, "gms")),
     ([, code]) => code
   )
 
 const isExample = (code) => code.startsWith("// examples/")
 
-const checkTypes = (application, files) =>
+const checkTypes = (application, files, stricter = ["--exactOptionalPropertyTypes"]) =>
   node([
     join(root, "node_modules", "@typescript", "native", "bin", "tsc"),
-    ..."--noEmit --strict --exactOptionalPropertyTypes --skipLibCheck --module NodeNext --types node".split(" "),
+    ..."--noEmit --strict --skipLibCheck --module NodeNext --types node".split(" "),
+    ...stricter,
     ...files
   ], application)
 
@@ -45,17 +46,11 @@ const runBank = async (application, data, ports) => {
   return [Math.min(...all), Math.max(...all)]
 }
 
-/** Where the editions differ, a comment after a declaration in the guide gives its value in Effect 4. */
-const inEffect4 = (code) =>
-  code.replaceAll(/= .*\s\/\/ Effect 4: /g, "= ")
-    // the page on workflows names these two differences once
-    .replaceAll("\"@effect/workflow\"", "\"effect/workflow\"")
-    .replaceAll(/Workflow\.make\(\{\s+name: ("\w+"),/g, "Workflow.make($1, {")
-
-/** Returns a file name and the code of each block of the guide. `scheduler` checks those that are files of examples/. */
-const guideBlocks = () =>
+/** Returns a file name and the code of each block of the installed guide. `scheduler` checks those that are files of examples/. */
+const guideBlocks = (application) =>
   readdirSync(join(root, "docs", "guide")).flatMap((page) =>
-    blocksOf(`docs/guide/${page}`, "ts(?: effect4)?").map((code, at) => [`${basename(page, ".md")}-${at}.ts`, code])
+    blocksOf(`docs/guide/${page}`, "ts(?: effect4)?", join(application, "node_modules", "synod"))
+      .map((code, at) => [/^\/\/ (payout\S*)\n/.exec(code)?.[1] ?? `${basename(page, ".md")}-${at}.ts`, code])
   ).filter(([, code]) => !isExample(code))
 
 const programOf = (page) => {
@@ -83,13 +78,16 @@ export const firstPages = async (applications) => {
     "bank.ts": programOf("cluster"),
     "bank.test.ts": programOf("testing")
   }
-  const blocks = guideBlocks()
-  for (const [name, code] of blocks) writeFileSync(join(applications[4], name), inEffect4(code))
+  const blocks = guideBlocks(applications[4])
+  for (const [name, code] of blocks) writeFileSync(join(applications[4], name), code)
   for (const application of Object.values(applications)) {
     for (const [name, code] of Object.entries(programs)) writeFileSync(join(application, name), code)
   }
   // `npm run docs:check` does this for Effect 3
-  await checkTypes(applications[4], ["readme.ts", ...Object.keys(front), ...blocks.map(([name]) => name)])
+  const files = ["readme.ts", ...Object.keys(front), ...blocks.map(([name]) => name)]
+  await checkTypes(applications[4], files)
+  await checkTypes(applications[4], files, [])
+  assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "payout.test.ts"], applications[4]), /Tests +2 passed/)
 
   // each edition continues with the data of the one before
   const data = join(applications[4], "run")
@@ -131,7 +129,7 @@ export const shop = async (application, isSoak) => {
 export const scheduler = async (application) => {
   const folder = join(application, "scheduler")
   cpSync(join(application, "node_modules", "synod", "examples", "scheduler"), folder, { recursive: true })
-  await checkTypes(folder, ["--allowImportingTsExtensions", "run.ts", "scheduler.test.ts"])
+  await checkTypes(folder, ["--ignoreConfig", "--allowImportingTsExtensions", "run.ts", "server.ts", "scheduler.test.ts"])
   assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "--dir", folder], application), /Tests +1 passed/)
   return "ok"
 }

@@ -215,7 +215,7 @@ export class Failures implements Feature {
   tick(): number {
     const now = this.host.env.tasks.now()
     if (now - this.sweptAt >= sweepMillis) this.sweep(now)
-    return this.size === 0 ? Infinity : this.sweptAt + sweepMillis - now
+    return this.size === 0 ? Infinity : this.host.env.tasks.leisurely(this.sweptAt + sweepMillis - now)
   }
 
   private lifetimeOf({ kind }: Series): number {

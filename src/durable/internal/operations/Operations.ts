@@ -89,7 +89,7 @@ export class Operations implements Feature {
     }
     // an idle node must not rest for long with a gauge that may be out of date, or with such a note
     const isTroubled = this.hasNotes || this.gauges.stuckActors + this.gauges.waitingSends > 0
-    return isTroubled ? this.surveyedAt + surveyMillis - now : Infinity
+    return isTroubled ? tasks.leisurely(this.surveyedAt + surveyMillis - now) : Infinity
   }
 
   drain(partition: Partition): void {

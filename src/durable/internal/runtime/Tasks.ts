@@ -47,6 +47,11 @@ export class Tasks {
     return Durations.isTestClock(this.clock)
   }
 
+  /** Returns the time until housekeeping that any tick does. A test that passes days would otherwise stop for each round of it. */
+  leisurely(millis: number): number {
+    return this.isOnTestClock ? Math.max(millis, 600_000) : millis
+  }
+
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
   run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     if (this.isStopped) return undefined
