@@ -50,7 +50,6 @@ const defaults = {
   maxAwakeActors: 15_000
 } as const
 
-
 /**
  * Hosts actors of these types, with their store. Without settings it is a single node, with its data in the folder
  * `data`. `peers` makes it a member of a Raft cluster, and `postgresUrl` a host on PostgreSQL. Partial or contradictory

@@ -35,18 +35,41 @@ const searchOf = (work, others, maxFaults, mergesExecutions) =>
     const { counterexample, search, worlds } = yield* Effect.promise(() =>
       new Promise((resolve) => setImmediate(() => resolve(explore(application, prepared))))
     )
-    expect([counterexample?.violations, search.limit, ...worlds.runner.findings.unexplored]).toEqual([undefined, undefined])
+    expect([counterexample?.violations, search.limit, ...worlds.runner.findings.unexplored]).toEqual([
+      undefined,
+      undefined
+    ])
     return { seen: [...seen].sort(), states: search.states }
   })))
 
 const both = Effect.all([signal("x"), signal("y")], { concurrency: 2 })
 
 it.each([
-  ["requests and calls that a fault repeats", Effect.zipRight(step("a", Effect.zipLeft(note("a"), refund)), step("b")), note("c"), 1],
-  ["an interruption and a fault", Effect.zipRight(Workflow.withCompensation(step("a"), () => step("u")), wait("x")), interrupt(), 1],
+  [
+    "requests and calls that a fault repeats",
+    Effect.zipRight(step("a", Effect.zipLeft(note("a"), refund)), step("b")),
+    note("c"),
+    1
+  ],
+  [
+    "an interruption and a fault",
+    Effect.zipRight(Workflow.withCompensation(step("a"), () => step("u")), wait("x")),
+    interrupt(),
+    1
+  ],
   ["a race of signals", Effect.zipRight(step("a"), race("r", [wait("x"), wait("y")])), both, 0],
-  ["a race of a signal and an activity", Effect.tap(race("r", [wait("x"), step("a", Effect.succeed("a"))]), step("b")), signal("x"), 0],
-  ["a race of names that were used before", step("a").pipe(Effect.zipRight(wait("x")), Effect.zipRight(Effect.race(step("a"), wait("x")))), signal("x"), 0]
+  [
+    "a race of a signal and an activity",
+    Effect.tap(race("r", [wait("x"), step("a", Effect.succeed("a"))]), step("b")),
+    signal("x"),
+    0
+  ],
+  [
+    "a race of names that were used before",
+    step("a").pipe(Effect.zipRight(wait("x")), Effect.zipRight(Effect.race(step("a"), wait("x")))),
+    signal("x"),
+    0
+  ]
 ])("%s", async (_, work, others, faults) => {
   const [merged, all] = [await searchOf(work, others, faults, true), await searchOf(work, others, faults, false)]
   expect(merged.seen).toEqual(all.seen)

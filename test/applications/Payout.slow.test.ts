@@ -56,8 +56,11 @@ it.effect("a defect holds the payout", () =>
     expect(yield* outcomeOf(bank)).toBe("running -100")
   }))
 
-it.effect.each([true, false])("an interruption refunds only if the bank cancels: %s", (cancels) =>
-  Effect.gen(function*() {
-    const bank = { transfer: () => Effect.void, cancel: () => Effect.succeed(cancels) }
-    expect(yield* outcomeOf(bank, (id) => Payout.interrupt(id))).toBe(cancels ? "interrupted 0" : "interrupted -100")
-  }))
+it.effect.each([true, false])(
+  "an interruption refunds only if the bank cancels: %s",
+  (cancels) =>
+    Effect.gen(function*() {
+      const bank = { transfer: () => Effect.void, cancel: () => Effect.succeed(cancels) }
+      expect(yield* outcomeOf(bank, (id) => Payout.interrupt(id))).toBe(cancels ? "interrupted 0" : "interrupted -100")
+    })
+)

@@ -27,7 +27,8 @@ const open = async (settings) => {
   return host
 }
 
-const check = (settings, name = "pay", log = []) => Effect.runPromise(ActorWorkflows.checkRelease(appOf(settings, name, log)))
+const check = (settings, name = "pay", log = []) =>
+  Effect.runPromise(ActorWorkflows.checkRelease(appOf(settings, name, log)))
 
 const expectVerdicts = async (settings) => {
   const log = []

@@ -87,7 +87,10 @@ export const firstPages = async (applications) => {
   const files = ["readme.ts", ...Object.keys(front), ...blocks.map(([name]) => name)]
   await checkTypes(applications[4], files)
   await checkTypes(applications[4], files, [])
-  assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "payout.test.ts"], applications[4]), /Tests +2 passed/)
+  assert.match(
+    await node(["node_modules/vitest/vitest.mjs", "run", "payout.test.ts"], applications[4]),
+    /Tests +2 passed/
+  )
 
   // each edition continues with the data of the one before
   const data = join(applications[4], "run")
@@ -129,7 +132,13 @@ export const shop = async (application, isSoak) => {
 export const scheduler = async (application) => {
   const folder = join(application, "scheduler")
   cpSync(join(application, "node_modules", "synod", "examples", "scheduler"), folder, { recursive: true })
-  await checkTypes(folder, ["--ignoreConfig", "--allowImportingTsExtensions", "run.ts", "server.ts", "scheduler.test.ts"])
+  await checkTypes(folder, [
+    "--ignoreConfig",
+    "--allowImportingTsExtensions",
+    "run.ts",
+    "server.ts",
+    "scheduler.test.ts"
+  ])
   assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "--dir", folder], application), /Tests +1 passed/)
   return "ok"
 }

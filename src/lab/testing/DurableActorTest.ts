@@ -61,7 +61,9 @@ type Needs<T, Jobs> =
  * @since 0.4.0
  * @category models
  */
-export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>, W = never> extends DurableActors.Options {
+export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>, W = never>
+  extends DurableActors.Options
+{
   /** The stored state. Defaults to the initial one. */
   readonly state?: NoInfer<StateOf<T>>
   /** The stored rows. */

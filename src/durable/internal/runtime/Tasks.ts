@@ -127,7 +127,9 @@ export class Tasks {
       const watcher = this.fork(watch)
       const ends = interruptAll([...this.fibers])
       // a fiber that cannot be interrupted may sleep on a TestClock, which nobody moves any more
-      const wait = Clocks.asTestClock(this.clock) === undefined ? ends : shielded(Standstill.unlessStill(ends, stillMillis, undefined))
+      const wait = Clocks.asTestClock(this.clock) === undefined
+        ? ends
+        : shielded(Standstill.unlessStill(ends, stillMillis, undefined))
       return Effect.zipRight(wait, interruptAll([watcher]))
     })
   }

@@ -187,6 +187,7 @@ export const presentation: Presentation = {
   outlines,
   assumptions: [
     "a call that the engine of workflows repeats does no more than a slow call or the loss of a host, unless it resumes or interrupts",
+    "states that differ only in the bookkeeping of that engine, such as the numbers of its runs, have the same future",
     "no execution of a workflow and no early signal expires, and each caller of a workflow outlasts any outage",
     "a workflow does the same whether it waits in memory or is replayed. The check replays it after each wait"
   ]

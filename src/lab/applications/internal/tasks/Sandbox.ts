@@ -66,6 +66,8 @@ export class Sandbox implements Driver {
   promises: Promises | undefined = undefined
   /** Why the running code must ask no question. */
   ban: string | undefined = undefined
+  /** True if it has run before with all but the last entry of its tape, and is compared with that run. */
+  isContinuation = false
   /** What it had done when it took the last entry of its tape. */
   beforeLast: Run | undefined = undefined
   private outputs: Array<Output> = []
@@ -97,6 +99,11 @@ export class Sandbox implements Driver {
   /** It grows whenever time can have passed. */
   get progress(): number {
     return this.round + this.elapsed
+  }
+
+  /** True if it repeats a part of an earlier run in which it has asked no question. */
+  get repeatsWithoutQuestion(): boolean {
+    return this.isContinuation && typeof this.tape[this.position] === "object"
   }
 
   get hasTimers(): boolean {

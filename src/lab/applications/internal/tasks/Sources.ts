@@ -87,7 +87,9 @@ export class Sources implements Globals.World {
 
   private read(isEffect: boolean): number {
     const { sandbox } = this
-    if (isReadOfEffect(isEffect)) return startTime + sandbox.elapsed
+    // a read of the user would have been a question, so this saves a stack trace
+    const isKnown = this.storedTime === undefined && sandbox.repeatsWithoutQuestion
+    if (isKnown || isReadOfEffect(isEffect)) return startTime + sandbox.elapsed
     this.note(sandbox.findings.uses.clock)
     if (++this.reads > maxReads) throw sandbox.refuse(`reads the clock again and again${lineHere()}. Sleep instead`)
     if (this.storedTime === undefined) return sandbox.lastTime = Number(sandbox.ask({ _tag: "Time" }))

@@ -187,6 +187,7 @@ export const perform = (
   tape: ReadonlyArray<Entry>
 ): Performed => {
   const sandbox = Object.assign(new Sandbox(placeOf(input), tape, setup.findings), setup.probe)
+  sandbox.isContinuation = setup.interrupts === true
   const sources = new Sources(sandbox, setup.application, setup.storedTime)
   const clock = Clocks.make(
     () => startTime + sandbox.elapsed,
