@@ -40,7 +40,7 @@ const inNormalOrder = (entries: ReadonlyArray<Entry>, reusesNames: boolean): Rea
   entries.forEach((entry, at) => {
     const isPassable = withoutResult.has(entry.kind) || (!reusesNames && isResultWithTurn(entry, entries[at + 1]))
     if (isArrival(entry)) arrivals.push(entry)
-    else ordered.push(...isPassable ? [] : arrivals.splice(0), entry)
+    else for (const one of isPassable ? [entry] : [...arrivals.splice(0), entry]) ordered.push(one)
   })
   return [...ordered, ...arrivals]
 }
@@ -132,7 +132,8 @@ class Memory {
       if (kind === "interrupt" || kind === "resume") this.isSequential = false
     }
     this.steps.push(this.ownLength += own.length)
-    if (history.push(...entries) < length) return
+    for (const entry of entries) history.push(entry)
+    if (history.length < length) return
     this.events.push(event)
     if (firstLength === undefined) return void (this.firstLength = length)
     if (!this.isSequential || unfinished.size > 0 || own.at(-1)?.kind !== "activity" || own.at(-1)!.turn === null) {
