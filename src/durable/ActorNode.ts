@@ -11,7 +11,7 @@ import * as Option from "effect/Option"
 import { choosePlan } from "../cluster/internal/choosePlan.js"
 import { NodeParts, refusal, serveOperators } from "../cluster/internal/foundation.js"
 import { admitActorStore } from "../cluster/internal/newActorStore.js"
-import { purpose } from "../cluster/internal/purpose.js"
+import { type Purpose, purpose } from "../cluster/internal/purpose.js"
 import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
@@ -125,8 +125,10 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
       yield* admitActorStore(node.plan, "ClusterNode")
       return yield* startOn(node)
     })
-  return Layer.unwrapEffect(Effect.gen(function*() {
-    const [use, provided] = [yield* purpose, yield* Effect.serviceOption(NodeParts)]
+  const choose = (
+    use: typeof Purpose.Service | undefined,
+    provided: Option.Option<Parts>
+  ): ReturnType<typeof layer<Behaviors>> => {
     if (use !== undefined) {
       const store: Layer.Layer<ActorStore, StoreError> = use === "test"
         ? layerMemoryWith({ partitions: 1 })
@@ -136,7 +138,8 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
     return Option.isSome(provided)
       ? Layer.scopedContext(onClusterNode(provided.value))
       : Layer.provide(onOwnNode, soleNode("ActorNode"))
-  }))
+  }
+  return Layer.unwrapEffect(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
 }
 
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */
