@@ -11,17 +11,21 @@ import * as Option from "effect/Option"
 import { choosePlan } from "../cluster/internal/choosePlan.js"
 import { NodeParts, refusal, serveOperators } from "../cluster/internal/foundation.js"
 import { admitActorStore } from "../cluster/internal/newActorStore.js"
+import { type Purpose, purpose } from "../cluster/internal/purpose.js"
 import { explainRefusal } from "../cluster/internal/refusals.js"
 import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
+import type { NeedsOf } from "../declare/internal/types.js"
 import { provideMerge } from "../edition/Layers.js"
 import * as Requests from "../edition/Requests.js"
 import type { NetworkListenError } from "../network/Network.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
+import { layerMemoryWith } from "./ActorStore.js"
 import * as DurableActors from "./DurableActors.js"
 import { endOnRefusal } from "./internal/actor-node/refusal.js"
-import { chooseSchema, ownNode, type Parts, storeOn } from "./internal/actor-node/store.js"
+import { chooseSchema, ownNode, type Parts, type StoreError, storeOn } from "./internal/actor-node/store.js"
+import { visitStore } from "./internal/actor-node/visit.js"
 import type { Provided } from "./internal/attachments.js"
 import { declaration, reportingOf } from "./internal/service.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
@@ -45,8 +49,6 @@ const defaults = {
   deadLetterUnknownAfter: "1 day",
   maxAwakeActors: 15_000
 } as const
-
-type Needs<B> = B extends Behavior<never, unknown, unknown, infer R> ? R : never
 
 /**
  * Hosts actors of these types, with their store. Without settings it is a single node, with its data in the folder
@@ -84,7 +86,7 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
 ): Layer.Layer<
   DurableActors.DurableActors | ActorStore | Provided<Behaviors[number]>,
   InvalidSettings | ActorStoreError | StartError | NetworkListenError,
-  Exclude<Exclude<Needs<Behaviors[number]>, Provided<Behaviors[number]>>, ActorStore>
+  Exclude<Exclude<NeedsOf<Behaviors[number]>, Provided<Behaviors[number]>>, ActorStore>
 > => {
   // a misspelt option stays among the limits also without a value, and is refused there
   const given = Object.entries(options)
@@ -123,10 +125,21 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
       yield* admitActorStore(node.plan, "ClusterNode")
       return yield* startOn(node)
     })
-  return Layer.unwrapEffect(Effect.map(Effect.serviceOption(NodeParts), (provided) =>
-    Option.isSome(provided)
+  const choose = (
+    use: typeof Purpose.Service | undefined,
+    provided: Option.Option<Parts>
+  ): ReturnType<typeof layer<Behaviors>> => {
+    if (use !== undefined) {
+      const store: Layer.Layer<ActorStore, StoreError> = use === "test"
+        ? layerMemoryWith({ partitions: 1 })
+        : Layer.scoped(ActorStore, visitStore(options))
+      return provideMerge(DurableActors.layer(behaviors, limits), store)
+    }
+    return Option.isSome(provided)
       ? Layer.scopedContext(onClusterNode(provided.value))
-      : Layer.provide(onOwnNode, soleNode("ActorNode"))))
+      : Layer.provide(onOwnNode, soleNode("ActorNode"))
+  }
+  return Layer.unwrapEffect(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
 }
 
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */

@@ -8,9 +8,12 @@
  */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
+import { Purpose } from "../../cluster/internal/purpose.js"
 import type { Needs as NeedsOfAll, Program } from "../../declare/internal/generators.js"
+import type { NeedsOf } from "../../declare/internal/types.js"
 import type {
   Behavior,
   CallOptions,
@@ -45,7 +48,6 @@ type Replacements<T> = {
 }
 
 type Values<A> = A[keyof A]
-type NeedsOf<T> = T extends Behavior<never, unknown, unknown, infer R> ? R : never
 
 /** The services of the handlers, of the jobs that stay, and of those that replace the others. */
 type Needs<T, Jobs> =
@@ -59,7 +61,9 @@ type Needs<T, Jobs> =
  * @since 0.4.0
  * @category models
  */
-export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>> extends DurableActors.Options {
+export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>, W = never>
+  extends DurableActors.Options
+{
   /** The stored state. Defaults to the initial one. */
   readonly state?: NoInfer<StateOf<T>>
   /** The stored rows. */
@@ -70,6 +74,12 @@ export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>>
   readonly jobs?: Jobs & NoInfer<Replacements<T>>
   /** The other types that the actor uses. One with handlers runs. One without only receives messages. */
   readonly others?: Others
+  /**
+   * The layers of the workflows that it executes. They need `ActorWorkflows.engine()` in `others`.
+   *
+   * @since 0.6.0
+   */
+  readonly workflows?: Layer.Layer<never, unknown, W> | undefined
   /** The real time for which the test waits for an answer, a promise or the end of the work. Defaults to 3 seconds. */
   readonly patience?: Duration.DurationInput | undefined
 }
@@ -147,25 +157,36 @@ export const run: <
   E,
   R,
   Jobs,
-  const Others extends ReadonlyArray<Type<never>> = []
+  const Others extends ReadonlyArray<Type<never>> = [],
+  W = never
 >(
   behavior: T,
   id: string,
-  options: Options<T, Jobs, Others>,
+  options: Options<T, Jobs, Others, W>,
   test: (actor: Handle<T>) => Effect.Effect<A, E, R>
 ) => Effect.Effect<
   A,
   E,
   NoInfer<
     Exclude<
-      R | Needs<T, Jobs> | NeedsOf<Others[number]>,
+      R | W | Needs<T, Jobs> | NeedsOf<Others[number]>,
       Scope.Scope | DurableActors.DurableActors | Provided<Others[number]>
     >
   >
 > = internal.run as never // the values of a handle have been decoded with the Schemas of its type
 
 /**
- * `TestClock.adjust` for a node that the test has built itself, on a store in memory. `adjust` does not wait for commits, so the
+ * Returns the layers of an application for a test. Its `ActorNode.layer` keeps its actors and their limits, and runs on a new store in
+ * memory. It reads no settings, and opens no folder and no port.
+ *
+ * @since 0.6.0
+ * @category layers
+ */
+export const layer = <A, E, R>(app: Layer.Layer<A, E, R>): Layer.Layer<A, E, R> =>
+  Layer.provide(Layer.fresh(app), Layer.succeed(Purpose, "test" as const))
+
+/**
+ * `TestClock.adjust` for the node of `layer`, or any other on a store in memory. `adjust` does not wait for commits, so the
  * time could pass before a reminder or the sleep of a workflow is stored. This waits until nothing is left to do: at first, at
  * each timer on the way, and at the end. Within `run`, use the `advance` of the handle.
  *
