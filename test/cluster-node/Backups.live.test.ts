@@ -5,7 +5,7 @@ import { once } from "node:events"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import pg from "pg"
+import { Client } from "pg"
 import { describe, expect, it, onTestFinished, vi } from "vitest"
 import { binaries, start as startPostgres } from "../../benchmarks/suites/commit/postgres.js"
 import { call } from "../cli/support.js"
@@ -96,7 +96,7 @@ describe.skipIf(binaries() === undefined)("the backup of a whole application", (
     expect((await intoFolder("1")).stderr).toContain("needs a new folder")
     fs.rmSync(path("disks"), { recursive: true })
     const bytes = fs.readFileSync(path("1"))
-    fs.writeFileSync(path("damaged"), bytes.with(-100, ~bytes.at(-100)))
+    fs.writeFileSync(path("damaged"), bytes.with(bytes.length - 100, ~bytes.at(-100)))
     expect((await intoFolder("damaged")).stderr).toContain("damaged")
     expect(fs.existsSync(path("disks"))).toBe(false)
     expect(await intoFolder("1")).toMatchObject(done)
@@ -121,7 +121,7 @@ describe.skipIf(binaries() === undefined)("the backup of a whole application", (
     const restored = await intoPostgres()
     expect(restored).toMatchObject(done)
     expect((await intoPostgres()).stderr).toContain("Restore into a new schema")
-    const sql = new pg.Client(url)
+    const sql = new Client(url)
     await sql.connect()
     await sql.query("INSERT INTO synod_actors.log (id, name) VALUES (0, $1)", [
       `restore of ${JSON.parse(restored.stdout).sha256}`

@@ -13,9 +13,9 @@
  *
  * Source: the double collect of Afek et al., "Atomic Snapshots of Shared Memory", 1993.
  */
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
@@ -74,8 +74,18 @@ export const tryMoment = (sources: Sources): Effect.Effect<Moment | string, Back
 
 /** `Effect.forEach` with `concurrency` never ends if it is interrupted before its first fiber has run. */
 const forAll = <A, B, E, R>(items: ReadonlyArray<A>, f: (item: A) => Effect.Effect<B, E, R>) =>
-  Effect.acquireUseRelease(
-    Effect.forEach(items, (item) => Effect.fork(Effect.interruptible(Effect.exit(f(item))))),
-    (fibers) => Effect.forEach(fibers, (fiber) => Effect.flatten(Fiber.join(fiber))),
-    (fibers) => Fiber.interruptAll(fibers)
-  )
+  Effect.gen(function*() {
+    const scope = yield* Scope.make()
+    const results = Effect.forEach(items, (item) =>
+      Effect.tap(Deferred.make<Exit.Exit<B, E>>(), (result) =>
+        Effect.forkIn(
+          Effect.flatMap(Effect.exit(f(item)), (exit) =>
+            Deferred.succeed(result, exit)),
+          scope
+        )))
+    return yield* Effect.ensuring(
+      Effect.flatMap(results, (all) =>
+        Effect.forEach(all, (result) => Effect.flatten(Deferred.await(result)))),
+      Scope.close(scope, Exit.void)
+    )
+  })

@@ -140,6 +140,6 @@ export const restore = (
 
 export const addMember = (node: string) =>
   Effect.flatMap(Effect.serviceOption(NodeParts), (parts) => {
-    const { machines = [] }: Partial<Listing> = Option.getOrThrow(parts).consensus ?? {}
-    return Effect.forEach(machines, ([, replica]) => Changes.add(replica, NodeId.make(node), true, {}))
+    const { machines }: Partial<Listing> = Option.getOrThrow(parts).consensus ?? {}
+    return Effect.forEach([...machines ?? []], ([, replica]) => Changes.add(replica, NodeId.make(node), true, {}))
   })

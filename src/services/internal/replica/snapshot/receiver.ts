@@ -164,7 +164,9 @@ export const make = <S, C, R>(
       lost: ({ data, from }, error) => {
         failure.failed(from, sizeOrLength(data), error instanceof Error ? error.message : String(error))
         if (error instanceof CodecError && unreadable.add(from).size > (members().length - 1) / 3) {
-          crash(new NodeHalted({ detail: `machine ${machine.name}: ${unreadableCheckpoint(error)}` }))
+          crash(
+            new NodeHalted({ blames: "release", detail: `machine ${machine.name}: ${unreadableCheckpoint(error)}` })
+          )
         }
       },
       fail: crash,
@@ -213,7 +215,7 @@ const restorerOf = <S, C, R>(
   const assertFollows = (from: NodeId): void => {
     const declaration = links()?.peer?.(from)?.declaration
     const lost = declaration === undefined ? [] : layout.lostSince(schemasIn(declaration))
-    if (lost.length > 0) throw new NodeHalted({ detail: stillInUse(from, lost) })
+    if (lost.length > 0) throw new NodeHalted({ blames: "release", detail: stillInUse(from, lost) })
   }
   function* restore(
     { data, from, index, layout: text }: SnapshotArrived
