@@ -118,13 +118,13 @@ const features = {
     "actor-node": onCore("admin")
   },
   services: {
-    replica: [],
     "cluster-node": [],
+    replica: ["cluster-node"],
     timelines: [],
     "key-value": ["replica"],
     lock: ["replica"],
-    commit: ["replica"],
-    "shared-log": ["replica"],
+    commit: ["cluster-node", "replica"],
+    "shared-log": ["cluster-node", "replica"],
     cluster: ["replica"],
     "mutual-exclusion": [],
     detector: ["cluster-node"],
@@ -180,24 +180,25 @@ const shared = {
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/tcp/Admission": ["cluster/", "durable/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
-  "protocols/two-phase-commit/internal/(epochs|recovery)": ["services/internal/commit/", "catalogue/checked/"],
+  "protocols/two-phase-commit/internal/(epochs|following|recovery)": ["services/internal/commit/", "catalogue/checked/"],
   "node/internal/identity/": [
     "services/internal/(replica|commit)/",
     "services/ReplicatedStateMachine",
-    "cluster/internal/(pastData|rivalry|rivals)",
+    "cluster/internal/(pastData|replicaHealth|rivalry|rivals)",
     "server/identity",
     "swarm/",
     "lab/testing/internal/nodes/"
   ],
   "node/internal/HaltListener": ["cluster/"],
-  "node/internal/(?!identity/|HaltListener)": [
+  "node/internal/Problems": ["cluster/", "services/"],
+  "node/internal/(?!identity/|HaltListener|Problems)": [
     "services/internal/(replica|key-value)/",
     "services/internal/commit/formerLayer"
   ],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
     "durable/internal/stores/",
-    "cluster/internal/(storeFolder|oneFolder|unfinishedRestore|fullLog)",
+    "cluster/internal/(storeFolder|oneFolder|unfinishedRestore|fullLog|backup/files)",
     "cli/internal/admin/",
     "lab/testing/internal/Globals"
   ],
@@ -212,9 +213,11 @@ const shared = {
   ],
   "services/internal/timelines/": ["cluster/", "durable/internal/hosts/"],
   "services/internal/cluster-node/": ["cluster/", "durable/"],
-  "services/internal/shared-log/postgres/(errors|service)": ["cluster/internal/postgres"],
+  "services/internal/shared-log/postgres/(errors|service)": ["cluster/internal/(postgres|backup/)"],
+  "services/internal/(commit/storeCodec|lock/machine|shared-log/(import|postgres/(statements|tables)))": ["cluster/internal/backup/"],
   "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/", "swarm/Deployment"],
-  "cluster/internal/(?!simulated)": ["durable/", "swarm/", "cli/internal/(actors|node)/"],
+  "cluster/internal/(members|purpose)": ["durable/", "lab/testing/", "swarm/"],
+  "cluster/internal/(?!simulated|members|purpose)": ["durable/", "swarm/", "cli/internal/(actors|admin|node)/"],
   "durable/internal/(actor-node/|stores/archive/)": ["swarm/", "cli/internal/actors/"],
   "durable/internal/journal/": ["lab/"],
   "durable/internal/attachments": ["lab/applications/", "lab/testing/", "swarm/"],

@@ -3,7 +3,6 @@ import type * as Layer from "effect/Layer"
 import * as ClusterNode from "../cluster/ClusterNode.js"
 import type { Draws } from "./Draws.js"
 import type { Configuration, NodeOptions, Start, Workload } from "./Workload.js"
-import { commit, commitAmongMembers } from "./workloads/commit.js"
 
 /** The name under which the report counts these runs. */
 export const feature = "cluster node"
@@ -21,10 +20,6 @@ const shares: Readonly<Record<Configuration["foundation"], number>> = {
 
 export const drawsNode = (draws: Draws, { foundation }: Configuration, workloads: ReadonlyArray<Workload>): boolean =>
   !workloads.some(({ isOwnProgram }) => isOwnProgram) && draws.chance(shares[foundation])
-
-/** Replaces a workload by a variant that only a node can run. */
-export const drawVariants = (draws: Draws, workloads: ReadonlyArray<Workload>): ReadonlyArray<Workload> =>
-  workloads.map((one) => one === commit && draws.chance(0.6) ? commitAmongMembers : one)
 
 /** With this `lostAfter`, the election timeout of Raft is one tempo, as in the other runs. */
 export const lostAfterOf = ({ tempo }: Configuration): number => 5 * tempo

@@ -6,7 +6,7 @@ import type { Configuration, Foundation, Workload } from "./Workload.js"
 import { actors } from "./workloads/actors/actors.js"
 import { crashes } from "./workloads/actors/crashes.js"
 import { cluster } from "./workloads/cluster/cluster.js"
-import { commit } from "./workloads/commit.js"
+import { commit, commitAmongMembers } from "./workloads/commit.js"
 import { durable } from "./workloads/durable/durable.js"
 import { upkeep } from "./workloads/durable/upkeep.js"
 import { divergence } from "./workloads/groups/divergence.js"
@@ -76,3 +76,7 @@ export const drawGroup = (
   )
   return draws.chance(0.3) ? [draws.pick(fitting)] : []
 }
+
+/** Replaces a workload by a variant that only a node can run. */
+export const drawVariants = (draws: Draws, workloads: ReadonlyArray<Workload>): ReadonlyArray<Workload> =>
+  workloads.map((one) => one === commit && draws.chance(0.6) ? commitAmongMembers : one)

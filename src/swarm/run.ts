@@ -188,7 +188,7 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   const isOnNode = options.foundations === undefined && options.without?.includes(OnNode.feature) !== true &&
     OnNode.drawsNode(ofNode, shape, main)
   const added = newMachine.fits({ ...shape, isOnNode }) && ofNode.chance(0.4) ? [newMachine] : []
-  const variants = isOnNode ? OnNode.drawVariants(ofNode, main) : main
+  const variants = isOnNode ? Parts.drawVariants(ofNode, main) : main
   const hasBackups = options.workloads === undefined && group.length === 0 && draws.fork("whole backups").chance(0.1)
   const workloads = [...variants, ...hasBackups ? [backups] : group, ...added]
   if (isOnNode) {

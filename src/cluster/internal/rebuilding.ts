@@ -7,10 +7,10 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import { sequential } from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
+import * as Fibers from "../../edition/Fibers.js"
 import type { Use } from "../../services/internal/cluster-node/types.js"
 import { areSame } from "../../services/internal/replica/members/nodeDeclaration.js"
 import type { Membership } from "./membership.js"
@@ -73,8 +73,8 @@ const useOf = <S>(present: () => Instance<S>): Use<S> => (call) =>
       if (!instance.isClosing) {
         const exit = yield* Effect.acquireUseRelease(
           Effect.forkIn(Effect.interruptible(call(instance.service)), instance.scope),
-          (fiber) => Fiber.await(fiber),
-          (fiber) => Fiber.interrupt(fiber)
+          (fiber) => Fibers.exitOf(fiber),
+          (fiber) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(fiber)), Fibers.exitOf(fiber))
         )
         if (Exit.isSuccess(exit) || !instance.isClosing) return yield* exit
       }

@@ -12,8 +12,8 @@ import * as Decisions from "../../../protocols/two-phase-commit/Decisions.js"
 import { isTxId, make as txId, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
+import type { Decider, Settled } from "./decider.js"
 import { hostsIn } from "./labels.js"
-import type { Decider, Settled } from "./node.js"
 import { pause } from "./node.js"
 
 const NodeId = Schema.String.pipe(Schema.filter(isNodeId))

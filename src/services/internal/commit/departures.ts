@@ -17,9 +17,10 @@ import { nextRange } from "../../../protocols/two-phase-commit/internal/epochs.j
 import { coordinatorOf, make as txId, type TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as Durations from "../../../time/Durations.js"
 import { clusterWideOf } from "./clusterWide.js"
+import type { Decider } from "./decider.js"
 import { isFenced } from "./fences.js"
 import { covers, hostsIn } from "./labels.js"
-import type { Decider, TwoPhaseNode } from "./node.js"
+import type { TwoPhaseNode } from "./node.js"
 import { aged, lookMillis } from "./takeover.js"
 
 /** A name is cleared each time that it has been absent for this many looks. */

@@ -14,7 +14,6 @@ import * as Callers from "../../../edition/Callers.js"
 import * as Requests from "../../../edition/Requests.js"
 import type { Network } from "../../../network/Network.js"
 import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
-import type { Decisions } from "../../../protocols/two-phase-commit/Decisions.js"
 import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
 import { type Excused, type Following, following } from "../../../protocols/two-phase-commit/internal/following.js"
 import { recovering } from "../../../protocols/two-phase-commit/internal/recovery.js"
@@ -29,6 +28,7 @@ import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Listeners } from "../replica/listeners.js"
 import type { Work } from "./codec.js"
 import { durableCodec, messageCodec, recordCodec } from "./codec.js"
+import type { Decider } from "./decider.js"
 import { type Comparison, launch, makeSuccession, makeSuccessionOnLog } from "./disk.js"
 import { mayHave, refuseFormerPromises } from "./formerLayer.js"
 import { labelled } from "./labels.js"
@@ -49,36 +49,6 @@ export interface Settings {
   readonly seed: number | undefined
   /** Present if `nodes` follows the members of a `ClusterNode`. */
   readonly member?: { readonly hasDisk: boolean }
-}
-
-/** The decision of a log. */
-export type Settled = Request<Work> & { readonly _tag: "Settled" }
-
-/** A log that decides instead of the coordinator's disk. Its effects continue until it has answered. */
-export interface Decider {
-  /**
-   * Proposes a decision. Only the first proposal counts. The coordinator has no undecided transaction before `lowest`.
-   */
-  readonly propose: (proposal: Omit<Settled, "_tag">, lowest?: Position) => Effect.Effect<Settled>
-  /** Whether the coordinator has opened this epoch or a later one. Otherwise its own disk may decide. */
-  readonly decides: (tx: TxId) => Effect.Effect<boolean>
-  /**
-   * Takes over the decisions of a coordinator up to an epoch, with the `unended` commits of its disk. Returns the commits
-   * of earlier lifetimes that some participants have not carried out, with their labels, and the epoch of the floor.
-   */
-  readonly open: (
-    coordinator: NodeId,
-    epoch: number,
-    unended: ReadonlyArray<readonly [TxId, ReadonlyArray<NodeId>]>
-  ) => Effect.Effect<{ readonly commits: ReadonlyArray<Settled>; readonly floor: number }>
-  readonly forget: (tx: TxId) => Effect.Effect<void>
-  /** A linearizable read. */
-  readonly read: Effect.Effect<Decisions>
-  /** A state that may be out of date, and costs no message. */
-  readonly peek: Effect.Effect<Decisions>
-  readonly members: Effect.Effect<ReadonlyArray<NodeId>>
-  /** A random text, which the first caller chooses. */
-  readonly id: Effect.Effect<string>
 }
 
 /** Why a request was not answered: the node crashed first, a limit was reached, or the node has stopped for good. */

@@ -5,13 +5,21 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import type { NodeId } from "../../../core/NodeId.js"
 import { floorOf } from "../../../protocols/two-phase-commit/Decisions.js"
-import type { Reply, Request, State } from "../../../protocols/two-phase-commit/Types.js"
+import type { Config, Reply, Request, State } from "../../../protocols/two-phase-commit/Types.js"
+import type { Participant, SharedParticipant } from "../../AtomicCommit.js"
 import { unshared } from "./clusterWide.js"
 import type { Work } from "./codec.js"
+import type { Decider, Settled } from "./decider.js"
 import type { Comparison } from "./disk.js"
 import { covers, hostsIn } from "./labels.js"
-import type { Decider, Settings, Settled } from "./node.js"
+
+interface Settings {
+  readonly node: NodeId
+  readonly participants: ReadonlyArray<Participant<never> | SharedParticipant>
+  readonly config: Partial<Config>
+}
 
 interface Running extends Pick<Comparison, "compared"> {
   readonly state: () => State<Work> | undefined
