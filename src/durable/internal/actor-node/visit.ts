@@ -9,7 +9,6 @@ import { type Plan, planOf } from "../../../cluster/internal/plan.js"
 import { InvalidSettings, names, type Settings, variables } from "../../../cluster/internal/settings.js"
 import { asVariables, read, writtenIn } from "../../../cluster/internal/written.js"
 import { Network } from "../../../network/Network.js"
-import { usualLostAfter } from "../../../services/internal/cluster-node/lostAfter.js"
 import { layerRemote } from "../../ActorStore.js"
 import { ActorStore, ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import { chooseSchema, ownNode, type StoreError, storeOn } from "./store.js"
@@ -37,7 +36,7 @@ const atMembers = (plan: Plan, replicas: ReadonlyArray<string>) =>
   Effect.gen(function*() {
     const tcp = plan.tcp && { ...plan.tcp, listen: { ...plan.tcp.listen, port: 0 } }
     // the network of a member would write to its folder
-    const network = yield* networkOf({ ...plan, tcp, store: { _tag: "Single", data: "" } }, usualLostAfter)
+    const network = yield* networkOf({ ...plan, tcp, store: { _tag: "Single", data: "" } })
     const store = Layer.provide(layerRemote({ node: plan.id, replicas }), Layer.succeed(Network, network))
     const detail = `none of the members ${replicas.join(", ")} has answered in ${patienceSeconds} seconds. ` +
       "A majority of them must run, and be able to connect to this process"
