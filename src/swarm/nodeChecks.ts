@@ -11,11 +11,17 @@ export const unreadiness: Effect.Effect<string | undefined, never, ClusterNode.C
   ({ isLive, isReady, problems }) => isLive && isReady ? undefined : `is not ready: ${problems.join("; ")}`
 )
 
+/** Some runs fill a quota of a few kilobytes on purpose, and the health of a node must say so. */
+const isFullQuota = (text: string): boolean => {
+  const [, bytes, limit] = /the state has (\d+) bytes, .* limit of (\d+) \(maxStateBytes\)$/.exec(text) ?? []
+  return Number(bytes) >= 0.8 * Number(limit)
+}
+
 /** Returns the first problem that a node reports, also if it is ready. */
 export const problem: Effect.Effect<string | undefined, never, ClusterNode.ClusterNode> = Effect.zipWith(
   unreadiness,
   ClusterNode.health,
-  (obstacle, { problems }) => obstacle ?? problems[0]
+  (obstacle, { problems }) => obstacle ?? problems.find((text) => !isFullQuota(text))
 )
 
 /** Runs a check at a member of a run on nodes, and names the member in its obstacle. */

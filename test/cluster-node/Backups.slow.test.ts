@@ -225,3 +225,25 @@ it.sim(
     }
   })
 )
+
+it.sim(
+  "a lease that is renewed in time outlasts a longer pause",
+  sim(),
+  Effect.gen(function*() {
+    const nodes = yield* started(KeyValue.layer, { peers, lostAfter: "10 seconds" })
+    const keepKey = (key) =>
+      Effect.gen(function*() {
+        const store = yield* KeyValue.KeyValue
+        const { lease } = yield* store.leases.grant("5 seconds")
+        yield* store.transact({ success: [{ _tag: "Put", key, value: "", lease }] })
+        yield* Effect.forever(Effect.delay(store.leases.keepAlive(lease), 1_000))
+      })
+    yield* soon(nodes[0].run(KeyValue.put("k", "")))
+    for (const node of nodes) yield* Effect.fork(Effect.ignore(node.run(keepKey(node.name))))
+    const { leader } = yield* nodes[0].run(Effect.flatMap(KeyValue.KeyValue, ({ replica }) => replica.status))
+    const slow = { name: "slow", decidesTransactions: false, capture: () => Effect.as(Effect.sleep(7_000), undefined) }
+    const included = Effect.flatMap(ClusterNode.ClusterNode, ({ backups }) => backups.include(slow))
+    yield* nodes[peers.indexOf(leader)].run(Effect.scoped(Effect.zipRight(included, backup())))
+    for (const key of peers) expect(yield* Effect.delay(nodes[0].run(KeyValue.get(key)), 500)).toEqual(Option.some(""))
+  })
+)

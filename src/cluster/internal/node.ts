@@ -90,7 +90,12 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
     yield* Effect.mapError(mark(plan, journals), explainRefusal(plan))
     const node = { ...foundation, storage: journals.storage }
     const membership = new Membership(plan)
-    const { consensus, findings, isShared, removal } = yield* replication(node, membership, journals, options.replicas)
+    const { consensus, findings, isShared, removal, stored } = yield* replication(
+      node,
+      membership,
+      journals,
+      options.replicas
+    )
     const actors = yield* built(
       ActorSystem.ActorSystem,
       ActorSystem.layer({
@@ -102,7 +107,7 @@ const start = (plan: Plan, options: Omit<Options<never, never, never>, "network"
     )
     node.services.consult({ findings, hasActors: () => Effect.runSync(actors.stats).spawned > 0 })
     yield* membership.follow((members) => Effect.sync(() => configure(actors, members)))
-    const backups = yield* Backups.make(node, membership, journals)
+    const backups = yield* Backups.make(node, membership, stored)
     node.services.backUp = backups.stream
     yield* serveOperators(node, yield* administration(node, consensus, removal, membership))
     return Context.make(ClusterNode, {
@@ -136,7 +141,7 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
       const bare = yield* guardAgainstRivals(node, yield* consensusOf(node, algorithmOf(plan), limits))
       const inventory = yield* takeInventory(node, journals, { kind: "ClusterNode", members: () => membership.present })
       const coordinated = yield* coordinate(node, bare, membership, journals, inventory)
-      return { ...coordinated, findings: inventory.findings, isShared: false }
+      return { ...coordinated, findings: inventory.findings, isShared: false, stored: journals.idle }
     }
     const open = Effect.flatMap(onPostgres, ({ sharedLogOf }) => sharedLogOf(plan, store, limits)).pipe(
       Effect.mapError(explainConflict(plan))
@@ -146,7 +151,7 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
     const { refresh } = yield* discover(node, consensus, membership, shared.guard.admitted)
     node.services.serverProblem = shared.guard.problemAt
     yield* shared.guard.start({ ...node, members: () => membership.present, refresh })
-    return { consensus, removal: undefined, findings: undefined, isShared: true }
+    return { consensus, removal: undefined, findings: undefined, isShared: true, stored: shared.storedMachines }
   })
 
 /** What the API for operators lists and changes on a node without durable actors. */

@@ -6,15 +6,17 @@ import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
 import { reading, type Row, text } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
-import { identifier } from "../../postgres/sql.js"
+import { identifier, printable } from "../../postgres/sql.js"
 import { stretched, usualLostAfter } from "../../services/internal/cluster-node/lostAfter.js"
+import { nameOf } from "../../services/internal/shared-log/name.js"
 import { failure } from "../../services/internal/shared-log/postgres/errors.js"
 import { logsOf } from "../../services/internal/shared-log/postgres/service.js"
-import { LogGuard } from "../../services/internal/timelines/LogGuard.js"
+import { addressesName, LogGuard } from "../../services/internal/timelines/LogGuard.js"
 import * as LogConsensus from "../../services/LogConsensus.js"
 import { Consensus, type ConsensusService } from "../../services/ReplicatedStateMachine.js"
 import { SharedLog } from "../../services/SharedLog.js"
 import type { LogError } from "../../services/SharedLogError.js"
+import type { StoredNames } from "./backup/take.js"
 import type { ChooseSchema } from "./choosePlan.js"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "./clusterName.js"
 import { limitsFor, onOwnServices, type ReplicaLimits } from "./consensus.js"
@@ -38,7 +40,7 @@ export const sharedLogOf = (
   { schema = defaultSchema, url }: Database,
   limits: ReplicaLimits = {}
 ): Effect.Effect<
-  { readonly consensus: ConsensusService; readonly guard: LogGuard },
+  { readonly consensus: ConsensusService; readonly guard: LogGuard; readonly storedMachines: StoredNames },
   InvalidSettings | LogError,
   Scope.Scope
 > =>
@@ -63,7 +65,20 @@ export const sharedLogOf = (
         return owner === undefined ? error : refusal(ofOtherCluster(String(JSON.parse(owner))))
       })
     )
-    return { consensus, guard }
+    return { consensus, guard, storedMachines: Effect.provide(machinesIn(schema), client) }
+  })
+
+/** The machines of the application that have data, also those that no node runs now. */
+const machinesIn = (schema: string) =>
+  Effect.gen(function*() {
+    const sql = (yield* PgClients.PgClient).withoutTransforms()
+    const logs = yield* reading(
+      sql.unsafe<Row>(`SELECT name FROM ${identifier(schema)}.log WHERE head > 0 AND name LIKE $1 ESCAPE ''`, [
+        printable(nameOf("synod", "%", "commands"))
+      ]),
+      (rows) => rows.map((row) => String(JSON.parse(JSON.parse(`"${text(row, "name")}"`))[1]))
+    )
+    return logs.filter((name) => name !== addressesName)
   })
 
 /** A schema of `ActorNode` already has a name. If the log recorded another, no name would be accepted by both. */

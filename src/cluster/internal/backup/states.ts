@@ -15,17 +15,16 @@ import type { Manifest } from "./manifest.js"
 export type Bytes = Stream.Stream<Uint8Array, ActorArchiveError>
 
 /**
- * Revisions and terms are fencing tokens, and the old cluster has gone on after the backup. So each skips a margin, and as
- * many as a cluster can have used since. A second restore of one file is therefore above the first one too. The limits
- * keep a wrong clock from exhausting the 44 bits that the token of a lock has for its revision, or the rounds of a ballot.
+ * Revisions and terms are fencing tokens, and the old cluster has gone on after the backup. So each continues at the number
+ * that a cluster would have reached if it had used this many per second since 2025. A later restore is therefore above an
+ * earlier one, whichever file it takes. The token of a lock has 44 bits for its revision, which last for a century.
  */
-const skips = {
-  revision: { margin: 1e9, perSecond: 100_000, limit: 2 ** 41 },
-  term: { margin: 100_000, perSecond: 1, limit: 30_000_000 }
-}
+const perSecond = { term: 1, lockRevision: 5_000, keyRevision: 1_000_000 }
 
-const skipOf = ({ limit, margin, perSecond }: typeof skips.term, seconds: number): number =>
-  margin + Math.min(limit, Math.ceil(perSecond * Math.max(0, seconds)))
+const origin = Date.UTC(2025, 0, 1)
+
+/** A counter that is ahead of the clock skips as many as the age of its backup allows, and those of this time. */
+const marginMillis = 60_000
 
 /** Calls `write` for one service after the other. It must read its `state` to the end, and only once. */
 export const forEachService = <E, R>(
@@ -34,7 +33,11 @@ export const forEachService = <E, R>(
   write: (header: ServiceHeader, state: Bytes) => Effect.Effect<void, E, R>
 ) =>
   Effect.scoped(Effect.gen(function*() {
-    const seconds = ((yield* Clock.currentTimeMillis) - takenAt) / 1_000
+    const now = yield* Clock.currentTimeMillis
+    const skipped = (counter: number, rate: number): number => {
+      const usedIn = (millis: number) => Math.ceil(rate * (Math.max(0, millis) + marginMillis) / 1_000)
+      return Math.max(usedIn(now - origin), counter + usedIn(now - takenAt))
+    }
     const pieces = yield* Queue.bounded<Exit.Exit<Uint8Array, Option.Option<ActorArchiveError>>>(1)
     const decoder = new Decoder()
     yield* Stream.runForEach(file, (bytes) =>
@@ -51,10 +54,11 @@ export const forEachService = <E, R>(
       )
     const state: Bytes = Stream.repeatEffectOption(Effect.flatten(Queue.take(pieces)))
     for (const header of services) {
-      const revision = header.revision + (header.hasFencingRevisions ? skipOf(skips.revision, seconds) : 0)
+      const rate = header.kind === "locks" ? perSecond.lockRevision : perSecond.keyRevision
+      const revision = header.hasFencingRevisions ? skipped(header.revision, rate) : header.revision
       const unlocked = header.kind === "locks" ? [encodeSync(locks.state, { ...locks.initial, revision })] : []
       yield* write(
-        { ...header, revision, term: header.term + skipOf(skips.term, seconds) },
+        { ...header, revision, term: skipped(header.term, perSecond.term) },
         Stream.concat(state, Stream.fromIterable(unlocked))
       )
     }

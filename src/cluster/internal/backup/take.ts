@@ -20,7 +20,6 @@ import type { Machine, Replica } from "../../../services/ReplicatedStateMachine.
 import * as Durations from "../../../time/Durations.js"
 import { turn } from "../../../time/EventLoop.js"
 import type { Foundation } from "../foundation.js"
-import type { Journals } from "../journals.js"
 import type { Membership } from "../membership.js"
 import { type Frame, makeEncoder } from "./format.js"
 import { type Manifest, warningsOf } from "./manifest.js"
@@ -38,6 +37,9 @@ const pauseShare = 0.8
 
 const lookMillis = 10
 
+/** Names the data in the folder or the schema, at least those whose services do not run at this node. */
+export type StoredNames = Effect.Effect<ReadonlyArray<string>, { readonly message: string }>
+
 export class Backups implements BackupRegistry {
   private readonly sources = new Set<BackupSource>()
   private readonly omitted = new Set<{ readonly name: string }>()
@@ -47,14 +49,14 @@ export class Backups implements BackupRegistry {
   private constructor(
     private readonly node: Foundation,
     private readonly membership: Membership,
-    private readonly journals: Journals,
+    private readonly stored: StoredNames,
     private readonly pauses: Pauses.Pauses
   ) {}
 
   static make(
     node: Foundation,
     membership: Membership,
-    journals: Journals
+    stored: StoredNames
   ): Effect.Effect<Backups, NetworkJoinError, Scope.Scope> {
     let backups: Backups | undefined
     const pauses = Pauses.make({
@@ -64,7 +66,7 @@ export class Backups implements BackupRegistry {
       services: () => backups?.names ?? [],
       millis: pauseShare * node.lostAfter
     })
-    return Effect.map(pauses, (made) => backups = new Backups(node, membership, journals, made))
+    return Effect.map(pauses, (made) => backups = new Backups(node, membership, stored, made))
   }
 
   readonly include: BackupRegistry["include"] = (source) => listedIn(this.sources, source)
@@ -100,7 +102,7 @@ export class Backups implements BackupRegistry {
   readonly stream = (level: Level): Stream.Stream<Uint8Array, BackupFailed> =>
     Stream.unwrapScoped(Effect.gen(this, function*() {
       const { plan, services } = this.node
-      yield* this.admitted
+      yield* this.admitted(level)
       const ofActors = services.all.find(({ backUpActors }) => backUpActors !== undefined)
       const sources = { services: [...this.sources], actors: ofActors?.backUpActors }
       const [moment, elsewhere] = level === "stale"
@@ -108,13 +110,12 @@ export class Backups implements BackupRegistry {
         : yield* this.inTurn(this.findMoment(sources))
       const held = [...moment.captures.map(({ name }) => name), ...ofActors ? [ofActors.name] : []]
       if (held.length === 0) return yield* new BackupFailed({ detail: nothingToHold(this.names) })
-      const idle = yield* Effect.mapError(this.journals.idle, ({ message }) => new BackupFailed({ detail: message }))
+      const stored = yield* Effect.mapError(this.stored, ({ message }) => new BackupFailed({ detail: message }))
       const manifest: Manifest = {
         cluster: plan.store._tag === "Raft" ? plan.cluster : null,
         takenAt: yield* Clock.currentTimeMillis,
         isOneMoment: level !== "stale" || held.length === 1,
-        omitted: [...new Set([...this.names, ...elsewhere])].filter((name) => !held.includes(name))
-          .concat(idle.map((journal) => `${journal} (its service does not run)`)),
+        omitted: [...new Set([...this.names, ...elsewhere, ...stored])].filter((name) => !held.includes(name)),
         services: moment.captures.flatMap(({ header }) => header ?? [])
       }
       for (const warning of warningsOf(manifest)) yield* Effect.logWarning(`synod: ${warning}`)
@@ -122,7 +123,7 @@ export class Backups implements BackupRegistry {
     }))
 
   /** A node that is starting would leave out the services that it has not reached yet. */
-  private get admitted(): Effect.Effect<void, BackupFailed, Scope.Scope> {
+  private admitted(level: Level): Effect.Effect<void, BackupFailed, Scope.Scope> {
     return Effect.gen(this, function*() {
       const { lostAfter, services } = this.node
       const count = yield* Effect.acquireRelease(
@@ -134,6 +135,7 @@ export class Backups implements BackupRegistry {
       }
       for (let waited = 0; services.isStarting; waited += 5 * lookMillis) {
         if (waited > 1_000 + lostAfter) {
+          if (level === "stale") return // a start may need the majority, and the manifest names the idle journals
           return yield* new BackupFailed({ detail: "the node is still starting its services; take the backup later" })
         }
         yield* Durations.sleep(5 * lookMillis)

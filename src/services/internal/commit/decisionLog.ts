@@ -91,6 +91,10 @@ export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> =
     peek: Effect.orElseSucceed(replica.read((state) => state, { level: "stale" }), () => Decisions.initial),
     members: Effect.map(replica.status, ({ members }) => members.map(({ node }) => node)),
     id: Effect.gen(function*() {
+      // it never changes, so a node that has it starts without a majority
+      const stored = replica.read(({ commits }) => commits.get(identity), { level: "stale" })
+      const known = yield* Effect.orElseSucceed(stored, () => undefined)
+      if (known !== undefined) return known.join()
       const participants = [nodeId((yield* newId).toString(36))]
       const first = yield* insist(replica, { _tag: "Decide", transaction: identity, decision: "commit", participants })
       return first.participants.join()

@@ -8,6 +8,7 @@
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { Heap } from "../../../core/Heap.js"
 import type { Terms } from "../../../protocols/key-value/Entries.js"
 import { EntryStore } from "../../../protocols/key-value/Entries.js"
@@ -21,6 +22,7 @@ import type {
   Replica,
   Unavailable
 } from "../../ReplicatedStateMachine.js"
+import { ClusterNode } from "../cluster-node/types.js"
 import { LeaseNotFound } from "./transactions.js"
 
 type StoreReplica = Replica<Store, Command, Result>
@@ -126,10 +128,18 @@ class Watched {
 /** Ends the leases that were not renewed in time, while this node is the leader. */
 export const expire = (replica: Pick<StoreReplica, "propose" | "read" | "status">): Effect.Effect<void> =>
   Effect.gen(function*() {
-    const now = yield* Durations.makeStopwatch
+    const elapsed = yield* Durations.makeStopwatch
+    // a backup delays the renewals, so the time of the leases stands still meanwhile
+    let paused = 0
+    const now = () => elapsed() - paused
+    const backups = Option.getOrUndefined(yield* Effect.serviceOption(ClusterNode))?.backups
     let watched = new Watched()
     for (;;) {
       yield* Effect.sleep(lookMillis)
+      if (backups !== undefined) {
+        const before = elapsed()
+        paused += (yield* backups.unlessPaused(Effect.sync(elapsed))) - before
+      }
       if ((yield* replica.status).role !== "leader") {
         watched = new Watched()
         continue

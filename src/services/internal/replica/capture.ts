@@ -42,9 +42,12 @@ export const capturing = <S, C, R, P extends Replicating<S, C, R>>(
 (level) =>
   Effect.gen(function*() {
     const { algorithm: { layout }, client, machine, machine: { backup: rule, disk, name } } = parts
-    const { applied, role, term } = yield* replica.status
+    const { applied, divergence, role, term } = yield* replica.status
     if (level === "stale" && (role === "stopped" || (role !== "restarting" && term + applied === 0))) return undefined
     const failed = (detail: string) => new BackupFailed({ detail: `${name} gives no backup: ${detail}` })
+    if (divergence !== undefined && level !== "stale") {
+      return yield* failed(`${divergence}. To keep the state of one member, take a backup there with --stale`)
+    }
     const advice = level === "stale" ? "" : ". If the majority is lost, take a backup with the option stale (--stale)"
     // the functions of a read get a converted state while a migration is due, and a backup needs the stored one
     const read = <A>(f: (stored: Versioned<S>) => A, options: BriefOptions) =>
