@@ -141,6 +141,11 @@ const votersOf = (machine: Administered): Effect.Effect<Voters | undefined> =>
     return voters.includes(self) && members.every(({ role }) => role !== "leaving") ? voters : undefined
   })
 
+const ofIdleJournal =
+  "its folder may have data of services that it does not run. Start it with the release of the members"
+
+const roundsOfStart = 30
+
 /** Returns whether a node may add itself to a machine. */
 const admission = (
   { services }: Foundation,
@@ -184,9 +189,10 @@ const admission = (
         : siblings.some(({ name }) => hasData(other, name))
         ? "it was removed. Add it with `synod admin add`, or start it with an empty folder"
         : mayHaveIdleJournal(other)
-        ? "its folder may have data of services that do not run yet. If that lasts, start it with an empty folder"
+        ? ofIdleJournal
         : undefined
-      request.refusal = refusal
+      // each node that starts has journals that it has not opened yet
+      request.refusal = refusal === ofIdleJournal && round - request.first < roundsOfStart ? undefined : refusal
       // it may still be opening the machines whose data would show that
       return refusal === undefined && round - request.first >= 2
     }

@@ -155,11 +155,11 @@ describe("what a replica logs", () => {
       yield* start("b", abc)
       yield* Effect.sleep("4 seconds")
       expect(of("a").at(-1)).toBe(
-        "WARN a: cannot serve: waiting until the leader of c admits this node: this node has a new disk, and they run already. " +
+        "WARN a: cannot serve: waiting until the leader of c admits this node: this node has a new disk, and the cluster already runs. " +
           "A new member needs the setting to join a cluster (SYNOD_JOIN=true for a ClusterNode or an ActorNode, " +
           "--join for `synod node`, or the option `joins` for a layer of consensus); " +
           "if this lasts, look for overloaded members, and compare the lists of nodes that they were started with. " +
-          "Only if most members have lost their disks, see \"Recover from a lost majority\" in the runbook"
+          "Only if most members have lost their disks, see \"Recover from a lost majority\" in the guide on backups"
       )
     })))
 

@@ -31,7 +31,8 @@ export const backup = remote("write one moment of all services into a file, whil
     yield* checkOutput(output)
     yield* expectFree
     const consequence = "the backup was not written" +
-      (seal ? ". The store may be sealed: repeat this command, or run `synod actors unseal`" : "")
+      (seal ? ". The store may be sealed: repeat this command, or run `synod actors unseal`" : "") +
+      (stale ? ". --stale asks only one member: name a survivor with --endpoint" : "")
     const summary = yield* writeFile(output, (temporary) =>
       withFile(
         temporary,

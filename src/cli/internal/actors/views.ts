@@ -55,9 +55,10 @@ export const missingMembers = ({ advice, members }: typeof Members.Type, overvie
   const count = `${voters.length - missing.length} of ${voters.length} are, and the ${whole} needs ${
     (voters.length >> 1) + 1
   }`
-  return missing.map(({ node }) =>
-    `the voter ${word(node)} is not connected: ${count}. Start it, or replace or remove that member`
-  )
+  const remedy = 2 * missing.length < voters.length
+    ? "Start it, or replace or remove that member"
+    : "Start it. If its disk is lost, see \"Recover from a lost majority\" in the guide on backups"
+  return missing.map(({ node }) => `the voter ${word(node)} is not connected: ${count}. ${remedy}`)
 }
 
 const serviceRow = ({ data, isLive, isReady, name, problems, replica }: ServiceReport): ReadonlyArray<Cell> => [

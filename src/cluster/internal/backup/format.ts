@@ -169,7 +169,7 @@ export class Decoder {
   }
 
   private damaged(reason: string): ActorArchiveError {
-    const detail = `the archive is damaged at byte ${this.offset}: ${reason}; import another copy, or export again`
+    const detail = `the archive is damaged at byte ${this.offset}: ${reason}; use another copy, or take a new one`
     return new ActorArchiveError({ reason: "Damaged", detail })
   }
 }

@@ -66,7 +66,9 @@ export const obstacleOf = (
     return `waiting for ${names(waiting.silent)}: it has no data yet, and begins when ${count} answered`
   }
   if (waiting?._tag === "Admission") {
-    const hint = waiting.isMember ? `: this node has a new disk, and they run already. ${ofNewMember}; ${compare}` : ""
+    const hint = waiting.isMember
+      ? `: this node has a new disk, and the cluster already runs. ${ofNewMember}; ${compare}`
+      : ""
     return `waiting until the leader${waiting.by.length > 0 ? ` of ${names(waiting.by)}` : ""} admits this node${hint}`
   }
   if (hasNodeList && members.length > 0 && !members.some((member) => member.node === node)) {
@@ -90,12 +92,12 @@ export const obstacleOf = (
 const withoutData = (emptied: ReadonlyArray<NodeId>, absent: string): string =>
   `no majority: ${absent === "" ? "" : `${absent}, and `}${emptied.join(", ")} (a blank or older disk). ` +
   "Such a member votes only after a majority has admitted it, because it may lack acknowledged writes. Start the " +
-  "members on their latest folders. If those are lost, see \"Recover from a lost majority\" in the runbook"
+  "members on their latest folders. If those are lost, see \"Recover from a lost majority\" in the guide on backups"
 
 const ofNewMember = `A new member needs ${joinSetting}`
 
 const compare = "if this lasts, look for overloaded members, and compare the lists of nodes that they were " +
-  "started with. Only if most members have lost their disks, see \"Recover from a lost majority\" in the runbook"
+  "started with. Only if most members have lost their disks, see \"Recover from a lost majority\" in the guide on backups"
 
 /** Returns why a node has stopped without a request, if it did: for example, its disk is full. */
 export const haltOf = (reason: Reason): string | undefined => {
