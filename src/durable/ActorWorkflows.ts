@@ -19,6 +19,7 @@ import {
   type Paging,
   type ReadError,
   type RestartOptions,
+  type RetryOptions,
   type Revision,
   type SteeringError,
   workflowsAt
@@ -175,9 +176,9 @@ export const signal = (
 export const retry = (
   workflow: AnyWorkflow | string,
   executionId: string,
-  options: Revision = {}
+  options: RetryOptions = {}
 ): Effect.Effect<boolean, SteeringError, DurableActors> => {
-  assertKnown("retry", options, ["revision"])
+  assertKnown("retry", options, ["revision", "force"])
   return Effect.flatMap(operator, (one) => one.retry({ ...executionOf(workflow, executionId), ...options }))
 }
 

@@ -58,6 +58,7 @@ it.skipIf(chromium === undefined)(`the inspector lists, draws and steers executi
   await sees("A compensation has failed")
   await confirm("Retry")
   await page.locator("main").getByRole("button", { name: "Restart" }).click()
+  await page.getByLabel("debit was undone").check()
   await page.locator("dialog").getByText("was undone, and takes effect again").waitFor()
   await page.locator("dialog").getByRole("button", { name: "Restart" }).click()
   await sees("waits for signal webhook")

@@ -146,8 +146,11 @@ story("a restart offers an item anew whose result has come after the failure", f
     queues()
   )
   expect(yield* a.run(finish())).toBe("failed: late")
-  const { revision } = yield* Effect.delay(a.run(ActorWorkflows.previewRestart("Job", "a", { from: "first" })), 3_000)
-  yield* a.run(ActorWorkflows.restart("Job", "a", { from: "first", revision }))
+  const { revision } = yield* Effect.delay(
+    a.run(ActorWorkflows.previewRestart("Job", "a", { from: "first", undone: [] })),
+    3_000
+  )
+  yield* a.run(ActorWorkflows.restart("Job", "a", { from: "first", undone: [], revision }))
   expect(yield* a.run(finish())).toBe("x")
 })
 

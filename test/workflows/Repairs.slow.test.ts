@@ -21,8 +21,8 @@ const stuck = Effect.map(DurableActors.DurableActors, (node) => JSON.stringify(n
 
 const restart = (choice = {}, id = "a", workflow = Job) =>
   Effect.tap(
-    previewRestart(workflow, id, choice),
-    ({ revision }) => ActorWorkflows.restart(workflow, id, { ...choice, revision })
+    previewRestart(workflow, id, { undone: [], ...choice }),
+    ({ revision }) => ActorWorkflows.restart(workflow, id, { undone: [], ...choice, revision })
   )
 
 /** Dies the first `times` times. */
@@ -171,12 +171,12 @@ story("a restart repeats the effect of compensated steps, and of no others", fun
   yield* Effect.sleep("5 minutes")
   expect(yield* a.run(refusalOf(restart({ from: "mail" })))).toMatch(/"debit", which was compensated/)
   expect(yield* a.run(refusalOf(restart({ from: "male" })))).toMatch(/no step "male".*"mail"/)
-  const preview = yield* a.run(restart())
+  const preview = yield* a.run(restart({ undone: ["debit"] }))
   expect(actionsOf(preview)).toEqual(["keep check", "redo debit", "repeat pay", "repeat mail", "keep go"])
   expect(yield* a.run(Effect.all([finish(), sums("debit", "paid")]))).toEqual(["died: a bug", [0, 5]])
   expect(yield* a.run(ActorWorkflows.restart(Job, "a", { revision: preview.revision }))).toBe(false)
   log.length = 0
-  yield* a.run(restart())
+  yield* a.run(restart({ undone: ["debit"] }))
   expect(yield* a.run(Effect.all([finish(), sums("debit", "paid")]))).toEqual(["go", [-5, 5]])
   expect(log).toEqual(["debit", "pay", "mail"])
   const { items } = (yield* a.run(describe(Job, "a", { limit: 1_000 }))).timeline
@@ -201,7 +201,7 @@ story("an operator can name what an error handler has undone", function*({ host,
     options
   )
   expect(yield* a.run(finish())).toBe("failed: down")
-  expect(yield* a.run(refusalOf(restart()))).toMatch(/"refund" has run after "pay" had failed/)
+  expect(yield* a.run(refusalOf(previewRestart(Job, "a")))).toMatch(/what was undone.*"debit", "pay", "refund"/)
   isDown = false
   yield* a.run(restart({ undone: ["debit", "refund"] }))
   expect(yield* a.run(Effect.all([finish(), sums("x")]))).toEqual(["pay", [-5]])
@@ -255,3 +255,61 @@ story("a restart begins at an activity that a timeout has cut off", function*({ 
   work = Effect.void
   expect(yield* a.run(Effect.zipRight(restart(), finish()))).toBe("pay")
 })
+
+const compensated = Workflow.withCompensation
+
+/** Each body debits 5 and meets a bug. The list has what was really undone. */
+const undoings = {
+  "a compensation of two steps": [
+    ["debit"],
+    ({ bug, debit, refund, step }) => Effect.all([compensated(Effect.all([debit, step("receipt")]), () => refund), bug])
+  ],
+  "a finalizer": [
+    ["debit"],
+    ({ bug, debit, refund }) =>
+      Effect.all([debit, Workflow.addFinalizer((exit) => exit._tag === "Failure" ? refund : Effect.void), bug])
+  ],
+  "a compensation that refunds nothing": [
+    [],
+    ({ bug, debit, step }) =>
+      Effect.all([compensated(debit, () => Effect.ignore(step("refund", Effect.fail("down")))), bug])
+  ],
+  "a handler of a bug": [
+    ["debit", "refund"],
+    ({ bug, debit, refund }) => Effect.all([debit, Effect.onError(bug, () => refund)])
+  ]
+} as const
+
+for (const [title, [undone, program]] of Object.entries(undoings)) {
+  story(`a restart asks what was undone, and debits once after ${title}`, function*({ host, step }) {
+    let isBroken = true
+    const bug = Effect.suspend(() => isBroken ? Effect.die("a bug") : Effect.void)
+    const [debit, refund] = [step("debit", add("x", -5)), Effect.orDie(step("refund", add("x", 5)))]
+    const a = yield* host("a", Job.toLayer(() => Effect.as(program({ bug, debit, refund, step }), "done")), options)
+    yield* a.run(finish())
+    isBroken = false
+    expect(yield* a.run(refusalOf(previewRestart(Job, "a", { from: "debit" })))).toMatch(/what was undone.*"debit"/)
+    yield* a.run(restart({ undone }))
+    expect(yield* a.run(Effect.all([finish(), sums("x")]))).toEqual(["done", [-5]])
+  }, { crashes: true })
+}
+
+story("a restart does not renew an inner activity of a concurrent step", function*({ host, step }) {
+  const both = Effect.all([step("debit", Effect.sleep(3_000)), step("other", step("fee"))], { concurrency: 2 })
+  const a = yield* host("a", Job.toLayer(() => Effect.zipRight(both, Effect.fail("no"))))
+  yield* a.run(finish())
+  expect(yield* a.run(refusalOf(restart({ undone: ["debit"] })))).toMatch(/"fee" may belong/)
+})
+
+story("a retry repeats an activity that a fallback has replaced only by force", function*({ host, log, step }) {
+  const refund = Effect.catchAllCause(step("card", Effect.fail("down")), () => step("voucher"))
+  const undo = Effect.orDie(Effect.zipRight(refund, buggy()))
+  const a = yield* host(
+    "a",
+    Job.toLayer(() => Effect.zipRight(compensated(step("debit"), () => undo), Effect.fail("no")))
+  )
+  const { revision } = yield* a.run(Effect.zipRight(finish(), describe(Job, "a")))
+  expect(yield* a.run(refusalOf(retry(Job, "a", { revision })))).toMatch(/"card" would run again/)
+  yield* a.run(Effect.zipRight(retry(Job, "a", { force: true }), finish()))
+  expect(log).toEqual(["debit", "card", "voucher", "card"])
+}, { crashes: true })

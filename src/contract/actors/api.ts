@@ -127,7 +127,10 @@ export const routes = {
     isError: optional(Flag),
     force: optional(Flag)
   }, Changed),
-  retryExecution: write("/api/retry-execution", "Runs the failed compensations of an execution again", seen, Changed),
+  retryExecution: write("/api/retry-execution", "Runs the failed compensations of an execution again", {
+    ...seen,
+    force: optional(Flag)
+  }, Changed),
   dismissExecution: write("/api/dismiss-execution", "Gives up its failed compensations", seen, Changed),
   previewRestart: write("/api/preview-restart", "Says what a restart would run again", restart, RestartPreview),
   restartExecution: write("/api/restart-execution", "Runs a failed execution again from a step", {

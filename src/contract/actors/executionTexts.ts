@@ -31,7 +31,7 @@ export const actionOf = ({ action, kind }: RestartPreview["steps"][number]): str
 
 export const restartCaution =
   "An activity that runs again repeats its requests to other systems, with the same idempotency keys. " +
-  "A compensation counts only for the last activity before it."
+  "Only the activities that you name as undone call actors anew."
 
 /** What `interrupt` and `resume` achieve for a blocked execution. It follows a name, or "The execution". */
 export const ifBlocked = {

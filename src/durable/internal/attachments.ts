@@ -131,10 +131,15 @@ export interface Revision {
   readonly revision?: string | undefined
 }
 
+export interface RetryOptions extends Revision {
+  /** Repeats a failed activity even if its compensation has gone on to another one, such as a fallback. */
+  readonly force?: boolean | undefined
+}
+
 export interface RestartOptions {
   /** The name of an activity. Defaults to the first step that was compensated, or else to the one that has failed. */
   readonly from?: string | undefined
-  /** Further activities that count as compensated, because an error handler or a person has undone them. */
+  /** All activities that were undone, perhaps none. Only their calls take effect again. A restart without it is refused. */
   readonly undone?: ReadonlyArray<string> | undefined
 }
 
@@ -163,7 +168,7 @@ export interface WorkflowOperator {
     name: ExecutionName & { readonly force?: boolean | undefined }
   ) => Effect.Effect<boolean, SteeringError>
   readonly signal: (input: ExecutionName & SignalInput) => Effect.Effect<boolean, SteeringError>
-  readonly retry: (input: ExecutionName & Revision) => Effect.Effect<boolean, SteeringError>
+  readonly retry: (input: ExecutionName & RetryOptions) => Effect.Effect<boolean, SteeringError>
   readonly dismiss: (input: ExecutionName & Revision) => Effect.Effect<boolean, SteeringError>
   readonly previewRestart: (input: ExecutionName & RestartOptions) => Effect.Effect<RestartPreview, ReadError>
   readonly restart: (

@@ -9,7 +9,7 @@ import { Badge, Card, Empty, Heading, Loaded, Notice } from "../parts/layout.js"
 import { Pages, Table } from "../parts/tables.js"
 import { Cause, Json, Time } from "../parts/values.js"
 import * as changes from "./changes.js"
-import { Restart, SendSignal } from "./repairs.js"
+import { Restart, Retry, SendSignal } from "./repairs.js"
 import { actorIdOf, ExecutionLink, executionType, Name, Status, statusTones } from "./values.js"
 
 /** The entries of the history that one page reads. */
@@ -66,7 +66,11 @@ const Summary = ({ found }: { found: ExecutionDescription }) => {
   return (
     <>
       <Heading title={<Name {...name} />} text={text}>
-        {needsAttention && <ChangeButton {...changes.retry(name, revision)} />}
+        {needsAttention && (
+          <DialogButton verb="Retry">
+            <Retry execution={name} revision={revision} />
+          </DialogButton>
+        )}
         {needsAttention && <ChangeButton {...changes.dismiss(name, revision)} />}
         {status === "failed" && !needsAttention && (
           <DialogButton verb="Restart">

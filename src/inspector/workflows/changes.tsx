@@ -38,16 +38,6 @@ export const resume = (name: ExecutionName, isBlocked: boolean): Change => ({
   needless: "The execution was neither suspended nor blocked."
 })
 
-export const retry = (name: ExecutionName, revision: string | undefined): Change => ({
-  verb: "Retry",
-  title: "Retry the failed compensations?",
-  subject: <Name {...name} />,
-  text: "They run again from the activity that has failed. If one fails again, the execution needs attention again.",
-  call: (api) => api.change("retryExecution", { ...name, revision }),
-  done: "The failed compensations run again.",
-  needless: "They had been retried or dismissed before."
-})
-
 export const dismiss = (name: ExecutionName, revision: string | undefined): Change => ({
   verb: "Dismiss",
   title: "Dismiss the failed compensations?",

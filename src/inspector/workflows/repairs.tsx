@@ -1,4 +1,4 @@
-/** The dialogs that send a signal, and that restart an execution. */
+/** The dialogs that send a signal, retry compensations and restart an execution. */
 import { useEffect, useState } from "preact/hooks"
 import type { ExecutionName, RestartPreview } from "../../contract/actors/executions.js"
 import { actionOf, restartCaution } from "../../contract/actors/executionTexts.js"
@@ -40,15 +40,34 @@ export const SendSignal = ({ awaited, execution }: { execution: ExecutionName; a
   )
 }
 
+export const Retry = ({ execution, revision }: { execution: ExecutionName; revision: string | undefined }) => {
+  const { api } = useInspector()
+  const submit = async ({ force }: Fields) =>
+    (await api.change("retryExecution", { ...execution, revision, force: force !== undefined })).changed
+      ? "The failed compensations run again."
+      : "They had been retried or dismissed before."
+  return (
+    <Dialog title="Retry the failed compensations?" verb="Retry" submit={submit}>
+      <div class="subject">
+        <Name {...execution} />
+      </div>
+      <p>They run again from the activity that has failed. If one fails again, the execution needs attention again.</p>
+      <label>
+        <input type="checkbox" name="force" /> Force: repeat it although a later activity may have replaced it
+      </label>
+    </Dialog>
+  )
+}
+
 interface Choice {
   readonly from?: string | undefined
-  readonly undone: ReadonlyArray<string>
+  readonly undone?: ReadonlyArray<string> | undefined
 }
 
 /** The button restarts only the revision whose preview is shown. `activities` are the choices while there is no preview. */
 export const Restart = ({ activities, execution }: { activities: ReadonlyArray<string>; execution: ExecutionName }) => {
   const { api } = useInspector()
-  const [choice, choose] = useState<Choice>({ undone: [] })
+  const [choice, choose] = useState<Choice>({})
   const [answer, setAnswer] = useState<Reading<RestartPreview> & { readonly choice?: Choice }>({})
   useEffect(() => {
     let isCurrent = true
@@ -59,9 +78,16 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
     return () => void (isCurrent = false)
   }, [choice])
   const { parents = [], revision = "", steps = [] } = answer.value ?? {}
-  const [isReady, { undone }] = [answer.choice === choice, choice]
-  const toggle = (name: string) =>
-    choose({ ...choice, undone: undone.includes(name) ? undone.filter((one) => one !== name) : [...undone, name] })
+  const isReady = answer.choice === choice
+  const undone = choice.undone ?? []
+  const isNone = choice.undone?.length === 0
+  const names = answer.value === undefined
+    ? activities
+    : steps.filter(({ kind }) => kind !== "signal").map(({ name }) => name)
+  const toggle = (name: string) => {
+    const next = undone.includes(name) ? undone.filter((one) => one !== name) : [...undone, name]
+    choose({ ...choice, undone: next.length === 0 ? undefined : next })
+  }
   const submit = async () =>
     (await api.change("restartExecution", { ...execution, ...choice, revision })).changed
       ? "The execution was restarted."
@@ -72,15 +98,25 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
         <Name {...execution} />
       </div>
       <Field label="From">
-        <select onChange={({ currentTarget }) => choose({ undone, from: currentTarget.value || undefined })}>
+        <select onChange={({ currentTarget }) => choose({ ...choice, from: currentTarget.value || undefined })}>
           <option value="">the first step that was compensated or has failed</option>
-          {options(
-            answer.value === undefined
-              ? activities
-              : steps.filter(({ kind }) => kind !== "signal").map(({ name }) => name)
-          )}
+          {options(names)}
         </select>
       </Field>
+      {names.map((name) => (
+        <label key={name}>
+          <input type="checkbox" checked={undone.includes(name)} onChange={() => toggle(name)} />{" "}
+          <bdi class="id">{idText(name)}</bdi> was undone
+        </label>
+      ))}
+      <label>
+        <input
+          type="checkbox"
+          checked={isNone}
+          onChange={() => choose({ ...choice, undone: isNone ? undefined : [] })}
+        />{" "}
+        Nothing was undone
+      </label>
       <Table
         rows={steps}
         keyOf={({ kind, name }) => [kind, name]}
@@ -91,17 +127,7 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
               <p class="quiet">{outcome}</p>
             </>
           )],
-          ["At the restart", (step) => isReady && actionOf(step)],
-          ["Undone", ({ action, kind, name }) =>
-            kind === "activity" && (
-              <input
-                type="checkbox"
-                aria-label={`${idText(name)} was undone`}
-                checked={action === "redo" || undone.includes(name)}
-                disabled={action === "redo" && !undone.includes(name)}
-                onChange={() => toggle(name)}
-              />
-            ), "tight"]
+          ["At the restart", (step) => isReady && actionOf(step)]
         ]}
       />
       {parents.map((one) => (
@@ -109,7 +135,7 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
           Its parent <Name {...one} /> has failed too. Repair that one afterwards.
         </p>
       ))}
-      <p class="quiet">{restartCaution} Mark any other activity that was undone.</p>
+      <p class="quiet">{restartCaution}</p>
       {answer.error && <Notice tone="bad">{answer.error}</Notice>}
     </Dialog>
   )

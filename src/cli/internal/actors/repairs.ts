@@ -31,14 +31,17 @@ const revision = maybe("revision", "act only if the execution still has this rev
 
 export const retry = remote(
   "run the failed compensations of an execution again",
-  { execution, revision },
-  (api, { execution, json, revision }) =>
-    Effect.flatMap(resolve(api, execution), (one) =>
-      api.call("retryExecution", { ...one, revision }).pipe(saying(
-        json,
-        `${nameOf(one)} runs its failed compensations again.`,
-        `${nameOf(one)} has no failed compensation, or it was retried or dismissed before.`
-      )))
+  { execution, revision, force: flag("force", "repeat a failed activity although a later one may have replaced it") },
+  (api, { execution, force, json, revision }) =>
+    Effect.flatMap(
+      resolve(api, execution),
+      (one) =>
+        api.call("retryExecution", { ...one, force, revision }).pipe(saying(
+          json,
+          `${nameOf(one)} runs its failed compensations again.`,
+          `${nameOf(one)} has no failed compensation, or it was retried or dismissed before.`
+        ))
+    )
 )
 
 export const dismiss = remote(
@@ -60,12 +63,13 @@ export const restart = remote(
     from: maybe("from", "the activity; defaults to the first that was compensated, or to the one that has failed"),
     undone: Options.text("undone").pipe(
       Options.repeated,
-      Options.withDescription("an activity that was undone, although it has no compensation of its own")
+      Options.withDescription("an activity that was undone, or `none`; repeat it for each one")
     ),
     revision: maybe("revision", "confirm the preview that has printed this revision")
   },
-  (api, { execution, from, json, revision, undone }) =>
+  (api, { execution, from, json, revision, undone: names }) =>
     Effect.gen(function*() {
+      const undone = names.length === 0 ? undefined : names.length === 1 && names[0] === "none" ? [] : names
       const one = yield* resolve(api, execution)
       if (revision !== undefined) {
         return yield* api.call("restartExecution", { ...one, from, undone, revision }).pipe(
@@ -82,7 +86,7 @@ export const restart = remote(
         ),
         "",
         ...preview.parents.map((parent) => `Its parent ${nameOf(parent)} has failed too. Repair that one afterwards.`),
-        `${restartCaution} Name any other activity that was undone with --undone.`,
+        restartCaution,
         `Nothing has changed. To restart it, repeat this command with --revision ${word(preview.revision)}`
       ])
     })

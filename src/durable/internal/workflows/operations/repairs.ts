@@ -2,14 +2,14 @@
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { ExecutionName, RestartPreview } from "../../../../contract/actors/executions.js"
-import type { RestartOptions, Revision } from "../../attachments.js"
+import type { RestartOptions, RetryOptions, Revision } from "../../attachments.js"
 import type { Node } from "../../node.js"
 import { type Entry, hasEnded, maxToldParents } from "../execution/data.js"
 import { Amend, Dismiss } from "../execution/declaration.js"
 import { maxValueBytesOf } from "../settings.js"
 import type { Amendment } from "./amendments.js"
 import { hasTaken, restartOf } from "./restart.js"
-import { retryOf } from "./retry.js"
+import { replacedIn, retryOf } from "./retry.js"
 import {
   ask,
   conflict,
@@ -93,7 +93,7 @@ const failedParentsOf = Effect.fnUntraced(function*(stored: Stored, verb: Verb) 
   return failed
 })
 
-export const retry = Effect.fnUntraced(function*(node: Node, query: ExecutionName & Revision) {
+export const retry = Effect.fnUntraced(function*(node: Node, query: ExecutionName & RetryOptions) {
   const stored = yield* storedOf(node, query)
   const { revision = revisionOf(stored.state) } = query
   if (revision !== revisionOf(stored.state)) return yield* repeated(stored, revision, "retry")
@@ -101,6 +101,12 @@ export const retry = Effect.fnUntraced(function*(node: Node, query: ExecutionNam
   const { compensations, entries } = yield* failureOf(stored, "retried")
   // only a finalizer has failed, so the retry turns the failure into a success
   if (!entries.some(({ kind }) => kind === "ending")) yield* failedParentsOf(stored, "retried")
+  const [replaced] = compensations.flatMap((one) => replacedIn(entries, one) ?? [])
+  if (replaced !== undefined && query.force !== true) {
+    const reason = `${JSON.stringify(replaced)} would run again, although a later step may have taken its place. ` +
+      "If so, finish its work by hand and dismiss the execution. Otherwise retry it with force"
+    return yield* refusal(stored, "retried", reason)
+  }
   const amendment = retryOf(entries, compensations)
   yield* checkSize(stored, "retried", amendment)
   return yield* apply(stored, amendment, "retry")

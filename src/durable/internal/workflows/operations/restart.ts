@@ -28,6 +28,8 @@ interface Step {
 
 const quoted = ({ name }: Pick<Step, "name">): string => JSON.stringify(name.slice(0, 200))
 
+const listed = (steps: ReadonlyArray<Step>): string => `[${steps.slice(-20).map(quoted).join(", ")}]`
+
 /** Returns the steps that have begun before the position `end`, by their names. */
 const stepsOf = (entries: ReadonlyArray<Entry>, end: number): ReadonlyMap<string, Step> => {
   const steps = new Map<string, Step>()
@@ -80,33 +82,33 @@ const fatesFrom = (entries: ReadonlyArray<Entry>, cut: number) => {
 export const restartOf = (
   entries: ReadonlyArray<Entry>,
   compensations: ReadonlyArray<Compensation>,
-  { from, undone = [] }: RestartOptions
+  { from, undone }: RestartOptions
 ): Restart | string => {
   const end = entries.findIndex(({ kind }) => kind === "ending")
   if (end < 0) return "its body has succeeded"
   const steps = stepsOf(entries, end)
   const all = [...steps.values()]
   const outer = all.filter(({ isNested }) => !isNested)
-  const unknown = [from ?? [], undone].flat().find((name) => steps.get(name)?.isNested !== false)
+  const named = undone ?? []
+  const unknown = [from ?? [], named].flat().find((name) => steps.get(name)?.isNested !== false)
   if (unknown !== undefined) {
-    return `its body has no step ${quoted({ name: unknown })}. Its last steps are [${
-      outer.slice(-20).map(quoted).join(", ")
-    }]`
+    return `its body has no step ${quoted({ name: unknown })}. Its last steps are ${listed(outer)}`
   }
-  const renewed = new Set<string>()
-  const markUndone = (step: Step | undefined, renewsKeys: boolean): void => {
-    const nested = step?.result === undefined
-      ? []
-      : nestedIn(entries, step.result).map((one) => steps.get(entries[one]!.name))
-    for (const one of [step, ...nested]) {
-      if (one !== undefined) one.isUndone = true
-      if (one !== undefined && renewsKeys) renewed.add(one.name)
-    }
-  }
-  for (const name of undone) markUndone(steps.get(name), true)
-  for (const { after, hasCalls, results, undoes } of compensations) {
-    // a compensation that has neither run an activity nor called an actor cannot have undone a call
-    if (undoes && after >= 0) markUndone(steps.get(entries[after]!.name), hasCalls || results.length > 0)
+  const renewed = new Set(named.flatMap((name) => {
+    const { result } = steps.get(name)!
+    return [name, ...result === undefined ? [] : nestedIn(entries, result).map((one) => entries[one]!.name)]
+  }))
+  // Effect shows neither what a compensation covers, nor whether it has undone that. So this guess renews no key
+  const likely = compensations.filter(({ after, undoes }) => undoes && after >= 0).map((one) => entries[one.after]!)
+  const suspects = new Set(likely.map(({ name }) => name))
+  for (const step of all) step.isUndone = renewed.has(step.name) || suspects.has(step.name)
+  // the history does not say to which of two concurrent activities an inner one belongs
+  const others = outer.filter(({ kind, name }) => kind === "activity" && !renewed.has(name))
+  const shared = all.find(({ begin, isNested, name }) =>
+    isNested && renewed.has(name) && others.some((one) => one.begin < begin && begin < (one.result ?? end))
+  )
+  if (shared !== undefined) {
+    return `${quoted(shared)} may belong to an undone activity or to a concurrent one. Finish its work by hand`
   }
   const child = all.find(({ isUndone, kind }) => isUndone && kind === "child") ??
     entries.slice(end).find(({ kind }) => kind === "start" || kind === "detach")
@@ -116,14 +118,13 @@ export const restartOf = (
     } was compensated or is part of a compensation, and its id cannot execute again. ` +
       "Start a new execution with another key"
   }
-  const failed = failedStepOf(entries, end, steps)
-  const isFailed = ({ result }: Step) => result !== undefined && !isSuccess(entries[result]!.value)
-  const handled = outer.findLast(isFailed)
-  const handler = handled && outer.find(({ begin }) => begin > handled.result!)
-  if (handler !== undefined && from === undefined && undone.length === 0) {
-    return `${quoted(handler)} has run after ${quoted(handled!)} had failed, and may have undone earlier steps. ` +
-      "Choose the step to restart from, and name the activities that were undone"
+  // an error handler that refunds looks like any other step, so no history proves that nothing was undone
+  if (undone === undefined) {
+    const compensated = listed(outer.filter(({ isUndone }) => isUndone))
+    return "only its code says what was undone. Name each such activity as undone (--undone NAME), or none " +
+      `(--undone none, or an empty list). Its last steps are ${listed(outer)}, and compensations follow ${compensated}`
   }
+  const failed = failedStepOf(entries, end, steps)
   const first = outer.find((one) => from === undefined ? one.isUndone || one === failed : one.name === from)
   const cut = first?.begin ?? end
   const lost = outer.find(({ begin, isUndone }) => isUndone && begin < cut)
@@ -133,10 +134,9 @@ export const restartOf = (
     }, which was compensated. Restart from that step, or from an earlier one`
   }
   const fateOf = fatesFrom(entries, cut)
-  const called = new Set(entries.filter(({ kind }) => kind === "calls").map(({ name }) => name))
-  const ofSteps = all.map(({ isUndone, kind, name, result }) => {
+  const ofSteps = all.map(({ kind, name, result }) => {
     const isKept = result !== undefined && fateOf(entries[result]!, result) !== "aside"
-    const isAnew = isUndone && (renewed.has(name) || !called.has(name))
+    const isAnew = renewed.has(name)
     const outcome = result === undefined ? "abandoned" : isSuccess(entries[result]!.value) ? "succeeded" : "failed"
     return { kind, name, outcome, action: isKept ? "keep" : isAnew ? "redo" : "repeat" } as const
   })

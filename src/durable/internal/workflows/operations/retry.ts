@@ -45,6 +45,16 @@ export const nestedIn = (entries: ReadonlyArray<Entry>, position: number): Reado
     .flatMap((one, i) => isWork(one) && one.kind === "activity" && one.turn === null ? [begin + i] : [])
 }
 
+/** Returns an activity that a retry would run again, although later work of its compensation may have taken its place. */
+export const replacedIn = (entries: ReadonlyArray<Entry>, compensation: Compensation): string | undefined => {
+  const { hasFailed, results } = compensation
+  const last = results.findLast((one) => isWork(entries[one]!) && isSuccess(entries[one]!.value))
+  if (!hasFailed || last === undefined) return undefined
+  const failed = outdatedIn(entries, compensation).find((one) => one < last && isWork(entries[one]!))
+  if (failed !== undefined) return entries[failed]!.name
+  return entries.slice(results[0], last).find(({ kind, name }) => kind === "cut" && name !== "")?.name
+}
+
 export const retryOf = (entries: ReadonlyArray<Entry>, compensations: ReadonlyArray<Compensation>): Amendment => {
   // a finalizer can also fail after a success, which has no `ending`
   const first = entries.findIndex(({ kind, turn }) => kind === "ending" || kind === "result" || turn?.isFinal === true)

@@ -215,8 +215,13 @@ const restart: Kind = {
         self.signal("a", "go"),
         self.until("a", "failed"),
         repair,
-        self.call(Effect.map(ActorWorkflows.previewRestart(self.workflow, "a"), (plan) => revision = plan.revision)),
-        self.repair(Effect.suspend(() => ActorWorkflows.restart(self.workflow, "a", { revision }))),
+        self.call(
+          Effect.map(
+            ActorWorkflows.previewRestart(self.workflow, "a", { undone: ["x"] }),
+            (plan) => revision = plan.revision
+          )
+        ),
+        self.repair(Effect.suspend(() => ActorWorkflows.restart(self.workflow, "a", { revision, undone: ["x"] }))),
         self.signal("a", "go"),
         self.until("a", "succeeded"),
         self.expect("w", "x", "y", "undo x", "x", "z")
