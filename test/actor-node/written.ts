@@ -29,6 +29,7 @@ export const nodes: ReadonlyArray<Environment> = [
     ...member,
     SYNOD_JOIN: "true",
     SYNOD_CREATE: "false",
+    SYNOD_LOST_AFTER: "10s",
     SYNOD_ALGORITHM: "multi-paxos",
     SYNOD_TOKENS: `[{"name":"operator","token":"a-token-of-this-test","grants":[]}]`,
     ...Object.fromEntries(

@@ -74,7 +74,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
           yield* Effect.sleep(200)
           yield* Effect.all(Array.from({ length: 40 }, () => write(undefined, 2_000)), { concurrency: 40 })
         }),
-        1
+        2
       ))
   }
 )
