@@ -247,3 +247,15 @@ it.sim(
     for (const key of peers) expect(yield* Effect.delay(nodes[0].run(KeyValue.get(key)), 500)).toEqual(Option.some(""))
   })
 )
+
+it.sim(
+  "a state on disk restarts and is backed up beside states in pages",
+  sim(),
+  Effect.gen(function*() {
+    const [a] = yield* started(DiskKeyValue.layer, { replicas: { pagedImageBytes: 16, snapshotEvery: 2 } })
+    yield* a.run(Effect.forEach([..."abcdefgh"], (value) => Effect.delay(KeyValue.put("k", value), 100)))
+    yield* a.restart()
+    const node = yield* restored(yield* a.run(backup()), DiskKeyValue.layer)
+    expect(yield* node.run(KeyValue.get("k"))).toEqual(Option.some("h"))
+  })
+)
