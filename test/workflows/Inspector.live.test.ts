@@ -13,7 +13,8 @@ it.skipIf(chromium === undefined)(`the inspector lists, draws and steers executi
   const page = await browser.newPage()
   const complaints: Array<string> = []
   page.on("pageerror", ({ message }) => complaints.push(message))
-  page.on("console", (line) => complaints.push(line.text()))
+  // the first preview of a restart is refused, and the browser logs that
+  page.on("console", (line) => line.text().includes("status of 409") || complaints.push(line.text()))
   const follow = (name: string) => page.getByRole("link", { name }).last().click()
   const sees = (words: string) => page.locator("main").getByText(words).first().waitFor()
   const confirm = async (name: string, word?: string) => {

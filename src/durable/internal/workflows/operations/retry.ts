@@ -11,6 +11,7 @@ import {
 } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { type Amendment, amendmentOf, type Fate } from "./amendments.js"
+import { waitOf } from "./timeline.js"
 
 /** True for the result of something that may have had an effect. */
 export const isWork = ({ kind, name }: Entry): boolean =>
@@ -52,7 +53,8 @@ export const replacedIn = (entries: ReadonlyArray<Entry>, compensation: Compensa
   if (!hasFailed || last === undefined) return undefined
   const failed = outdatedIn(entries, compensation).find((one) => one < last && isWork(entries[one]!))
   if (failed !== undefined) return entries[failed]!.name
-  return entries.slice(results[0], last).find(({ kind, name }) => kind === "cut" && name !== "")?.name
+  const cut = entries.slice(results[0], last).find(({ kind, name }) => kind === "cut" && name !== "")
+  return cut && waitOf(cut.name).name
 }
 
 export const retryOf = (entries: ReadonlyArray<Entry>, compensations: ReadonlyArray<Compensation>): Amendment => {
