@@ -162,6 +162,11 @@ export interface Methods {
   scheduleClock(clock: DurableClock.DurableClock): Effect.Effect<void>
 }
 
+/** The exit of a running `deferredDone` before Effect has encoded it, which drops the stacks of its defects. */
+export const CompletedExit = Context.Reference<Exit.Exit<unknown, unknown> | undefined>("synod/ActorWorkflows/Exit", {
+  defaultValue: () => undefined
+})
+
 export const engineOf = (methods: Methods): Engine => {
   const engine = makeUnsafe({
     ...methods,
@@ -178,6 +183,8 @@ export const engineOf = (methods: Methods): Engine => {
   return {
     ...engine,
     deferredDone: (deferred, options) =>
-      Effect.provideService(engine.deferredDone(deferred, options), CompletedDeferred, deferred)
+      Effect.provideService(engine.deferredDone(deferred, options), CompletedDeferred, deferred).pipe(
+        Effect.provideService(CompletedExit, options.exit)
+      )
   }
 }

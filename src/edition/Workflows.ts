@@ -188,6 +188,11 @@ export interface Methods {
   scheduleClock(clock: DurableClock.DurableClock): Effect.Effect<void>
 }
 
+/** The exit of a running `deferredDone` before Effect has encoded it, which drops the stacks of its defects. */
+export class CompletedExit extends Context.Reference<CompletedExit>()("synod/ActorWorkflows/Exit", {
+  defaultValue: (): AnyExit | undefined => undefined
+}) {}
+
 export const engineOf = (methods: Methods): Engine => {
   const engineFor = (isPatient: boolean) =>
     makeUnsafe({
@@ -210,7 +215,9 @@ export const engineOf = (methods: Methods): Engine => {
             : Effect.map(Effect.orDie(decodeExit(activity, result.exit)), (exit) => new Workflow.Complete({ exit }))
       ) as Effect.Effect<never, never, WorkflowInstance>, // the Schemas of the activity have decoded it
     deferredDone: (deferred, options) =>
-      Effect.provideService(patient.deferredDone(deferred, options), CompletedDeferred, deferred),
+      Effect.provideService(patient.deferredDone(deferred, options), CompletedDeferred, deferred).pipe(
+        Effect.provideService(CompletedExit, options.exit)
+      ),
     execute: (workflow, options) =>
       (options.suspendedRetrySchedule === undefined ? patient : limited).execute(workflow, options)
   }

@@ -40,7 +40,7 @@ describe("access to the API for operators", () => {
       for (const [rank, as] of names.entries()) {
         const { status } = await send(path, method === "POST" ? "not JSON" : undefined, { as })
         // this node has no workflows
-        const permitted = path === "/api/executions" ? [404] : [200, 400, 409]
+        const permitted = path.startsWith("/api/executions") ? [404] : [200, 400, 409]
         const expected = rank >= names.indexOf(weakest) ? permitted : [rank === 0 ? 401 : 403]
         expect(expected, `${as} ${path}`).toContain(status)
       }

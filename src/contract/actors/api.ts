@@ -7,6 +7,7 @@ import {
   ExecutionPage,
   ExecutionStatus,
   ExecutionTrouble,
+  OldestWaits,
   RestartPreview
 } from "./executions.js"
 import { Members } from "./members.js"
@@ -98,6 +99,7 @@ export const routes = {
     },
     ExecutionPage
   ),
+  oldestWaits: read("/api/executions/waits", "The oldest wait for a signal of each workflow", {}, OldestWaits),
   execution: read("/api/execution", "An execution, and its timeline", { ...execution, ...page }, ExecutionDescription),
   members: read("/api/members", "The members of the cluster", {}, Members),
   addMember: admin("/api/members/add", "Adds a replica", { node: Text }, Changed),

@@ -1,6 +1,9 @@
 /** What the command and the inspector say of an execution. It imports only types, so the page needs no Effect. */
 import type { ExecutionSummary, RestartPreview, Span } from "./executions.js"
 
+/** Returns the name of the queue, if this signal is the result of an item. */
+export const queueOf = (signal: string): string | undefined => /^DurableQueue\/(.*)\/[^/]*$/s.exec(signal)?.[1]
+
 /** Returns why an execution does not go on, or has failed. `quote` shows a name that the application has chosen. */
 export const reasonOf = (
   { cause, isInterrupted, endedAt, status, waitsFor }: ExecutionSummary,
@@ -8,7 +11,11 @@ export const reasonOf = (
 ): string | null => {
   if (cause !== null) return cause
   if (status === "early") return "it has signals, and has not started"
-  const waits = waitsFor.map(({ kind, name }) => kind === "any" ? "any result or a resume" : `${kind} ${quote(name)}`)
+  const waits = waitsFor.map(({ kind, name }) => {
+    const queue = kind === "signal" ? queueOf(name) : undefined
+    if (queue !== undefined) return `a worker of the queue ${quote(queue)}`
+    return kind === "any" ? "any result or a resume" : `${kind} ${quote(name)}`
+  })
   return [
     ...isInterrupted && endedAt === null ? ["it is being interrupted"] : [],
     ...waits.length > 0 ? [`waits for ${waits.join(", ")}`] : []

@@ -39,7 +39,7 @@ const summary = {
   /** Null, like `startedAt`, while it has only signals. */
   version: NullOr(Num),
   status: ExecutionStatus,
-  /** Why it is blocked or suspended, or has failed. */
+  /** Why it gets no further, or has failed. */
   cause: NullOr(Text),
   /** Whether an interruption has been requested. Its compensations may still be running. */
   isInterrupted: Flag,
@@ -66,6 +66,10 @@ export type ExecutionSummary = typeof ExecutionSummary.Type
 
 export const ExecutionPage = Struct({ items: List(ExecutionSummary), cursor: NullOr(Text) })
 export type ExecutionPage = typeof ExecutionPage.Type
+
+/** For each workflow, the execution that has waited longest for a signal. */
+export const OldestWaits = Struct({ items: List(Struct({ ...execution, idempotencyKey: NullOr(Text), seconds: Num })) })
+export type OldestWaits = typeof OldestWaits.Type
 
 /** One line of a timeline: an activity, a wait, or a moment such as the start. */
 const Span = Struct({

@@ -11,6 +11,7 @@ import type {
   ExecutionPage,
   ExecutionStatus,
   ExecutionTrouble,
+  OldestWaits,
   RestartPreview
 } from "../../contract/actors/executions.js"
 import type { OutcomeUnknown } from "../../services/ReplicatedStateMachine.js"
@@ -161,6 +162,7 @@ export type SteeringError = ReadError | Refused | OutcomeUnknown | StepFailed
 /** The API for operators reaches workflows only through this, so an application without them loads none of their code. */
 export interface WorkflowOperator {
   readonly list: (query: ExecutionQuery) => Effect.Effect<ExecutionPage, ReadError | QueryRefused>
+  readonly oldestWaits: () => Effect.Effect<OldestWaits, ReadError | QueryRefused>
   readonly describe: (query: ExecutionName & Paging) => Effect.Effect<ExecutionDescription, ReadError>
   readonly interrupt: (name: ExecutionName) => Effect.Effect<boolean, SteeringError>
   readonly terminate: (name: ExecutionName) => Effect.Effect<boolean, SteeringError>

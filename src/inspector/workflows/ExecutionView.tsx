@@ -1,6 +1,6 @@
 /** One execution: why it is where it is, and the timeline of its activities and waits. */
 import type { ExecutionDescription, Span } from "../../contract/actors/executions.js"
-import { barsOf, reasonOf } from "../../contract/actors/executionTexts.js"
+import { barsOf, queueOf, reasonOf } from "../../contract/actors/executionTexts.js"
 import { useReading } from "../data/reading.js"
 import { linkTo, type Params } from "../data/routes.js"
 import { dateTime, duration, idText, number, visible } from "../data/text.js"
@@ -79,7 +79,10 @@ const Summary = ({ found }: { found: ExecutionDescription }) => {
         )}
         {isOpen && (
           <DialogButton verb="Send a signal">
-            <SendSignal execution={name} awaited={waitsFor.find(({ kind }) => kind === "signal")?.name} />
+            <SendSignal
+              execution={name}
+              awaited={waitsFor.find((one) => one.kind === "signal" && queueOf(one.name) === undefined)?.name}
+            />
           </DialogButton>
         )}
         {isResumable && <ChangeButton {...changes.resume(name, status === "blocked")} />}

@@ -5,7 +5,7 @@ import type { ExecutionName } from "../../../contract/actors/executions.js"
 import { BadInput } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import type { Api, Problem } from "./connection.js"
-import { word } from "./text.js"
+import { duration, word } from "./text.js"
 
 export const execution = Options.all({
   first: Options.argument("WORKFLOW"),
@@ -47,7 +47,7 @@ export const resolve = (
 const titles = [
   ["compensation", "Executions whose compensation has failed"],
   ["defect", "Executions that have failed with a defect"],
-  ["retries", "Executions that keep retrying an activity"]
+  ["retries", "Executions that keep retrying an activity, or have a failing or slow queue item"]
 ] as const
 
 /** Returns undefined during an upgrade from 0.5.0, whose hosts lack the index. */
@@ -64,3 +64,12 @@ export const countTroubles = (api: Api) =>
         ]
       }))
   ).pipe(Effect.orElseSucceed(() => undefined))
+
+/** Returns undefined during an upgrade from 0.5.0 too. */
+export const findOldestWaits = (api: Api) =>
+  Effect.map(api.call("oldestWaits", {}), ({ items }) => ({
+    json: items,
+    lines: items.map(({ executionId, idempotencyKey, seconds, workflow }) =>
+      `Oldest wait for a signal in ${word(workflow)}: ${duration(seconds)}, by ${word(idempotencyKey ?? executionId)}.`
+    )
+  })).pipe(Effect.orElseSucceed(() => undefined))

@@ -8,7 +8,7 @@ import * as Options from "../arguments/inputs.js"
 import { integer } from "../arguments/options.js"
 import { actor, flag, maybe, remote } from "./action.js"
 import type { Problem } from "./connection.js"
-import { countTroubles } from "./executions.js"
+import { countTroubles, findOldestWaits } from "./executions.js"
 import { report } from "./report.js"
 import { type Cell, nameOf, safe, table, time, word } from "./text.js"
 import { descriptionLines, missingMembers, orderOf, overviewLines, problemsOf } from "./views.js"
@@ -42,6 +42,7 @@ export const status = remote(
           onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
         })
       const troubles = suspendedExecutions && (yield* countTroubles(api))
+      const waits = troubles && (yield* findOldestWaits(api))
       report(
         json,
         {
@@ -49,12 +50,14 @@ export const status = remote(
           problems,
           deadLetters,
           suspendedExecutions,
-          troubledExecutions: troubles?.map((one) => one.json)
+          troubledExecutions: troubles?.map((one) => one.json),
+          oldestWaits: waits?.json
         },
         overviewLines(overview, problems, deadLetters, suspendedExecutions).toSpliced(
           1,
           0,
-          ...troubles?.flatMap((one) => one.lines) ?? []
+          ...troubles?.flatMap((one) => one.lines) ?? [],
+          ...waits?.lines ?? []
         )
       )
       if (problems.length > 0) return yield* new CheckFailed({ message: safe(problems[0]!) })

@@ -88,6 +88,7 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
       discard: (input, client) => guarded(client, { ...input, action: "discard" }, change(as(client).discard(input))),
       retry: (input, client) => change(as(client).retry(input)),
       executions: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.list(input))),
+      oldestWaits: (_, client) => read(Effect.flatMap(workflows(client), (one) => one.oldestWaits())),
       execution: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.describe(input))),
       interruptExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.interrupt(input))),
       terminateExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.terminate(input))),

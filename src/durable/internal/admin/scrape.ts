@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Admin } from "../../../cluster/internal/Services.js"
 import type { Histogram } from "../../../contract/actors/data.js"
-import { executionTroubles } from "../../../contract/actors/executions.js"
+import { executionTroubles, type OldestWaits } from "../../../contract/actors/executions.js"
 import type * as Prometheus from "../../../http/prometheus.js"
 import * as Durations from "../../../time/Durations.js"
 import { findWorkflows } from "../attachments.js"
@@ -29,34 +29,42 @@ const troublesOf = (node: Node): Effect.Effect<Counts> => {
     )).pipe(Effect.orElseSucceed(() => []))
 }
 
+const waitsOf = (node: Node): Effect.Effect<OldestWaits> => {
+  const [workflows, none] = [findWorkflows(node, "a scrape"), { items: [] }]
+  return workflows === undefined ? Effect.succeed(none) : Effect.orElseSucceed(workflows.oldestWaits(), () => none)
+}
+
 export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, Scope> =>
   Effect.gen(function*() {
     const [scope, now] = [yield* Effect.scope, yield* Durations.makeStopwatch]
     const sizes = Effect.orElseSucceed(sizesOf(node.env.store), (): Usage["tables"] => ({}))
     let tables: Usage["tables"] = {}
     let troubles: Counts = []
+    let waits: OldestWaits = { items: [] }
     let dueAt = 0
     const measure = Effect.suspend(() => {
       if (now() < dueAt) return Effect.void
       dueAt = Infinity
       return Effect.ensuring(
-        Effect.zipRight(
+        Effect.all([
           Effect.map(sizes, (found) => void (tables = found)),
-          Effect.map(troublesOf(node), (found) => void (troubles = found))
-        ),
+          Effect.map(troublesOf(node), (found) => void (troubles = found)),
+          Effect.map(waitsOf(node), (found) => void (waits = found))
+        ], { discard: true }),
         Effect.sync(() => dueAt = now() + measureMillis)
       )
     })
     return Effect.gen(function*() {
       yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)
-      return familiesOf(node, tables, troubles)
+      return familiesOf(node, tables, troubles, waits)
     })
   })
 
 const familiesOf = (
   node: Node,
   tables: Usage["tables"],
-  troubles: Counts
+  troubles: Counts,
+  waits: OldestWaits
 ): ReadonlyArray<Prometheus.Family | Prometheus.Histogram> => {
   const labels = { node: node.env.store.node }
   const gauge = (name: string, help: string, samples: Prometheus.Family["samples"]) =>
@@ -78,6 +86,11 @@ const familiesOf = (
       "troubled_executions",
       "Executions of the whole store with each trouble, counted up to 100.",
       troubles.map(([trouble, value]) => ({ labels: { ...labels, trouble }, value }))
+    )],
+    ...waits.items.length === 0 ? [] : [gauge(
+      "oldest_signal_wait_seconds",
+      "Age of the oldest wait for a signal of each workflow, in the whole store.",
+      waits.items.map(({ seconds, workflow }) => ({ labels: { ...labels, workflow }, value: seconds }))
     )],
     histogram("step_seconds", "Durations of steps.", stepSeconds),
     histogram("call_seconds", "Times from a call of the node to its answer.", callSeconds)

@@ -29,6 +29,8 @@ export interface Job extends Attempted, Placed {
   queuedAt?: number
   /** The monotonic time of its first attempt at this node. */
   firstStartedAt?: number
+  /** How the report of its failures names it, if its tag would tell an operator nothing. */
+  title?: string
   lastError: string | undefined
   /** Why it cannot go on although no attempt has failed, and since which monotonic time. */
   obstacle?: { readonly text: string; readonly since: number } | undefined

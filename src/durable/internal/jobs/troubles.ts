@@ -24,8 +24,9 @@ const troubleOf = (job: Job): Trouble | undefined => {
   const now = tasks.now()
   const since = firstAttemptOf(job, now)
   const topic = topics.job(job.key)
+  const { title = `the job ${tag}` } = job
   if (obstacle !== undefined && now - obstacle.since >= stuckMillis) {
-    return { type, id, since: Math.min(since, obstacle.since), topic, reason: `the job ${tag} waits: ${obstacle.text}` }
+    return { type, id, since: Math.min(since, obstacle.since), topic, reason: `${title} waits: ${obstacle.text}` }
   }
   if (suspect?.status === "queued" && suspect.losses > 0) {
     const times = suspect.losses === 1 ? "once" : `${suspect.losses} times`
@@ -42,7 +43,7 @@ const troubleOf = (job: Job): Trouble | undefined => {
       since,
       topic,
       isRunning,
-      reason: `the job ${tag} has failed ${times}${lastError ? `: ${lastError}` : ""}`
+      reason: `${title} has failed ${times}${lastError ? `: ${lastError}` : ""}`
     }
   }
   if (isRunning && job.attempt?.diagnose !== undefined) {

@@ -1,7 +1,9 @@
 /** One step of a queue's actor. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { Execution, Signal } from "../workflows/execution/declaration.js"
+import { briefOf } from "../errors.js"
+import { queuePrefix } from "../workflows/execution/data.js"
+import { Execution, ItemTroubled, Signal } from "../workflows/execution/declaration.js"
 import { defectExit } from "../workflows/exits.js"
 import {
   Due,
@@ -11,13 +13,17 @@ import {
   type Renew,
   type Settle,
   type State,
-  type Take
+  type Take,
+  type Withdraw
 } from "./declaration.js"
 import type { Settings } from "./settings.js"
 
 export type Self = Parameters<Extract<Parameters<typeof Queue.on>[0], (self: never) => unknown>>[0]
 
 const hasEnded = ({ status }: Item): boolean => status === "done" || status === "failed"
+
+/** The item of an execution that holds on defects is never given up, and waits at most this long for its next attempt. */
+const maxHeldMillis = 60_000
 
 export class Step {
   constructor(private readonly self: Self, public state: State, private readonly settings: Settings) {}
@@ -51,17 +57,25 @@ export class Step {
       const [lease, attempt] = [this.next(), item.attempts + 1]
       this.lease(key, { ...item, lease, attempts: attempt, maxAttempts })
       return {
-        taken: { key, lease, id: item.id, attempt, element: Option.getOrThrow(yield* elements.get(key)) },
+        taken: {
+          key,
+          lease,
+          id: item.id,
+          attempt,
+          waiter: item.waiter,
+          element: Option.getOrThrow(yield* elements.get(key))
+        },
         event
       }
     })
   }
 
   /** A lease that has ended during an outage goes on, unless another worker has taken the item. */
-  renew({ key, lease }: Renew): Effect.Effect<boolean> {
+  renew({ key, lease, trouble }: Renew): Effect.Effect<boolean> {
     return Effect.map(this.find(key), (item) => {
       if (item?.lease !== lease) return false
       this.lease(key, item)
+      if (trouble !== undefined) this.report(item, trouble)
       return true
     })
   }
@@ -74,10 +88,12 @@ export class Step {
       if (!isValid) return Effect.void
       if (item.status === "ready") this.self.collections.ready.remove(item.position)
       if (outcome === "success") return Effect.sync(() => this.end(key, item, "done"))
+      if (item.isWithdrawn === true) return this.drop(key, item)
       if (outcome === "interruption") {
         this.self.cancel(key)
         return this.makeReady(key, { ...item, lease: 0, attempts: item.attempts - 1 })
       }
+      if (item.waiter?.isHeld === true) return this.hold(key, item, cause, Math.min(delay, maxHeldMillis))
       return item.attempts >= item.maxAttempts || delay === Infinity
         ? this.giveUp(key, item, cause)
         : Effect.sync(() => this.keep(key, { ...item, status: "delayed", lease: 0 }, delay))
@@ -91,11 +107,57 @@ export class Step {
       if (item.status === "failed") failed.remove(key)
       if (hasEnded(item)) return items.remove(key)
       if (item.status === "leased") {
-        if (item.attempts >= item.maxAttempts) return yield* this.giveUp(key, item, "its worker was lost")
+        if (item.isWithdrawn === true) return yield* this.drop(key, item)
+        if (item.attempts >= item.maxAttempts) {
+          const cause = "its worker was lost"
+          return yield* item.waiter?.isHeld === true
+            ? this.hold(key, item, cause, maxHeldMillis)
+            : this.giveUp(key, item, cause)
+        }
         yield* Effect.logWarning(`durable actors: ${this.nameOf(item)} has lost its worker in attempt ${item.attempts}`)
       }
       yield* this.makeReady(key, item)
     })
+  }
+
+  withdraw({ id, key }: Withdraw): Effect.Effect<boolean> {
+    return Effect.gen(this, function*() {
+      const { items, ready } = this.self.collections
+      const item = yield* this.find(key)
+      if (item === undefined) {
+        const done: Item = { id, status: "done", position: 0, lease: 0, attempts: 0, maxAttempts: 0, waiter: null }
+        this.keep(key, done, this.settings.retention)
+      } else if (item.status === "leased") {
+        if (item.isWithdrawn !== true) items.set(key, { ...item, isWithdrawn: true })
+      } else if (!hasEnded(item)) {
+        if (item.status === "ready") ready.remove(item.position)
+        yield* this.drop(key, item)
+      }
+      return item?.status === "leased"
+    })
+  }
+
+  private drop(key: string, item: Item): Effect.Effect<void> {
+    this.end(key, item, "done")
+    return item.attempts === 0 ? Effect.void : Effect.logWarning(
+      `durable actors: the execution ${item.waiter?.execution} has withdrawn ${
+        this.nameOf(item)
+      } after attempt ${item.attempts}. ` +
+        "That step is not compensated. Check whether an attempt has had its effect"
+    )
+  }
+
+  private hold(key: string, item: Item, cause: string, delay: number): Effect.Effect<void> {
+    return Effect.sync(() => {
+      this.report(item, `has failed in attempt ${item.attempts}, and is tried again: ${briefOf(cause)}`)
+      this.keep(key, { ...item, status: "delayed", lease: 0 }, delay)
+    })
+  }
+
+  private report({ waiter }: Item, trouble: string): void {
+    if (waiter === null) return
+    const text = `its item of the queue ${JSON.stringify(this.self.id.slice(queuePrefix.length))} ${trouble}`
+    this.self.send(Execution, waiter.execution, new ItemTroubled({ name: waiter.deferred, text }))
   }
 
   private find(key: string): Effect.Effect<Item | undefined> {

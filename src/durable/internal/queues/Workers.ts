@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { withFiber } from "../../../actor/internal/fiber.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import type { QueueStore, TakeOptions } from "../../../edition/stores.js"
 import * as Durations from "../../../time/Durations.js"
@@ -12,7 +13,9 @@ import { type Target, targetOf } from "../calls/calls.js"
 import { EventsLost, textOf } from "../errors.js"
 import { events } from "../events/subscriptions.js"
 import type { Node } from "../node.js"
+import { secondsOf } from "../runtime/Waits.js"
 import { cached } from "../schemas/manifests.js"
+import { heldItems } from "../workflows/items.js"
 import { listenHere } from "../workflows/neighbours.js"
 import { persistently } from "../workflows/retries.js"
 import { ask } from "./calls.js"
@@ -104,6 +107,11 @@ export class Workers {
         yield* Effect.addFinalizer((
           exit
         ) => (Fibers.interrupt(renewal), Standstill.finalizer(this.settle(queue, taken, exit, options))))
+        yield* withFiber((fiber) =>
+          Effect.sync(() =>
+            void heldItems.set(fiber, taken.waiter?.isHeld === true ? taken.waiter.deferred : undefined)
+          )
+        )
         const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
         return { id: taken.id, attempt: taken.attempt, element: value }
       })
@@ -123,12 +131,29 @@ export class Workers {
     )
   }
 
-  private renew(queue: Target, { key, lease }: Lease): Effect.Effect<void> {
-    const once = Effect.catchAll(ask(queue, new Renew({ key, lease })), () => Effect.succeed(true))
-    return Effect.gen(this, function*() {
-      do yield* Durations.sleep(this.settings.lease / 3)
-      while (yield* once)
-    })
+  /** It also reports an attempt that takes long. */
+  private renew(queue: Target, { id, key, lease, waiter }: Lease): Effect.Effect<void> {
+    const { settings: { warnAfter }, tasks, ticker, waits } = queue.node.env
+    const describe = () =>
+      `the item ${JSON.stringify(id)} of the queue ${JSON.stringify(queue.id)}` +
+      (waiter === null ? "" : ` for the execution ${waiter.execution}`)
+    const renewals = (since: number) =>
+      Effect.gen(this, function*() {
+        ticker.rouse()
+        let [reportAt, isLeased] = [warnAfter, true]
+        while (isLeased) {
+          yield* Durations.sleep(this.settings.lease / 3)
+          const age = tasks.now() - since
+          const trouble = age < reportAt ? undefined : `has been with its worker for more than ${secondsOf(age)}`
+          if (trouble !== undefined) reportAt = 2 * age
+          isLeased = yield* Effect.catchAll(ask(queue, new Renew({ key, lease, trouble })), () => Effect.succeed(true))
+        }
+      })
+    return Effect.acquireUseRelease(
+      Effect.sync(() => waits.begin("job", describe)),
+      ({ since }) => renewals(since),
+      (wait) => Effect.sync(() => waits.end(wait))
+    )
   }
 
   private settle(queue: Target, taken: Lease, exit: Exit.Exit<unknown, unknown>, { fatalIn, retryDelay }: TakeOptions) {

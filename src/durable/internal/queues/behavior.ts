@@ -29,6 +29,7 @@ export const behaviorOf = (settings: Settings) => {
       Take: (state, message) => answer(state, (step) => step.take(message)),
       Renew: (state, message) => answer(state, (step) => step.renew(message)),
       Settle: (state, message) => answer(state, (step) => step.settle(message)),
+      Withdraw: (state, message) => answer(state, (step) => step.withdraw(message)),
       Due: (state, message) => Effect.map(run(self, state, (step) => step.due(message)), ({ next }) => next)
     }
   })

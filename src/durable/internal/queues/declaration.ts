@@ -11,8 +11,8 @@ import { make, map } from "../../../declare/DurableActor.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
-/** The actor of the execution that waits for an item, and the name of its deferred. */
-const Waiter = Schema.NullOr(Schema.Struct({ execution: Text, deferred: Text }))
+/** The actor of the execution that waits for an item, and the name of its deferred. With `isHeld`, a defect is no result. */
+const Waiter = Schema.NullOr(Schema.Struct({ execution: Text, deferred: Text, isHeld: Flag }))
 
 const Item = Schema.Struct({
   id: Text,
@@ -23,11 +23,13 @@ const Item = Schema.Struct({
   lease: Int,
   attempts: Int,
   maxAttempts: Num,
-  waiter: Waiter
+  waiter: Waiter,
+  /** True if its present attempt is its last. */
+  isWithdrawn: Schema.optional(Flag)
 })
 export type Item = typeof Item.Type
 
-const Lease = Schema.Struct({ key: Text, lease: Int, id: Text, attempt: Int, element: Text })
+const Lease = Schema.Struct({ key: Text, lease: Int, id: Text, attempt: Int, element: Text, waiter: Waiter })
 export type Lease = typeof Lease.Type
 
 /** `key` is a hash that stands for the id. It answers with false if the queue is full. */
@@ -40,8 +42,12 @@ export class Take extends Request("Take", {
   payload: { maxAttempts: Num },
   success: Schema.Struct({ taken: Schema.NullOr(Lease), event: Num })
 }) {}
-/** Answers with false if the item has ended, or has gone to another worker. */
-export class Renew extends Request("Renew", { payload: { key: Text, lease: Int }, success: Flag }) {}
+/** Answers with false if the item has ended, or has gone to another worker. The execution is told of a `trouble`. */
+export class Renew
+  extends Request("Renew", { payload: { key: Text, lease: Int, trouble: Schema.optional(Text) }, success: Flag })
+{}
+/** No further attempt begins, also if the offer has still to arrive. Answers with true while a worker has the item. */
+export class Withdraw extends Request("Withdraw", { payload: { key: Text, id: Text }, success: Flag }) {}
 /** A failure has a `cause`, and the `delay` of the next attempt. `Infinity` gives the item up. */
 export class Settle extends Request("Settle", {
   payload: {
@@ -60,7 +66,7 @@ const State = Schema.Struct({ unfinished: Int, counter: Int, event: Num })
 export type State = typeof State.Type
 
 export const Queue = make("WorkflowQueue", {
-  messages: [Offer, Take, Renew, Settle],
+  messages: [Offer, Take, Renew, Settle, Withdraw],
   private: [Due],
   state: State,
   initial: () => ({ unfinished: 0, counter: 0, event: 0 }),

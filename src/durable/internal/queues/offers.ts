@@ -1,7 +1,9 @@
 /** Adds an item to a queue. `DurableQueue.process` does that in the body of a workflow, and so again in each replay. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import type { OfferOptions } from "../../../edition/stores.js"
+import { CaptureDefects, isInterruptible } from "../../../edition/Workflows.js"
 import { targetOf } from "../calls/calls.js"
 import { briefOf } from "../errors.js"
 import type { Node } from "../node.js"
@@ -14,7 +16,7 @@ import { nested } from "../workflows/run/operations.js"
 import { sceneOf } from "../workflows/run/Run.js"
 import { maxValueBytesOf } from "../workflows/settings.js"
 import { ask } from "./calls.js"
-import { Offer, Queue } from "./declaration.js"
+import { Offer, Queue, Withdraw } from "./declaration.js"
 
 /** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
 const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
@@ -39,11 +41,19 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     if (history.results.has(key)) return Effect.succeed(true)
     // the item had the same id before a restart, and in an earlier execution with this id
     const unique = `${options.id} ${incarnation} ${history.repairs}`
-    const once = send(node, options, unique, { execution: actorId, deferred })
-    return Effect.zipRight(
-      nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within)),
-      run.busy(Effect.orDie(persistently(once, { report: place.report })))
-    )
+    const isHeld = !Context.get(instance.workflow.annotations, CaptureDefects)
+    const once = send(node, options, unique, { execution: actorId, deferred, isHeld })
+    const withdraw = ask(targetOf(node, Queue, options.name), new Withdraw({ key: hashed(unique), id: options.id }))
+    return Effect.gen(function*() {
+      // a wait that outlasts an interruption still needs its item
+      if (
+        (yield* isInterruptible) && within === undefined && run.phase === "body" && !run.setup.engine.ground.isCheck
+      ) {
+        run.items.set(key, Effect.orDie(persistently(withdraw, { report: place.report })))
+      }
+      yield* nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within))
+      return history.results.has(key) || (yield* run.busy(Effect.orDie(persistently(once, { report: place.report }))))
+    })
   })
 
 export const offer = (node: Node, options: OfferOptions): Effect.Effect<void, Error> =>

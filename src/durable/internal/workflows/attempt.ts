@@ -57,6 +57,7 @@ const runOnce = Effect.fnUntraced(
     const begun = yield* line.ask(new Begin({ job: job.job, incarnation: isCheck ? lastingMark : context.key }))
     if (begun === null) return { _tag: "Done" } satisfies Verdict
     place.report(undefined)
+    place.onKey(begun.key)
     if (registration === undefined) {
       const cause = absenceOf(engine, workflowIn(actorId), job)
       yield* line.ask(new Block({ run: begun.run, cause, isActive: begun.wasLost }))

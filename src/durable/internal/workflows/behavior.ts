@@ -66,6 +66,8 @@ const handlersOf = (self: Self) => {
     Write: answering(handlers.write),
     Rest: answering(handlers.rest),
     Block: answering(handlers.block),
+    Troubled: answering(handlers.troubled),
+    ItemTroubled: silent(handlers.itemTroubled),
     End: answering(handlers.end),
     Acquire: silent(permits.acquire),
     Grant: silent(permits.granted),

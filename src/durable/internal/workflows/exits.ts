@@ -59,7 +59,7 @@ export const textOfExit = (exit: AnyExit, maxBytes: number, detail: Detail = det
   return jsonWithin(stored, maxBytes)
 }
 
-const causeOf = (errors: ReadonlyArray<unknown>, defects: ReadonlyArray<unknown>): Cause.Cause<unknown> => {
+export const causeOf = (errors: ReadonlyArray<unknown>, defects: ReadonlyArray<unknown>): Cause.Cause<unknown> => {
   const parts: Array<Cause.Cause<unknown>> = [
     ...errors.map((one) => Cause.fail(one)),
     ...defects.map((one) => Cause.die(one))

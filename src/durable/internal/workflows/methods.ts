@@ -26,10 +26,13 @@ import {
 import { briefOf } from "../errors.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import { Client } from "./client.js"
+import { details } from "./defects.js"
 import { type Engine, versionOf } from "./Engine.js"
-import { actorIdOf, hasEnded, keys } from "./execution/data.js"
+import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
 import { Interrupt, Look, Resume, Signal, Start, type Summary } from "./execution/declaration.js"
 import { decodeResult, encodePayload, exitOf, textOfExit } from "./exits.js"
+import { resultOfItem } from "./items.js"
+import { metricsOf } from "./metrics.js"
 import { activity } from "./run/activities.js"
 import { keyless } from "./run/calls.js"
 import * as operations from "./run/operations.js"
@@ -169,9 +172,10 @@ const deferredDone = (engine: Engine): Methods["deferredDone"] => ({ deferredNam
       if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
       const refuse = (reason: string) =>
         Effect.die(new Error(`the execution ${actorId} has not got the signal ${name}, because ${reason}`))
+      const detail = name.startsWith(queuePrefix) && !engine.ground.isCheck ? details.full : details.none
       // a value such as NaN can be encoded, and would block the execution when it is read back
       const storable = Effect.flatMap(CompletedDeferred, (deferred) => {
-        const text = textOfExit(exit, maxValueBytesOf(env))
+        const text = textOfExit(exit, maxValueBytesOf(env), detail)
         return Effect.as(deferred === undefined ? Effect.void : checkExit(deferred, exitOf(text, "encoded")), text)
       })
       return Effect.matchCauseEffect(storable, {
@@ -189,13 +193,19 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
     register: (workflow, body) =>
       Effect.flatMap(Requests.outside(Effect.context<never>()), (context) => {
         checked("the name of the workflow", nameOf(workflow), maxWorkflowLength)
-        return engine.register({
-          workflow,
-          body,
-          context: engine.ground.ownOf?.(context) ?? context,
-          engine: self,
-          runs: new Runs()
-        })
+        const startCounters: Effect.Effect<void> = engine.ground.isCheck
+          ? Effect.void
+          : Effect.map(engine.ground.node, ({ env }) => void metricsOf(env, nameOf(workflow)))
+        return Effect.zipRight(
+          startCounters,
+          engine.register({
+            workflow,
+            body,
+            context: engine.ground.ownOf?.(context) ?? context,
+            engine: self,
+            runs: new Runs()
+          })
+        )
       }),
     execute: execute(engine),
     poll: (workflow, executionId) =>
@@ -231,7 +241,13 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
         checked("the name of the deferred", deferred.name)
         return operations.deferred(scene, instance, deferred)
       }),
-    deferredDone: deferredDone(engine),
+    deferredDone: (given) =>
+      given.deferredName.startsWith(queuePrefix)
+        ? Effect.flatMap(
+          resultOfItem(given.deferredName, given.exit),
+          (exit) => deferredDone(engine)({ ...given, exit })
+        )
+        : deferredDone(engine)(given),
     scheduleClock: ({ deferred, duration }) =>
       inBody(
         "a durable clock",

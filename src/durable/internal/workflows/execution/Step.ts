@@ -125,6 +125,7 @@ export class Step {
 
   settle(key: string, entry: Entry): void {
     this.self.collections.settled.set(hashed(key), true)
+    if (this.state.itemTrouble?.key === key) this.set({ itemTrouble: undefined })
     this.append(entry)
   }
 
@@ -196,6 +197,9 @@ export class Step {
     const { now } = this.circumstances
     this.append(entryOf("result", { value: exit, ...compensations && { compensations } }))
     this.set({ status, detail, failure: "", waits: [], job: 0, run: this.state.run + 1, isActive: false, endedAt: now })
+    for (const field of ["trouble", "itemTrouble", "awaited"] as const) {
+      if (this.state[field] !== undefined) this.set({ [field]: undefined })
+    }
     this.publish("end")
     this.releasePermit()
     return this.tidy(exit)

@@ -188,6 +188,10 @@ export const racePrefix = "raceAll/"
 /** The worker of a `DurableQueue` completes a deferred with this prefix. */
 export const queuePrefix = "DurableQueue/"
 
+export const isItem = (key: string): boolean => key.startsWith(keys.deferred(queuePrefix))
+
+export const isSignal = (key: string): boolean => key.startsWith(keys.deferred("")) && !isSleep(key) && !isItem(key)
+
 /** The calls that compensations make directly count as those of an activity with this name, which never gets a result. */
 export const compensations = "(compensations)"
 
@@ -245,13 +249,36 @@ export const State = Schema.Struct({
   needsAttention: Schema.optional(Flag),
   /** It applies while the status is `waiting`: the wait lies between the attempts of an activity that keeps failing. */
   isRetrying: Schema.optional(Flag),
+  /** Why its runs get no further, until one of them does. */
+  trouble: Schema.optional(Schema.Struct({ text: Text, isInCompensation: Flag })),
+  /** The last queue item that has failed or taken long, until it has a result. */
+  itemTrouble: Schema.optional(Schema.Struct({ key: Text, text: Text })),
+  /** The signal for which it has waited longest at its last rest. */
+  awaited: Schema.optional(Schema.Struct({ key: Text, since: Num })),
   /** The parents that were told of its failure, and at most `maxToldParents`. */
   toldParents: Schema.optional(Schema.Array(Text))
 })
 export type State = typeof State.Type
 
+const itemTroubleOf = ({ itemTrouble, waits }: State): string | undefined =>
+  itemTrouble !== undefined && (waits.includes(itemTrouble.key) || waits.includes(anyKey))
+    ? itemTrouble.text
+    : undefined
+
+/** Returns why it gets no further, or has failed. */
+export const causeIn = (state: State): string | undefined => {
+  const { detail, status, trouble } = state
+  if (status !== "running" || trouble === undefined) return detail || itemTroubleOf(state)
+  return `${trouble.isInCompensation ? "in a compensation, " : ""}${trouble.text}`
+}
+
+/** Returns since when it waits for a signal. A host of 0.5.0 has stored only the start. */
+export const awaitedSince = ({ awaited, startedAt, status, waits }: State): number | undefined =>
+  status === "waiting" && waits.some(isSignal) ? awaited?.since ?? startedAt : undefined
+
 /** Returns the trouble of an execution, or else its status. The index `started` needs a new version if this changes. */
-export const categoryOf = ({ failureKind, isRetrying, needsAttention, status }: State): string => {
+export const categoryOf = (state: State): string => {
+  const { failureKind, isRetrying, needsAttention, status } = state
   if (status === "failed") {
     return needsAttention === true
       ? "compensation"
@@ -259,7 +286,7 @@ export const categoryOf = ({ failureKind, isRetrying, needsAttention, status }: 
       ? "defect"
       : status
   }
-  return status === "waiting" && isRetrying === true ? "retries" : status
+  return status === "waiting" && (isRetrying === true || itemTroubleOf(state) !== undefined) ? "retries" : status
 }
 
 export const maxToldParents = 16

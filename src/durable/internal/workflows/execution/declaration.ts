@@ -10,6 +10,7 @@ import { make, map } from "../../../../declare/DurableActor.js"
 import { edition } from "../../../../edition/Workflows.js"
 import * as permits from "../permits/messages.js"
 import {
+  awaitedSince,
   categoryOf,
   Compensation,
   endings,
@@ -54,6 +55,8 @@ export class Interrupt
 export class Terminate extends Request("Terminate", { payload: { parent: Schema.optional(Text) }, success: Status }) {}
 export class Resume extends Request("Resume", { payload: { force: Flag }, success: Status }) {}
 export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text }) {}
+/** From a queue. `name` is the deferred of the item. */
+export class ItemTroubled extends Message("ItemTroubled", { name: Text, text: Text }) {}
 
 // ---- Repairs. The first two answer with false unless the execution is still as the operator has seen it.
 
@@ -128,6 +131,10 @@ export class Rest extends Request("Rest", {
 export class Block
   extends Request("Block", { payload: { run: Int, cause: Text, isActive: Flag }, success: Schema.NullOr(Flag) })
 {}
+export class Troubled extends Request("Troubled", {
+  payload: { run: Int, text: Text, isInCompensation: Flag },
+  success: Schema.NullOr(Flag)
+}) {}
 export class End extends Request("End", {
   payload: {
     run: Int,
@@ -179,7 +186,9 @@ export const Execution = make(typeName, {
     Cascade,
     Dismiss,
     Amend,
-    Join
+    Join,
+    Troubled,
+    ItemTroubled
   ],
   private: [OnEffect, Fire, Expire, Quarantined, permits.Review],
   jobs: [Run],
@@ -207,6 +216,13 @@ export const Execution = make(typeName, {
   },
   indexes: {
     status: ({ status, version, workflow }) => status === "absent" ? undefined : [status, workflow, version] as const,
+    awaited: {
+      version: 1,
+      value: (state) => {
+        const since = awaitedSince(state)
+        return since === undefined ? undefined : ["signal", state.workflow, since] as const
+      }
+    },
     started: {
       version: 1,
       value: (state) =>

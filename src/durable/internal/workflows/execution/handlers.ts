@@ -7,7 +7,7 @@ import * as Spans from "../../../../edition/Spans.js"
 import { edition } from "../../../../edition/Workflows.js"
 import { hashed } from "../../rows/rowKeys.js"
 import { describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
-import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, keys, sizeOf } from "./data.js"
+import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, isSignal, keys, sizeOf } from "./data.js"
 import * as messages from "./declaration.js"
 import { keyIn, maxKeyLength } from "./ids.js"
 import { type Step, timerName } from "./Step.js"
@@ -146,6 +146,11 @@ export const childEnded = Effect.fnUntraced(function*(step: Step, { child, exit 
   step.arrive(key, entryOf("child", { name: child, value: exit }))
 })
 
+export const itemTroubled = Effect.fnUntraced(function*(step: Step, { name, text }: messages.ItemTroubled) {
+  const key = keys.deferred(name)
+  if (step.isOpen && !(yield* step.isSettled(key))) step.set({ itemTrouble: { key, text } })
+})
+
 export const fire = Effect.fnUntraced(function*(step: Step, { name }: messages.Fire) {
   const key = keys.deferred(name)
   step.self.collections.timers.remove(hashed(name))
@@ -218,6 +223,9 @@ export const write = Effect.fnUntraced(function*(step: Step, message: messages.W
   if (number <= state.write) return { isExact: false, event: state.event }
   step.set({ write: number, status: "running", detail: "", waits: [], isActive: true, attempting })
   noteKey(step, message.key)
+  if (state.trouble !== undefined && entries.some(({ kind }) => kind === "activity" || kind === "ending")) {
+    step.set({ trouble: undefined })
+  }
   for (const entry of entries) {
     const rest = apply(step, entry)
     if (rest !== undefined) yield* rest
@@ -235,8 +243,22 @@ export const rest = (step: Step, message: messages.Rest) => {
   if (trouble !== "" || state.isRetrying === true) step.set({ isRetrying: trouble !== "" })
   if (failureKind !== undefined) step.set({ failureKind })
   noteKey(step, key)
+  if (state.trouble !== undefined && status !== "running") step.set({ trouble: undefined })
+  const awaited = step.circumstances.isCheck ? undefined : waits.find(isSignal)
+  if (awaited !== undefined && !waits.includes(state.awaited?.key ?? "")) {
+    step.set({ awaited: { key: awaited, since: step.circumstances.now } })
+  }
   if (leaves) step.set({ job: 0, run: run + 1 })
   if (status !== state.status) step.publish("rest")
+  return true
+}
+
+export const troubled = (step: Step, { isInCompensation, run, text }: messages.Troubled) => {
+  const { state, state: { trouble } } = step
+  if (state.run !== run) return null
+  if (trouble?.text !== text || trouble.isInCompensation !== isInCompensation) {
+    step.set({ trouble: { text, isInCompensation } })
+  }
   return true
 }
 

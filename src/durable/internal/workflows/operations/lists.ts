@@ -1,7 +1,12 @@
 /** Lists executions: by their statuses, by the times of their starts, or by an idempotency key. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { type ExecutionPage, executionStatuses, executionTroubles } from "../../../../contract/actors/executions.js"
+import {
+  type ExecutionPage,
+  executionStatuses,
+  executionTroubles,
+  type OldestWaits
+} from "../../../../contract/actors/executions.js"
 import type { ExecutionQuery } from "../../attachments.js"
 import * as queries from "../../indexes/find.js"
 import type { Node } from "../../node.js"
@@ -9,13 +14,14 @@ import { limitOf } from "../../operations/pages.js"
 import { invalid } from "../../operations/values.js"
 import { hashed } from "../../rows/rowKeys.js"
 import { typeOf } from "../../schemas/ActorType.js"
-import { categoryOf } from "../execution/data.js"
+import { awaitedSince, categoryOf } from "../execution/data.js"
 import { Execution } from "../execution/declaration.js"
 import { executionIdOf } from "../execution/ids.js"
 import { foreignCursor, summaryOf } from "./reads.js"
-import { checkName, findStored, type PresentState } from "./stored.js"
+import { checkName, findStored, nameIn, type PresentState } from "./stored.js"
 
 type Found = queries.Found<PresentState>
+type Index = "awaited" | "started" | "status"
 type Key = ReadonlyArray<string | number>
 
 const statusOf: Readonly<Record<string, string>> = { compensation: "failed", defect: "failed", retries: "waiting" }
@@ -23,14 +29,14 @@ const statusOf: Readonly<Record<string, string>> = { compensation: "failed", def
 /** These categories come before the newest of all others. */
 const urgent: ReadonlyArray<string> = ["blocked", "suspended", "compensation"]
 
-const find = ({ env }: Node, index: "started" | "status", options: queries.Options<Key>) =>
+const find = ({ env }: Node, index: Index, options: queries.Options<Key>) =>
   Effect.map(
     Stream.runCollect(queries.find<Key>(env, typeOf(Execution.declared), index, options)),
     (found) => [...found] as Array<Found> // their Schema has decoded them, and an index has no absent one
   )
 
-/** Both indexes have the name in the second place. Each query jumps to the next one. */
-const workflowsIn = Effect.fnUntraced(function*(node: Node, index: "started" | "status", first: string) {
+/** All indexes have the name in the second place. Each query jumps to the next one. */
+const workflowsIn = Effect.fnUntraced(function*(node: Node, index: Index, first: string) {
   const names: Array<string> = []
   for (;;) {
     const before = names.length === 0 ? undefined : [first, names.at(-1)!]
@@ -141,4 +147,17 @@ export const list = Effect.fnUntraced(function*(node: Node, query: ExecutionQuer
   const limit = key === undefined ? size : found.length
   const items = yield* Effect.forEach(found.slice(0, limit), ({ id, state }) => summaryOf(node, id, state))
   return { items, cursor: found.length > limit ? found[limit - 1]!.cursor : null } satisfies ExecutionPage
+})
+
+/** Returns the oldest wait for a signal of each workflow. */
+export const oldestWaits = Effect.fnUntraced(function*(node: Node) {
+  const items: Array<OldestWaits["items"][number]> = []
+  for (const workflow of yield* workflowsIn(node, "awaited", "signal")) {
+    for (const { id, state } of yield* find(node, "awaited", { prefix: ["signal", workflow], limit: 1 })) {
+      const now = node.env.time.now()
+      const seconds = Math.max(0, now - (awaitedSince(state) ?? now)) / 1_000
+      items.push({ ...nameIn(id), idempotencyKey: state.key ?? null, seconds })
+    }
+  }
+  return { items } satisfies OldestWaits
 })

@@ -7,7 +7,7 @@ import type { Node } from "../../node.js"
 import { anyKey, hasEnded, type State } from "../execution/data.js"
 import { Interrupt, Resume, Terminate } from "../execution/declaration.js"
 import { guard } from "./guards.js"
-import { list } from "./lists.js"
+import { list, oldestWaits } from "./lists.js"
 import { describe } from "./reads.js"
 import { dismiss, previewRestart, restart, retry } from "./repairs.js"
 import { signal } from "./signals.js"
@@ -49,6 +49,7 @@ export const operatorOf = (node: Node, by: string): WorkflowOperator => {
     )
   return {
     list: (query) => list(node, query),
+    oldestWaits: () => oldestWaits(node),
     describe: (query) => describe(node, query),
     interrupt: (name) =>
       logged(

@@ -5,7 +5,7 @@ import type { Paging } from "../../attachments.js"
 import type { Node } from "../../node.js"
 import { limitOf } from "../../operations/pages.js"
 import { invalid, listLength } from "../../operations/values.js"
-import { hasEnded } from "../execution/data.js"
+import { causeIn, hasEnded } from "../execution/data.js"
 import { hasDefects } from "../exits.js"
 import { findStored, missing, nameIn, type PresentState, revisionOf, storedOf, valuesOf } from "./stored.js"
 import { timelineOf, waitOf } from "./timeline.js"
@@ -20,12 +20,12 @@ const failureKindOf = Effect.fnUntraced(function*(node: Node, actorId: string, s
 })
 
 export const summaryOf = Effect.fnUntraced(function*(node: Node, actorId: string, state: PresentState) {
-  const { bytes, detail, endedAt, isInterrupted, length, startedAt, status, version, waits } = state
+  const { bytes, endedAt, isInterrupted, length, startedAt, status, version, waits } = state
   return {
     ...nameIn(actorId),
     version: status === "early" ? null : version,
     status,
-    cause: detail || null,
+    cause: causeIn(state) ?? null,
     isInterrupted,
     // the stored order is the one in which the branches happened to ask
     waitsFor: status === "waiting" ? waits.toSorted().map(waitOf) : [],

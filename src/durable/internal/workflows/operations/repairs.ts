@@ -23,7 +23,7 @@ import {
   valuesOf
 } from "./stored.js"
 
-type Verb = "restarted" | "retried"
+type Verb = "dismissed" | "restarted" | "retried"
 
 const subjectIn = ({ target }: Stored): string => subjectOf(nameIn(target.id))
 
@@ -93,10 +93,19 @@ const failedParentsOf = Effect.fnUntraced(function*(stored: Stored, verb: Verb) 
   return failed
 })
 
+const checkNotCompensating = Effect.fnUntraced(function*(stored: Stored, verb: Verb) {
+  const { trouble } = stored.state
+  if (trouble?.isInCompensation !== true) return
+  const reason = `a compensation is failing, and will take effect by itself when it can (${trouble.text}). ` +
+    "To do its work by hand, first terminate the execution, which also skips its other compensations"
+  yield* refusal(stored, verb, reason)
+})
+
 export const retry = Effect.fnUntraced(function*(node: Node, query: ExecutionName & RetryOptions) {
   const stored = yield* storedOf(node, query)
   const { revision = revisionOf(stored.state) } = query
   if (revision !== revisionOf(stored.state)) return yield* repeated(stored, revision, "retry")
+  yield* checkNotCompensating(stored, "retried")
   if (stored.state.needsAttention !== true) return false
   const { compensations, entries } = yield* failureOf(stored, "retried")
   // only a finalizer has failed, so the retry turns the failure into a success
@@ -116,6 +125,7 @@ export const dismiss = Effect.fnUntraced(function*(node: Node, query: ExecutionN
   const stored = yield* storedOf(node, query)
   const { state, state: { length, needsAttention, startedAt } } = stored
   if ((query.revision ?? revisionOf(state)) !== revisionOf(state)) return yield* hasChanged(stored)
+  yield* checkNotCompensating(stored, "dismissed")
   return needsAttention === true && (yield* ask(stored, new Dismiss({ length, startedAt })))
 })
 

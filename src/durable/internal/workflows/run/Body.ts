@@ -119,6 +119,7 @@ export class Body {
     if (setup.engine.ground.isCheck) return body
     const { executionId } = setup.instance
     const key = reports.key ??= this.keyOf(payload)
+    setup.place.onKey(key)
     const hasSpan = (name: string, attempt: number) => !history.results.has(keys.activity(name, attempt))
     return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), {
       workflow: nameOf(workflow),
@@ -240,6 +241,10 @@ export class Body {
       const own = this.exit
       if (isCutOff && own?._tag === "Failure" && Cause.isDie(own.cause)) {
         run.reports.onFailedFinalizer("finalizer", own.cause)
+      }
+      if (exit._tag === "Failure" && run.items.size > 0) {
+        yield* run.busy(run.withdrawItems)
+        for (const key of run.items.keys()) run.reports.onItemLeft(key)
       }
       if (exit._tag === "Failure") this.warnOfUnfinished()
       const closed = yield* Effect.exit(Scope.close(instance.scope, exit))

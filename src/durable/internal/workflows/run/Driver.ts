@@ -7,8 +7,9 @@ import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Durations from "../../../../time/Durations.js"
+import { briefOf } from "../../errors.js"
 import { anyKey, describeKey, entryOf, isSleep, keys, plainPrefix } from "../execution/data.js"
-import { Block, End, Rest, Resume } from "../execution/declaration.js"
+import { Block, End, Rest, Resume, Troubled } from "../execution/declaration.js"
 import type { Body, Outcome } from "./Body.js"
 import { noteWritten } from "./divergences.js"
 import { Lag } from "./Lag.js"
@@ -43,6 +44,9 @@ const maxExtraIdleMillis = 600_000
 /** A run whose activity keeps failing stays this long for its next attempt, because only its job shows it as stuck. */
 const maxFailingMillis = 7_200_000
 
+/** An interrupted run asks this often whether its items are still with their workers. */
+const withdrawalMillis = 2_000
+
 /** What a waiting run takes beside its history. */
 const runBytes = 32_768
 
@@ -70,6 +74,9 @@ export class Driver {
   /** True if an interruption has overruled a stop. A fiber of the body may still wait for that. */
   private hasHalted = false
   private hasForgotten = false
+  /** The length of the history when the actor was last told of a failing activity. */
+  private troubledAt = -1
+  private nextWithdrawal = -Infinity
   private readonly lag: Lag
 
   constructor(private readonly run: Run, private readonly body: Body) {
@@ -115,7 +122,7 @@ export class Driver {
     if (answer !== undefined) return !run.isActive && run.running.size > 0 ? this.write() : this.progress(answer)
     if (turns.isReplaying) return this.exchange() ?? this.awaitReplay()
     if (run.setup.isDry) return this.beginWork() ?? this.exchange() ?? this.endDry()
-    return this.close() ?? this.beginWork() ?? this.exchange() ?? this.wait()
+    return this.close() ?? this.beginWork() ?? this.exchange() ?? this.reportRetries() ?? this.wait()
   }
 
   /** Lets the body go on, as soon as the run has a concurrency slot. */
@@ -288,6 +295,7 @@ export class Driver {
     }
     const isConcurrent = running.some(({ concurrent }) => concurrent > 0)
     if (isInterrupted) {
+      if (ending === undefined && run.items.size > 0) return this.awaitItems()
       // an activity may be working beside its wait, and gets some time to finish
       const left = isConcurrent && !engine.ground.isCheck ? engine.settings.replayTimeout - this.interruptedMillis : 0
       return left > 0 && !place.isLeaving ? this.pause(left) : body.close(true)
@@ -301,6 +309,35 @@ export class Driver {
     if (isAsleep) return this.pause()
     const mayWork = isConcurrent || (setup.mustStay === true && run.turns.taken <= run.turns.recorded)
     return mayWork && !engine.ground.isCheck ? this.announce() ?? this.pause() : this.idle()
+  }
+
+  /** An item that a worker has taken is like a running activity. Its worker sends the result before it tells the queue. */
+  private awaitItems(): Move {
+    const { run, run: { setup: { link, now, place } } } = this
+    if (place.isLeaving) return this.moveOn()
+    const left = this.nextWithdrawal - now()
+    if (left > 0) {
+      place.releaseSlot()
+      return this.pause(left)
+    }
+    return Effect.flatMap(run.withdrawItems, () => {
+      this.nextWithdrawal = now() + withdrawalMillis
+      return link.catchUp
+    })
+  }
+
+  /** Stores why a running execution gets no further. */
+  private report(text: string): Effect.Effect<void> {
+    const { phase, setup: { engine, isDry, link } } = this.run
+    if (engine.ground.isCheck || isDry === true) return Effect.void
+    return Effect.asVoid(link.line.ask(new Troubled({ run: link.run, text, isInCompensation: phase === "ending" })))
+  }
+
+  private reportRetries(): Move | undefined {
+    const { history: { length }, reports: { failing } } = this.run
+    if (failing === undefined || this.troubledAt === length) return undefined
+    this.troubledAt = length
+    return this.report(`${describeKey(keys.activity(failing.name, 1))} keeps failing: ${failing.error}`)
   }
 
   private awaitActivities(): Move {
@@ -455,7 +492,9 @@ export class Driver {
     if (stop._tag === "Block") return this.block(stop.cause)
     if (stop._tag === "Again") return Effect.succeed(stop)
     if (this.forgetTime()) return this.write()
-    if (stop._tag === "Crash") return Effect.succeed(stop)
+    if (stop._tag === "Crash") {
+      return Effect.as(this.report(`it has died of a defect, and is tried again: ${briefOf(stop.cause)}`), stop)
+    }
     const { failure } = stop
     // what would wake it has already come
     if ((failure === "" ? latest.arrival : latest.resume) >= firstLength) return Effect.succeed({ _tag: "Again" })

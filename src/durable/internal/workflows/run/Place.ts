@@ -20,6 +20,8 @@ export interface Place extends Leaver {
   onProgress(): void
   /** Tells operators why the run cannot go on, or that it can again. */
   report(obstacle: string | undefined): void
+  /** Lets those reports name the execution by its idempotency key. */
+  onKey(key: string | undefined): void
   /** Sets what is asked for the trouble of the job. */
   onDiagnose(f: () => Diagnosis | undefined): void
   /** Lets the automatic keys of these calls be deleted early. Call it when the execution has ended. */
@@ -38,6 +40,7 @@ export const nowhere: Place = {
   isSuspect: false,
   onProgress: constVoid,
   report: constVoid,
+  onKey: constVoid,
   onDiagnose: constVoid,
   retire: constVoid
 }
@@ -68,6 +71,7 @@ export const placeOf = ({ job: attempt }: Origin): Place => {
     },
     onProgress: () => suspects.clear(job.suspect),
     report: (obstacle) => obstacle === undefined ? job.obstacle = undefined : noteObstacle(job, obstacle),
+    onKey: (key) => job.title = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}its run`,
     onDiagnose: (f) => attempt.diagnose = f,
     retire: (origin) => spentKeys.add(origin, 0)
   }

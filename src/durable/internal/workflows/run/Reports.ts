@@ -12,7 +12,7 @@ import type { Environment } from "../../partition/Environment.js"
 import type { Wait } from "../../runtime/Waits.js"
 import type { Origin } from "../../step/Origin.js"
 import type { Engine } from "../Engine.js"
-import { clockPrefix, workflowIn } from "../execution/data.js"
+import { clockPrefix, describeKey, workflowIn } from "../execution/data.js"
 import { type AnyExit, describeExit, detailOfCause, detailOfExit, hasDefects, isSuccess } from "../exits.js"
 import { type ActivityOutcome, metricsOf, type WorkflowMetrics } from "../metrics.js"
 import { subjectOf } from "../transitions.js"
@@ -167,6 +167,13 @@ export class Reports {
     } else this.env.tasks.warn(`failure ${this.workflow}`, `${this.subject} has failed: ${detailOfCause(cause)}`)
   }
 
+  onItemLeft(key: string): void {
+    this.log(
+      `${this.subject} ends while a worker still has the item for ${describeKey(key)}. ` +
+        "That step may have its effect, and is not compensated"
+    )
+  }
+
   onEnding(): void {
     this.streaks.clear()
   }
@@ -185,7 +192,7 @@ export class Reports {
 
   // ---- Troubles
 
-  private get failing(): Streak | undefined {
+  get failing(): Streak | undefined {
     return [...this.streaks.values(), ...this.run.retries.streaks].find(({ count }) => count >= stuckFailures)
   }
 

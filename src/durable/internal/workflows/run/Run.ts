@@ -14,7 +14,7 @@ import type { Instance } from "../../../../edition/Workflows.js"
 import type { Origin } from "../../step/Origin.js"
 import { type Detail, details } from "../defects.js"
 import type { Engine } from "../Engine.js"
-import { type Entry, entryOf, keys, type Turn } from "../execution/data.js"
+import { type Entry, entryOf, isItem, keys, type Turn } from "../execution/data.js"
 import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
@@ -96,6 +96,8 @@ export class Run {
   readonly origins: Array<Origin> = []
   /** The names of the activities that have begun, and whose results the body has not got. */
   readonly unfinished = new Set<string>()
+  /** Withdraws each queue item that this run or an earlier one may have offered. It gives true while a worker has the item. */
+  readonly items = new Map<string, Effect.Effect<boolean>>()
   readonly races = new Races()
   /** The Clock of the node. The body has one that records. */
   realClock: Clock.Clock | undefined = undefined
@@ -149,6 +151,7 @@ export class Run {
   })
 
   private onEntry({ kind, name, number }: Entry): void {
+    if (kind === "signal") this.items.delete(keys.deferred(name))
     if (kind === "activity") {
       this.unrecorded.delete(keys.activity(name, number))
       this.questions.onKey(keys.activity(name, number))
@@ -246,9 +249,11 @@ export class Run {
    * After an interruption the body gets nothing that has arrived later. Its compensations do. An activity that was waiting then
    * gets nothing at all, because the next host would not know that it has to finish.
    */
-  readonly isAllowed = ({ isInActivity }: Question, { hasArrived, position }: Result): boolean => {
+  readonly isAllowed = ({ isInActivity, key }: Question, { hasArrived, position }: Result): boolean => {
     const { interruption } = this.history
     if (!hasArrived || this.phase === "ending" || interruption === undefined) return true
+    // the interruption has waited for that worker, as for an activity
+    if (isItem(key) && !isInActivity) return true
     return position < interruption.position && (!isInActivity || interruption.awaitsActivities)
   }
 
@@ -257,6 +262,7 @@ export class Run {
     const { history } = this
     if (this.phase !== "body") return this.phase === "ending"
     if (history.ending !== undefined) return false
+    if (isItem(question.key) && history.results.has(question.key)) return true
     return history.interruption === undefined || question.isInActivity || this.starts.mustFinish(question)
   }
 
@@ -293,6 +299,15 @@ export class Run {
     this.starts.cut({ key, occurrence })
     this.wake()
   }
+
+  /** Afterwards `items` has only those that are with a worker. */
+  readonly withdrawItems: Effect.Effect<void> = Effect.suspend(() =>
+    Effect.forEach(
+      [...this.items],
+      ([key, withdraw]) => Effect.map(withdraw, (isTaken) => isTaken || this.items.delete(key)),
+      { discard: true }
+    )
+  )
 
   isUnderWay(key: string): boolean {
     return this.running.has(key) || this.unrecorded.has(key)
