@@ -180,7 +180,10 @@ const shared = {
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/tcp/Admission": ["cluster/", "durable/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
-  "protocols/two-phase-commit/internal/(epochs|following|recovery)": ["services/internal/commit/", "catalogue/checked/"],
+  "protocols/two-phase-commit/internal/(epochs|following|recovery)": [
+    "services/internal/commit/",
+    "catalogue/checked/"
+  ],
   "node/internal/identity/": [
     "services/internal/(replica|commit)/",
     "services/ReplicatedStateMachine",
@@ -214,7 +217,9 @@ const shared = {
   "services/internal/timelines/": ["cluster/", "durable/internal/hosts/"],
   "services/internal/cluster-node/": ["cluster/", "durable/"],
   "services/internal/shared-log/(name|postgres/errors|postgres/service)": ["cluster/internal/(postgres|backup/)"],
-  "services/internal/(commit/storeCodec|lock/machine|shared-log/(import|postgres/(statements|tables)))": ["cluster/internal/backup/"],
+  "services/internal/(commit/storeCodec|lock/machine|shared-log/(import|postgres/(statements|tables)))": [
+    "cluster/internal/backup/"
+  ],
   "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/", "swarm/Deployment"],
   "cluster/internal/(members|purpose)": ["durable/", "lab/testing/", "swarm/"],
   "cluster/internal/(?!simulated|members|purpose)": ["durable/", "swarm/", "cli/internal/(actors|admin|node)/"],

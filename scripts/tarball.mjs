@@ -176,7 +176,8 @@ const lint = (command, ...args) => {
 const optional = [...Object.keys(manifest.peerDependenciesMeta), ...Object.keys(manifest.optionalDependencies)]
 
 /** The modules that are made for an optional package. */
-const integrations = /(^|\/)(Postgres\w+|Actor(Entity|Gateway|Client|Workflows|Queues|RateLimits)|Cluster\w+|testing|Vitest)$/
+const integrations =
+  /(^|\/)(Postgres\w+|Actor(Entity|Gateway|Client|Workflows|Queues|RateLimits)|Cluster\w+|testing|Vitest)$/
 
 /** Bundles the modules where no optional package is installed. Throws if a module needs one. */
 const bundleWithoutOptional = (specifiers) => {

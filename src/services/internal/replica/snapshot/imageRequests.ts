@@ -115,9 +115,7 @@ export const make = <S, C, R>(
     function* encoded(image: Image<Versioned<S>, Results<R>>): ImageWriter.Making<Made> {
       try {
         if (disk === undefined) assertUnchecked(machine.state, image.state.state)
-        // a start and a transfer take an image in pages for that of a state in memory
-        const isAllowed = () => disk === undefined && mayPage()
-        return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed })
+        return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: mayPage })
       } catch (error) {
         throw unstorable(machine, image.state.state, error)
       }

@@ -155,7 +155,8 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       prompt.kept(index)
     }
     const stalled = () => prompt.failed()
-    const mayPage = () => readPages(members(), node, links())
+    // a start and a transfer take an image in pages for that of a state in memory
+    const mayPage = () => machine.disk === undefined && readPages(members(), node, links())
     const mayUseTree = (kind: Kind) =>
       images.threshold < Infinity &&
       (mayPage() || (kind === "Tree" && !members().some((member) => lacksPages(links(), member.node))))
