@@ -89,6 +89,7 @@ export const coordinate = (
           isEstablished: journals.hadData || pastData.wasStored,
           mayJoin: (other) => mayJoin(other, name),
           mayBegin: () => pastData.mayBegin(name) && ban() === undefined,
+          hadData: () => pastData.hadData(name),
           loss: () => pastData.lossOf(name) ?? ban(),
           register: (one) => newcomer = one
         }

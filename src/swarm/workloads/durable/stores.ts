@@ -1,6 +1,8 @@
 /** The stores of a run: a replica at each member, or one store in memory that all members reach like a database. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import { NodeParts } from "../../../cluster/internal/foundation.js"
 import * as NodeId from "../../../core/NodeId.js"
 import * as ActorStore from "../../../durable/ActorStore.js"
 import * as DiskActorStore from "../../../durable/DiskActorStore.js"
@@ -54,6 +56,8 @@ export const inMemory = (run: Run, partitions: number) => {
           snapshot: memory.snapshot
         }
         yield* serve(store)
+        // a `ClusterNode` cannot see this stand-in for a database, and would wait for its first service
+        Option.getOrUndefined(yield* Effect.serviceOption(NodeParts))?.services.settle()
         return store
       })
     )

@@ -51,6 +51,8 @@ export interface Siblings {
   readonly mayJoin: (node: NodeId) => boolean
   /** False if the machine has had data, which a beginning with blank replicas would replace by an empty state. */
   readonly mayBegin: () => boolean
+  /** Whether the machine has had a leader. A replica may then still begin, but only with a list that it already has. */
+  readonly hadData: () => boolean
   /** Says so for the operator, unless another member may still have those data. */
   readonly loss: () => string | undefined
   readonly register: (replica: Newcomer) => void
@@ -182,8 +184,9 @@ export class Founding<S, C, R, P extends Replicating<S, C, R>> {
     return this.offered?.every((voter) => voter === this.node || this.blank.has(voter)) === true
   }
 
+  /** The machines of a node change their members one by one, so the data may be at a node that a sibling has removed. */
   private adoptIf(condition: boolean): void {
-    if (condition && this.siblings.mayBegin()) this.host.request(this.request, () => {})
+    if (condition && this.siblings.mayBegin() && !this.siblings.hadData()) this.host.request(this.request, () => {})
   }
 
   /** True if the replica has never taken part: it has not voted, and has no log. */

@@ -136,8 +136,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
 ): Effect.Effect<SnapshotKeeper, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
-    const { save } = keeping
-    const members = () => status().members
+    const [{ save }, members] = [keeping, () => status().members]
     const prompt = new PromptSnapshot({
       request,
       commitIndex: () => decidedIn(status()),
