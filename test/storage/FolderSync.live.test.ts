@@ -35,7 +35,7 @@ it("only the file system of the storage changes the data of a node", () => {
   // besides the file system: two parts of the lock, and `owners`, which only reads
   const own = ["FileSystem.ts", "KernelLock.ts", "LockHolder.ts", "owners.ts"].map((name) => `storage/internal/${name}`)
   const users = fs.readdirSync("src", { recursive: true }).map(String).filter((name) =>
-    /^(codec|durable|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
+    /^(cluster\/internal\/backup|codec|durable|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
     /^import (?!\{ readFileSync \}).*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
   )
   assert.sameMembers(users, [...others, ...own, "network/internal/tcp/addressFile.ts"]) // the network does not know the storage
