@@ -123,7 +123,7 @@ describe("an archive of durable actors", () => {
       expect(yield* reason(imported(yield* memory({ partitions: 4 }), bytes))).toBe("Partitions")
       expect(yield* reason(imported(yield* memory({ maxBytes: 500 }), bytes))).toBe("NoRoom")
       expect(yield* reason(imported(yield* memory({ maxCommitBytes: 300 }), bytes))).toBe("NoRoom")
-      expect(yield* reason(imported(yield* memory(), bytes.map((byte, i) => i === 13 ? 2 : byte)))).toBe("Version")
+      expect(yield* reason(imported(yield* memory(), bytes.map((byte, i) => i === 13 ? 3 : byte)))).toBe("Version")
     }))
 
   it.effect("of two imports at once, the later one wins", () =>
