@@ -653,6 +653,13 @@ export const bugs = [
     feature: "workflows"
   },
   {
+    name: "result-that-went-ahead-is-not-stored",
+    file: "src/durable/internal/workflows/run/Link.ts",
+    at: "this.history.anticipate(entry)\n    this.add(«entry»,",
+    bug: "{ ...entry, kind: \"cut\" }",
+    feature: "workflows"
+  },
+  {
     name: "ending-is-not-stored",
     file: "src/durable/internal/workflows/run/Body.ts",
     at: "«isSuccess(value)» ? Effect.void",

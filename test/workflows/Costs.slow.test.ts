@@ -62,7 +62,7 @@ const fill = (activity, count) =>
 const toItsEnd = (host, id) => Effect.zipRight(host.run(finish(id)), Effect.sleep(100))
 
 story(
-  "an execution takes four commits, and each sequential activity two writes of two rows",
+  "an execution takes four commits, and each sequential activity one write of three rows",
   function*({ host, step }) {
     const a = yield* host("a", chain(step))
     yield* toItsEnd(a, "1")
@@ -70,10 +70,11 @@ story(
     const [empty, ten] = [yield* costOf(toItsEnd(a, "0")), yield* costOf(toItsEnd(a, "10"))]
     // the commits are for the start, the beginning and the end of the run, and the end of its job
     expect(empty).toMatchObject({ steps: 4, commits: 4, rows: 13, deletions: 4, reads: 1 })
-    // its start and its result each write an entry and the state
-    expect(minus(ten, empty)).toMatchObject({ steps: 20, commits: 20, rows: 40, deletions: 0, reads: 0 })
+    // a write has a result, the next start and the state. The first start has no result before it
+    expect(minus(ten, empty)).toMatchObject({ steps: 11, commits: 11, rows: 31, deletions: 0, reads: 0 })
     const twenty = yield* costOf(toItsEnd(a, "20"))
-    expect(minus(twenty, ten)).toMatchObject({ steps: 20, commits: 20, rows: 40, deletions: 0, reads: 0 })
+    expect(minus(twenty, ten)).toMatchObject({ steps: 10, commits: 10, rows: 30, deletions: 0, reads: 0 })
+    expect(ten.rows + ten.deletions).toBeLessThanOrEqual(5 * 10)
   },
   options
 )
@@ -117,7 +118,7 @@ story(`recording an activity costs the same after 10 activities as after ${long}
   const costOf = yield* meterOf(a)
   expect(yield* a.run(finish())).toBe("done")
   const [early, late] = costs
-  for (const cost of costs) expect(cost).toMatchObject({ steps: 2, commits: 2, rows: 4, reads: 0 })
+  for (const cost of costs) expect(cost).toMatchObject({ steps: 1, commits: 1, rows: 3, reads: 0 })
   expect(late.bytes - early.bytes).toBeLessThan(64) // the counters in the state have more digits
 }, options)
 

@@ -1,12 +1,13 @@
-/** Nothing learns of the result of an activity before it is durable. */
+/** The body gets the success of a sequential activity before it is durable. Nothing else may learn of it until then. */
 import { Workflow } from "@effect/workflow"
 import { Effect } from "effect"
 import { DurableActors } from "synod"
 import { Client } from "synod/durable/internal/workflows/client"
 import { actorIdOf } from "synod/durable/internal/workflows/execution/data"
-import { Read } from "synod/durable/internal/workflows/execution/declaration"
+import { Read, Signal } from "synod/durable/internal/workflows/execution/declaration"
+import { voidExit } from "synod/durable/internal/workflows/exits"
 import { expect } from "vitest"
-import { declare, finish, interrupt, Job, signal, start, stateOf, story } from "./office.js"
+import { body, declare, finish, interrupt, Job, signal, start, stateOf, story, wait } from "./office.js"
 
 const Child = declare("Child")
 const secret = "the result of one"
@@ -81,6 +82,35 @@ story("an interruption during an activity leaves no start of the next one", func
   expect(log).toEqual(["one", "undo one"])
   expect((yield* entriesOf(yield* clientOf(a))).filter(({ name }) => name.includes("two"))).toEqual([])
 })
+
+for (const isReplayed of [false, true]) {
+  story(
+    `a signal may overtake a result that the body has${isReplayed ? ", also for a replay" : ""}`,
+    function*({ host, log, step, undoable }) {
+      let runs = 0
+      const a = yield* host(
+        "a",
+        body(function*() {
+          yield* undoable("one")
+          // it enters the mailbox before the write of the run
+          if (runs++ === 0) Effect.runFork(client.ask(new Signal({ name: "early", exit: voidExit })))
+          yield* step("two")
+          if (isReplayed) yield* wait("go")
+          return yield* Effect.fail("no")
+        })
+      )
+      const client = yield* clientOf(a)
+      yield* a.run(start())
+      yield* Effect.delay(a.run(signal("go")), 5_000)
+      expect(yield* a.run(finish())).toBe("failed: no")
+      expect({ log, runs }).toEqual({ log: ["one", "two", "undo one"], runs: isReplayed ? 2 : 1 })
+      const entries = yield* entriesOf(client)
+      expect(entries.slice(0, 5).map(({ kind }) => kind)).toEqual(["payload", "begin", "signal", "activity", "begin"])
+      // a repair finds the step of a compensation by this position
+      expect(entries.at(-1).compensations).toMatchObject([{ after: 3 }])
+    }
+  )
+}
 
 story("a result counts against maxHistoryBytes before it is stored", function*({ host, log, step }) {
   const large = step("one", Effect.succeed("x".repeat(20_000)))

@@ -14,6 +14,7 @@ import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import type { Identity } from "../step/Origin.js"
 import type { Client } from "./client.js"
+import type { State } from "./execution/data.js"
 import type { Patience } from "./retries.js"
 import type { Line } from "./run/Link.js"
 import { maxValueBytesOf } from "./settings.js"
@@ -53,7 +54,7 @@ class RequestItem extends Item {
 
 /** A model check orders the calls of a run, so there it always calls. */
 export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck: boolean): Line => {
-  const { node, target: { id, type } } = client
+  const { node, target: { id, key, type } } = client
   const { env } = epoch
   const isLocal = () => !isCheck && env.controls === undefined && epoch.status === "serving"
   const offer = <Q extends Tagged & AnyRequest>(request: Q) =>
@@ -76,6 +77,12 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
   return {
     ask: (request) => isLocal() ? offer(request) : client.ask(request, patience),
     awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
+    isCurrent: (run, length) => {
+      if (!isLocal() || epoch.pauses.has(key)) return false
+      const actor = node.hosting.partitions.get(epoch.partition)?.actors.get(key)
+      const state = actor?.memory.state.value as State | undefined // it is an execution
+      return state?.run === run && state.length === length
+    },
     maxValueBytes: maxValueBytesOf(env)
   }
 }

@@ -43,6 +43,7 @@ const heldActivities = ({ questions }: Run): ReadonlyArray<string> =>
 export class Replay implements Line {
   readonly maxValueBytes: number
   readonly awaitEntry = (): Effect.Effect<number> => Effect.never
+  readonly isCurrent = (): boolean => false
   readonly link = new Link(this, 0)
   /** The activities that have called actors and will run again. Their calls are recognized only by the same messages. */
   readonly unfinishedCallers = new Set<string>()

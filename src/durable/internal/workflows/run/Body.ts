@@ -9,7 +9,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { surrounded } from "../../../../edition/Surroundings.js"
 import {
@@ -42,7 +42,7 @@ import {
 } from "../exits.js"
 import { originOfBody } from "./calls.js"
 import { Compensations } from "./Compensations.js"
-import { CurrentScene, type Run, type Stop } from "./Run.js"
+import { CurrentScene, type Run, scopeOf, type Stop } from "./Run.js"
 import { Time } from "./Time.js"
 
 export interface Outcome {
@@ -104,7 +104,11 @@ export class Body {
     const main = Effect.flatMap(payload, (decoded) => {
       run.mainFiber = Fibers.current()
       const whole = body(decoded as object, instance.executionId) // its Schema is a struct
-      return this.reported(decoded, Effect.scoped(Effect.onExit(whole, (exit) => this.beforeUnwinding(exit))))
+      const scoped = withFiber((fiber) => {
+        run.scope = scopeOf(fiber)
+        return Effect.onExit(whole, (exit) => this.beforeUnwinding(exit))
+      })
+      return this.reported(decoded, Effect.scoped(scoped))
     })
     return this.fork(Effect.onExit(this.time.provide(main), (exit) =>
       Effect.sync(() => {
@@ -147,6 +151,7 @@ export class Body {
    */
   private beforeUnwinding(exit: AnyExit): Effect.Effect<void> {
     const { run } = this
+    if (run.setup.link.isAhead) return Effect.flatMap(run.awaitDurable(), () => this.beforeUnwinding(exit))
     if (exit._tag === "Success" || run.phase !== "body") return Effect.void
     const stop = this.stopFor(exit)
     if (stop === undefined) return Effect.void

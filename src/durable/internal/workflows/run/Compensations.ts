@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import { type Finalizer, intercept } from "../../../../edition/Finalizers.js"
 import type { Origin } from "../../step/Origin.js"
 import { type Compensation, isSleep, keys, queuePrefix } from "../execution/data.js"
+import type { Trace } from "./History.js"
 import type { Run } from "./Run.js"
 
 const isStep = (key: string): boolean =>
@@ -12,7 +13,7 @@ const isStep = (key: string): boolean =>
 export class Compensations {
   private readonly ended: Array<Compensation> = []
   /** The last step among the first `turns` turns, and the number of finalizers that were added since. */
-  private last = { turns: 0, after: -1, count: 0 }
+  private last: { turns: number; step: Trace | undefined; count: number } = { turns: 0, step: undefined, count: 0 }
 
   /** `origin` is that of the calls which compensations make outside of activities. */
   constructor(private readonly run: Run, private readonly origin: Origin) {
@@ -27,21 +28,25 @@ export class Compensations {
     return { needsAttention: compensations.some(({ hasFailed }) => hasFailed), ...fits && { compensations } }
   }
 
-  /** Returns the results that the body has got since it had taken this many turns. */
-  private resultsSince(taken: number): ReadonlyArray<{ readonly key: string; readonly position: number }> {
-    const { history, turns } = this.run
-    return history.turns.slice(taken, turns.taken)
-      .map(({ key, position }) => ({ key, position: history.results.get(key)?.position ?? position }))
+  /** Returns the turns that the body has taken after this many. */
+  private turnsSince(taken: number): ReadonlyArray<Trace> {
+    return this.run.history.turns.slice(taken, this.run.turns.taken)
+  }
+
+  /** A result has its final position only when it is stored, which may be after its compensation was added. */
+  private positionOf({ key, position }: Trace): number {
+    return this.run.history.results.get(key)?.position ?? position
   }
 
   private watch(finalizer: Finalizer, isCompensation: boolean): Finalizer {
     const { last, origin, run, run: { history, turns } } = this
-    const after = this.resultsSince(last.turns).findLast(({ key }) => isStep(key))?.position ?? last.after
-    const index = after === last.after ? last.count : 0
-    this.last = { turns: turns.taken, after, count: index + 1 }
+    const step = this.turnsSince(last.turns).findLast(({ key }) => isStep(key)) ?? last.step
+    const index = step === last.step ? last.count : 0
+    this.last = { turns: turns.taken, step, count: index + 1 }
     return (exit) =>
       Effect.suspend(() => {
         if (run.phase !== "ending") return finalizer(exit)
+        const after = step === undefined ? -1 : this.positionOf(step)
         const earlier = history.compensated.find((one) => one.after === after && one.index === index)
         // equal calls are numbered across all compensations, so these are made again, and take no second effect
         if (earlier !== undefined && !earlier.hasCalls) return Effect.sync(() => this.ended.push(earlier))
@@ -52,7 +57,7 @@ export class Compensations {
               after,
               index,
               undoes: isCompensation && exit._tag === "Failure",
-              results: this.resultsSince(taken).map(({ position }) => position),
+              results: this.turnsSince(taken).map((turn) => this.positionOf(turn)),
               hasCalls: origin.keys.length > calls,
               hasFailed: result._tag === "Failure" && Cause.isDie(result.cause)
             })

@@ -113,6 +113,7 @@ export class Driver {
   private next(): Move {
     const { body: { outcome }, run, run: { phase, questions, setup: { link }, turns } } = this
     if (link.isFenced) return Effect.succeed(fenced)
+    if (link.isAhead) return this.beginNext() ?? this.write()
     if (outcome !== undefined) return link.hasWrites ? this.write() : this.end(outcome)
     if (phase === "closing") return this.exchange() ?? run.nextChange
     const cue = turns.missing === undefined ? turns.cue : undefined
@@ -208,6 +209,14 @@ export class Driver {
   }
 
   // ---- New work
+
+  /** Stores the start of an activity together with the result before it. All other work waits until that result is durable. */
+  private beginNext(): Move | undefined {
+    const { questions: { held, ofMain }, starts } = this.run
+    return ofMain !== undefined && held.size === 1 && held.has(ofMain) && starts.lacks(ofMain)
+      ? this.beginWork()
+      : undefined
+  }
 
   /** Closes the workflow if its body has ended. */
   private close(): Move | undefined {

@@ -180,6 +180,19 @@ export class History {
     }
   }
 
+  /**
+   * Takes the result of an activity with an open start, before `add` gets its entry. Entries from outside may still come first.
+   * They take no turn, so they only move the position of the result, which `add` corrects.
+   */
+  anticipate(entry: Entry): void {
+    const [key, bytes] = [keys.activity(entry.name, entry.number), sizeOf(entry)]
+    const start = this.starts.get(key)!
+    this.reservedBytes += bytes - start.bytes
+    this.starts.set(key, { ...start, bytes })
+    this.results.set(key, { exit: entry.value, position: this.length, hasArrived: false })
+    this.addTurn(key, entry.turn, this.length)
+  }
+
   private isReplayed({ races = [] }: Turn): boolean {
     return races.every((race) => !this.results.has(race) || this.racesToReplay.has(race))
   }

@@ -5,11 +5,13 @@ import { type Entry, sizeOf } from "../execution/data.js"
 import { type Page, Read, Write } from "../execution/declaration.js"
 import { History } from "./History.js"
 
-/** The actor, as a run reaches it. Both functions outlast any failure of the store or the network. */
+/** The actor, as a run reaches it. Its Effects outlast any failure of the store or the network. */
 export interface Line {
   readonly ask: <Q extends Tagged & AnyRequest>(request: Q) => Effect.Effect<Success<Q>>
   /** Waits until an entry from outside may have followed the event with this number. Returns a later number. */
   readonly awaitEntry: (event: number) => Effect.Effect<number>
+  /** True if the actor is at this node, still follows this run, and has no more entries than these. */
+  readonly isCurrent: (run: number, length: number) => boolean
   readonly maxValueBytes: number
 }
 
@@ -33,6 +35,9 @@ export class Link {
   /** Entries that are not worth a write of their own. */
   private readonly deferred: Array<Entry> = []
   private writes = 0
+  private isWriting = false
+  /** Set while the body has a result that is not durable. These functions wait for that. */
+  private afterAhead: Array<() => void> | undefined = undefined
   /** The number of entries that must be stored before an activity begins. */
   urgent = 0
 
@@ -49,6 +54,31 @@ export class Link {
   add(entry: Entry, onStored?: () => void): void {
     for (const earlier of this.deferred.splice(0)) this.queue.push({ entry: earlier, onStored: undefined })
     this.queue.push({ entry, onStored })
+  }
+
+  get isAhead(): boolean {
+    return this.afterAhead !== undefined
+  }
+
+  /** True if the history has all entries that the run has added, and all that the actor has. */
+  get isCurrent(): boolean {
+    return !this.hasWrites && !this.isWriting && this.line.isCurrent(this.run, this.history.length)
+  }
+
+  /** Adds the result of an activity, and gives it its turn at once. It requires `isCurrent`. */
+  addAhead(entry: Entry): void {
+    const waiting = this.afterAhead = new Array<() => void>()
+    this.history.anticipate(entry)
+    this.add(entry, () => {
+      this.afterAhead = undefined
+      for (const f of waiting) f()
+    })
+  }
+
+  /** Calls a function as soon as each result that the body has got is durable. */
+  whenDurable(f: () => void): void {
+    if (this.afterAhead === undefined) f()
+    else this.afterAhead.push(f)
   }
 
   addUrgent(entry: Entry): void {
@@ -100,10 +130,12 @@ export class Link {
     const batch = queue.splice(0, end < 0 ? queue.length : end)
     const entries = batch.map(({ entry }) => entry)
     const message = new Write({ run, number: ++this.writes, from: history.length, entries, attempting, key })
+    this.isWriting = true
     return Effect.flatMap(line.ask(message), (answer) => {
       if (answer === null) return Effect.sync(() => void (this.isFenced = true))
       const page = { entries, event: answer.event, length: history.length + entries.length }
       return Effect.map(answer.isExact ? this.load(page) : this.catchUp, () => {
+        this.isWriting = false
         for (const { onStored } of batch) onStored?.()
       })
     })

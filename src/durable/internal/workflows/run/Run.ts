@@ -7,6 +7,7 @@ import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Scope from "effect/Scope"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Requests from "../../../../edition/Requests.js"
@@ -52,6 +53,9 @@ Requests.addService(CurrentScene)
 export const sceneOf = (fiber: AnyFiber): Scene | undefined =>
   Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentScene))
 
+export const scopeOf = (fiber: AnyFiber): Scope.Scope | undefined =>
+  Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
+
 /** A reason to end the run without a result. Running activities finish first, so that they need not run again. */
 export type Stop =
   /** With `isInterruptible` it hides no step that needs a compensation, so an interruption goes before it. */
@@ -89,6 +93,8 @@ export class Run {
   /** The tasks of the body's fibers that have been scheduled and have not begun. */
   readonly tasks = { pending: 0 }
   mainFiber: unknown = undefined
+  /** The Scope of the body itself. Its finalizers wait until all results are durable. */
+  scope: Scope.Scope | undefined = undefined
   readonly running = new Map<string, Running>()
   /** The keys of activities whose results are being written. */
   readonly unrecorded = new Set<string>()
@@ -207,7 +213,34 @@ export class Run {
         this.busyCount += count
         this.wake()
       })
-    return Effect.acquireUseRelease(add(1), () => Effect.withClock(effect, this.realClock!), () => add(-1))
+    const work = () => Effect.zipRight(this.awaitDurable(), Effect.withClock(effect, this.realClock!))
+    return Effect.acquireUseRelease(add(1), work, () => add(-1))
+  }
+
+  /** Waits until each result that the body has got is durable. */
+  awaitDurable(): Effect.Effect<void> {
+    const { link } = this.setup
+    return link.isAhead ? this.park<void>((answer) => link.whenDurable(answer)) : Effect.void
+  }
+
+  /**
+   * True if the running fiber may get the success of this activity before it is durable, so that it shares a write with the next
+   * start. No other result can then compete for its turn, and no inner Scope can release what a repetition would need.
+   */
+  mayGoAhead(key: string, turn: Turn | null): boolean {
+    const { history, questions, running, setup: { link, place }, tasks, turns } = this
+    const isAlone = turn?.isMain === true && questions.isEmpty && running.size === 1 &&
+      this.busyCount + tasks.pending === 0
+    return isAlone && this.isCalm && this.phase === "body" && place.hasSlot && history.interruption === undefined &&
+      history.starts.has(key) && turns.taken === history.turns.length && link.isCurrent &&
+      scopeOf(Fibers.current()!) === this.scope // a fiber runs this
+  }
+
+  /** True if the driver has nothing to do before new work begins. */
+  private get isCalm(): boolean {
+    const { isDry, link, place } = this.setup
+    return this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry &&
+      !link.isBehind && !link.isAhead && link.urgent === 0
   }
 
   /** Ends the run for this reason, unless it has one. The calling fiber waits for that end. */
@@ -315,7 +348,7 @@ export class Run {
 
   /** The body's own fiber races with no other, so it need not wait for the driver. Returns null if it must after all. */
   private answerAtOnce(question: Omit<Question, "answer">): Result | undefined | null {
-    const { history, questions, setup: { isDry, link, place }, turns } = this
+    const { history, questions, setup: { place }, turns } = this
     const { key, kind } = question
     if (question.turn?.isMain !== true || !questions.isEmpty || !place.hasSlot || this.phase !== "body") return null
     const result = kind === "write" ? undefined : history.results.get(key)
@@ -325,11 +358,9 @@ export class Run {
       turns.take()
       return result
     }
-    const isCalm = this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry &&
-      !link.isBehind && link.urgent === 0
     const isNew = (kind === "activity" || kind === "write") && !turns.isReplaying &&
       turns.taken === history.turns.length && !this.isUnderWay(key) && !this.starts.lacks(question)
-    return isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
+    return this.isCalm && isNew && this.isWanted(question) && this.shortage === undefined ? undefined : null
   }
 
   /** Waits for the result under a key. An activity or a write gets undefined when it may begin. */

@@ -18,7 +18,7 @@ import {
 import { briefOf } from "../../errors.js"
 import { CurrentOrigin } from "../../step/Origin.js"
 import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
-import { type AnyExit, defectExit, exitOf, failureText, textOfExit } from "../exits.js"
+import { type AnyExit, defectExit, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
 import { decoded, instanceOf, nested, resultOf, warnOfReuse } from "./operations.js"
@@ -82,7 +82,11 @@ const perform = (
       Effect.map(textOf(run, activity, exit), (value) => {
         stored = value
         run.unrecorded.add(key)
-        link.add(entryOf("activity", { name, number: attempt, value, turn, millis: Math.round(now() - beganAt) }))
+        const entry = entryOf("activity", { name, number: attempt, value, turn, millis: Math.round(now() - beganAt) })
+        if (isSuccess(value) && run.mayGoAhead(key, turn)) {
+          link.addAhead(entry)
+          run.reports.onProgress()
+        } else link.add(entry)
         return undefined
       })
     const isGivenUp = () => running.isGivenUp && ownExit !== undefined
