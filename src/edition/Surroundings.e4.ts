@@ -10,8 +10,10 @@ export interface Gate {
   defer(task: () => void): void
 }
 
+export type Services = ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
+
 export interface Surroundings {
-  readonly services?: ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
+  readonly services?: Services
   readonly around?: <X>(f: () => X) => X
   readonly gate?: Gate | undefined
   readonly tasks?: { pending: number }

@@ -14,8 +14,10 @@ export interface Gate {
   defer(task: () => void): void
 }
 
+export type Services = ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
+
 export interface Surroundings {
-  readonly services?: ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
+  readonly services?: Services
   /** Runs each operation. */
   readonly around?: <X>(f: () => X) => X
   /** Can put a fiber off when it continues after a wait. */
@@ -24,17 +26,47 @@ export interface Surroundings {
   readonly tasks?: { pending: number }
 }
 
-const counted = (inner: Scheduler, tasks: { pending: number }): Scheduler => ({
-  shouldYield: (fiber) => inner.shouldYield(fiber),
-  scheduleTask: (task, priority, fiber) => {
-    tasks.pending++
-    const run = () => {
-      tasks.pending--
-      task()
+/** So many tasks may share one task of the inner Scheduler. */
+const maxChain = 4
+
+/**
+ * If one fiber only hands over to the next, as at a fork or a join, that one follows at once. A trip
+ * through the queues of the node would cost more than the task.
+ */
+const counted = (inner: Scheduler, tasks: { pending: number }): Scheduler => {
+  type Arguments = Parameters<Scheduler["scheduleTask"]>
+  let running: Arguments | undefined
+  let successor: Arguments | undefined
+  let length = 0
+  const passOn = (first: Arguments): void =>
+    inner.scheduleTask(
+      () => {
+        length = 0
+        try {
+          for (running = first; running !== undefined; running = successor) {
+            successor = undefined
+            tasks.pending--
+            length++
+            running[0]()
+          }
+        } finally {
+          if (successor !== undefined) passOn(successor)
+          running = successor = undefined
+        }
+      },
+      first[1],
+      first[2]
+    )
+  return {
+    shouldYield: (fiber) => inner.shouldYield(fiber),
+    scheduleTask: (...task) => {
+      const isAlone = tasks.pending++ === 0
+      if (isAlone && running !== undefined && length < maxChain && task[1] === 0 && task[2] !== running[2]) {
+        successor = task
+      } else passOn(task)
     }
-    inner.scheduleTask(run, priority, fiber)
   }
-})
+}
 
 const paced = (inner: Scheduler, gate: Gate): Scheduler => ({
   shouldYield: (fiber) => inner.shouldYield(fiber),

@@ -95,7 +95,7 @@ export const clockOfBody = (
 
 const noTry = { ...Schedule.CurrentMetadata.defaultValue() }
 
-export const betweenTries: Context.Context<never> = Context.make(Schedule.CurrentMetadata, noTry)
+export const betweenTries = [Schedule.CurrentMetadata, noTry] as const
 
 export const iterationOf = (context: Context.Context<never>): Schedule.Metadata =>
   Context.get(context, Schedule.CurrentMetadata)

@@ -110,7 +110,7 @@ const noTry = { ...Schedule.CurrentIterationMetadata.defaultValue() }
  * Effect retries an activity that interrupts itself. Each try gets metadata of its own, so a fiber that still has these is
  * outside of the application's code.
  */
-export const betweenTries: Context.Context<never> = Context.make(Schedule.CurrentIterationMetadata, noTry)
+export const betweenTries = [Schedule.CurrentIterationMetadata, noTry] as const
 
 /** Returns what the innermost `Effect.retry` or `Effect.repeat` knows of its present attempt. */
 export const iterationOf = (context: Context.Context<never>): Schedule.IterationMetadata =>

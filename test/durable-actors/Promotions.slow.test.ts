@@ -1,6 +1,7 @@
 /** A standby is promoted, and some hosts still reach the former primary. */
 import { Effect } from "effect"
-import { DurableActors, NodeId } from "synod"
+import { DurableActor, DurableActors, NodeId } from "synod"
+import { actorKey, partitionOf } from "synod/durable/internal/rows/rowKeys"
 import { recover } from "synod/durable/internal/stores/archive/recover"
 import { makeMemory } from "synod/durable/internal/stores/memory"
 import { ActorStoreError, serverChanged } from "synod/durable/internal/stores/types"
@@ -85,6 +86,19 @@ it("only a higher timeline of the same store replaces a server", () => {
 })
 
 describe("after a promotion", () => {
+  withBank("a voter forgets a transaction that was lost with its committer", function*({ a, b, former, uses }) {
+    const { hosting } = yield* b.run(DurableActors.DurableActors)
+    const isAtB = (id) => hosting.partitions.has(partitionOf(actorKey("Account", id), 4))
+    const [voter, last] = [ids.find(isAtB), range(20).map((i) => `z${i}`).find((id) => !isAtB(id))]
+    const standby = yield* former.promote()
+    const part = (id, amount) => DurableActor.part(Account, id, new Deposit({ amount }))
+    yield* a.run(DurableActor.transaction([part(voter, -30), part(last, 30)]))
+    yield* Effect.delay(a.kill, 200)
+    uses.b = standby
+    const both = b.run(together([voter, last], (id) => ask(Account, id, new Balance())))
+    expect(yield* Effect.delay(both, 15_000)).toEqual([100, 0])
+  })
+
   withBank("a balance is paid once, and a host continues when it has moved", function*({ a, b, former, uses }) {
     uses.b = yield* former.promote()
     yield* Effect.sleep(6_000)

@@ -38,7 +38,13 @@ const site = (marker = {}) => {
       afterEightTimesLostAfter: timers[1]
     }
   }
-  return { open, rows, store, losses: () => rows.has(key) ? suspectRow.decode(rows.get(key)).losses : "no marker" }
+  return {
+    block: (millis) => env.tasks.now = () => millis,
+    open,
+    rows,
+    store,
+    losses: () => rows.has(key) ? suspectRow.decode(rows.get(key)).losses : "no marker"
+  }
 }
 
 it("a damaged marker keeps its message a suspect, and does not close the partition", () => {
@@ -48,10 +54,11 @@ it("a damaged marker keeps its message a suspect, and does not close the partiti
 })
 
 describe("the loss that a message has counted in advance", () => {
-  const afterRunningAlone = () => {
+  const afterRunningAlone = (millis = 1_000) => {
     const given = site({ losses: 1 })
     const first = given.open(5)
     first.admit()
+    given.block(millis)
     first.close()
     expect(given.losses()).toBe(2)
     return given
@@ -66,6 +73,12 @@ describe("the loss that a message has counted in advance", () => {
     const { losses, open, store } = afterRunningAlone()
     store({ losses: 3 })
     expect([open(7, true).admit(), losses()]).toEqual(["quarantine", 3])
+  })
+
+  it.each([[2, 1], [3, 2]])("is taken back once if the process was not blocked: %i become %i", (stored, left) => {
+    const { open, store } = afterRunningAlone(10)
+    store({ losses: stored })
+    expect(open(7, true).find().losses).toBe(left)
   })
 
   it("does not return after the message has outlasted its time alone", () => {

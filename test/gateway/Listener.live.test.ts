@@ -50,6 +50,16 @@ const begin = async (options = {}, middleware = (_request, _response) => {}) => 
 
 const parser = (fieldsOf) => async (request) => Object.assign(request, fieldsOf(await buffer(request)))
 
+it("leaves a request that offers HTTP/2 to the server's own routes, with its body", async () => {
+  const { port } = await begin({}, (request) => request.url = request.url.replace("/own", "/actors/Desk/x/Add"))
+  const socket = connect(port, "127.0.0.1")
+  socket.write(
+    "POST /own HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: h2c\r\nAuthorization: Bearer ann\r\n" +
+      `Content-Type: application/json\r\nContent-Length: 8\r\n\r\n{"by":2}`
+  )
+  expect(String(await buffer(socket))).toMatch(/^HTTP\/1.1 200.*"ann 2"/s)
+})
+
 it("serves only the paths below its prefix", async () => {
   const { add, dial } = await begin({ prefix: "/api/actors/" })
   expect(await add(undefined, "/api/actors")).toBe(`200 "ann 0"`)

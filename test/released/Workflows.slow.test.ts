@@ -87,3 +87,18 @@ story("hosts of 0.5.0 work beside new ones, and continue a restarted execution a
   const rest = Effect.all([signal("go", "go", "after"), finish("after"), theirs.add("after", 0)])
   expect(yield* back.run(Effect.timeout(rest, "1 minute"))).toEqual([undefined, "go", -5])
 }, { crashes: true })
+
+story("an activity whose partition moves to a host of 0.5.0 runs once", function*(office) {
+  const ids = range(8).map(String)
+  const layer = body(function*(id) {
+    return yield* office.step(`slow ${id}`, Effect.delay(Effect.succeed(id), 20_000))
+  })
+  const oldLayer = () => Layer.provideMerge(layer, previous.DurableActors.layer([previous.ActorWorkflows.engine()]))
+  const old = yield* office.start("old", oldLayer())
+  const a = yield* Effect.delay(office.host("a", layer), 2_000)
+  yield* Effect.delay(old.stop, 2_000)
+  yield* a.run(together(ids, (id) => start(id)))
+  yield* office.start("back", oldLayer())
+  expect(yield* a.run(Effect.timeout(together(ids, (id) => finish(id)), "1 minute"))).toEqual(ids)
+  expect(office.log.toSorted()).toEqual(ids.map((id) => `slow ${id}`))
+})

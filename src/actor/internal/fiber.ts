@@ -204,8 +204,12 @@ const sharedQueue: Scheduler.Scheduler = Object.create(Scheduler.defaultSchedule
   scheduleTask: { value: (task: Scheduler.Task, priority: number) => runner.scheduleTask(task, priority) }
 })
 
+/** A `ManagedRuntime` builds its layers on a `SyncScheduler`, which from the first wait on only forwards to the default one. */
+const isDefault = (scheduler: Scheduler.Scheduler): boolean =>
+  scheduler === Scheduler.defaultScheduler || (scheduler instanceof Scheduler.SyncScheduler && scheduler.deferred)
+
 const inOneQueue = (refs: References, fiberId: FiberId.Runtime): References =>
-  FiberRefs.getOrDefault(refs, FiberRef.currentScheduler) === Scheduler.defaultScheduler
+  isDefault(FiberRefs.getOrDefault(refs, FiberRef.currentScheduler))
     ? FiberRefs.updateAs(refs, { fiberId, fiberRef: FiberRef.currentScheduler, value: sharedQueue })
     : refs
 

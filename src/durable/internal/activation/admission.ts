@@ -44,6 +44,7 @@ export const waitOfNext = (actor: Admitting, item: MailboxItem): Admission | und
 
 /** Returns undefined if this node cannot read the message. The item has then ended. */
 export const decode = (actor: Actor, item: MailboxItem): Tagged | undefined => {
+  if (item.decoded !== undefined) return item.decoded
   const { epoch: { env: { formats, releases, store, tasks, unknown } }, type } = actor
   const message = item.message!
   const format = formats.of(type, message)

@@ -56,6 +56,8 @@ export interface WaitingCall extends Call {
  * what becomes of it after a refusal or a crash. `Item` has the usual answers.
  */
 export interface MailboxItem extends Input {
+  /** The message itself, if the runtime has made it at this node. */
+  readonly decoded?: Tagged
   readonly call: WaitingCall | undefined
   /** The number of its attempts that have crashed at this activation. */
   readonly crashes: number

@@ -76,26 +76,34 @@ export const eventOf = (
     return Effect.succeed(skipped)
   })
 
+/** Polls once. Returns the events, and the number after which the next poll continues. */
+export const nextEvents = Effect.fnUntraced(
+  function*(target: Target, after: number | undefined, skipsUnknown: boolean) {
+    if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
+      return yield* Effect.die(new RangeError(`after must be 0 or the number of an event, got ${after}`))
+    }
+    const outcome = yield* poll(target, { _tag: "Poll", type: target.type.name, id: target.id, after })
+    if (outcome._tag !== "Events") return yield* lost(after, outcome)
+    const numbered: Array<Numbered<unknown>> = []
+    let number = outcome.after
+    for (const value of outcome.values) {
+      const event = yield* eventOf(target, value, ++number, skipsUnknown)
+      if (event !== skipped) numbered.push({ number, event })
+    }
+    return [numbered, number] as const
+  }
+)
+
 export const events = (
   target: Target,
   start: number | undefined,
   skipsUnknown: boolean
 ): Stream.Stream<Numbered<unknown>, EventsLost | Refused> =>
   Stream.unfoldChunkEffect(start, (after) =>
-    Effect.gen(function*() {
-      if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
-        return yield* Effect.die(new RangeError(`after must be 0 or the number of an event, got ${after}`))
-      }
-      const outcome = yield* poll(target, { _tag: "Poll", type: target.type.name, id: target.id, after })
-      if (outcome._tag !== "Events") return yield* lost(after, outcome)
-      const numberOf = (i: number) => outcome.after + i + 1
-      const values = yield* Effect.forEach(outcome.values, (value, i) =>
-        eventOf(target, value, numberOf(i), skipsUnknown))
-      const numbered = values.flatMap((event, i) =>
-        event === skipped ? [] : [{ number: numberOf(i), event }]
-      )
-      return Option.some([Chunk.unsafeFromArray(numbered), outcome.after + values.length] as const)
-    }))
+    Effect.map(
+      nextEvents(target, after, skipsUnknown),
+      ([numbered, last]) => Option.some([Chunk.unsafeFromArray(numbered), last] as const)
+    ))
 
 /** Waits while the actor has this revision and no event after this number, for `pollMillis` at most. The actor may sleep. */
 export const changes = (

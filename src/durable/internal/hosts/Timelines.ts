@@ -22,6 +22,8 @@ export class Timelines {
   /** The store for all parts of this node. Its calls fail while the node must not use its server. */
   readonly store: ActorStoreService
   endpoint: Endpoint<Marked> | undefined = undefined
+  /** Called before a promoted standby, which may lack confirmed commits, gets any commit of this node. */
+  readonly onPromotion = new Set<() => void>()
   private readonly rules: Guard
   private identity = 0
   /** The server that the rules have judged last. */
@@ -183,6 +185,7 @@ export class Timelines {
     this.identity = identityIn(view)
     this.hasFailed = false
     const sight = this.sightOf(view)
+    if (this.server !== undefined && this.server.number !== sight?.own.number) this.onPromotion.forEach((f) => f())
     const server = this.server = sight?.own
     if (!this.tasks.isStopped) bare.bindTo?.(server)
     const notes = rules.observe(sight, call)

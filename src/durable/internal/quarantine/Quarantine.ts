@@ -89,7 +89,7 @@ export class Quarantine implements Feature {
     const subject = `${item.message!.tag} for ${actor.name}`
     const verdict = this.suspects.admit(suspect, "step", subject, () => proceed?.())
     if (verdict === "run") return undefined
-    if (verdict === "wait") return waitFor("the quarantine", (resume) => void (proceed = resume))
+    if (verdict === "wait") return waitFor("its turn after a takeover", (resume) => void (proceed = resume))
     if (item.call !== undefined) {
       epoch.env.tasks.log(`${subject} cannot run: ${quarantined}`)
       return refuse("Unsupported", `${subject} cannot run: ${quarantined}`)

@@ -44,15 +44,23 @@ type Queued = readonly [Suspect, proceed: () => void]
 interface Alone {
   readonly suspect: Suspect
   readonly isJob: boolean
+  beganAt?: number
   timer?: AnyFiber | undefined
   /** Ends its time alone, once it has begun. */
   end?: ((outlasted: 0 | 1) => void) | undefined
 }
 
+interface Outlived {
+  readonly epoch: number
+  readonly losses: Map<string, number>
+  /** The suspect that ran alone, if that was too brief to have blocked the process. */
+  readonly innocent: string | undefined
+}
+
 export class Suspects {
   private readonly suspects = new PerEpoch(() => new Map<string, Suspect>())
   /** By partition, the losses of the suspects of an epoch that this process has outlived. */
-  private readonly outlived = new Map<number, { readonly epoch: number; readonly losses: Map<string, number> }>()
+  private readonly outlived = new Map<number, Outlived>()
   private readonly queues = { steps: new Ring<Queued>(), jobs: new Ring<Queued>() }
   private alone: Alone | undefined = undefined
 
@@ -67,7 +75,12 @@ export class Suspects {
       // a damaged marker must not keep the partition closed. Its message stays a suspect, and its losses are counted anew
       const [{ trustedUntil, ...counts } = blankMark] = readable(() => suspectRow.decode(value))
       // a full store also ends an epoch. That is no loss, unless another host has taken over
-      const losses = last?.epoch === epoch.epoch - 1 ? last.losses.get(key) : undefined
+      const losses = last?.epoch === epoch.epoch - 1
+        ? last.losses.get(key)
+        // the hosts in between may have been lost to it
+        : last?.innocent === key
+        ? Math.max(last.losses.get(key) ?? 0, counts.losses - 1)
+        : undefined
       if (losses !== undefined && losses < counts.losses) {
         counts.losses = losses
         this.mark(epoch, key, counts)
@@ -97,8 +110,11 @@ export class Suspects {
       if (early !== undefined) interrupt(early)
       if (timer !== undefined) interrupt(timer)
       const losses = new Map(inherited.map((one) => [one.key, one.losses]))
-      this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses })
-      if (this.alone?.suspect.epoch === epoch) this.release(this.alone.suspect)
+      const { settings, tasks } = this.env
+      const { beganAt = Infinity, suspect } = this.alone?.suspect.epoch === epoch ? this.alone : {}
+      const innocent = tasks.now() - beganAt < settings.lostAfter / 2 ? suspect?.key : undefined
+      this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses, innocent })
+      if (suspect !== undefined) this.release(suspect)
     })
   }
 
@@ -203,6 +219,7 @@ export class Suspects {
     this.mark(epoch, key, { losses: losses + 1, timeouts }, () => {
       if (suspect.status === "queued") {
         suspect.status = "admitted"
+        alone.beganAt = this.env.tasks.now()
         alone.end = (outlasted) => {
           alone.end = undefined
           if (this.alone !== alone || suspect.status !== "admitted") return

@@ -10,7 +10,10 @@ export const maxSortKeyLength = 700
 
 const bits = new DataView(new ArrayBuffer(8))
 
-const hex = (word: number): string => (word >>> 0).toString(16).padStart(8, "0")
+const digits = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"))
+
+const hex = (word: number): string =>
+  digits[word >>> 24]! + digits[word >>> 16 & 255]! + digits[word >>> 8 & 255]! + digits[word & 255]!
 
 /** The bits of a double sort like its value, once those of a negative one are inverted and the sign is. */
 const numberText = (value: number): string => {
@@ -30,7 +33,11 @@ const escaped = (unit: string): string => {
 export const orderedText = (key: unknown, what: string): string => {
   if (typeof key === "string") return `s${key.replace(/[^"-}]/g, escaped)} `
   if (typeof key === "boolean") return key ? "b1 " : "b0 "
-  if (Array.isArray(key)) return `t${Array.from(key, (part) => orderedText(part, what)).join("")} `
+  if (Array.isArray(key)) {
+    let text = "t"
+    for (const part of key) text += orderedText(part, what)
+    return `${text} `
+  }
   const time = key instanceof Date ? key.getTime() : DateTime.isDateTime(key) ? DateTime.toEpochMillis(key) : undefined
   const number = time ?? key
   if (typeof number === "number" && !Number.isNaN(number)) {

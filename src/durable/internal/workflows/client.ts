@@ -1,11 +1,9 @@
 /** Reaches the actor of an execution. The methods of Effect's engine cannot fail, so what is not answered in time is a defect. */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
 import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
 import { call, type Target, targetOf } from "../calls/calls.js"
-import { EventsLost } from "../errors.js"
-import { events } from "../events/subscriptions.js"
+import { EventsLost, type Refused } from "../errors.js"
+import { nextEvents } from "../events/subscriptions.js"
 import type { Node } from "../node.js"
 import type { Event } from "./execution/data.js"
 import { Execution, Look } from "./execution/declaration.js"
@@ -47,11 +45,14 @@ export class Client {
   }
 
   private poll(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
-    const first = events(this.target, after, true).pipe(
-      Stream.filter(({ event }) => kinds.some((kind) => kind === event)),
-      Stream.runHead,
-      Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
-      Effect.catchAll((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
+    const from = (number: number): Effect.Effect<number, EventsLost | Refused> =>
+      Effect.flatMap(nextEvents(this.target, number, true), ([numbered, last]) => {
+        const found = numbered.find(({ event }) => kinds.some((kind) => kind === event))
+        return found === undefined ? from(last) : Effect.succeed(found.number)
+      })
+    const first = Effect.catchAll(
+      from(after),
+      (error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error)
     )
     return Effect.orDie(persistently(first, { isOver: this.hasStopped }))
   }

@@ -12,12 +12,29 @@ import type { Actor } from "../activation/types.js"
 import { textOf } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
+import type { ActorType } from "../schemas/ActorType.js"
 import type { Identity } from "../step/Origin.js"
 import type { Client } from "./client.js"
 import type { State } from "./execution/data.js"
 import type { Patience } from "./retries.js"
 import type { Line } from "./run/Link.js"
 import { maxValueBytesOf } from "./settings.js"
+
+/** Few steps need the bytes of their request: those that the journal records. */
+class LazyMessage implements records.Value {
+  readonly format: records.Value["format"]
+  readonly tag: string
+  private encoded: Uint8Array | undefined = undefined
+
+  constructor(private readonly type: ActorType, private readonly request: Tagged) {
+    this.format = type.format
+    this.tag = request._tag
+  }
+
+  get bytes(): Uint8Array {
+    return this.encoded ??= this.type.write("message", this.tag, this.request).bytes
+  }
+}
 
 class RequestItem extends Item {
   readonly source = "ask"
@@ -29,6 +46,7 @@ class RequestItem extends Item {
   constructor(
     private readonly epoch: Epoch,
     readonly message: records.Value,
+    readonly decoded: Tagged,
     readonly trace: records.Trace | undefined,
     private readonly onEnd: (outcome?: Uint8Array) => void
   ) {
@@ -52,6 +70,12 @@ class RequestItem extends Item {
   }
 }
 
+/** The next owner may be a host of 0.5.0, which refuses fields that it does not know. The key only helps operators. */
+const portable = <Q extends Tagged>(request: Q): Q => {
+  const fields = Object.entries(request).filter(([name, value]) => name !== "key" && value !== undefined)
+  return Reflect.construct(request.constructor, [Object.fromEntries(fields)])
+}
+
 /** A model check orders the calls of a run, so there it always calls. */
 export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck: boolean): Line => {
   const { node, target: { id, key, type } } = client
@@ -60,7 +84,7 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
   const offer = <Q extends Tagged & AnyRequest>(request: Q) =>
     Effect.async<Success<Q>>((resume) => {
       const span = env.settings.tracing ? Spans.realSpan(Fibers.spanOf(Fibers.current()!)) : undefined // a fiber runs this
-      const message = type.write("message", request._tag, request)
+      const message = new LazyMessage(type, request)
       const onEnd = (bytes?: Uint8Array): void => {
         if (!epoch.onClose.delete(onEnd)) return
         const outcome = bytes && records.outcome.decode(bytes)
@@ -68,14 +92,19 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
           outcome?._tag === "Success"
             ? Effect.succeed(type.read("success", outcome.value, undefined) as Success<Q>) // its Schema has decoded it
             // an epoch that is lost interrupts its jobs before they can call
-            : Effect.zipRight(Effect.yieldNow(), client.ask(request, patience))
+            : Effect.zipRight(Effect.yieldNow(), client.ask(portable(request), patience))
         )
       }
       epoch.onClose.add(onEnd)
-      node.hosting.offer(epoch, type.name, id, new RequestItem(epoch, message, span && Spans.toTrace(span), onEnd))
+      node.hosting.offer(
+        epoch,
+        type.name,
+        id,
+        new RequestItem(epoch, message, request, span && Spans.toTrace(span), onEnd)
+      )
     })
   return {
-    ask: (request) => isLocal() ? offer(request) : client.ask(request, patience),
+    ask: (request) => isLocal() ? offer(request) : client.ask(portable(request), patience),
     awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
     isCurrent: (run, length) => {
       if (!isLocal() || epoch.pauses.has(key)) return false

@@ -16,6 +16,7 @@ import { refuse } from "../routes/routes.js"
 import { serverStop } from "../routes/serverStop.js"
 import type { Failures } from "../server/failures.js"
 import type { Failure } from "../server/types.js"
+import { declineOffer } from "./offers.js"
 import { responseToUpgrade, write } from "./outgoing.js"
 import { urlBelow } from "./paths.js"
 
@@ -62,7 +63,11 @@ export const listenerOf = Effect.fnUntraced(function*(parts: Parts, prefix: stri
       const outgoing = responseToUpgrade(incoming)
       if (outgoing === undefined) return void socket.destroy()
       if (head.length > 0) socket.unshift(head)
-      endWithServer(socket, start(incoming, outgoing))
+      if (incoming.headers.upgrade?.toLowerCase() === "websocket") {
+        return endWithServer(socket, start(incoming, outgoing))
+      }
+      outgoing.detachSocket(incoming.socket)
+      declineOffer(incoming, socket)
     }
   })
 })

@@ -4,7 +4,7 @@
  * The last actor of a transaction commits its own step together with the verdict. Each other actor has stored its step in its lock
  * before that, and later applies the step and deletes the lock in one commit. The verdict is deleted after all locks. So in any
  * snapshot, the copy lacks exactly the steps of those locks whose verdict says that they commit. The views lay these over the copy.
- * `transactions/json.ts` writes what they read.
+ * `transactions/chain/json.ts` writes what they read.
  *
  * They are no migration of `json.ts`, because a host of 0.4.0 does not start if that has a later version.
  *

@@ -50,8 +50,15 @@ const isSame = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =
 export class Locks {
   /** By the keys of their actors. */
   readonly all = new Map<string, Lock>()
+  /** True once an actor has a step that another node has committed. This node would not notice the loss of that commit. */
+  private trustsOthers = false
 
-  constructor(private readonly host: Host, private readonly epoch: Epoch) {}
+  constructor(private readonly host: Host, private readonly epoch: Epoch) {
+    const { onPromotion } = epoch.env.timelines
+    const reload = (): void => void ((this.trustsOthers || this.all.size > 0) && epoch.abort())
+    onPromotion.add(reload)
+    epoch.onClose.add(() => onPromotion.delete(reload))
+  }
 
   get hasUndecided(): boolean {
     return [...this.all.values()].some(({ home }) => home !== undefined)
@@ -113,6 +120,7 @@ export class Locks {
     } else onDone()
     if (lock?.id !== id || lock.home === undefined) return
     lock.home = undefined
+    this.trustsOthers ||= isCommitted && !isReadable
     whenReadable(this.epoch, isReadable || !isCommitted || lock.writes.length === 0, () => this.end(lock, isCommitted))
   }
 
@@ -122,6 +130,7 @@ export class Locks {
     for (const lock of this.all.values()) {
       if (lock.home === undefined || !hasEnded(lock.home, epoch.env.driver.state.routes)) continue
       lock.home = undefined
+      this.trustsOthers = true
       const proof = lock.writes.filter(({ key, table }) =>
         lock.hasRemainder ? table === "counters" : table === "actors" && (key === lock.actor || isKeyOfRow(key))
       )

@@ -112,7 +112,7 @@ export class History {
         this.closeStart(name)
         this.reservedBytes += sizeOf(entry)
         if (!this.firstStarts.has(name)) this.firstStarts.set(name, position)
-        return void this.starts.set(name, { ...turn!, key: name, position, occurrence: value, bytes: sizeOf(entry) }) // a start has a turn
+        return void this.starts.set(name, { key: name, position, occurrence: value, bytes: sizeOf(entry), ...turn! }) // a start has a turn
       case "cut":
         if (entry.repair !== undefined) this.compensated = entry.compensations ?? []
         if (entry.repair !== undefined) this.repairs++
@@ -230,7 +230,7 @@ export class History {
   private addBegun(key: string, turn: Turn | null, position: number): void {
     if (turn === null) return
     for (const race of turn.races ?? []) this.racesWithWork.add(race)
-    this.begun.push({ ...turn, key, position })
+    this.begun.push({ key, position, ...turn })
   }
 
   private addTurn(key: string, turn: Turn | null, position: number): void {
@@ -238,7 +238,7 @@ export class History {
     if (turn.isMain && !isSleep(key) && !isPatch(key)) this.freshPatches = []
     for (const race of turn.races ?? []) this.racesWithWork.add(race)
     this.keysWithTurns.add(key)
-    this.turns.push({ ...turn, key, position })
+    this.turns.push({ key, position, ...turn })
     if (turn.isFinal !== true) this.turnsOfBody = this.turns.length
   }
 

@@ -184,7 +184,7 @@ export class Run {
   }
 
   /**
-   * Runs an activity for a fiber that cannot be interrupted. `intoResult` would open that fiber to interruption again, and so
+   * Runs an activity for a fiber that cannot be interrupted. `isolated` would open that fiber to interruption again, and so
    * skip the activity in a finalizer. Effect 3 interrupts even the children of such a fiber. Only the end of the run cuts it off.
    */
   shielded<A, R>(work: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
@@ -379,7 +379,7 @@ export class Run {
       const result = this.answerAtOnce(asked)
       if (result !== null) return Effect.succeed(result)
       return this.park<Result | undefined>((answer) => {
-        const question = { ...asked, answer }
+        const question = { answer, ...asked }
         this.questions.add(question)
         return () => this.questions.remove(question)
       })

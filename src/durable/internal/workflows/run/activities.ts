@@ -1,16 +1,15 @@
 /** Runs an activity, or returns its recorded result. */
 import * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { withFiber } from "../../../../actor/internal/fiber.js"
+import type { Services } from "../../../../edition/Surroundings.js"
 import {
   type AnyActivity,
   betweenTries,
   checkExit,
   Complete,
   type Instance,
-  intoResult,
   isInterruptible,
   type Result as Returned,
   WorkflowInstance
@@ -21,6 +20,7 @@ import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/dat
 import { type AnyExit, defectExit, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
+import { isolated } from "./isolation.js"
 import { decoded, instanceOf, nested, resultOf, warnOfReuse } from "./operations.js"
 import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
 
@@ -68,11 +68,10 @@ const perform = (
       concurrent: 0
     }
     const scene: Scene = { run, within: running }
-    const own = betweenTries.pipe(
-      Context.add(WorkflowInstance, instance),
-      Context.add(CurrentScene, scene),
-      Context.add(CurrentOrigin, origin)
-    )
+    const services: Services = [betweenTries, [WorkflowInstance, instance], [CurrentScene, scene], [
+      CurrentOrigin,
+      origin
+    ]]
     run.running.set(key, running)
     if (!isSleep(key) && turn?.races === undefined) run.unfinished.add(name)
     run.reports.onBegin(running)
@@ -97,10 +96,9 @@ const perform = (
         return running.isGivenUp ? Effect.interrupt : ownExit
       })
     )
-    // `intoResult` lets the activity be interrupted, and the fiber that asks has the services that it needs
-    const work = intoResult(execute) as Effect.Effect<Returned, never, WorkflowInstance>
-    const guarded = mayBeCut ? work : run.shielded(work)
-    return Effect.mapInputContext(guarded, (given: Context.Context<never>) => Context.merge(given, own)).pipe(
+    // the fiber that asks has the services that the activity needs
+    const work = isolated(execute as Effect.Effect<unknown, unknown>, instance, services)
+    return (mayBeCut ? work : run.shielded(Effect.uninterruptible(work))).pipe(
       Effect.matchCauseEffect({
         onFailure: (cause): Effect.Effect<Stop | undefined> =>
           isGivenUp() ? record(ownExit!) : Cause.isInterruptedOnly(cause)

@@ -37,9 +37,11 @@ import type { Run, Scene } from "./Run.js"
  */
 export const instanceOf = (workflow: AnyWorkflow, executionId: string): Instance => {
   const instance = WorkflowInstance.initial(workflow, executionId)
-  Object.defineProperty(instance.activityState, "count", { get: () => 0, set: () => {} })
+  Object.defineProperty(instance.activityState, "count", alwaysZero)
   return instance
 }
+
+const alwaysZero = { get: () => 0, set: () => {} }
 
 /** An activity does not count as working while it waits for the engine. */
 export const nested = <A>({ run, within }: Scene, effect: Effect.Effect<A>): Effect.Effect<A> => {

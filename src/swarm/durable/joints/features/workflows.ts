@@ -25,7 +25,7 @@ import { Case } from "../workflows/Case.js"
 import { kinds, limited } from "../workflows/cases.js"
 import { Customers } from "../workflows/Customers.js"
 import { Journal } from "../workflows/Journal.js"
-import { type Cut, judge } from "../workflows/judges.js"
+import { type Cut, judge, withoutLostResults } from "../workflows/judges.js"
 import { Ledger } from "../workflows/Ledger.js"
 import { losingAnswers, lostAnswer } from "../workflows/lostAnswers.js"
 import { familyOf, type Program, Programs, worksOf } from "../workflows/Program.js"
@@ -114,7 +114,7 @@ class Workflows implements Part {
       })))
     const { hasItems, lifetime, loss } = this.tuning
     return Layer.mergeAll(
-      layer,
+      Layer.provide(layer, this.journal.results.layerAt(host.process)),
       hasItems && lifetime === undefined ? workerOf(this.taken) : Layer.empty,
       loss > 0 ? losingAnswers(this.run.stage, loss) : Layer.empty,
       ...this.cases.map((one) => one.layer)
@@ -227,7 +227,7 @@ class Workflows implements Part {
   readonly judge = (replay: Replay): Iterable<Finding> =>
     [...this.results].flatMap(([program, result]) => {
       const { customers: { tooLate }, run, run: { stage: { count } } } = this
-      const notes = this.journal.of(program)
+      const notes = withoutLostResults(this.journal.of(program), this.journal.results)
       const starts = notes.filter(({ kind }) => kind === "starts").map(({ subject }) => subject)
       const undoers = new Set(notes.filter(({ kind }) => kind === "undoes").map(({ pass }) => pass))
       if (new Set(starts).size < starts.length) count("an activity starts again")
@@ -277,7 +277,7 @@ export const workflows: Feature = {
     "rollback": "An execution that needs the later code is blocked without a compensation, and goes on with that code.",
     "restore": "An execution goes on from the backup with its signals and timers, and each call takes effect once.",
     "full store": "A refused write or call is repeated, so it fails no activity and loses no result.",
-    "slow commit": "A body gets no result before it is durable, and no signal is lost while its run comes to rest."
+    "slow commit": "No work follows a result before that is durable, and no signal is lost while its run comes to rest."
   },
   begin: (run) => new Workflows(run)
 }

@@ -149,7 +149,9 @@ export class Body {
         const result = `${name}#${yield* this.note("starts", attemptOf(name, attempt))}`
         for (const [i, call] of calls.entries()) yield* this.call(callOf(name, i), call)
         if (millis > 0) yield* Effect.sleep(millis)
-        return attempt > failures ? result : yield* Effect.fail(result)
+        if (attempt <= failures) return yield* Effect.fail(result)
+        this.journal.results.add(result)
+        return result
       })
       return yield* this.noting("recalls", attemptOf(name, attempt), Activity.make({ ...texts, name, execute }))
     })

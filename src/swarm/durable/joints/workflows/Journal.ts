@@ -2,6 +2,7 @@
 import type { Run } from "../Feature.js"
 import type { Host } from "../Plan.js"
 import type { Program } from "./Program.js"
+import { Results } from "./Results.js"
 
 /** One run of a body, from its beginning. */
 export interface Pass extends Host {
@@ -33,7 +34,12 @@ export interface Note {
   readonly isSure: boolean
 }
 
+/** Whether anybody but the body itself can see what a note tells. */
+export const isVisible = ({ kind }: Pick<Note, "kind">): boolean =>
+  kind === "starts" || kind === "calls" || kind === "patches" || kind === "undoes"
+
 export class Journal {
+  readonly results = new Results()
   private readonly notes = new Map<Program, Array<Note>>()
   /** Each is given whenever a body asks for the part of its name. */
   readonly cues: Array<{ readonly name: string; readonly give: () => void }> = []
@@ -46,13 +52,18 @@ export class Journal {
 
   /** Returns the position of the note among those of its execution. */
   add(pass: Pass, kind: Note["kind"], subject = "", value = ""): number {
-    const { history: { clock, episodes }, stage: { now, tell } } = this.run
+    const { history: { clock, episodes }, stage: { now, tell, violation } } = this.run
     const { process, program } = pass
     const isSure = !episodes.some((one) => one.kind === "restore" && one.to === Infinity)
     const position = this.of(program).length
     if (position === 0) this.notes.set(program, [])
     this.notes.get(program)!.push({ pass, kind, subject, value, position, at: now(), clock, isSure })
     tell(`execution ${program.number} at ${process.name} ${kind} ${subject}${value && `: ${value}`}`)
+    const ahead = isVisible({ kind }) &&
+      this.of(program).find((one) =>
+        one.pass === pass && one.kind === "recalls" && this.results.isAheadAt(process, one.value)
+      )
+    if (ahead) violation("nothing follows a result before it is durable", `${kind} ${subject} after ${ahead.value}`)
     for (const { give, name } of this.cues) if (kind === "asks" && name === subject) give()
     return position
   }

@@ -4,8 +4,9 @@ import type { Finding } from "../../judges/Chains.js"
 import type { Run } from "../Feature.js"
 import type { Replay } from "../Replay.js"
 import { callOf, interrupted } from "./Body.js"
-import type { Note, Pass } from "./Journal.js"
+import { isVisible, type Note, type Pass } from "./Journal.js"
 import { isFailure, outcomesOf, type Part, partsOf, type Program, worksOf } from "./Program.js"
+import type { Results } from "./Results.js"
 
 /** A fault that ends a run although its host goes on: a full store has refused its partition, or its layer could wait no longer. */
 export interface Cut {
@@ -52,6 +53,22 @@ const withoutIdleSleeps = (notes: ReadonlyArray<Note>, body: Part): ReadonlyArra
   return notes.filter(({ kind, pass, position, value }) =>
     kind !== "gets" || pass.hasPatches || position < patched || !isIdle(value.match(/\w+/g)!)
   )
+}
+
+/**
+ * A run can be lost between the success of an activity and its commit. The activity then starts again, and what the body has
+ * computed meanwhile is no decision. That holds only if the store has not confirmed the result, no other run has got it, and
+ * nothing that the run did afterwards was visible or was another result.
+ */
+export const withoutLostResults = (notes: ReadonlyArray<Note>, results: Results): ReadonlyArray<Note> => {
+  const lost = notes.filter(({ kind, pass, position, subject, value }) =>
+    kind === "recalls" && results.mayBeLost(value) &&
+    notes.some((one) => one.pass !== pass && one.kind === "starts" && one.subject === subject) &&
+    !notes.some((one) =>
+      one.pass === pass ? one.position > position && (isVisible(one) || one.kind === "recalls") : one.value === value
+    )
+  )
+  return notes.filter((one) => !lost.some(({ pass, position }) => one.pass === pass && one.position >= position))
 }
 
 function* judgeDecisions({ notes: all, program: { body, isDoomed }, result, tooLate }: Evidence): Iterable<Finding> {

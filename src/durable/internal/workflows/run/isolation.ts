@@ -1,0 +1,53 @@
+/**
+ * Gives an activity a fiber and a Scope of its own, as `Workflow.intoResult` does. On Effect 3 that function costs more than a
+ * small activity, so it only sees those that fail or have finalizers.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as FiberRef from "effect/FiberRef"
+import * as Scope from "effect/Scope"
+import { type AnyFiber, closeEmpty, makeScope, withFiber } from "../../../../actor/internal/fiber.js"
+import { type Services, surrounded } from "../../../../edition/Surroundings.js"
+import { Complete, type Instance, intoResult, type Result } from "../../../../edition/Workflows.js"
+import type { AnyExit } from "../exits.js"
+
+const hasOtherFiberRefs = (child: AnyFiber, parent: AnyFiber): boolean => {
+  for (const [ref, stack] of child.getFiberRefs().locals) {
+    if (ref !== FiberRef.currentContext && stack[0][1] !== parent.getFiberRef(ref)) return true
+  }
+  return false
+}
+
+/** Run it in an uninterruptible region. An interruption of the running fiber still reaches `execute`. */
+export const isolated = (
+  execute: Effect.Effect<unknown, unknown>,
+  instance: Instance,
+  services: Services
+): Effect.Effect<Result> =>
+  withFiber((parent) => {
+    const scope = makeScope()
+    let child: AnyFiber | undefined
+    const conclude = (exit: AnyExit): Effect.Effect<Result> => {
+      if (exit._tag === "Success" && closeEmpty(scope, exit) && closeEmpty(instance.scope, exit)) {
+        return Effect.succeed(new Complete({ exit }))
+      }
+      const closing = intoResult(Effect.zipRight(Effect.addFinalizer((last) => Scope.close(scope, last)), exit))
+      // `services` have the instance. On this fiber, a pending interruption would skip the finalizers
+      const apart = Effect.forkDaemon(surrounded(closing, { services }) as Effect.Effect<Result>)
+      return Effect.flatten(Effect.flatMap(apart, Fiber.await))
+    }
+    const fork = Effect.fork(surrounded(execute, { services: [...services, [Scope.Scope, scope]] }))
+    return Effect.matchCauseEffect(Effect.interruptible(Effect.flatMap(fork, (fiber) => (child = fiber).await)), {
+      onFailure: (cause) =>
+        Effect.flatMap(
+          child === undefined ? Effect.void : Fiber.interrupt(child),
+          () => conclude(Exit.failCause(cause))
+        ),
+      onSuccess: (exit) => {
+        if (exit._tag === "Failure" || !hasOtherFiberRefs(child!, parent)) return conclude(exit)
+        const inherit = Effect.locally(child!.inheritAll, FiberRef.currentContext, parent.currentContext)
+        return Effect.flatMap(inherit, () => conclude(exit))
+      }
+    })
+  })
