@@ -61,7 +61,7 @@ const rooms = {
   // the programs: the HTTP server of a node, the simulation of the whole system, the command line, and their input
   input: [...grounded, ...wired],
   http: [...served, "input"],
-  server: operated,
+  server: clustered,
   swarm: tested,
   cli: [...tested, "swarm"]
 }
@@ -241,7 +241,12 @@ const shared = {
   ],
   "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/", "swarm/Deployment"],
   "cluster/internal/(members|purpose)": ["durable/", "lab/testing/", "swarm/"],
-  "cluster/internal/(?!simulated|members|purpose)": ["durable/", "swarm/", "cli/internal/(actors|admin|node)/"],
+  "cluster/internal/(?!simulated|members|purpose)": [
+    "durable/",
+    "server/member",
+    "swarm/",
+    "cli/internal/(actors|admin|node)/"
+  ],
   "durable/internal/(actor-node/|stores/archive/)": ["swarm/", "cli/internal/actors/"],
   "durable/internal/journal/": ["lab/"],
   "durable/internal/attachments": ["lab/applications/", "lab/testing/", "swarm/"],

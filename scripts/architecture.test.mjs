@@ -13,7 +13,7 @@ const arrows = {
   cli: ["swarm"],
   swarm: ["lab/applications", "catalogue", "client", "server", "gateway"],
   gateway: ["durable"],
-  server: ["http", "contract"],
+  server: ["cluster"],
   http: ["services", "input"],
   inspector: ["contract"],
   input: ["network"],

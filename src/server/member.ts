@@ -1,11 +1,14 @@
-/** One member of a replicated key-value store: the store with its algorithm, TCP network and files. */
+/** One member of a replicated key-value store: the store and its files, on the network and algorithm of a `ClusterNode`. */
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import type * as Stream from "effect/Stream"
-import { join } from "node:path"
+import { algorithmOf } from "../cluster/internal/algorithms.js"
+import { consensusLayer } from "../cluster/internal/consensus.js"
+import { networkOf } from "../cluster/internal/foundation.js"
+import type { Plan } from "../cluster/internal/plan.js"
+import type { InvalidSettings } from "../cluster/internal/settings.js"
 import type { FaultControl } from "../network/FaultInjection.js"
 import * as FaultInjection from "../network/FaultInjection.js"
 import type { NetworkListenError, NetworkService } from "../network/Network.js"
@@ -16,9 +19,6 @@ import { Restore } from "../services/internal/replica/revisionSkip.js"
 import { RemovalNotice } from "../services/internal/replica/status/removalNotice.js"
 import type { KeyValueService } from "../services/KeyValue.js"
 import { KeyValue } from "../services/KeyValue.js"
-import * as MultiPaxos from "../services/MultiPaxos.js"
-import * as Pbft from "../services/Pbft.js"
-import * as Raft from "../services/Raft.js"
 import type { Consensus, StartError } from "../services/ReplicatedStateMachine.js"
 import * as Storage from "../storage/Storage.js"
 import type { NodeConfig } from "./config.js"
@@ -41,32 +41,50 @@ export interface Member {
 }
 
 /** The configuration of a member without its HTTP server. */
-export interface MemberConfig extends Omit<NodeConfig, "http" | "maxInFlight" | "openHttp"> {
-  /** For TLS between the members. */
-  readonly certificates?: Network.TlsOptions | undefined
-  /** Those that replace them. */
-  readonly newCertificates?: Stream.Stream<Network.TlsOptions> | undefined
-}
+export type MemberConfig = Omit<NodeConfig, "http" | "maxInFlight" | "openHttp">
+
+export type MemberError = InvalidSettings | NetworkListenError | StartError
 
 /** Starts a member. When the Scope closes, it leaves the cluster and flushes its journal. */
-export const make = (config: MemberConfig): Effect.Effect<Member, StartError | NetworkListenError, Scope.Scope> =>
-  Effect.flatMap(Layer.build(network(config)), (context) => start(config, Context.get(context, Network.Network)))
+export const make = (config: MemberConfig): Effect.Effect<Member, MemberError, Scope.Scope> =>
+  Effect.flatMap(networkOf(planOf(config)), (network) => start(config, network))
 
 /** Starts a member whose network can have faults. It has none until they are requested. */
 export const makeFaulty = (
   config: MemberConfig
-): Effect.Effect<Member & { readonly faults: FaultControl }, StartError | NetworkListenError, Scope.Scope> =>
+): Effect.Effect<Member & { readonly faults: FaultControl }, MemberError, Scope.Scope> =>
   Effect.gen(function*() {
-    const context = yield* Layer.build(FaultInjection.layer().pipe(Layer.provide(network(config))))
+    const network = yield* networkOf(planOf(config))
+    const context = yield* Effect.provideService(Layer.build(FaultInjection.layer()), Network.Network, network)
     const member = yield* start(config, Context.get(context, Network.Network))
     return { ...member, faults: Context.get(context, FaultInjection.FaultInjection) }
   })
 
-const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Member, StartError, Scope.Scope> =>
+const planOf = (config: MemberConfig): Plan => ({
+  id: config.id,
+  cluster: config.cluster,
+  partitions: undefined,
+  algorithm: config.algorithm,
+  timeouts: { election: config.electionTimeoutMillis, heartbeat: config.heartbeatMillis },
+  keys: config.keys, // PBFT without keys was refused
+  meetsStrangers: config.algorithm !== "pbft",
+  store: { _tag: "Raft", data: config.data, nodes: Object.keys(config.peers), joins: config.join },
+  tcp: { listen: config.listen, peers: config.peers, secret: config.secret, memberTls: config.memberTls }
+})
+
+const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Member, MemberError, Scope.Scope> =>
   assemble(
     { ...config, nodes: Object.keys(config.peers), folder: dataFolder(config.data) },
     whole,
-    consensus(config),
+    consensusLayer(planOf(config), algorithmOf(config), {
+      timeout: config.timeoutMillis,
+      snapshotEvery: config.snapshotEvery,
+      checkpointBytes: config.checkpointBytes,
+      pagedImageBytes: config.pagedImageBytes,
+      // a comparison has two values
+      maxCommandBytes: 2 * config.maxValueBytes + 4_096,
+      maxStateBytes: config.maxStateBytes
+    }),
     Storage.layerFile({ directory: config.data, segmentBytes: config.segmentBytes })
   )
 
@@ -113,55 +131,4 @@ export const assemble = <E>(
       failure,
       outvoted: Deferred.await(outvoted)
     }
-  })
-
-const consensus = (config: MemberConfig) => {
-  const { electionTimeoutMillis: electionTimeout, heartbeatMillis: heartbeatInterval } = config
-  const options = {
-    node: config.id,
-    nodes: Object.keys(config.peers).filter((node) => !config.join || node !== config.id),
-    cluster: config.cluster,
-    timeout: config.timeoutMillis,
-    snapshotEvery: config.snapshotEvery,
-    checkpointBytes: config.checkpointBytes,
-    pagedImageBytes: config.pagedImageBytes,
-    // a comparison has two values
-    maxCommandBytes: 2 * config.maxValueBytes + 4_096,
-    maxStateBytes: config.maxStateBytes
-  }
-  switch (config.algorithm) {
-    case "raft":
-      return Raft.layer({
-        ...options,
-        joins: config.join && "by itself",
-        electionTimeout,
-        heartbeatInterval
-      })
-    case "multi-paxos":
-      return MultiPaxos.layer({
-        ...options,
-        joins: config.join,
-        beatInterval: heartbeatInterval,
-        patience: Math.floor(electionTimeout / heartbeatInterval) - 1
-      })
-    case "pbft":
-      return Pbft.layer({
-        ...options,
-        patience: 2 * electionTimeout,
-        authentication: { _tag: "Ed25519", ...config.keys! } // a configuration without keys was refused
-      })
-  }
-}
-
-const network = (config: MemberConfig) =>
-  Network.layerTcp({
-    cluster: config.cluster,
-    secret: config.secret,
-    tls: config.certificates,
-    newTls: config.newCertificates,
-    node: config.id,
-    listen: config.listen,
-    peers: config.peers,
-    meetsStrangers: config.algorithm !== "pbft",
-    addressFile: join(config.data, "addresses.json")
   })

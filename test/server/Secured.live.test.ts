@@ -6,6 +6,7 @@ import * as Https from "node:https"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { serve } from "synod/cli/internal/node/serve"
+import { readText } from "synod/input/files"
 import { complete, parseFile } from "synod/server/config"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { authority, member } from "../network/certificates.js"
@@ -25,12 +26,14 @@ const ask = (port: number, method: string, path: string, body = "", authorizatio
     request.on("error", ({ message }) => resume(Effect.succeed(message))).end(body)
   })
 
+const temporary = Effect.acquireRelease(
+  Effect.sync(() => mkdtempSync(join(tmpdir(), "synod-secured-"))),
+  (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
+)
+
 it.scopedLive("members with tokens, HTTPS and TLS connections form a cluster", () =>
   quiet(Effect.gen(function*() {
-    const folder = yield* Effect.acquireRelease(
-      Effect.sync(() => mkdtempSync(join(tmpdir(), "synod-secured-"))),
-      (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
-    )
+    const folder = yield* temporary
     const write = (name: string, text: string) => {
       writeFileSync(join(folder, name), text)
       return join(folder, name)
@@ -56,4 +59,15 @@ it.scopedLive("members with tokens, HTTPS and TLS connections form a cluster", (
     assert.strictEqual(yield* ask(a, "PUT", "/kv/x", "1"), `200 {"key":"x"}`)
     assert.strictEqual(yield* ask(b, "GET", "/kv/x"), `200 {"key":"x","value":"1"}`)
     assert.include(yield* ask(b, "GET", "/kv/x", "", "Bearer of-something-else"), "401")
+  })))
+
+it.scopedLive("a member whose certificate is missing does not start, and names only that file", () =>
+  quiet(Effect.gen(function*() {
+    const folder = yield* temporary
+    const [file, listen] = [join(folder, "absent.pem"), `127.0.0.1:${yield* Effect.promise(() => freePort())}`]
+    const given = { id: "a", listen, peers: `a=${listen}`, http: "127.0.0.1:0", data: join(folder, "a") }
+    const content = { memberCertFile: file, memberKeyFile: file, memberCaFile: file }
+    const refusal = yield* Effect.flip(serve(yield* complete(given, { name: "node.json", content }, {})))
+    assert.strictEqual(refusal._tag, "BadInput")
+    assert.strictEqual(refusal.message, (yield* Effect.flip(readText(file))).message)
   })))

@@ -6,33 +6,40 @@ import { createHash, createPrivateKey, createPublicKey } from "node:crypto"
 import { join } from "node:path"
 import { readText } from "../../input/files.js"
 import { problemOfKeys } from "../../input/signingKeys.js"
+import { usualLostAfter } from "../../services/internal/cluster-node/lostAfter.js"
 import * as MultiPaxos from "../../services/MultiPaxos.js"
 import * as Pbft from "../../services/Pbft.js"
 import { type Algorithm, raft } from "./consensus.js"
 import { refusal } from "./foundation.js"
-import type { Plan } from "./plan.js"
+import type { Keys, Plan } from "./plan.js"
 import type { InvalidSettings } from "./settings.js"
 
-type Keys = Pick<Pbft.Authentication, "privateKey" | "publicKeys">
+const multiPaxos: Algorithm = (options, { lostAfter = usualLostAfter, timeouts }) =>
+  MultiPaxos.layer({
+    ...options,
+    beatInterval: timeouts?.heartbeat ?? Math.ceil(lostAfter / 20),
+    patience: timeouts && Math.floor(timeouts.election / timeouts.heartbeat) - 1
+  })
 
-const multiPaxos: Algorithm = (options, { lostAfter }) =>
-  MultiPaxos.layer({ ...options, beatInterval: Math.ceil(lostAfter / 20) })
+const pbft: Algorithm = (options, { keys: given, lostAfter = usualLostAfter, timeouts }) =>
+  Layer.unwrapEffect(Effect.gen(function*() {
+    // only a simulated node has no keys
+    const keys = given === undefined
+      ? testKeys(options)
+      : "privateKey" in given
+      ? given
+      : yield* readKeys(given, options)
+    const patience = timeouts === undefined ? Math.ceil(0.4 * lostAfter) : 2 * timeouts.election
+    return Pbft.layer({ ...options, patience, authentication: { _tag: "Ed25519", ...keys } })
+  }))
 
-const pbft: Algorithm = (options, { lostAfter, plan: { keyFiles } }) =>
-  Layer.unwrapEffect(Effect.map(
-    // only a simulated node has no key files
-    keyFiles === undefined ? Effect.sync(() => testKeys(options)) : readKeys(keyFiles, options),
-    (keys) =>
-      Pbft.layer({ ...options, patience: Math.ceil(0.4 * lostAfter), authentication: { _tag: "Ed25519", ...keys } })
-  ))
-
-export const algorithmOf = ({ algorithm = "raft" }: Plan): Algorithm =>
+export const algorithmOf = ({ algorithm = "raft" }: Pick<Plan, "algorithm">): Algorithm =>
   ({ raft, "multi-paxos": multiPaxos, pbft })[algorithm]
 
 type Members = Pick<Pbft.Options, "node" | "nodes">
 
 const readKeys = (
-  { privateKeyFile, publicKeysFolder }: NonNullable<Plan["keyFiles"]>,
+  { privateKeyFile, publicKeysFolder }: Exclude<Plan["keys"], Keys | undefined>,
   { node, nodes }: Members
 ): Effect.Effect<Keys, InvalidSettings> =>
   Effect.gen(function*() {

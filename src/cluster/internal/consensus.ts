@@ -5,7 +5,7 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import { ActorSystem } from "../../actor/ActorSystem.js"
 import { Network } from "../../network/Network.js"
-import { stretched } from "../../services/internal/cluster-node/lostAfter.js"
+import { stretched, usualLostAfter } from "../../services/internal/cluster-node/lostAfter.js"
 import type { Listing } from "../../services/internal/replica/members/machines.js"
 import * as Raft from "../../services/Raft.js"
 import type { ReplicaOptions } from "../../services/ReplicaOptions.js"
@@ -15,10 +15,10 @@ import { built, type Foundation } from "./foundation.js"
 import type { Plan } from "./plan.js"
 import type { InvalidSettings } from "./settings.js"
 
-/** Returns the layer of an algorithm. `lostAfter` sets its timeouts. */
+/** Returns the layer of an algorithm. The plan sets its timeouts. */
 export type Algorithm = (
   options: ReplicaOptions & { readonly joins: boolean },
-  node: Pick<Foundation, "lostAfter" | "plan">
+  plan: Plan
 ) => Layer.Layer<Consensus, InvalidSettings, Network | Storage>
 
 export type ReplicaLimits = Omit<ReplicaOptions, "cluster" | "node" | "nodes">
@@ -29,13 +29,13 @@ export const limitsFor = (limits: ReplicaLimits, lostAfter: number): ReplicaLimi
   timeout: limits.timeout ?? stretched(5_000, lostAfter)
 })
 
-export const raft: Algorithm = ({ joins, ...options }, { lostAfter }) => {
-  const electionTimeout = Math.ceil(lostAfter / 5)
+export const raft: Algorithm = ({ joins, ...options }, { lostAfter = usualLostAfter, timeouts }) => {
+  const electionTimeout = timeouts?.election ?? Math.ceil(lostAfter / 5)
   return Raft.layer({
     ...options,
     joins: joins && "by itself",
     electionTimeout,
-    heartbeatInterval: 0.33 * electionTimeout // they are most of the work of an idle node
+    heartbeatInterval: timeouts?.heartbeat ?? 0.33 * electionTimeout // they are most of the work of an idle node
   })
 }
 
@@ -44,25 +44,21 @@ export const listedIn = ({ id, store }: Plan): ReadonlyArray<string> => store._t
 
 export const isJoining = ({ store }: Plan): boolean => store._tag === "Raft" && store.joins
 
+export const consensusLayer = (plan: Plan, algorithm: Algorithm, limits: ReplicaLimits): ReturnType<Algorithm> => {
+  const { cluster, id, lostAfter = usualLostAfter } = plan
+  const joins = isJoining(plan)
+  const nodes = listedIn(plan).filter((other) => !joins || other !== id)
+  return algorithm({ ...limitsFor(limits, lostAfter), cluster, node: id, nodes, joins }, plan)
+}
+
 export const consensusOf = (
-  node: Foundation,
+  { network, plan, storage }: Foundation,
   algorithm: Algorithm,
   limits: ReplicaLimits = {}
 ): Effect.Effect<Listing, InvalidSettings, Scope.Scope> =>
   Effect.gen(function*() {
-    const { network, plan, storage } = node
-    const joins = isJoining(plan)
-    const nodes = listedIn(plan).filter((other) => !joins || other !== plan.id)
-    const layer = algorithm({
-      ...limitsFor(limits, node.lostAfter),
-      cluster: plan.cluster,
-      node: plan.id,
-      nodes,
-      joins
-    }, node)
-    const base = Context.add(Context.make(Network, network), Storage, storage)
-    const consensus = yield* built(Consensus, Layer.provide(layer, Layer.succeedContext(base)))
-    return onOwnServices(consensus)
+    const base = Layer.succeedContext(Context.add(Context.make(Network, network), Storage, storage))
+    return onOwnServices(yield* built(Consensus, Layer.provide(consensusLayer(plan, algorithm, limits), base)))
   })
 
 /**

@@ -74,7 +74,7 @@ export const networkOf = (
         peers,
         tls: secrets.ofMembers,
         newTls: Stream.fromQueue(renewed),
-        meetsStrangers: true,
+        meetsStrangers: plan.meetsStrangers ?? true,
         addressFile: store._tag === "Raft" ? join(store.data, "addresses.json") : undefined,
         limits: lostAfter > usualLostAfter
           ? { silenceTimeoutMillis: Math.ceil(0.6 * lostAfter), handshakeTimeoutMillis: Math.ceil(2 * lostAfter) }

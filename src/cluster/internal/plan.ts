@@ -6,6 +6,7 @@ import { isNodeId } from "../../core/NodeId.js"
 import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
 import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
 import type { Address } from "../../network/Network.js"
+import type { Authentication } from "../../services/Pbft.js"
 import {
   defaults,
   InvalidSettings,
@@ -23,12 +24,16 @@ export const maxPartitions = 1_024
 
 const algorithms = { "raft": "Raft", "multi-paxos": "Multi-Paxos", "pbft": "PBFT" }
 
+export type Keys = Pick<Authentication, "privateKey" | "publicKeys">
+
 export interface Plan {
   readonly id: string
   readonly cluster: string
   readonly partitions: number | undefined
   /** In milliseconds. Absent unless it is set. */
   readonly lostAfter?: number | undefined
+  /** In milliseconds. `synod node` sets them. Otherwise they follow from `lostAfter`. */
+  readonly timeouts?: { readonly election: number; readonly heartbeat: number }
   /** False if the node must find a store. */
   readonly create?: false | undefined
   /** The name of the setting that says so. A simulated node has none, because it ignores that setting. */
@@ -43,8 +48,10 @@ export interface Plan {
   readonly hasFreshName?: boolean | undefined
   /** Raft, if it is absent. */
   readonly algorithm?: Settings["algorithm"]
-  /** The keys of PBFT. A simulated node has none. */
-  readonly keyFiles?: { readonly privateKeyFile: string; readonly publicKeysFolder: string } | undefined
+  /** The keys of PBFT, or their files. A simulated node has none. */
+  readonly keys?: Keys | { readonly privateKeyFile: string; readonly publicKeysFolder: string } | undefined
+  /** False if only the listed peers may connect. */
+  readonly meetsStrangers?: boolean
   /** True if the store is opened only to be filled from a backup. */
   readonly isRestoring?: boolean
   /** `Raft` is any cluster whose members keep the data, whichever algorithm it runs. */
@@ -137,7 +144,7 @@ export const planOf = (options: Settings, variables: Variables, place: Place): P
     ? onRaft(given)
     : single(given, texts.id ?? defaults.id)
   const lostAfter = lostAfterOf(given)
-  const keyFiles = keyFilesOf(given, "simulated" in place)
+  const keys = keyFilesOf(given, "simulated" in place)
   const http = "simulated" in place ? undefined : httpOf(given, tls)
   return role === undefined || problems.length > 0 ? new InvalidSettings({ problems }) : {
     ...role,
@@ -145,7 +152,7 @@ export const planOf = (options: Settings, variables: Variables, place: Place): P
     create: texts.create === "false" ? false : undefined,
     partitions: texts.partitions === undefined ? undefined : Number(texts.partitions),
     algorithm: texts.algorithm as Plan["algorithm"], // `checkEach` has checked it
-    keyFiles,
+    keys,
     lostAfter,
     tcp: role.tcp && { ...role.tcp, memberTls },
     http
@@ -199,7 +206,7 @@ const lostAfterOf = (given: Given): number | undefined => {
   return texts.lostAfter === undefined ? undefined : Math.round(millisIn(texts.lostAfter))
 }
 
-const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keyFiles"] => {
+const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keys"] => {
   const { algorithm, join, pbftKeyFile: privateKeyFile, pbftPublicKeys: publicKeysFolder } = given.texts
   const [ofKey, ofFolder] = [given.name("pbftKeyFile"), given.name("pbftPublicKeys")]
   if (algorithm !== "pbft") {

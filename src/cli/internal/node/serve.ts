@@ -3,19 +3,16 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
-import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { creating } from "../../../cluster/internal/StoreChoice.js"
 import { describeFolder, hasStore } from "../../../cluster/internal/storeFolder.js"
 import * as Secrets from "../../../http/secrets.js"
 import { cannotListen, formatAddress } from "../../../input/address.js"
-import type { NetworkListenError, TlsOptions } from "../../../network/Network.js"
 import type { NodeConfig } from "../../../server/config.js"
 import * as Server from "../../../server/http/server.js"
 import * as Member from "../../../server/member.js"
 import { shutDown } from "../../../server/shutdown.js"
-import type { StartError } from "../../../services/ReplicatedStateMachine.js"
 import { BadInput, type CheckFailed } from "../../Errors.js"
 import { printNote } from "../../Output.js"
 import { refuseUnfinished } from "../admin/folder.js"
@@ -50,21 +47,17 @@ const run = (
     yield* refuseUnfinished(config.data)
     const isNew = !hasStore(config.data)
     yield* Heap.tune
-    const secrets = yield* Secrets.read(config)
-    const renewed = yield* Queue.unbounded<TlsOptions>()
+    const secrets = yield* Secrets.read({ ...config, memberTls: undefined }) // the network reads those of the members
     const ofMember = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
     const member = yield* Effect.mapError(
-      Member.make({ ...config, certificates: secrets.ofMembers, newCertificates: Stream.fromQueue(renewed) }),
+      Scope.extend(Member.make(config), ofMember),
       (error) => refusal(config, error)
-    ).pipe(Scope.extend(ofMember))
+    )
     if (isNew) yield* Effect.logWarning(`${config.id}: ${creating(describeFolder(config.data), config.join)}`)
     let { certificates } = secrets
     let renew: Server.Server["renew"] = (next) => void (certificates = next)
     // before the server listens, because the files may have changed during a long start
-    yield* Secrets.follow(config, secrets, {
-      onCertificates: (next) => renew(next),
-      onMemberCertificates: (next) => Queue.unsafeOffer(renewed, next)
-    })
+    yield* Secrets.follow(config, secrets, { onCertificates: (next) => renew(next) })
     const server = yield* Server.make({
       listen: config.http,
       cluster: config.cluster,
@@ -115,8 +108,10 @@ const stopped = ({ failure, store }: Member.Member): Effect.Effect<never, BadInp
   )
 
 /** Returns why a member did not start, with the option that must change. */
-const refusal = (config: NodeConfig, error: StartError | NetworkListenError): BadInput => {
+const refusal = (config: NodeConfig, error: Member.MemberError): BadInput => {
   switch (error._tag) {
+    case "InvalidSettings":
+      return new BadInput({ message: error.problems.join("; ") })
     case "NetworkListenError":
       return new BadInput({ message: cannotListen("listen", config.listen, error.code) })
     case "StorageCorrupt":
