@@ -95,7 +95,7 @@ story("an activity whose partition moves to a host of 0.5.0 runs once", function
   })
   const oldLayer = () => Layer.provideMerge(layer, previous.DurableActors.layer([previous.ActorWorkflows.engine()]))
   const old = yield* office.start("old", oldLayer())
-  const a = yield* Effect.delay(office.host("a", layer), 2_000)
+  const a = yield* Effect.delay(office.host("a", layer, { handoverTimeout: 30_000 }), 2_000)
   yield* Effect.delay(old.stop, 2_000)
   yield* a.run(together(ids, (id) => start(id)))
   yield* office.start("back", oldLayer())

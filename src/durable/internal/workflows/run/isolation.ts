@@ -4,10 +4,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
 import * as Scope from "effect/Scope"
-import { type AnyFiber, closeEmpty, makeScope, withFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, closeEmpty, interruptAll, makeScope, withFiber } from "../../../../actor/internal/fiber.js"
 import { type Services, surrounded } from "../../../../edition/Surroundings.js"
 import { Complete, type Instance, intoResult, type Result } from "../../../../edition/Workflows.js"
 import type { AnyExit } from "../exits.js"
@@ -35,13 +34,13 @@ export const isolated = (
       const closing = intoResult(Effect.zipRight(Effect.addFinalizer((last) => Scope.close(scope, last)), exit))
       // `services` have the instance. On this fiber, a pending interruption would skip the finalizers
       const apart = Effect.forkDaemon(surrounded(closing, { services }) as Effect.Effect<Result>)
-      return Effect.flatten(Effect.flatMap(apart, Fiber.await))
+      return Effect.flatten(Effect.flatMap(apart, (fiber) => fiber.await))
     }
     const fork = Effect.fork(surrounded(execute, { services: [...services, [Scope.Scope, scope]] }))
     return Effect.matchCauseEffect(Effect.interruptible(Effect.flatMap(fork, (fiber) => (child = fiber).await)), {
       onFailure: (cause) =>
         Effect.flatMap(
-          child === undefined ? Effect.void : Fiber.interrupt(child),
+          child === undefined ? Effect.void : interruptAll([child]),
           () => conclude(Exit.failCause(cause))
         ),
       onSuccess: (exit) => {
