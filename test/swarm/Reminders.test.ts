@@ -1,12 +1,8 @@
 import { describe, expect, it } from "vitest"
-import { judgeReminders } from "../../src/swarm/durable/judges/reminders.js"
+import { earlyPulse } from "../../src/swarm/durable/Reminders.js"
 import { day } from "../../src/swarm/durable/Setting.js"
 
-const isEarly = (...times) => {
-  const pulses = times.map((time) => ({ startedAt: Date.parse(time), operation: { way: "pulse", actions: [] } }))
-  const byCell = new Map([[{ type: "Sentinel", id: "p" }, pulses]])
-  return [...judgeReminders({ byCell }, { beginning: 0, pulse: { kind: "cron", millis: day } })].length > 0
-}
+const isEarly = (...times) => earlyPulse({ kind: "cron", millis: day }, times.map(Date.parse), 0) !== undefined
 
 describe("the judge of the pulse at 02:30 in Berlin", () => {
   it.each([

@@ -1,7 +1,7 @@
 /**
  * A backup during the faults. At the end of the run, all nodes start again on a new store with its rows.
  *
- * The history then forgets what was seen after the backup began, and the judges of the run look at the chains again. So
+ * The history then forgets what was seen after the backup began, and the judges of the run look at the steps again. So
  * the backup must be one moment with all earlier steps, and each of its sends must arrive once. A paused store begins no
  * job and no reminder.
  */
@@ -11,10 +11,10 @@ import * as Stream from "effect/Stream"
 import * as ActorArchive from "../../durable/ActorArchive.js"
 import { DurableActors } from "../../durable/DurableActors.js"
 import { ActorStore } from "../../durable/internal/stores/types.js"
-import type { History } from "./History.js"
+import type { Calls } from "./Calls.js"
+import type { Cells } from "./Cells.js"
 import type { Scene } from "./incidents.js"
 import { obstacleOf, operator } from "./Operator.js"
-import type { Model } from "./shelves/Model.js"
 
 export const rareEvents = ["a backup fails", "a backup has pending sends", "a paused restore"]
 
@@ -30,8 +30,8 @@ export class Backup {
 
   constructor(
     private readonly scene: Scene,
-    private readonly history: History,
-    private readonly model: Model | undefined
+    private readonly cells: Cells,
+    private readonly ofShelves: Calls | undefined
   ) {}
 
   get isTaken(): boolean {
@@ -45,7 +45,10 @@ export class Backup {
       for (let i = 0; i < attempts && !this.isTaken; i++) {
         yield* Effect.sleep(i === 0 ? draws.between(0, duration) : 2 * tempo)
         while (!isHealed() && store.keysOf("outbox").length === 0) yield* Effect.sleep(tempo >> 3)
-        const [marks, isAfterFaults] = [[this.history.mark(), this.model?.mark()], isHealed() && !this.isReplicaStopped]
+        const [marks, isAfterFaults] = [
+          [this.cells.calls.mark(), this.ofShelves?.mark()],
+          isHealed() && !this.isReplicaStopped
+        ]
         const rewind = () => marks.forEach((forget) => forget?.())
         tell("a backup begins")
         const backup = obstacleOf(Effect.map(download, (pieces) => this.taken = { pieces, rewind }))
@@ -91,10 +94,8 @@ export class Backup {
 
   /** How many jobs and reminders have begun. A dead letter returns as a send. */
   private get begun(): number {
-    const { dead, executions } = this.history
-    const fired = executions.filter(({ operation }) =>
-      ["reminder", "repetition", "pulse"].includes(operation.way) && !dead.has(operation)
-    )
-    return [...this.history.attempts.values()].reduce((sum, count) => sum + count, fired.length)
+    const { history, plans: { jobs } } = this.cells
+    const fired = history.steps.filter(({ plan }) => plan.way === "reminder" && !history.isDead(plan))
+    return [...jobs.byResult.values()].reduce((sum, job) => sum + job.attempts.length, fired.length)
   }
 }

@@ -1,77 +1,64 @@
-/** The jobs of the well-behaved actors. It judges their keys, and how many of them run at a process. */
+/** The jobs of the load. It judges their keys, their cancellation, and how many of them run at a process. */
 import * as Effect from "effect/Effect"
 import type { JobContext } from "../../durable/DurableActor.js"
 import type { Process } from "../../lab/testing/internal/Process.js"
-import { Execute, type GuardedJob, guardedJobs, type Job } from "./messages.js"
-import type { Parts } from "./Parts.js"
-import { describe } from "./Script.js"
-import { type Stage, timeAt } from "./Setting.js"
+import type { Finding } from "./Finding.js"
+import type { Run } from "./joints/Feature.js"
+import * as Joints from "./joints/features/jobs.js"
+import { describe, type Host, type Plan } from "./joints/Plan.js"
+import type { Replay } from "./joints/Replay.js"
 
 export const rareEvents = ["a job runs again"]
 
-export class Jobs {
+export class Jobs extends Joints.Jobs {
   private readonly keys = new Map<string, string>()
   private readonly byKey = new Map<string, string>()
+  private readonly running = new Map<Process, number>()
 
-  private readonly running = new Map<Process, { all: number; guarded: number }>()
-
-  constructor(private readonly stage: Stage, private readonly parts: Parts) {}
+  constructor(run: Run, private readonly onBegin: (node: string, actor: string) => void) {
+    super(run)
+  }
 
   /** A node at which a job runs. */
   get busyNode(): string | undefined {
-    return [...this.running].find(([{ state }, { all }]) => state !== "ended" && all > 0)?.[0].name
+    return [...this.running].find(([{ state }, count]) => state !== "ended" && count > 0)?.[0].name
   }
 
-  /** Returns the handlers for one process. */
-  handlersOf(process: Process) {
-    const { setting: { options: { maxRunningJobs = 64 } }, violation } = this.stage
-    const running = { all: 0, guarded: 0 }
-    this.running.set(process, running)
-    const types = new Set(this.parts.script.cells.map(({ type }) => type)).size
-    const handler = (job: Job | GuardedJob, { key }: JobContext) => {
-      const add = (count: number) =>
-        Effect.sync(() => {
-          running.all += count
-          if (job._tag === "GuardedJob") running.guarded += count
-          if (running.all > maxRunningJobs || running.guarded > types * guardedJobs.concurrency) {
-            violation("limits hold", `${process.name} runs ${running.all} jobs, ${running.guarded} of them guarded`)
-          }
-        })
-      return Effect.acquireUseRelease(add(1), () => this.attempt(process, job, key), () => add(-1))
-    }
-    return { Job: handler, GuardedJob: handler }
+  /** Whether a job makes this call. Its automatic key then lasts for at least a day. */
+  makes(call: Plan): boolean {
+    return call.way === "nested" && [...this.byResult.values()].some(({ calls }) => calls.includes(call))
   }
 
-  private attempt(process: Process, { cause, operation }: Job | GuardedJob, key: string) {
-    const { parts: { calls, history, script }, stage } = this
-    const next = script.operations[operation]!
-    const { ask, failures, isGuarded, millis } = next.work! // only such an operation has a job
-    return Effect.gen(this, function*() {
-      const attempts = 1 + (history.attempts.get(next) ?? 0)
-      stage.tell(`${process.name} begins attempt ${attempts} of the job for ${describe(next)}, with the key ${key}`)
-      this.parts.onBegin(process.name, next.cell)
-      history.attempts.set(next, attempts)
-      history.expose(cause, "its job")
-      this.judgeKey(`${operation} from ${cause}`, key)
-      if (ask !== undefined) yield* calls.ask(ask)
-      if (millis > 0) yield* Effect.sleep(millis)
-      if (attempts <= failures) {
-        return yield* isGuarded && attempts % 2 === 1
-          ? Effect.never
-          : Effect.fail("a planted failure")
-      }
-      if (!history.successes.has(next)) history.successes.set(next, timeAt(stage, process))
-      return new Execute({ operation, cause })
+  protected override attempt(host: Host, job: { readonly cause: number; readonly plan: number }, context: JobContext) {
+    const { run: { stage: { setting: { options: { maxRunningJobs = 64 } }, violation } }, running } = this
+    const { process } = host
+    const add = (count: number) => running.set(process, (running.get(process) ?? 0) + count).get(process)!
+    const enter = Effect.sync(() => {
+      if (add(1) > maxRunningJobs) violation("limits hold", `${process.name} runs ${running.get(process)} jobs`)
+      this.onBegin(process.name, context.id)
+      this.judgeKey(`${job.plan} from ${job.cause}`, context.key)
     })
+    return Effect.acquireUseRelease(enter, () => super.attempt(host, job, context), () => Effect.sync(() => add(-1)))
   }
 
   private judgeKey(job: string, key: string): void {
-    const { byKey, keys, stage: { count, violation } } = this
+    const { byKey, keys, run: { stage: { count, violation } } } = this
     if (keys.has(job)) count("a job runs again")
     if ((keys.get(job) ?? key) !== key || (byKey.get(key) ?? job) !== job) {
       violation("a job has a key of its own", `the job ${job} has the key ${key}`)
     }
     keys.set(job, key)
     byKey.set(key, job)
+  }
+
+  /** A cancelled job has a result only if it had ended before. */
+  *judgeCancellations(replay: Replay): Iterable<Finding> {
+    for (const [{ attempts, isGuarded, result }, { cancelledBy, startedBy }] of this.entriesOf(replay)) {
+      if (cancelledBy === undefined || isGuarded || this.run.history.isDead(result)) continue
+      const hadEnded = cancelledBy !== startedBy &&
+        attempts.some(({ end }) => end?.outcome === "success" && end.at <= cancelledBy.endedAt)
+      if (hadEnded || replay.successesOf(result, startedBy.id).length === 0) continue
+      yield ["a cancelled job has no result", `step ${cancelledBy.id} has cancelled the job for ${describe(result)}`]
+    }
   }
 }

@@ -2,8 +2,8 @@
  * An operator who inspects and repairs the well-behaved actors, beside their load and under the same faults.
  *
  * Laws: looking wakes nobody. An interrupted step commits nothing, and a discarded message never arrives. The owner begins
- * no handler or job of a paused actor. After the faults, each call is answered. A state that the operator sets is a link of
- * the chain, so the other judges find what it overwrites, and what a pause loses.
+ * no handler or job of a paused actor. After the faults, each call is answered. A state that the operator sets is a step of
+ * the history, so the other judges find what it overwrites, and what a pause loses.
  */
 import * as Effect from "effect/Effect"
 import { DurableActors } from "../../durable/DurableActors.js"
@@ -12,12 +12,12 @@ import { pauseKeyOf } from "../../durable/internal/partition/Pauses.js"
 import { pauseRow } from "../../durable/internal/rows/records.js"
 import { actorKey, partitionOf } from "../../durable/internal/rows/rowKeys.js"
 import { together } from "../workloads/callers.js"
+import type { Cells } from "./Cells.js"
 import type { Cluster } from "./Cluster.js"
+import type { Finding } from "./Finding.js"
 import { Guests } from "./Guests.js"
-import type { Call } from "./History.js"
-import type { Chains, Finding } from "./judges/Chains.js"
-import type { Parts } from "./Parts.js"
-import { type Cell, describe, nameOf } from "./Script.js"
+import { describe, type Plan, stampAfter, type Step } from "./joints/Plan.js"
+import type { Replay } from "./joints/Replay.js"
 import type { Stage } from "./Setting.js"
 import type { SharedStore } from "./SharedStore.js"
 
@@ -49,6 +49,7 @@ export const resumeAll = (store: SharedStore) =>
       ([, row]) => resume(pauseRow.decode(row))
     ))
 
+const addressOf = (id: string) => ({ type: "Specimen", id })
 const isUnknown = ({ _tag }: Failure): boolean => _tag === "OutcomeUnknown"
 const isConflict = ({ reason }: Failure): boolean => reason === "Conflict"
 
@@ -56,25 +57,25 @@ export class Operator {
   readonly guests: Guests
   private readonly tasks: ReadonlyArray<(typeof tasks)[number]>
   /** The actors that are certainly paused, and for each actor the number of tasks that may have resumed it. */
-  private readonly paused = new Set<Cell>()
-  private readonly resumptions = new Map<Cell, number>()
-  private readonly interrupted: Array<number> = []
+  private readonly paused = new Set<string>()
+  private readonly resumptions = new Map<string, number>()
+  private readonly interrupted: Array<Step> = []
 
   constructor(
     private readonly stage: Stage,
     private readonly cluster: Cluster,
     private readonly store: SharedStore,
-    private readonly parts: Parts
+    private readonly cells: Cells
   ) {
     this.guests = new Guests(stage, store)
     this.tasks = tasks.filter((task) => stage.allows(`operator: ${task}`) || stage.draws.chance(0.5))
   }
 
   /** Called when a handler or a job begins. A former owner knows of no pause, and can commit nothing. */
-  onBegin(node: string, cell: Cell): void {
+  onBegin(node: string, actor: string): void {
     const { paused, stage: { setting: { partitions }, violation }, store } = this
-    if (paused.has(cell) && store.owners[partitionOf(actorKey(cell.type, cell.id), partitions)] === node) {
-      violation("a paused actor begins nothing", `${nameOf(cell)} at ${node}`)
+    if (paused.has(actor) && store.owners[partitionOf(actorKey("Specimen", actor), partitions)] === node) {
+      violation("a paused actor begins nothing", `${actor} at ${node}`)
     }
   }
 
@@ -87,14 +88,9 @@ export class Operator {
     return together(all.map((task) => Effect.delay(task, draws.between(0, duration))))
   }
 
-  *judge(chains: Chains): Iterable<Finding> {
-    for (const id of this.interrupted) {
-      if (chains.has(id)) yield ["an interrupted step commits nothing", `execution ${id} is committed`]
-    }
-    for (const [operation, cause] of chains.history.dropped) {
-      if (chains.of(operation).some((one) => one.cause === cause)) {
-        yield ["a discarded message never arrives", describe(operation)]
-      }
+  *judge(replay: Replay): Iterable<Finding> {
+    for (const step of this.interrupted) {
+      if (replay.steps.includes(step)) yield ["an interrupted step commits nothing", `step ${step.id} is committed`]
     }
     const mark = this.store.keysOf("counters").find((key) => /^~(discard|failures|paused)/.test(key))
     if (mark !== undefined) yield ["work ends", `counters has the row ${mark}`]
@@ -117,7 +113,7 @@ export class Operator {
   private perform(task: (typeof tasks)[number]): Effect.Effect<string | undefined> {
     return Effect.suspend(() => {
       this.stage.used(`operator: ${task}`)
-      return obstacleOf(this[task](this.stage.draws.pick(this.parts.script.cells)))
+      return obstacleOf(this[task](this.stage.draws.pick(this.cells.plans.actors)))
     })
   }
 
@@ -147,18 +143,26 @@ export class Operator {
   }
 
   /** A description counts as a read. */
-  private describe(cell: Cell) {
-    const { history } = this.parts
-    const floor = history.floorOf(cell)
+  private describe(actor: string) {
+    const { history } = this.cells
+    const floor = history.proofs.filter(({ step }) => step.plan.actor === actor)
+      .reduce(
+        (most, { step }) =>
+          Math.max(most, step.plan.deletes && step.outcome === "success" ? step.id : stampAfter(step)),
+        0
+      )
     const whole = Effect.filterOrFail(
-      this.call(`describe ${nameOf(cell)}`, (calls) => calls.describe(cell)),
+      this.call(`describe ${actor}`, (calls) => calls.describe(addressOf(actor))),
       ({ isStored }) => isStored !== null,
       ({ problems }): Failure => ({ _tag: "Problem", message: problems.join("; ") })
     )
     return Effect.map(whole, (description) => {
-      const last: number = description.state === null ? 0 : JSON.parse(description.state).last
-      history.readings.push({ cell, floor, state: last })
-      history.expose(last, "a description")
+      const last: number = JSON.parse(description.state ?? "{}").last ?? 0
+      history.prove(last)
+      history.checks.push(function*(replay) {
+        const isDeleted = last === 0 && replay.stepsAt(actor).some(({ id, plan }) => id >= floor && plan.deletes)
+        if (last < floor && !isDeleted) yield ["no read is stale", `${actor} has shown ${last} after step ${floor}`]
+      })
       return { ...description, last }
     })
   }
@@ -177,65 +181,68 @@ export class Operator {
   }
 
   /** Gives the actor a slow step, and interrupts whichever step it then has. */
-  private interrupt(cell: Cell) {
-    const { parts: { calls, history, script }, stage: { count, draws, setting: { tempo } } } = this
-    const slow = script.draw(cell, "call", 1)
-    slow.waitMillis = draws.between(tempo >> 1, 2 * tempo)
-    slow.isStubborn = slow.mishap?.kind !== "hang" && draws.chance(0.3)
-    const latest = () => history.executions.findLast(({ operation }) => operation.cell === cell)
+  private interrupt(actor: string) {
+    const { cells: { calls, history, plans }, stage: { count, draws, setting: { tempo } } } = this
+    const slow = (by?: Plan) => {
+      const plan = plans.draw(actor, by ? "send" : "ask", 1, by, draws.between(tempo >> 1, 2 * tempo))
+      plan.isStubborn = plan.mishap?.kind !== "hang" && draws.chance(0.3)
+      const enter = (node: string) => Effect.sync(() => this.cluster.stubborn.enter(node))
+      if (plan.isStubborn) plan.actions.unshift({ text: "be stubborn", perform: ({ process }) => enter(process.name) })
+      return plan
+    }
+    const latest = () => history.steps.findLast(({ plan }) => plan.actor === actor && plan.stamps)
     const interruption = Effect.gen(this, function*() {
-      for (let i = 0; i < 20 && latest()?.hasEnded !== false; i++) yield* Effect.sleep(tempo >> 2)
-      const execution = latest()
-      const step = (yield* this.describe(cell)).activity?.step
-      if (step?.description.includes("of Execute") !== true) return
-      const isShown = execution === latest() && execution?.hasEnded === false
-      history.interrupted.add(cell)
-      if (!(yield* this.call(`interrupt ${step.description}`, (to) => to.interrupt({ ...cell, step: step.id })))) return
+      for (let i = 0; i < 20 && latest()?.outcome !== "running"; i++) yield* Effect.sleep(tempo >> 2)
+      const running = latest()
+      const step = (yield* this.describe(actor)).activity?.step
+      if (step?.description.includes("of Perform") !== true) return
+      const isShown = running === latest() && running?.outcome === "running"
+      calls.interrupted.add(actor)
+      if (
+        !(yield* this.call(
+          `interrupt ${step.description}`,
+          (to) => to.interrupt({ ...addressOf(actor), step: step.id })
+        ))
+      ) return
       count("an interrupted step")
-      if (isShown) this.interrupted.push(execution.id)
+      if (isShown) this.interrupted.push(running)
     })
-    const call = draws.pick([calls.ask(slow), calls.tell(slow), calls.tell(slow, undefined, draws.pick(script.cells))])
+    const call = draws.chance(1 / 3)
+      ? calls.make(plans.forwarding(slow), "tell")
+      : calls.make(slow(), draws.pick(["ask", "tell"]))
     return together([Effect.ignore(this.anywhere("call", call)), interruption])
   }
 
-  private pause(cell: Cell) {
+  private pause(actor: string) {
     const { paused, resumptions, stage: { draws, setting: { tempo } } } = this
-    const add = (count: number) => resumptions.set(cell, (resumptions.get(cell) ?? 0) + count).get(cell)
+    const add = (count: number) => resumptions.set(actor, (resumptions.get(actor) ?? 0) + count).get(actor)
     return Effect.gen(this, function*() {
-      if (draws.chance(0.5)) yield* this.giveWork(cell)
+      if (draws.chance(0.5)) yield* this.giveWork(actor)
       const isAlone = add(1) === 1
-      yield* this.call(`pause ${nameOf(cell)}`, (calls) => calls.pause(cell))
-      if (isAlone && add(0) === 1) paused.add(cell)
+      yield* this.call(`pause ${actor}`, (calls) => calls.pause(addressOf(actor)))
+      if (isAlone && add(0) === 1) paused.add(actor)
       yield* Effect.sleep(draws.size(tempo / 4, 8 * tempo))
-      if (draws.chance(0.5)) yield* Effect.ignore(draws.chance(0.5) ? this.edit(cell) : this.discard(cell))
-      paused.delete(cell)
-      yield* this.call(`resume ${nameOf(cell)}`, (calls) => calls.resume(cell))
+      if (draws.chance(0.5)) yield* Effect.ignore(draws.chance(0.5) ? this.edit(actor) : this.discard(actor))
+      paused.delete(actor)
+      yield* this.call(`resume ${actor}`, (calls) => calls.resume(addressOf(actor)))
       // a pause that has met another one is no longer judged
       if (isAlone) add(-1)
     })
   }
 
-  private edit(cell: Cell) {
-    const { parts: { calls, history, script }, stage: { count, draws, isHealed, now, setting: { options } } } = this
+  private edit(actor: string) {
+    const { cells: { calls, history, plans }, stage: { count, draws } } = this
     return Effect.gen(this, function*() {
-      const { last, revision } = yield* this.describe(cell)
+      const { last, revision } = yield* this.describe(actor)
       // all incarnations begin with the same revision
       if (last === 0) return
-      if (draws.chance(0.3)) yield* this.anywhere("call", calls.ask(script.plain(cell, "call")))
-      const [operation, startedAt, { timeout }] = [script.plain(cell, "call"), now(), options]
-      const { id } = Object.assign(history.begin(operation, last, 0, startedAt), { hasEnded: true })
-      const call: Call = {
-        operation,
-        key: undefined,
-        startedAt,
-        isAfterFaults: isHealed(),
-        timeout,
-        outcome: "unknown"
-      }
-      const json = JSON.stringify({ last: id, padding: "" })
-      history.calls.push(call)
+      if (draws.chance(0.3)) yield* this.anywhere("call", calls.make(plans.plain(actor, "ask")))
+      const plan = plans.plain(actor, "edit")
+      const step = history.begin({ ...history.steps[last - 1]!, plan, found: last, cause: 0 })
+      step.outcome = "success"
+      const [{ id }, call, json] = [step, calls.begin(plan), JSON.stringify({ last: step.id })]
       yield* Effect.tapError(
-        this.call(`set ${nameOf(cell)} from ${last} to ${id}`, (to) => to.setState({ ...cell, json, revision })),
+        this.call(`set ${actor} from ${last} to ${id}`, (to) => to.setState({ ...addressOf(actor), json, revision })),
         (error) =>
           Effect.sync(() => {
             if (isConflict(error)) count("a stale edit")
@@ -243,53 +250,45 @@ export class Operator {
           })
       )
       count("an edit")
-      history.expose(id, "the operator")
+      history.prove(id)
     })
   }
 
   /** Starts a job that may need several attempts, and some sends to a slow actor. */
-  private giveWork(cell: Cell) {
-    const { parts: { calls, script }, stage: { draws, setting: { tempo } } } = this
-    const [operation, receiver] = [script.plain(cell, "call"), draws.pick(script.cells)]
-    const work = {
-      isGuarded: false,
-      millis: draws.size(tempo / 4, 2 * tempo),
-      failures: draws.pick([0, 2]),
-      ask: undefined
-    }
-    const send = () => Object.assign(script.plain(receiver, "send", operation), { waitMillis: work.millis >> 2 })
-    operation.actions = [
-      { _tag: "Job", name: undefined, next: Object.assign(script.plain(cell, "job", operation), { work }) },
-      { _tag: "Send", next: send() },
-      { _tag: "Send", next: send() }
-    ]
-    return this.anywhere("call", calls.ask(operation))
+  private giveWork(actor: string) {
+    const { cells: { calls, plans }, stage: { draws, setting: { tempo } } } = this
+    const [receiver, millis] = [draws.pick(plans.actors), draws.size(tempo / 4, 2 * tempo)]
+    const plan = plans.sendingTwice(actor, (by) => plans.plain(receiver, "send", by, millis >> 2))
+    plan.actions.unshift(plans.job(plans.plain(actor, "job", plan), { millis, failures: draws.pick([0, 2]) }))
+    return this.anywhere("call", calls.make(plan))
   }
 
   /** Discards a job or a send, or ends the delay of a job. */
-  private discard(cell: Cell) {
-    const { parts: { history, script }, stage: { count, draws } } = this
+  private discard(actor: string) {
+    const { cells: { history, plans }, stage: { count, draws } } = this
     return Effect.gen(this, function*() {
-      yield* this.giveWork(cell)
-      const { incoming, jobs, sends } = yield* this.describe(cell)
+      yield* this.giveWork(actor)
+      const { incoming, jobs, sends } = yield* this.describe(actor)
       const [item] = draws.shuffled(draws.chance(0.5) ? jobs.items : [...sends.items, ...incoming.items])
       if (item === undefined) return
-      const { cause, operation: id } = JSON.parse(item.json!) // it is small
-      const [operation, kind] = [script.operations[id], item.key.split("/")[0]]
-      if (operation?.way !== "job" && operation?.way !== "send") return
+      const { cause, plan: id } = JSON.parse(item.json!) // it is small
+      const [plan, kind] = [plans.all[id], item.key.split("/")[0]]
+      if (plan?.way !== "job" && (plan?.way !== "send" || plans.isProof(plan))) return
       if (kind === "job" && draws.chance(0.3)) {
-        yield* Effect.sleep(draws.between(0, operation.work!.millis))
+        yield* Effect.sleep(draws.between(0, plans.jobs.byResult.get(id)!.millis))
         if (yield* this.call(`retry ${item.key}`, (calls) => calls.retry(item))) count("a hurried job")
         return
       }
       const isDiscarded = yield* Effect.tapError(
-        this.call(`discard ${item.key} of ${describe(operation)}`, (calls) => calls.discard(item)),
-        (error) => Effect.sync(() => isUnknown(error) && history.discarded.add(operation))
+        this.call(`discard ${item.key} of ${describe(plan)}`, (calls) => calls.discard(item)),
+        (error) => Effect.sync(() => isUnknown(error) && history.discarded.add(plan))
       )
       if (!isDiscarded) return
       count(`a discarded ${kind}`)
-      history.discarded.add(operation)
-      history.dropped.push([operation, cause])
+      history.discarded.add(plan)
+      history.checks.push(function*(replay) {
+        if (replay.successesOf(plan, cause).length > 0) yield ["a discarded message never arrives", describe(plan)]
+      })
     })
   }
 

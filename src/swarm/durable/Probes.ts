@@ -2,9 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { together } from "../workloads/callers.js"
+import type { Cells } from "./Cells.js"
 import type { Clients } from "./Clients.js"
-import type { Parts } from "./Parts.js"
-import { describe, type Operation } from "./Script.js"
+import { describe, type Plan } from "./joints/Plan.js"
 import { day, type Stage } from "./Setting.js"
 
 const rounds = 9
@@ -13,7 +13,7 @@ export class Probes {
   /** The time for an answer, and then for the send, the job and the reminder of its step. */
   readonly bound: number
 
-  constructor(private readonly stage: Stage, private readonly parts: Parts, private readonly clients: Clients) {
+  constructor(private readonly stage: Stage, private readonly cells: Cells, private readonly clients: Clients) {
     this.bound = 6 * stage.setting.tempo + 500
   }
 
@@ -32,41 +32,38 @@ export class Probes {
   }
 
   private probe(round: number, since: number, bound: number, expiresAfter: number): Effect.Effect<string | undefined> {
-    const { clients, parts: { calls, history, script }, stage: { now } } = this
+    const { clients, cells: { calls, history, plans }, stage: { now } } = this
     return Effect.gen(this, function*() {
-      const operation = this.operationOf(round)
-      const error = yield* clients.anywhere(calls.ask(operation))
+      const plan = this.planOf(round)
+      const error = yield* clients.anywhere(calls.make(plan))
       if (Option.isNone(error)) return undefined
       if (error.value?.includes("SessionExpired") && now() - since >= expiresAfter) {
         // that round has the same actor, and other names
         return yield* this.probe(round + rounds, since, bound, Infinity)
       }
-      if (error.value !== undefined) return `${describe(operation)}: ${error.value}`
-      if (now() - since > bound) return `${describe(operation)} has taken ${now() - since} ms`
+      if (error.value !== undefined) return `${describe(plan)}: ${error.value}`
+      if (now() - since > bound) return `${describe(plan)} has taken ${now() - since} ms`
       yield* Effect.sleep(bound)
-      const late = script.operations.find((next) =>
-        next.parent === operation && next.work?.millis !== day && history.executionsOf(next).length === 0
+      const late = plans.all.find((next) =>
+        next.parent === plan && plans.jobs.byResult.get(next.id)?.millis !== day && history.runsOf(next).length === 0
       )
       return late && `${describe(late)} has not begun ${bound} ms after its step`
     })
   }
 
   /** Its reminder cancels a job that would not end. */
-  private operationOf(round: number): Operation {
-    const { script } = this.parts
-    const [cell, other] = [script.bystanders[round % 3]!, script.bystanders[(round + 1) % 3]!]
-    const operation = script.plain(cell, "call")
-    const [result, reminded] = [script.plain(cell, "job", operation), script.plain(cell, "reminder", operation)]
-    result.work = { isGuarded: false, millis: 0, failures: 0, ask: undefined }
-    const [name, endless] = [`endless ${round}`, script.plain(cell, "job", operation)]
-    endless.work = { ...result.work, millis: day }
-    reminded.actions = [{ _tag: "CancelJob", name }]
-    operation.actions = [
-      { _tag: "Send", next: script.plain(other, "send", operation) },
-      { _tag: "Job", name: undefined, next: result },
-      { _tag: "Job", name, next: endless },
-      { _tag: "Remind", name: `probe ${round}`, timing: { kind: "after", millis: 1 }, next: reminded }
-    ]
-    return operation
+  private planOf(round: number): Plan {
+    const { plans } = this.cells
+    const [actor, other] = [plans.bystanders[round % 3]!, plans.bystanders[(round + 1) % 3]!]
+    const plan = plans.plain(actor, "ask")
+    const [name, reminded] = [`endless ${round}`, plans.plain(actor, "reminder", plan)]
+    reminded.actions.push(plans.jobs.cancellation(name))
+    plan.actions.push(
+      plans.sends.send(plans.plain(other, "send", plan)),
+      plans.job(plans.plain(actor, "job", plan)),
+      plans.job(plans.plain(actor, "job", plan), { name, millis: day }),
+      plans.reminders.schedule(`probe ${round}`, reminded, { kind: "after", millis: 1 })
+    )
+    return plan
   }
 }

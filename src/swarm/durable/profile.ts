@@ -1,7 +1,7 @@
 /**
  * The durable profile of the swarm. Most seeds run the joints (`joints/joints.ts`), and a few deploy a tree of releases
  * (`releases/Rollouts.ts`) or restore single nodes (`restores/restores.ts`). The others run the scenario of this file:
- * a long load under faults, on one store in memory.
+ * a long load under faults, on one store in memory. It uses the actors, the history and the models of the joints.
  *
  * ```
  * draw -> load and faults -> heal -> settle -> one abuse -> settle -> idle -> judge -> stop the nodes
@@ -17,34 +17,28 @@ import type { Draws } from "../Draws.js"
 import type { Observations } from "../Observations.js"
 import { together } from "../workloads/callers.js"
 import { Backup, rareEvents as ofBackup } from "./Backup.js"
-import { Calls, rareEvents as ofCalls } from "./Calls.js"
+import { rareEvents as ofCalls } from "./Calls.js"
 import { Cells, rareEvents as ofCells } from "./Cells.js"
 import { Clients, rareEvents as ofClients } from "./Clients.js"
 import { Cluster } from "./Cluster.js"
 import { Faults, rareEvents as ofFaults } from "./Faults.js"
+import type { Finding } from "./Finding.js"
 import { rareEvents as ofSite, Site } from "./gateway/Site.js"
 import { Guest } from "./Guests.js"
-import { History } from "./History.js"
 import { incidents, type Scene } from "./incidents.js"
 import { rareEvents as ofJobs } from "./Jobs.js"
 import { cells, type Focus, joints, rareEvents as ofJoints } from "./joints/joints.js"
-import { judgeCalls, missingCalls } from "./judges/calls.js"
-import { Chains, type Finding } from "./judges/Chains.js"
-import { judgeEffects, missingEffects } from "./judges/effects.js"
+import type { Replay } from "./joints/Replay.js"
 import { misreport } from "./judges/listings.js"
-import { type Calendar, judgeReminders, missingReminders } from "./judges/reminders.js"
 import { type Allowance, excess, leftovers } from "./judges/size.js"
-import { declare, guardedJobs } from "./messages.js"
 import { Operator, rareEvents as ofOperator } from "./Operator.js"
-import type { Parts } from "./Parts.js"
 import { Probes } from "./Probes.js"
 import { rareEvents as ofRollouts, Rollouts, settingOfRollouts } from "./releases/Rollouts.js"
 import { rareEvents as ofRestores, restores } from "./restores/restores.js"
 import { Rogues } from "./Rogues.js"
-import { type Cell, nameOf, reminderNames, Script } from "./Script.js"
 import { drawSetting, minute, type Stage } from "./Setting.js"
 import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
-import { rareEvents as ofShelves, Shelves } from "./shelves/Shelves.js"
+import { rareEvents as ofShelves, Shelves } from "./Shelves.js"
 import { maxReceipts, Siege } from "./Siege.js"
 import { stagesOf } from "./stages.js"
 
@@ -103,7 +97,6 @@ class Trial {
   private readonly stage: Stage
   private readonly store: SharedStore
   private readonly faults: Faults
-  private readonly parts: Parts
   private readonly cells: Cells
   private readonly clients: Clients
   private readonly rogues: Rogues
@@ -123,36 +116,20 @@ class Trial {
     const stage = this.stage = stageOf("trial")
     const store = this.store = new SharedStore(stageOf("store"))
     const faults = this.faults = new Faults(stageOf("faults"), cluster, store)
-    const [history, script] = [new History(), new Script(stageOf("script"))]
-    const types = declare(stage.setting, (id) => {
-      const attempts = history.attempts.get(script.operations[id]!) ?? 0
-      stage.count("a job is given up")
-      if (attempts < guardedJobs.attempts) {
-        stage.violation("a job follows its Schedule", `${id} had ${attempts} attempts`)
-      }
-    })
-    const calls = new Calls(stage, history, types)
-    const parts: Parts = this.parts = {
-      calls,
-      history,
-      script,
-      types,
-      stubborn: cluster.stubborn,
-      onStep: (node) => faults.onStep(node),
-      onBegin: (node, cell) => this.operator?.onBegin(node, cell)
-    }
-    const clients = this.clients = new Clients(stageOf("clients"), cluster, parts)
+    const onStep = (node: string) => faults.onStep(node)
+    const ground = { cluster, store, onStep, wasMisled: () => faults.hasMisled }
+    const own = this.cells = new Cells(stageOf("cells"), ground, (node, actor) => this.operator?.onBegin(node, actor))
+    const clients = this.clients = new Clients(stageOf("clients"), cluster, own)
     const rogues = this.rogues = new Rogues(stageOf("rogues"), cluster)
-    this.cells = new Cells(stageOf("cells"), parts)
-    this.scene = { stage: stageOf("scene"), cluster, store, clients, probes: new Probes(stage, parts, clients) }
+    this.scene = { stage: stageOf("scene"), cluster, store, clients, probes: new Probes(stage, own, clients) }
     this.siege = new Siege(this.scene, rogues)
-    this.operator = stage.allows("operator") ? new Operator(stageOf("operator"), cluster, store, parts) : undefined
+    this.operator = stage.allows("operator") ? new Operator(stageOf("operator"), cluster, store, own) : undefined
     this.shelves = stage.allows("collections")
-      ? new Shelves(stageOf("shelves"), cluster, store, parts.onStep)
+      ? new Shelves(stageOf("shelves"), ground)
       : undefined
-    this.site = Site.draw(stageOf("site"), cluster, parts.onStep)
+    this.site = Site.draw(stageOf("site"), cluster, onStep)
     this.backup = stage.allows("backups") && stage.draws.fork("backups").chance(0.5)
-      ? new Backup({ ...this.scene, stage: stageOf("backup") }, history, this.shelves?.model)
+      ? new Backup({ ...this.scene, stage: stageOf("backup") }, own, this.shelves?.calls)
       : undefined
   }
 
@@ -160,7 +137,7 @@ class Trial {
   get phases(): ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> {
     const { shelves, stage: { setting: { abuse, incident, tempo } } } = this
     const beside = (harm: Effect.Effect<void>) => shelves ? together([harm, shelves.load(10, 9 * tempo)]) : harm
-    const settle = shelves ? [shelves.settle, this.settle] : [this.settle]
+    const settle = shelves ? [this.settle, shelves.settle] : [this.settle]
     const struck = incident === undefined
       ? []
       : [this.calm(incident), beside(incidents[incident](this.scene)), ...settle]
@@ -183,11 +160,11 @@ class Trial {
     const { hosts, options } = this.stage.setting
     return this.cluster.start(this.store, (process) => {
       const behaviors = [
-        ...this.cells.behaviorsOf(process),
+        this.cells.behaviorOf(process),
         this.rogues.behaviorOf(process),
         ...this.operator ? [Guest] : [],
         ...this.site ? [this.site.behaviorOf(process.name)] : [],
-        ...this.shelves ? [this.shelves.behaviorOf(process.name)] : []
+        ...this.shelves ? [this.shelves.behaviorOf(process)] : []
       ]
       return hosts.includes(process.name)
         ? DurableActors.layer(behaviors, options)
@@ -259,65 +236,46 @@ class Trial {
     })
   }
 
-  /** Returns the chains of all actors, or why a state could not be read. */
-  private readonly chains: Effect.Effect<Chains | string> = Effect.gen(this, function*() {
-    const { calls, history, script } = this.parts
-    const states = new Map<Cell, number>()
-    for (const cell of script.everyCell) {
-      const state = Option.getOrElse(yield* this.clients.anywhere(calls.read(cell)), () => "its caller has ended")
-      if (typeof state === "string") return `${nameOf(cell)} cannot be read: ${state}`
-      states.set(cell, state)
+  /** Reads all actors, which proves their steps. Returns the replay, or why an actor could not be read. */
+  private readonly replay: Effect.Effect<Replay | string> = Effect.gen(this, function*() {
+    const { plans } = this.cells
+    for (const actor of plans.everyActor) {
+      const error = Option.getOrElse(yield* this.clients.anywhere(plans.read(actor)), () => "its caller has ended")
+      if (error !== undefined) return `${actor} cannot be read: ${error}`
     }
-    return new Chains(history, states, script.archive)
+    return this.cells.replay()
   })
 
-  private get calendar(): Calendar {
-    const { cells: { pulse }, faults: { hasMisled }, healing, stage: { setting: { beginning } } } = this
-    return { beginning, pulse, healedAt: healing.at, wasMisled: hasMisled }
-  }
-
-  /** Repeats a look at the chains until it finds nothing. Its last finding is the violation. */
-  private until(find: (chains: Chains) => Iterable<Finding>): Effect.Effect<void> {
+  /** Repeats a look at the replay until it finds nothing. Its last finding is the violation. */
+  private until(find: (replay: Replay) => Iterable<Finding>): Effect.Effect<void> {
     const { eventually } = this.stage
     let property = "actors answer"
-    const obstacle = Effect.map(Effect.zipRight(this.clients.tidy, this.chains), (chains) => {
-      const [finding] = typeof chains === "string" ? [["actors answer", chains] as const] : find(chains)
+    const obstacle = Effect.map(Effect.zipRight(this.clients.tidy, this.replay), (replay) => {
+      const [finding] = typeof replay === "string" ? [["actors answer", replay] as const] : find(replay)
       property = finding?.[0] ?? property
       return finding?.[1]
     })
     return eventually(() => property, obstacle)
   }
 
-  private readonly settle = Effect.suspend(() => this.until((chains) => this.missing(chains)))
+  private readonly settle = Effect.suspend(() => this.until((replay) => this.missing(replay)))
 
-  private *missing(chains: Chains): Iterable<Finding> {
-    const { cells: { jobs: { busyNode }, singletons }, parts: { script }, store } = this
-    yield* chains.lost()
-    yield* missingCalls(chains)
-    yield* missingEffects(chains)
-    yield* missingReminders(chains, this.calendar)
+  private *missing(replay: Replay): Iterable<Finding> {
+    const { clients, healing, store } = this
+    yield* this.cells.missing(replay, healing.at)
+    yield* clients.missingEvents(replay)
     for (const table of ["outbox", "jobs", "dead_letters"] as const) {
       const [key] = store.keysOf(table)
       if (key !== undefined) yield ["work ends", `${table} has the row ${key}`]
-    }
-    if (busyNode !== undefined) yield ["work ends", `a job still runs at ${busyNode}`]
-    if (script.cells.some(({ id }) => id === "singleton") && singletons.length !== 1) {
-      yield ["a singleton runs once", `it is awake at [${singletons.join(", ")}]`]
     }
   }
 
   /** Cancels the reminders of the script, and leaves the cluster alone until its store has shrunk. */
   private rest(allowance: Allowance): Effect.Effect<void, never, Scope.Scope> {
-    const { clients, parts: { calls, script, types }, stage, store } = this
-    const cancel = (cell: Cell) =>
-      Effect.suspend(() => {
-        const operation = script.plain(cell, "call")
-        operation.actions = [
-          { _tag: "Ask", next: script.plain(script.bystanders[0]!, "ask", operation) },
-          ...reminderNames.map((name) => ({ _tag: "Cancel", name } as const))
-        ]
-        return Effect.map(clients.anywhere(calls.ask(operation)), Option.getOrElse(() => "its caller has ended"))
-      })
+    const { cells: { calls, plans }, clients, stage, store } = this
+    const cancel = (actor: string) =>
+      Effect.suspend(() => clients.anywhere(calls.make(plans.cancelling(actor))))
+        .pipe(Effect.map(Option.getOrElse(() => "its caller has ended")))
     return Effect.gen(this, function*() {
       if (stage.setting.isLong) {
         yield* this.subscribe
@@ -326,14 +284,16 @@ class Trial {
         this.unsubscribe()
       }
       const [epochs, earlier] = [store.epochs.join(), new Set(store.keysOf("keys"))]
-      for (const cell of script.cells) yield* stage.eventually("actors answer", cancel(cell))
-      let chains: Chains | undefined
-      yield* this.until((found) => (chains = found, []))
+      for (const actor of plans.actors) yield* stage.eventually("actors answer", cancel(actor))
+      let replay: Replay | undefined
+      yield* this.until((found) => (replay = found, []))
       const property = `the store shrinks${allowance["outbox"] === undefined ? "" : " beside a stuck send"}`
       this.unsubscribe()
       yield* stage.eventually(
         property,
-        Effect.sync(() => chains && excess(stage, store, chains, allowance, this.faults.hasMisled, this.site?.keys))
+        Effect.sync(() =>
+          replay && excess(stage, store, this.cells, replay, allowance, this.faults.hasMisled, this.site?.keys)
+        )
       )
       const automatic = () =>
         store.epochs.join() === epochs ? store.keysOf("keys").find((key) => !earlier.has(key)) : undefined
@@ -342,22 +302,18 @@ class Trial {
         const left = this.cluster.at(node, leftovers(stage, allowance))
         yield* stage.eventually("a node forgets its work", Effect.map(left, Option.getOrUndefined))
       }
-      const listings = Effect.suspend(() => chains === undefined ? Effect.succeed(undefined) : misreport(chains, types))
+      const listings = Effect.suspend(() =>
+        replay === undefined ? Effect.succeed(undefined) : misreport(this.cells, replay)
+      )
       yield* stage.eventually("listings are exact", Effect.map(clients.anywhere(listings), Option.getOrUndefined))
     })
   }
 
   private readonly judge = Effect.suspend(() =>
-    this.until((chains) => {
-      const { calendar, stage: { setting: { options: { keyLifetime } }, violation } } = this
-      const judges = [
-        chains.lost(),
-        judgeCalls(chains, keyLifetime),
-        judgeEffects(chains),
-        this.operator?.judge(chains) ?? [],
-        judgeReminders(chains, calendar)
-      ]
-      for (const findings of judges) for (const finding of findings) violation(...finding)
+    this.until((replay) => {
+      for (const finding of [...this.cells.judge(replay), ...this.operator?.judge(replay) ?? []]) {
+        this.stage.violation(...finding)
+      }
       return []
     })
   )
@@ -365,6 +321,7 @@ class Trial {
   private readonly restore = Effect.suspend(() => {
     this.unsubscribe()
     this.healing.at = this.stage.now()
+    this.clients.onRestore()
     this.operator?.guests.purged.clear()
     return this.backup!.restore // it is taken
   })

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Actor from "../../../actor/Actor.js"
-import type { Finding } from "../judges/Chains.js"
+import type { Finding } from "../Finding.js"
 import type { Stage } from "../Setting.js"
 import type { Event, Release } from "./declarations.js"
 

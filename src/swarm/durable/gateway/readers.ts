@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { EventsLost } from "../../../durable/DurableActor.js"
-import type { Finding } from "../judges/Chains.js"
+import type { Finding } from "../Finding.js"
 import type { Failure } from "../Operator.js"
 import type { Stage } from "../Setting.js"
 import type { Boards, Log } from "./Boards.js"

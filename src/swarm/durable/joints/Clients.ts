@@ -12,7 +12,7 @@ import type { Fleet } from "./Fleet.js"
 import type { History } from "./History.js"
 import { describe, type Plan, type Step, type Way } from "./Plan.js"
 import { caller } from "./setting.js"
-import { type Answer, type Declined, type Release, releaseWithMigration } from "./Specimen.js"
+import { type Answer, type Declined, type Perform, type Release, releaseWithMigration } from "./Specimen.js"
 
 export type Failure = DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown
 
@@ -22,10 +22,22 @@ type Result = "again" | "KeyReused" | { readonly answer: Step | undefined }
 /** A handler gives up a call after this many refusals by a full outbox, because the sends in that outbox may wait for the handler. */
 const maxOutboxRefusals = 20
 
+export const send = (
+  ref: DurableActor.Ref<Perform>,
+  message: Perform,
+  way: Way,
+  options: { readonly key?: string | undefined; readonly timeout: number | undefined }
+): Effect.Effect<Answer | void, Declined | Failure> =>
+  way === "ask"
+    ? DurableActor.ask(ref, message, options)
+    : way === "tell"
+    ? DurableActor.tell(ref, message, options)
+    : DurableActor.execute(ref, message, options)
+
 export class Clients {
   private readonly outboxRefusals = new Map<Plan, number>()
 
-  constructor(private readonly stage: Stage, private readonly history: History, private readonly fleet: Fleet) {}
+  constructor(protected readonly stage: Stage, protected readonly history: History, protected readonly fleet: Fleet) {}
 
   /** Makes the call of a plan. One with a key is sometimes made twice at once. */
   call(plan: Plan): Effect.Effect<void> {
@@ -85,12 +97,7 @@ export class Clients {
     return Effect.flatMap(DurableActor.ref(release.type, plan.actor), (ref) => {
       const [message, options, since] = [release.messageOf(plan.id, 0), { ...plan.key, timeout }, this.history.clock]
       this.history.noteCall(plan)
-      const call: Effect.Effect<Answer | void, Declined | Failure> = way === "ask"
-        ? DurableActor.ask(ref, message, options)
-        : way === "tell"
-        ? DurableActor.tell(ref, message, options)
-        : DurableActor.execute(ref, message, options)
-      return Effect.match(call, {
+      return Effect.match(send(ref, message, way, options), {
         onSuccess: (answer) => answer ? this.accept(plan, answer, "success") : { answer: undefined },
         onFailure: (error) => "step" in error ? this.accept(plan, error, "failure") : this.explain(plan, error, since)
       })

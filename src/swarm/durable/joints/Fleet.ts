@@ -24,7 +24,8 @@ export interface Addition {
 export class Fleet {
   /** Set while all nodes must stay down. */
   isHalted = false
-  private readonly running = new Map<string, Release>()
+  /** The release with which each node has started last. */
+  readonly running = new Map<string, Release>()
 
   /** Without a `store`, the hosts replicate one. */
   constructor(
@@ -49,14 +50,19 @@ export class Fleet {
         Raft.layer({ node, nodes: hosts, electionTimeout: tempo, heartbeatInterval: tempo >> 2 })
       )
     return this.cluster.start(this.store ?? { layer: replicaAt }, (process) => {
-      const release = this.releaseOf(this.release)
-      this.running.set(process.name, release)
-      const host = { process, release }
+      const host = this.hostAt(process)
       const added = additions.flatMap(({ behaviorsAt }) => behaviorsAt(host))
-      if (process.name === caller) return DurableActors.layerCaller([release.type, ...added], options)
+      if (process.name === caller) return DurableActors.layerCaller([host.release.type, ...added], options)
       const node = DurableActors.layer([behaviorAt(host), ...added], options)
       return additions.reduce((below, { layerAt }) => Layer.provideMerge(layerAt(host), below), node)
     })
+  }
+
+  /** Call it as a process starts. */
+  hostAt(process: Process): Host {
+    const release = this.releaseOf(this.release)
+    this.running.set(process.name, release)
+    return { process, release }
   }
 
   /** Runs an effect at a node, with the release of that node. Returns `None` if the node is down, or ends first. */

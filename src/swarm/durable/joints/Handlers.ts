@@ -29,7 +29,7 @@ export class Handlers {
   /** The plans of `onWake`, by actor: for its first wake, and for the later ones. */
   private readonly wakes = new Map<string, ReadonlyArray<Plan>>()
 
-  constructor(private readonly run: Run, private readonly parts: ReadonlyArray<Part>) {
+  constructor(private readonly run: Run, private readonly parts: ReadonlyArray<Pick<Part, "jobsAt" | "wake">>) {
     for (const actor of run.design.actors) {
       this.wakes.set(actor, [this.wakeOf(actor, true), this.wakeOf(actor, false)])
     }
@@ -55,7 +55,7 @@ export class Handlers {
           ),
         Wake: (state) => {
           const plan = this.wakes.get(self.id)![state["prepared"] === undefined ? 0 : 1]!
-          return this.handle({ ...host, self, state }, plan, { cause: 0 }, (_, next) => next) as State // it never waits
+          return this.handle({ ...host, self, state }, plan, { cause: 0 }, (_, next) => next) as State // it has no declared failure
         }
       }),
       Object.assign(
@@ -71,7 +71,7 @@ export class Handlers {
     { cause, detail }: Pick<Perform, "cause" | "detail">,
     reply: (answer: Answer, next: State) => A
   ): A | Effect.Effect<A, Declined, Needs> {
-    const { history, stage: { now, tell, violation } } = this.run
+    const { history, stage: { tell, violation } } = this.run
     const { process, release, self, state: before } = given
     const found = before["last"] ?? 0
     const step = history.begin({ plan, found, cause, detail, process, activation: self, release: release.number })
@@ -79,19 +79,24 @@ export class Handlers {
     tell(`${process.name} begins step ${step.id} after ${found}: ${describe(plan)}`)
     if (self.id !== plan.actor) violation("a message reaches its actor", `${self.id} has got ${describe(plan)}`)
     // nobody receives the declared failure of a send, so it becomes a dead letter at once
-    const fails = plan.fails || (plan.isBroken && plan.way === "send")
+    const fails = plan.fails || (plan.isBroken && plan.way === "send") || step.mishap === "failure"
     const end = (): Answer => {
       if (plan.stamps) state["last"] = step.id
-      step.endedAt = now()
-      step.outcome = plan.crashes > 0 ? "crash" : fails ? "failure" : "success"
+      step.endedAt = history.now(process)
+      step.outcome = plan.crashes > 0 ? "crash" : fails ? "failure" : step.mishap ? "crash" : "success"
       tell(`step ${step.id} ends with a ${step.outcome}: ${step.seen.join(" ")}`)
-      if (step.outcome !== "crash") return { step: step.id, seen: step.seen.join() }
-      plan.crashes--
+      if (step.outcome !== "crash" || step.mishap === "oversize") return { step: step.id, seen: step.seen.join() }
+      if (plan.crashes > 0) plan.crashes--
       throw new Error("a planted crash")
     }
     const succeed = () => reply(end(), plan.stamps ? state : before)
     const rest = performFrom({ ...given, state, step }, 0)
-    if (!fails) return rest === undefined ? succeed() : Effect.map(rest, succeed)
-    return Effect.flatMap(rest ?? Effect.void, () => Effect.fail<Declined>({ _tag: "Declined", ...end() }))
+    if (rest === undefined && !fails && step.mishap !== "die" && step.mishap !== "hang") return succeed()
+    const hang = () => (plan.stamps && (state["last"] = step.id), Effect.never)
+    const fail = () => Effect.fail<Declined>({ _tag: "Declined", ...end() })
+    const handler: Effect.Effect<A, Declined, Needs> = fails || step.mishap === "hang"
+      ? Effect.flatMap(rest ?? Effect.void, fails ? fail : hang)
+      : Effect.map(rest ?? Effect.void, succeed)
+    return plan.isStubborn === true ? Effect.uninterruptible(handler) : handler
   }
 }

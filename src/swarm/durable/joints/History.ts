@@ -1,9 +1,9 @@
-/** What a run of the joints has seen: each run of a handler, the proofs that some have committed, and the disturbances. */
+/** What a run has seen: each run of a handler, the proofs that some have committed, and the disturbances. */
 import type { Process } from "../../../lab/testing/internal/Process.js"
-import type { Finding } from "../judges/Chains.js"
+import type { Finding } from "../Finding.js"
 import type { Disturbance } from "./Disturbance.js"
 import type { Plan, Step } from "./Plan.js"
-import type { Replay, Window } from "./Replay.js"
+import type { Proof, Replay, Window } from "./Replay.js"
 
 /** The time of a disturbance, as the numbers of the last steps that had begun at its start and at its end. */
 export interface Episode {
@@ -32,12 +32,14 @@ export class History {
   readonly steps: Array<Step> = []
   readonly episodes: Array<Episode> = []
   /** The steps of which something has left their actor: an answer, a send, a reminder or a job. */
-  readonly proofs: Array<{ readonly step: Step; readonly at: number }> = []
+  readonly proofs: Array<Proof> = []
   /** The calls of clients that have succeeded, with the step that has answered an ask. */
   readonly calls: Array<{ readonly plan: Plan; readonly answer: Step | undefined }> = []
   /** The time of the first call for each plan. */
   readonly calledAt = new Map<Plan, number>()
   readonly deadLetters: Array<Letter> = []
+  /** The sends and jobs that an operator may have removed from their outbox. */
+  readonly discarded = new Set<Plan>()
   /** What each restored store had: the number of stored events of each actor, and what it adds to the numbers of later ones. */
   readonly restores: Array<
     { readonly clock: number; readonly events: ReadonlyMap<string, number>; readonly offset: number }
@@ -47,21 +49,40 @@ export class History {
   readonly paused = new Set<string>()
   /** Called as each step begins. */
   onStep: ((step: Step) => void) | undefined = undefined
+  private readonly runs = new Map<Plan, Array<Step>>()
 
-  constructor(private readonly now: () => number) {}
+  /** A busy process may be ahead of the virtual time. */
+  constructor(readonly now: (process?: Process) => number) {}
 
   /** The number of the last step that has begun. */
   get clock(): number {
     return this.steps.length
   }
 
-  begin(fields: Omit<Step, "beganAt" | "endedAt" | "id" | "outcome" | "seen">): Step {
-    const beganAt = this.now()
-    const step: Step = { ...fields, id: this.clock + 1, beganAt, endedAt: Infinity, seen: [], outcome: "running" }
+  begin(fields: Omit<Step, "beganAt" | "endedAt" | "id" | "mishap" | "outcome" | "seen">): Step {
+    const { plan, process } = fields
+    const [beganAt, runs] = [this.now(process), this.runs.get(plan) ?? []]
+    const mishap = plan.mishap && runs.length < plan.mishap.runs ? plan.mishap.kind : undefined
+    const step: Step = {
+      ...fields,
+      id: this.clock + 1,
+      mishap,
+      beganAt,
+      endedAt: Infinity,
+      seen: [],
+      outcome: "running"
+    }
     this.steps.push(step)
+    runs.push(step)
+    this.runs.set(plan, runs)
     this.prove(step.cause)
     this.onStep?.(step)
     return step
+  }
+
+  /** The steps of a plan, committed or not. */
+  runsOf(plan: Plan): ReadonlyArray<Step> {
+    return this.runs.get(plan) ?? []
   }
 
   noteCall(plan: Plan): void {
@@ -70,7 +91,7 @@ export class History {
 
   prove(id: number): void {
     const step = this.steps[id - 1]
-    if (step !== undefined) this.proofs.push({ step, at: this.now() })
+    if (step !== undefined) this.proofs.push({ step, at: this.now(), clock: this.clock })
   }
 
   isDead(plan: Plan): boolean {
@@ -78,7 +99,7 @@ export class History {
   }
 
   isDiscarded(plan: Plan): boolean {
-    return this.deadLetters.some((letter) => letter.plan === plan && letter.isDiscarded)
+    return this.discarded.has(plan) || this.deadLetters.some((letter) => letter.plan === plan && letter.isDiscarded)
   }
 
   /** Begins an episode, and returns a function that ends it. */

@@ -5,8 +5,25 @@ import type { SelfWith } from "../../../declare/internal/types.js"
 import type { Process } from "../../../lab/testing/internal/Process.js"
 import type { Perform, Release, Rows, State } from "./Specimen.js"
 
-/** How the message of a plan reaches its actor. A `nested` call comes from a handler or a job, and a `part` from a transaction. */
-export type Way = "ask" | "execute" | "tell" | "view" | "nested" | "part" | "send" | "reminder" | "job" | "wake"
+/**
+ * How the message of a plan reaches its actor. A `nested` call comes from a handler or a job, and a `part` from a transaction.
+ * An `edit` is a state that an operator sets.
+ */
+export type Way =
+  | "ask"
+  | "execute"
+  | "tell"
+  | "view"
+  | "nested"
+  | "part"
+  | "send"
+  | "reminder"
+  | "job"
+  | "wake"
+  | "edit"
+
+/** A bad end of a step, after all of its actions. For `oversize`, one of them must write too much. */
+export type Mishap = "throw" | "die" | "failure" | "oversize" | "hang"
 
 export interface Action {
   readonly text: string
@@ -36,6 +53,10 @@ export interface Plan {
   repeats: boolean
   /** How many more of its steps crash, after all of their actions. */
   crashes: number
+  /** Its first steps end in this way. */
+  mishap?: { readonly kind: Mishap; readonly runs: number }
+  /** Whether its handler ignores an interruption. */
+  isStubborn?: boolean
   /** Whether a feature makes it fail in a way of its own, until the operator has seen its dead letter. */
   isBroken: boolean
   /** Whether it was drawn with crashes or as broken. */
@@ -65,6 +86,7 @@ export interface Step {
   /** The same object for all steps between a wake and a sleep. */
   readonly activation: object
   readonly release: number
+  readonly mishap: Mishap | undefined
   readonly beganAt: number
   endedAt: number
   /** The results of its actions, as JSON. */
@@ -83,6 +105,10 @@ export interface Context extends Host {
   readonly state: State
   readonly step: Step
 }
+
+/** The stamp that the next step of its actor must find. */
+export const stampAfter = (step: Step | undefined): number =>
+  step?.outcome !== "success" ? step?.found ?? 0 : step.plan.deletes ? 0 : step.plan.stamps ? step.id : step.found
 
 export const wait = (millis: number): Action => ({ text: `wait ${millis} ms`, perform: () => Effect.sleep(millis) })
 

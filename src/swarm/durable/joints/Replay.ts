@@ -4,7 +4,7 @@
  * A step has committed if something of it has left its actor, or if a committed step has found its stamp. Other runs of
  * handlers are not judged, because a former owner may read anything.
  */
-import type { Finding } from "../judges/Chains.js"
+import type { Finding } from "../Finding.js"
 import type { AnyModel } from "./Model.js"
 import { describe, type Plan, type Step, textOf } from "./Plan.js"
 
@@ -21,9 +21,16 @@ export interface Window {
   readonly last: number
 }
 
+export interface Proof {
+  readonly step: Step
+  readonly at: number
+  /** The number of the last step that had begun by then. */
+  readonly clock: number
+}
+
 interface Evidence {
   readonly steps: ReadonlyArray<Step>
-  readonly proofs: ReadonlyArray<{ readonly step: Step; readonly at: number }>
+  readonly proofs: ReadonlyArray<Proof>
 }
 
 export class Replay {
@@ -33,7 +40,7 @@ export class Replay {
   /** The committed steps of all actors, in order. */
   readonly steps: ReadonlyArray<Step>
   private readonly byActor = new Map<string, Array<Step>>()
-  private readonly byPlan = new Map<Plan, Step>()
+  private readonly byPlan = new Map<Plan, Array<Step>>()
 
   constructor(private readonly history: Evidence, models: ReadonlyArray<AnyModel>) {
     const committed = new Set(history.proofs.map(({ step }) => step))
@@ -61,16 +68,21 @@ export class Replay {
       if (before === undefined) this.byActor.set(actor, [])
       else this.gaps.push({ actor, before, after: step })
       this.byActor.get(actor)!.push(step)
-      this.byPlan.set(step.plan, step)
+      if (!this.byPlan.has(step.plan)) this.byPlan.set(step.plan, [])
+      this.byPlan.get(step.plan)!.push(step)
     }
   }
 
-  private judgePlace({ cause, found, id, outcome, plan }: Step, stamp: number): void {
+  private judgePlace(step: Step, stamp: number): void {
+    const { cause, found, id, outcome, plan } = step
     const report = (law: string, detail: string) =>
       this.findings.push([law, `step ${id} of ${describe(plan)} ${detail}`])
-    const earlier = this.stepOf(plan)
+    // a call whose key has expired may commit again, and then stores its messages again
+    const earlier = this.byPlan.get(plan)?.find((other) => other.cause === cause)
     if (earlier !== undefined && !plan.repeats) report("a message takes effect once", `repeats step ${earlier.id}`)
-    if (found !== stamp) report("a committed step stays", `has found the stamp ${found} instead of ${stamp}`)
+    if (found !== stamp && !this.precedesEdit(step, this.history.steps[stamp - 1])) {
+      report("a committed step stays", `has found the stamp ${found} instead of ${stamp}`)
+    }
     if (outcome === "crash" || outcome === "running") report("a failed step leaves nothing", "has had an effect")
     for (const other of [found, cause]) {
       if (this.history.steps[other - 1]?.outcome !== "failure") continue
@@ -78,9 +90,21 @@ export class Replay {
     }
   }
 
+  /** An edit gets its number before it is sent. Until somebody has seen it, steps that leave the state alone may come first. */
+  private precedesEdit({ found, id, outcome, plan }: Step, edit: Step | undefined): boolean {
+    return edit?.plan.way === "edit" && (!plan.stamps || outcome === "failure") &&
+      found === this.lastOf(plan.actor)!.found &&
+      !this.history.proofs.some(({ clock, step }) => step === edit && clock < id)
+  }
+
+  /** The committed steps of a plan that have not failed. With `by`, only those whose message that step has stored. */
+  successesOf(plan: Plan, by?: number): ReadonlyArray<Step> {
+    return this.byPlan.get(plan)?.filter(({ cause, outcome }) => outcome === "success" && cause === (by ?? cause)) ?? []
+  }
+
   /** The committed step of a plan. For one that repeats, it is the last one. */
   stepOf(plan: Plan): Step | undefined {
-    return this.byPlan.get(plan)
+    return this.byPlan.get(plan)?.at(-1)
   }
 
   stepsAt(actor: string): ReadonlyArray<Step> {

@@ -18,7 +18,7 @@ export interface Source {
   readonly draw?: (plan: Plan) => ReadonlyArray<Action>
 }
 
-const deletion: Action = { text: "delete", changes: "deletion", perform: ({ self }) => self.delete() }
+export const deletion: Action = { text: "delete", changes: "deletion", perform: ({ self }) => self.delete() }
 
 const maxDepth = 2
 

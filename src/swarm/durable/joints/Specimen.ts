@@ -1,6 +1,6 @@
 /**
- * The one type of actors of the joints. It has all features, and three releases. The second adds optional fields, so it
- * can be rolled back. The third has a migration, which multiplies some stored numbers.
+ * The declaration of the actors that perform plans. In the joints it has all features, and three releases. The second adds
+ * optional fields, so it can be rolled back. The third has a migration, which multiplies some stored numbers.
  */
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../actor/Actor.js"
@@ -37,6 +37,10 @@ export interface Edition {
   readonly variant: number
   /** The factor by which this release stores the numbers that the migration converts. */
   readonly unit: number
+  /** Its name for the field `extra` of the rows, if it has renamed that. */
+  readonly extra?: "extra" | "remark"
+  /** The keys from which its index takes the values. The default is `words`. */
+  readonly index?: "words" | "pairs" | "none"
   readonly messageOf: (plan: number, cause: number, detail?: string) => Perform
 }
 
@@ -59,6 +63,9 @@ export interface Declaration
   /** How the release with a migration converts the state and the rows of the earlier ones. */
   readonly migrateState?: (state: State) => State
   readonly migrateRows?: NonNullable<Declared["migration"]>["rows"]
+  /** Further fields of the state, and further options of the type. */
+  readonly schemas?: object
+  readonly options?: object
 }
 
 type Declaring = { readonly declare?: (edition: Edition) => Declaration }
@@ -79,9 +86,16 @@ export const releaseOf = (number: number, design: Design, features: ReadonlyArra
 const integersOf = (names: ReadonlyArray<string>) =>
   Object.fromEntries(names.map((name) => [name, Schema.optional(Schema.Int)]))
 
-const declare = (number: number, design: Design, features: ReadonlyArray<Declaring>): Release => {
-  const Message = number === 1 ? Perform : LaterPerform
+export const declare = (
+  number: number,
+  design: Design,
+  features: ReadonlyArray<Declaring>,
+  { name: typeName = "Specimen", ...traits }: Pick<Edition, "extra" | "index"> & { readonly name?: string } = {}
+): Release => {
+  // the releases of another type start in any order, so they must read each other's messages
+  const Message = number === 1 || typeName !== "Specimen" ? Perform : LaterPerform
   const edition: Edition = {
+    ...traits,
     number,
     variant: design.variant,
     unit: number === releaseWithMigration ? 10 : 1,
@@ -95,7 +109,11 @@ const declare = (number: number, design: Design, features: ReadonlyArray<Declari
   const options = {
     messages: [Message],
     private: [Wake],
-    state: Schema.Struct({ ...integersOf(fields), ...Object.fromEntries(structs) }),
+    state: Schema.Struct({
+      ...integersOf(fields),
+      ...Object.fromEntries(structs),
+      ...merged(({ schemas }) => schemas)
+    }),
     initial: () => ({}),
     jobs: shares.flatMap(({ jobs = [] }) => jobs),
     jobOptions: merged(({ jobOptions }) => jobOptions),
@@ -104,6 +122,7 @@ const declare = (number: number, design: Design, features: ReadonlyArray<Declari
     ...merged(({ events, keptEvents }) => events && { events, keptEvents }),
     ...merged(({ order }) => order && { order }),
     ...merged(({ hot }) => hot && { hot }),
+    ...merged((share) => share.options),
     ...design.hasWake && { onWake: () => new Wake() },
     ...design.attempts < 5 && { supervision: supervisions[design.attempts] },
     ...number === releaseWithMigration && {
@@ -116,5 +135,5 @@ const declare = (number: number, design: Design, features: ReadonlyArray<Declari
     }
   }
   // the options come from a list of features, so the compiler cannot infer their types
-  return { ...edition, type: DurableActor.make("Specimen", options) as unknown as Release["type"] }
+  return { ...edition, type: DurableActor.make(typeName, options) as unknown as Release["type"] }
 }

@@ -3,7 +3,7 @@
  * and the calls and transactions of its handlers and jobs.
  */
 import type { DeadLetter } from "../../../durable/DurableActors.js"
-import type { Finding } from "../judges/Chains.js"
+import type { Finding } from "../Finding.js"
 import type { Run } from "./Feature.js"
 import { describe, type Plan, type Step } from "./Plan.js"
 import type { Replay, Window } from "./Replay.js"
@@ -22,7 +22,7 @@ const isOfPair = (plan: Plan, other: Plan): boolean => other.actor === plan.acto
 const isSentLater = (send: Step, other: Step): boolean => (send.cause - other.cause || send.plan.id - other.plan.id) > 0
 
 /** The first run of the step that makes a call. For the call of a job, this is the step that has started the job. */
-const askerOf = ({ history }: Run, call: Plan): Step => history.steps.find(({ plan }) => plan === call.parent)!
+const askerOf = ({ history }: Run, call: Plan): Step => history.runsOf(call.parent!)[0]!
 
 /** Returns the committed steps of the messages that must follow a send. A call overtakes the sends of its own step. */
 const followersOf = (run: Run, send: Step, replay: Replay): ReadonlyArray<Step> =>
@@ -90,11 +90,15 @@ export const judgeWithdrawals = (run: Run, replay: Replay): Iterable<Finding> =>
   })
 
 /** No message passes an earlier send of its sender, unless the operator has forced the retry of that send. */
-export const judgeOrder = (run: Run, replay: Replay): Iterable<Finding> =>
+export const judgeOrder = (
+  run: Run,
+  replay: Replay,
+  isOrdered: (plan: Plan) => boolean = () => true
+): Iterable<Finding> =>
   replay.steps.flatMap((send): ReadonlyArray<Finding> => {
     const letters = run.history.deadLetters.filter(({ plan }) => plan === send.plan)
     if (send.plan.way !== "send" || letters.some(({ isForced }) => isForced)) return []
-    const early = followersOf(run, send, replay).find(({ id }) => id < send.id)
+    const early = followersOf(run, send, replay).find(({ id, plan }) => id < send.id && isOrdered(plan))
     if (early === undefined) return []
     const law = letters.length > 0
       ? "a retry without force keeps the order"

@@ -1,71 +1,66 @@
 /**
  * The laws of calls. A call takes effect at most once, and not at all if it was declined. The calls with one key have
- * one outcome within `keyLifetime`. No read is stale.
+ * one outcome within `keyLifetime`.
  */
-import { append, type Call, type Execution } from "../History.js"
-import { describe, isAskOfJob, isDeletion, nameOf, type Operation } from "../Script.js"
+import type { Call } from "../Calls.js"
+import type { Cells } from "../Cells.js"
+import type { Finding } from "../Finding.js"
+import { describe, type Plan, type Step } from "../joints/Plan.js"
+import type { Replay } from "../joints/Replay.js"
 import { day } from "../Setting.js"
-import type { Chains, Finding } from "./Chains.js"
 
-export function* judgeCalls(chains: Chains, keyLifetime: number): Iterable<Finding> {
-  const byOperation = new Map<Operation, Array<Call>>()
-  const byKey = new Map<string, Array<Call>>()
-  for (const call of chains.history.calls) {
-    append(byOperation, call.operation, call)
-    if (call.key !== undefined) append(byKey, call.key, call)
-  }
-  for (const [operation, calls] of byOperation) {
-    const committed = chains.of(operation)
+export function* judgeCalls(cells: Cells, replay: Replay, keyLifetime: number): Iterable<Finding> {
+  const { all } = cells.calls
+  for (const plan of new Set(all.map((call) => call.plan))) {
+    const calls = all.filter((call) => call.plan === plan)
+    const committed = replay.successesOf(plan)
     const most = calls.filter(({ outcome }) => outcome === "taken" || outcome === "unknown").length
     if (committed.length > most) {
       const law = most === 0 ? "a declined call has no effect" : "at most once"
-      yield [law, `${describe(operation)} has the executions ${idsOf(committed)}`]
+      yield [law, `${describe(plan)} has the steps ${idsOf(committed)}`]
     }
   }
-  for (const [key, calls] of byKey) yield* judgeKey(chains, key, calls, keyLifetime)
-  yield* judgeReadings(chains)
+  for (const key of new Set(all.flatMap((call) => call.key ?? []))) {
+    yield* judgeKey(cells, replay, key, all.filter((call) => call.key === key), keyLifetime)
+  }
 }
 
 /** Yields the calls that have succeeded, and whose messages have not been executed. */
-export function* missingCalls(chains: Chains): Iterable<Finding> {
-  for (const { operation, outcome } of chains.history.calls) {
-    if (outcome !== "taken" || chains.of(operation).length > 0) continue
+export function* missingCalls({ calls, history }: Cells, replay: Replay): Iterable<Finding> {
+  for (const { outcome, plan } of calls.all) {
+    if (outcome !== "taken" || replay.successesOf(plan).length > 0) continue
     // a `tell` also succeeds if its key has the failure of an earlier `ask`
-    const hasFailed = operation.mishap?.kind === "failure" && !chains.history.dead.has(operation)
-    if (!hasFailed) yield ["exactly once", `${describe(operation)} was accepted, and has no execution`]
+    const hasFailed = plan.mishap?.kind === "failure" && !history.isDead(plan)
+    if (!hasFailed) yield ["exactly once", `${describe(plan)} was accepted, and has no step`]
   }
 }
 
-const idsOf = (executions: ReadonlyArray<Execution>): string => executions.map(({ id }) => id).join(", ")
+const idsOf = (steps: ReadonlyArray<Step>): string => steps.map(({ id }) => id).join(", ")
 
-function* judgeKey(chains: Chains, key: string, calls: ReadonlyArray<Call>, keyLifetime: number): Iterable<Finding> {
-  const operations = [...new Set(calls.map(({ operation }) => operation))]
-  if (hasRepeatedAncestor(chains, operations[0]!)) return
-  const lifetime = Math.max(keyLifetime, isAskOfJob(operations[0]!) ? day : 0)
+function* judgeKey(
+  { history, plans: { jobs } }: Cells,
+  replay: Replay,
+  key: string,
+  calls: ReadonlyArray<Call>,
+  keyLifetime: number
+): Iterable<Finding> {
+  const plans = [...new Set(calls.map(({ plan }) => plan))]
+  if (hasRepeatedAncestor(replay, plans[0]!)) return
+  const lifetime = Math.max(keyLifetime, jobs.makes(plans[0]!) ? day : 0)
   // an automatic key keeps no call that has changed nothing
-  const failures = calls.flatMap(({ answer, operation, outcome }) =>
-    outcome === "failure" && operation.way !== "ask" && answer ? answer : []
+  const failures = calls.flatMap(({ failure, outcome, plan }) =>
+    outcome === "failure" && plan.way !== "nested" && failure ? failure : []
   )
-  const outcomes = [...new Set([...operations.flatMap((operation) => chains.of(operation)), ...failures])]
+  const outcomes = [...new Set([...plans.flatMap((plan) => replay.successesOf(plan)), ...failures])]
     .sort((a, b) => a.id - b.id)
   // a dead letter has used its key before it is executed
-  const isResent = operations.some((operation) => chains.history.dead.has(operation))
-  for (const [i, { startedAt }] of outcomes.entries()) {
-    if (i === 0 || startedAt - (isResent ? calls[0]! : outcomes[i - 1]!).startedAt >= lifetime) continue
-    yield ["a key has one outcome", `"${key}" of ${describe(operations[0]!)} has the executions ${idsOf(outcomes)}`]
+  const isResent = plans.some((plan) => history.isDead(plan))
+  for (const [i, { beganAt }] of outcomes.entries()) {
+    if (i === 0 || beganAt - (isResent ? calls[0]!.startedAt : outcomes[i - 1]!.beganAt) >= lifetime) continue
+    yield ["a key has one outcome", `"${key}" of ${describe(plans[0]!)} has the steps ${idsOf(outcomes)}`]
   }
 }
 
-/** An operation whose key has expired may run twice, and then makes each of its calls twice. */
-const hasRepeatedAncestor = (chains: Chains, { parent }: Operation): boolean =>
-  parent !== undefined && (chains.of(parent).length > 1 || hasRepeatedAncestor(chains, parent))
-
-function* judgeReadings(chains: Chains): Iterable<Finding> {
-  for (const { cell, floor, state } of chains.history.readings) {
-    const isFresh = state >= floor ||
-      (state === 0 &&
-        chains.byCell.get(cell)?.some(({ id, operation }) => id >= floor && operation.actions.some(isDeletion)))
-    if (!isFresh) yield ["no read is stale", `${nameOf(cell)} has shown ${state}, after ${floor} was committed`]
-    if (state !== 0 && !chains.has(state)) yield ["what is seen is durable", `${nameOf(cell)} has shown ${state}`]
-  }
-}
+/** A plan whose key has expired may run twice, and then makes each of its calls twice. */
+const hasRepeatedAncestor = (replay: Replay, { parent }: Plan): boolean =>
+  parent !== undefined && (replay.successesOf(parent).length > 1 || hasRepeatedAncestor(replay, parent))

@@ -1,30 +1,28 @@
-/** The law of inspection: the listings of an idle store show the states and the reminders of the chains. */
+/** The law of inspection: the listings of an idle store show the states and the reminders of the replay. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as DurableActor from "../../../durable/DurableActor.js"
 import * as DurableActors from "../../../durable/DurableActors.js"
-import type { Types } from "../messages.js"
-import { isDeletion, nameOf } from "../Script.js"
-import type { Chains } from "./Chains.js"
+import type { Cells } from "../Cells.js"
+import { stampAfter } from "../joints/Plan.js"
+import type { Replay } from "../joints/Replay.js"
 
-/** Returns the first difference. The actors without `onWake` must have no reminder left. */
+/** Returns the first difference. Only the sentinels may have a reminder left. */
 export const misreport = (
-  chains: Chains,
-  types: Types
+  { plans: { everyActor, sentinels }, release }: Cells,
+  replay: Replay
 ): Effect.Effect<string | undefined, never, DurableActors.DurableActors> =>
   Effect.gen(function*() {
-    const ids = [...yield* Stream.runCollect(DurableActors.ids(types.Cell))]
-    for (const [cell, chain] of chains.byCell) {
-      if (cell.type !== "Cell") continue
-      const last = chain.at(-1)
-      const state = last === undefined || last.operation.actions.some(isDeletion) ? undefined : last.id
-      const json = Option.getOrUndefined(yield* DurableActor.stateJson(yield* types.refTo(cell)))
-      if ((json && JSON.parse(json).last) !== state) return `${nameOf(cell)} has the state ${json}, and not ${state}`
-      const times = ids.filter((id) => id === cell.id).length
-      if (times !== (state === undefined ? 0 : 1)) return `${nameOf(cell)} is listed ${times} times`
+    const ids = [...yield* Stream.runCollect(DurableActors.ids(release.type))]
+    for (const actor of everyActor.filter((one) => !sentinels.includes(one))) {
+      const state = stampAfter(replay.lastOf(actor)) || undefined
+      const json = Option.getOrUndefined(yield* DurableActor.stateJson(yield* DurableActor.ref(release.type, actor)))
+      if ((json && JSON.parse(json).last) !== state) return `${actor} has the state ${json}, and not ${state}`
+      const times = ids.filter((id) => id === actor).length
+      if (times !== (state === undefined ? 0 : 1)) return `${actor} is listed ${times} times`
     }
     const reminders = [...yield* Stream.runCollect(DurableActors.reminders)]
-    const other = reminders.find(({ type }) => !["Sentinel", "Shelf", "Board"].includes(type))
+    const other = reminders.find(({ id, type }) => !sentinels.includes(id) && !["Shelf", "Board"].includes(type))
     return other && `the reminder ${other.name} of ${other.id} is listed`
   }).pipe(Effect.catchAll((error) => Effect.succeed(error.message)))

@@ -4,29 +4,31 @@ import { DurableActors } from "../../../durable/DurableActors.js"
 import { fencePrefix } from "../../../durable/internal/fences/Fences.js"
 import { purgesKey } from "../../../durable/internal/partition/Pauses.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
+import type { Cells } from "../Cells.js"
 import { boardRows } from "../gateway/Site.js"
-import { isAskOfJob, isDeletion, type Operation } from "../Script.js"
+import type { Jobs } from "../Jobs.js"
+import type { Plan } from "../joints/Plan.js"
+import type { Replay } from "../joints/Replay.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
-import { shelfRows } from "../shelves/Shelves.js"
-import type { Chains } from "./Chains.js"
-import { eventsOf } from "./effects.js"
+import { shelfRows } from "../Shelves.js"
 
 /** The rows that an abuse may keep while it lasts. */
 export type Allowance = Readonly<Partial<Record<string, number>>>
 
 /** The calls of jobs, reminders and results keep their keys for a day, as do the calls that those cause. */
-const hasLastingKey = (operation: Operation): boolean => {
-  const { parent, way } = operation
-  return isAskOfJob(operation) || (way === "ask" && parent !== undefined &&
-    (["reminder", "repetition", "job"].includes(parent.way) || hasLastingKey(parent)))
+const hasLastingKey = (jobs: Jobs, plan: Plan): boolean => {
+  const { parent, way } = plan
+  return jobs.makes(plan) || (way === "nested" && parent !== undefined &&
+    (["reminder", "job"].includes(parent.way) || hasLastingKey(jobs, parent)))
 }
 
 /** Returns the first table that has more rows than the actors need, or says that events are missing. */
 export const excess = (
   stage: Stage,
   store: SharedStore,
-  chains: Chains,
+  { calls, plans: { events: { model }, everyActor, jobs, sentinels } }: Cells,
+  replay: Replay,
   abuse: Allowance,
   wasMisled: boolean,
   keysOfPages = 0
@@ -34,37 +36,38 @@ export const excess = (
   const { hosts, isLong, isPatient, keptEvents, options: { keyLifetime }, partitions, tempo } = stage.setting
   // a deletion sets a reminder that removes the events after a minute. It keeps the time that a wrong clock has given it
   const isPurged = isPatient && !wasMisled
-  const cells = [...chains.byCell]
-  const events = cells.map(([cell, chain]) => {
-    const isGone = isPurged && chain.at(-1)?.operation.actions.some(isDeletion) === true
-    return isGone ? 0 : Math.min(keptEvents, eventsOf(chains, cell).length)
+  const cells = everyActor.map((actor) =>
+    [actor, replay.stepsAt(actor).filter(({ outcome, plan }) => outcome === "success" && plan.stamps)] as const
+  )
+  const events = cells.map(([actor, chain]) => {
+    const isGone = isPurged && chain.at(-1)?.plan.deletes === true
+    return isGone ? 0 : Math.min(keptEvents, model.after(replay.lastOf(actor)).size)
   })
   // an automatic key may stay as long as any other, if its caller has failed or its host was lost
   const lasting = isLong
     ? []
-    : chains.history.calls.filter(({ operation }) => keyLifetime > 60 * tempo || hasLastingKey(operation))
+    : calls.all.filter(({ plan }) => keyLifetime > 60 * tempo || hasLastingKey(jobs, plan))
   // a call whose key has expired may run again, and then starts another job, whose call has another key
-  const copiesOf = (operation: Operation) =>
-    isAskOfJob(operation) ? Math.max(1, chains.of(operation.parent!).length) : 1 // it has a parent
-  const copies = new Map(lasting.flatMap(({ key, operation }) => key === undefined ? [] : [[key, copiesOf(operation)]]))
+  const copiesOf = (plan: Plan) => jobs.makes(plan) ? Math.max(1, replay.successesOf(plan.parent!).length) : 1 // it has a parent
+  const copies = new Map(lasting.flatMap(({ key, plan }) => key === undefined ? [] : [[key, copiesOf(plan)]]))
   const ofPages = keyLifetime > 60 * tempo ? keysOfPages : 0
   const keys = [...copies.values()].reduce((sum, count) => sum + count, ofPages)
   const needed: Allowance = {
-    actors: cells.filter(([cell, chain]) => chain.length > 0 || cell.type === "Sentinel").length + 4,
+    actors: cells.filter(([actor, chain]) => chain.length > 0 || sentinels.includes(actor)).length + 4,
     counters: partitions * (2 * partitions + 4),
     events: events.reduce((sum, count) => sum + count, 0),
     expiry: keys,
     keys,
     // each host has a row, a rank and a version, and may have written a tripwire; the request of a migration stays
     members: 4 * hosts.length + 2 + Number(store.keysOf("members").some((key) => key.startsWith("#migrate/Shelf/"))),
-    reminders: cells.reduce((sum, [cell, chain]) => {
-      const wasDeleted = chain.some(({ operation }) => operation.actions.some(isDeletion))
-      return sum + (cell.type === "Sentinel" ? 1 : wasDeleted && !isPurged ? 2 : 0)
+    reminders: cells.reduce((sum, [actor, chain]) => {
+      const wasDeleted = chain.some(({ plan }) => plan.deletes)
+      return sum + (sentinels.includes(actor) ? 1 : wasDeleted && !isPurged ? 2 : 0)
     }, 0)
   }
   const kept = cells.reduce((sum, [, chain]) => {
-    const since = chain.slice(1 + chain.findLastIndex(({ operation }) => operation.actions.some(isDeletion)))
-    return sum + Math.min(keptEvents, since.flatMap((execution) => execution.events).length)
+    const deletion = chain.findLast(({ plan }) => plan.deletes)
+    return sum + Math.min(keptEvents, model.after(chain.at(-1)).size - model.after(deletion).size)
   }, 0)
   const keysOf: SharedStore["keysOf"] = (table) => store.keysOf(table).filter((key) => !boardRows.test(key))
   const stored = keysOf("events").length

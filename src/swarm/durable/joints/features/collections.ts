@@ -5,17 +5,20 @@ import * as Schema from "effect/Schema"
 import * as DurableActor from "../../../../durable/DurableActor.js"
 import { untyped } from "../../../../edition/Schemas.js"
 import { together } from "../../../workloads/callers.js"
-import { compare, drawRange, type Key, keys, matches, type Name, names } from "../../shelves/keys.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { slowCommitMillis } from "../Lags.js"
 import { Model } from "../Model.js"
 import type { Action, Context, Plan, Step } from "../Plan.js"
+import { compare, drawRange, type Key, keys, matches, type Name, names } from "../ranges.js"
+import type { Edition, Rows } from "../Specimen.js"
 import { probeView } from "./views.js"
 
 interface Value {
   number: number
   /** Release 1 of the specimen does not know this field, and must carry it when it replaces the row. */
   extra?: number
+  remark?: number
+  padding?: string
 }
 
 type Row = readonly [name: Name, key: Key, number: number, extra: number | undefined]
@@ -26,7 +29,12 @@ interface Read extends Action {
 
 const rowsIn = ({ self }: Context, name: Name) => self.collections[name] as DurableActor.Collection<Key, Value>
 
-const placeOf = (name: Name, key: Key): string => `${name} ${JSON.stringify(key)}`
+const extraIn = ({ release }: Context) => release.extra ?? "extra"
+
+/** The value of a row that a migration has moved out of the state. Together they exceed a small step, and a small commit. */
+export const movedValue = { number: 0, padding: "-".repeat(1_000) }
+
+export const placeOf = (name: Name, key: Key): string => `${name} ${JSON.stringify(key)}`
 
 /** Returns the number in a value, and then spoils the value. That does no harm, because the handler was given a copy. */
 const take = ({ release }: Context, value: Value): number => {
@@ -37,13 +45,14 @@ const take = ({ release }: Context, value: Value): number => {
 
 const heldReadMillis = 250
 
-class Collections implements Part {
+export class Collections implements Part {
   readonly model = new Model<string, Row>("at the end of the step")
   /** The collections and keys of this run. They are few, so that reads meet the pending writes of the same rows. */
   private readonly pools: ReadonlyArray<readonly [Name, ReadonlyArray<Key>]>
   private count = 0
 
-  constructor(private readonly run: Run) {
+  /** With `showsAll`, a range compares all fields of its rows. */
+  constructor(private readonly run: Run, private readonly showsAll = false) {
     const { draws } = run.stage
     this.pools = draws.shuffled(names).slice(0, draws.pick([1, 1, 2]))
       .map((name) => [name, draws.shuffled<Key>(keys[name]).slice(0, draws.size(3, 12))])
@@ -55,13 +64,13 @@ class Collections implements Part {
     return rows.slice(0, range.limit).map(([, key, number]) => [key, number])
   }
 
-  private get(name: Name, key: Key): Read {
+  get(name: Name, key: Key): Read {
     return {
       text: `get ${placeOf(name, key)}`,
       perform: (context: Context) =>
         Effect.map(
           rowsIn(context, name).get(key),
-          Option.match({ onNone: () => null, onSome: (value) => [take(context, value), value.extra] })
+          Option.match({ onNone: () => null, onSome: (value) => [take(context, value), value[extraIn(context)]] })
         ),
       expect: ({ release }) => {
         const row = this.model.draft.get(placeOf(name, key))
@@ -71,12 +80,15 @@ class Collections implements Part {
   }
 
   /** A few writes repeat a value, and so may change nothing. */
-  private set(name: Name, key: Key, number = this.run.script.draws.chance(0.15) ? 1 : ++this.count + 1): Action {
+  set(name: Name, key: Key, number = this.run.script.draws.chance(0.15) ? 1 : ++this.count + 1): Action {
     return {
       text: `set ${placeOf(name, key)} to ${number}`,
       changes: "other",
       perform: (context) => {
-        const value = { number: number * context.release.unit, ...context.release.number > 1 && { extra: number } }
+        const value = {
+          number: number * context.release.unit,
+          ...context.release.number > 1 && { [extraIn(context)]: number }
+        }
         rowsIn(context, name).set(key, value)
         take(context, value)
       },
@@ -87,7 +99,7 @@ class Collections implements Part {
     }
   }
 
-  private remove(name: Name, key: Key): Action {
+  remove(name: Name, key: Key): Action {
     return {
       text: `remove ${placeOf(name, key)}`,
       changes: "other",
@@ -103,7 +115,7 @@ class Collections implements Part {
     this.model.draft.delete(placeOf(name, key))
   }
 
-  private clear(name: Name): Action {
+  clear(name: Name): Action {
     return {
       text: `clear ${name}`,
       changes: "other",
@@ -117,23 +129,28 @@ class Collections implements Part {
     }
   }
 
-  private size(name: Name): Action {
+  size(name: Name): Action {
     const expect = () => this.selected(name, {}).length
     return { text: `size of ${name}`, perform: (context) => rowsIn(context, name).size, expect }
   }
 
   /** With `removes`, it takes the rows out, as the consumer of a queue does. */
-  private range(name: Name, range: DurableActor.Range<Key>, removes = false): Read {
+  range(name: Name, range: DurableActor.Range<Key>, removes = false): Read {
     return {
       text: `${removes ? "take" : "range"} ${name} ${JSON.stringify(range)}`,
       ...removes && { changes: "other" },
       perform: (context) =>
         Effect.map(rowsIn(context, name).range(range), (rows) => {
           for (const [key] of removes ? rows : []) rowsIn(context, name).remove(key)
-          return rows.map(([key, value]) => [key, take(context, value)])
+          const rest = (value: Value) => this.showsAll ? [value[extraIn(context)], value.padding?.length] : []
+          return rows.map(([key, value]) => [key, take(context, value), ...rest(value)])
         }),
       expect: (step) => {
-        const rows = this.selected(name, range)
+        const rest = (key: Key, number: number) => [
+          step.release > 1 ? this.model.draft.get(placeOf(name, key))![3] : undefined,
+          number === movedValue.number ? movedValue.padding.length : undefined
+        ]
+        const rows = this.selected(name, range).map((row) => [...row, ...this.showsAll ? rest(...row) : []] as const)
         for (const [key] of removes ? rows : []) this.drop(name, key, step)
         return rows
       }
@@ -260,6 +277,22 @@ class Collections implements Part {
   readonly isInUse: Part["isInUse"] = ({ before }) => this.model.after(before).size > 0
 }
 
+export const collectionsOf = ({ extra = "extra", number }: Edition, fields = {}): Rows => {
+  const value = Schema.Struct({
+    number: Schema.Int,
+    ...number > 1 && { [extra]: Schema.optional(Schema.Int) },
+    ...fields
+  })
+  // each collection gets only its own keys
+  const mapOf = (key: Schema.Schema.Any) =>
+    DurableActor.map(untyped(key) as Schema.Schema<Key>, untyped(value) as Schema.Schema<Value>)
+  return {
+    numbers: mapOf(Schema.Number),
+    words: mapOf(Schema.String),
+    pairs: mapOf(Schema.Tuple(Schema.String, Schema.DateFromSelf))
+  }
+}
+
 export const collections: Feature = {
   name: "collections",
   share: 0.85,
@@ -276,18 +309,10 @@ export const collections: Feature = {
     "full store": "A refused step leaves no row in the store or in the cache.",
     "slow commit": "Reads, ranges and views see the writes of earlier steps, although those are not durable yet."
   },
-  declare: ({ number }) => {
-    const value = Schema.Struct({ number: Schema.Int, ...number > 1 && { extra: Schema.optional(Schema.Int) } })
-    // each collection gets only its own keys
-    const mapOf = (key: Schema.Schema.Any) =>
-      DurableActor.map(untyped(key) as Schema.Schema<Key>, untyped(value) as Schema.Schema<Value>)
+  declare: (edition) => {
     const convert = (row: unknown): Value => ({ ...row as Value, number: 10 * (row as Value).number })
     return {
-      collections: {
-        numbers: mapOf(Schema.Number),
-        words: mapOf(Schema.String),
-        pairs: mapOf(Schema.Tuple(Schema.String, Schema.DateFromSelf))
-      },
+      collections: collectionsOf(edition),
       migrateRows: { numbers: convert, words: convert, pairs: convert }
     }
   },

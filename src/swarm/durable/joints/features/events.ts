@@ -7,7 +7,7 @@ import { actorRow } from "../../../../durable/internal/rows/records.js"
 import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
 import { eventOffsetKey, noteIn } from "../../../../durable/internal/stores/lineage.js"
 import { together } from "../../../workloads/callers.js"
-import type { Finding } from "../../judges/Chains.js"
+import type { Finding } from "../../Finding.js"
 import { minute } from "../../Setting.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { Model } from "../Model.js"
@@ -34,7 +34,7 @@ export const noteRestoredEvents = ({ design: { actors }, fleet, history }: Run):
   history.restores.push({ clock: history.clock, events, offset: noteIn({ members: notes }, eventOffsetKey) })
 }
 
-class Events implements Part {
+export class Events implements Part {
   readonly model = new Model<number, { readonly event: number; readonly by: Step; readonly returned: number }>("never")
   /** For each actor, the numbers that `publish` has returned, also in steps that were lost. */
   private readonly numbers = new Map<string, Array<{ readonly number: number; readonly step: number }>>()
@@ -49,18 +49,20 @@ class Events implements Part {
     }
   }
 
-  private publish({ actor }: Plan): Action {
-    const [event, numbers] = [++this.count, this.numbers.get(actor)!]
+  /** With `namesStep`, the event is the number of its step, so that a subscriber can prove that step. */
+  publish({ actor }: Plan, namesStep = false): Action {
+    const [serial, numbers] = [++this.count, this.numbers.get(actor)!]
+    const eventOf = ({ id }: Step) => namesStep ? id : serial
     return {
-      text: `publish ${event}`,
+      text: `publish ${serial}`,
       changes: "other",
       perform: ({ self, step }) => {
-        const number = self.publish(event)
+        const number = self.publish(eventOf(step))
         numbers.push({ number, step: step.id })
         return number
       },
       expect: (step, seen) => {
-        const { draft } = this.model
+        const [{ draft }, event] = [this.model, eventOf(step)]
         const [stored, previous] = [...draft].at(-1) ?? [0, undefined]
         const last = previous?.by === step ? previous.returned : stored
         const restore = this.run.history.episodes.findLast(({ kind, to }) => kind === "restore" && to < step.id)

@@ -4,20 +4,23 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as DurableActor from "../../../../durable/DurableActor.js"
 import * as DurableActors from "../../../../durable/DurableActors.js"
-import type { Finding } from "../../judges/Chains.js"
-import { compare, drawRange, type Key, keys, matches } from "../../shelves/keys.js"
+import type { Finding } from "../../Finding.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { Model } from "../Model.js"
-import type { Action } from "../Plan.js"
+import { type Action, stampAfter } from "../Plan.js"
+import { compare, drawRange, type Key, keys, matches } from "../ranges.js"
 import type { Replay, Window } from "../Replay.js"
 import { type Edition, type Release, releaseWithMigration, type State } from "../Specimen.js"
 
 /** In half of the variants, the second release gives the index another meaning. */
-const versionOf = ({ number, variant }: Edition): number => number > 1 && variant % 2 === 1 ? 2 : 1
+const versionOf = ({ index, number, variant }: Edition): number =>
+  index === "pairs" || (number > 1 && variant % 2 === 1) ? 2 : 1
 
 /** In two thirds of the variants, a state without a label has a value too. So the initial state has one once it is stored. */
-const valueOf = (edition: Edition, label = edition.variant % 3 === 0 ? undefined : 0): string | undefined =>
-  label === undefined ? undefined : keys.words.at(versionOf(edition) === 1 ? label : -1 - label)
+const valueOf = (edition: Edition, label = edition.variant % 3 === 0 ? undefined : 0): Key | undefined =>
+  label === undefined
+    ? undefined
+    : keys[edition.index === "pairs" ? "pairs" : "words"].at(versionOf(edition) === 1 ? label : -1 - label)
 
 interface Query {
   readonly release: Release
@@ -29,7 +32,7 @@ interface Query {
   isWhole: boolean
 }
 
-class Indexes implements Part {
+export class Indexes implements Part {
   readonly model = new Model<"label", number>("at the end of the step")
 
   constructor(private readonly run: Run) {}
@@ -39,7 +42,7 @@ class Indexes implements Part {
     return this.label(draws.chance(0.15) ? undefined : draws.between(1, 9))
   }
 
-  private label(label: number | undefined): Array<Action> {
+  label(label: number | undefined): Array<Action> {
     return [{
       text: `label ${label}`,
       changes: "state",
@@ -52,13 +55,15 @@ class Indexes implements Part {
    * Reads a range in pages, at a host. Returns why it has failed. The model cannot tell whether a state without a label is
    * stored, so it first asks that for the `watched` actors.
    */
-  private query(
+  query(
     rangeAt: (release: Release) => DurableActor.Range<Key>,
-    watched: ReadonlyArray<string> = []
+    watched: ReadonlyArray<string> = [],
+    { maxPages = 5, nodes = this.run.fleet.hosts } = {}
   ): Effect.Effect<string | undefined> {
-    const { fleet, history, stage: { draws, violation } } = this.run
+    const { fleet, history, stage: { count, draws, violation } } = this.run
     const read = (release: Release) =>
       Effect.gen(this, function*() {
+        if (release.index === "none") return undefined
         const range = rangeAt(release)
         const judge = history.look()
         const hasState = (actor: string) =>
@@ -68,14 +73,16 @@ class Indexes implements Part {
         const stored = yield* Effect.filter(asks ? watched : [], hasState)
         const query: Query = { release, range, stored, found: [], isWhole: false }
         // actors that keep moving forward could make it endless
-        for (let pages = 0; !query.isWhole && pages < 5; pages++) {
+        for (let pages = 0; !query.isWhole && pages < maxPages; pages++) {
           const options = { ...range as DurableActor.Range<string>, cursor: query.found.at(-1)?.cursor }
           const page = [...yield* Stream.runCollect(DurableActors.find(release.type, "label", options))]
+          if (pages > 0) count("a query continues from a cursor")
           if (page.length > (range.limit ?? Infinity)) violation("a query keeps its limit", JSON.stringify(range))
           for (const one of page) query.found.push(one)
           query.isWhole = page.length < (range.limit ?? Infinity)
+          const soFar = { ...query, found: [...query.found] }
+          judge((replay, window) => this.judgeQuery(soFar, replay, window))
         }
-        judge((replay, window) => this.judgeQuery(query, replay, window))
         return undefined
       })
     const explain = (
@@ -83,10 +90,11 @@ class Indexes implements Part {
     ) => {
       const isExplained = error._tag === "ActorStoreError" || error.reason === "Building" ||
         (error.reason === "Unreadable" && fleet.release === releaseWithMigration)
+      if (error._tag === "QueryRefused") count("a query is refused")
       if (!isExplained) violation("a query fails for a reason", error.message)
       return Effect.succeed(error.message)
     }
-    const attempt = fleet.at(draws.pick(fleet.hosts), (release) => Effect.catchAll(read(release), explain))
+    const attempt = fleet.at(draws.pick(nodes), (release) => Effect.catchAll(read(release), explain))
     return Effect.map(attempt, Option.getOrElse(() => "its host is down"))
   }
 
@@ -104,8 +112,8 @@ class Indexes implements Part {
       const labels = new Set(steps.map((step) => this.model.after(step).get("label")))
       const own = found.filter(({ id }) => id === actor)
       const isStale = ({ label, last = label === undefined ? 0 : undefined }: State) =>
-        !steps.some((step) => (step?.id ?? 0) === last || step?.found === last)
-      if (own.some(({ state }) => !fits(state["label"]) || !labels.has(state["label"]) || isStale(state))) {
+        !steps.some((step) => stampAfter(step) === last && this.model.after(step).get("label") === label)
+      if (own.some(({ state }) => !fits(state["label"]) || isStale(state))) {
         yield [law, `${actor} has had the labels ${[...labels]} from step ${steps[0]?.id} on, but ${subject}`]
       }
       // a query is no snapshot, so an actor whose value changes may be missing or appear twice
@@ -168,7 +176,9 @@ export const indexes: Feature = {
   },
   declare: (edition) => ({
     fields: ["label"],
-    indexes: { label: { version: versionOf(edition), value: (state) => valueOf(edition, (state as State)["label"]) } }
+    indexes: edition.index === "none"
+      ? {}
+      : { label: { version: versionOf(edition), value: (state) => valueOf(edition, (state as State)["label"]) } }
   }),
   begin: (run) => new Indexes(run)
 }

@@ -5,7 +5,7 @@ import * as Schema from "effect/Schema"
 import * as Actor from "../../../../actor/Actor.js"
 import type { JobContext } from "../../../../durable/DurableActor.js"
 import type { Process } from "../../../../lab/testing/internal/Process.js"
-import type { Finding } from "../../judges/Chains.js"
+import type { Finding } from "../../Finding.js"
 import type { Disturbance } from "../Disturbance.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { Model } from "../Model.js"
@@ -20,12 +20,12 @@ class Work extends Actor.Message("Work", fields) {}
 class GuardedWork extends Actor.Message("GuardedWork", fields) {}
 
 /** Both `maxJobAttempts` and the Schedule of a guarded job allow this many attempts. */
-const maxAttempts = 3
+export const maxAttempts = 3
 const guardedTimeoutMillis = 300
 
 const moves: ReadonlyArray<Disturbance> = ["crash", "handover", "deploy", "rollback"]
 
-interface Job {
+export interface Job {
   /** The plan of the message that it returns. */
   readonly result: Plan
   readonly name: string | undefined
@@ -33,6 +33,8 @@ interface Job {
   readonly millis: number
   /** How many of its attempts fail. */
   readonly failures: number
+  /** Those of them that hang until the timeout of a guarded job. By default the second does. */
+  readonly hangs?: ReadonlyArray<number>
   /** The attempts take turns with these calls, so the next one makes another call in the same place, or repeats one. */
   readonly calls: ReadonlyArray<Plan>
   /** A `large` result can never be stored. A `busy` job makes its call at its end, and must need only one attempt. */
@@ -52,20 +54,22 @@ interface Attempt {
 }
 
 interface Entry {
+  readonly job: Job
   readonly startedBy: Step
   readonly cancelledBy?: Step
 }
 
-class Jobs implements Part {
-  readonly model = new Model<Job, Entry>("never")
-  private readonly byResult = new Map<number, Job>()
+export class Jobs implements Part {
+  /** A plan that commits twice starts its jobs twice, so a key names the result and the step. */
+  readonly model = new Model<string, Entry>("never")
+  readonly byResult = new Map<number, Job>()
 
-  constructor(private readonly run: Run) {}
+  constructor(protected readonly run: Run) {}
 
   private cancel(name: string | undefined, step: Step): void {
-    for (const [job, entry] of name === undefined ? [] : this.model.draft) {
-      if (job.name === name && entry.cancelledBy === undefined) {
-        this.model.draft.set(job, { ...entry, cancelledBy: step })
+    for (const [key, entry] of name === undefined ? [] : this.model.draft) {
+      if (entry.job.name === name && entry.cancelledBy === undefined) {
+        this.model.draft.set(key, { ...entry, cancelledBy: step })
       }
     }
   }
@@ -115,7 +119,7 @@ class Jobs implements Part {
     return { start: this.start(job), cancel: this.cancellation("busy") }
   }
 
-  private cancellation(name: string): Action {
+  cancellation(name: string): Action {
     return {
       text: `cancel the job "${name}"`,
       changes: "other",
@@ -125,7 +129,7 @@ class Jobs implements Part {
     }
   }
 
-  private start(job: Job): Action {
+  start(job: Job): Action {
     const Class = job.isGuarded ? GuardedWork : Work
     const { name, result } = job
     this.byResult.set(result.id, job)
@@ -137,7 +141,7 @@ class Jobs implements Part {
       perform: ({ self, step }) => self.run(new Class({ plan: job.result.id, cause: step.id }), { name: job.name }),
       expect: (step) => {
         this.cancel(job.name, step)
-        this.model.draft.set(job, { startedBy: step })
+        this.model.draft.set(`${result.id} ${step.id}`, { job, startedBy: step })
       }
     }
   }
@@ -180,7 +184,11 @@ class Jobs implements Part {
     }
   }
 
-  private attempt({ process, release }: Host, { cause, plan }: Work | GuardedWork, { id, key }: JobContext) {
+  protected attempt(
+    { process, release }: Host,
+    { cause, plan }: Pick<Work, "cause" | "plan">,
+    { id, key }: JobContext
+  ) {
     const { clients, design: { tempo }, history, stage: { now, tell, violation } } = this.run
     const job = this.byResult.get(plan)!
     return Effect.gen(function*() {
@@ -197,23 +205,25 @@ class Jobs implements Part {
       const stop = Effect.sync(() => attempt.stoppedAt = now())
       yield* Effect.ensuring(Effect.all(job.kind === "busy" ? work.toReversed() : work), stop)
       const fails = job.result.isBroken || number <= job.failures
-      attempt.end = { at: now(), outcome: fails ? "failure" : "success" }
+      attempt.end = { at: history.now(process), outcome: fails ? "failure" : "success" }
       tell(`attempt ${number} of the job for plan ${plan} ends with a ${attempt.end.outcome}`)
       if (!fails) return release.messageOf(plan, cause, job.kind === "large" ? "-".repeat(600_000) : undefined)
       // the text of an error must survive although JSON cannot express the error
       const error = { text: "a planted failure", self: {} }
       error.self = error
-      return yield* job.isGuarded && number === 2 ? Effect.never : Effect.fail(error)
+      return yield* job.isGuarded && (job.hangs ?? [2]).includes(number) ? Effect.never : Effect.fail(error)
     })
   }
 
-  private entriesOf(replay: Replay) {
-    return this.run.design.actors.flatMap((actor) => [...this.model.after(replay.lastOf(actor))])
+  protected entriesOf(replay: Replay) {
+    return this.run.design.actors.flatMap((actor) => [...this.model.after(replay.lastOf(actor)).values()])
+      .map((entry) => [entry.job, entry] as const)
   }
 
   readonly missing = (replay: Replay): Iterable<string> =>
     this.entriesOf(replay)
-      .filter(([job, entry]) => replay.stepOf(job.result) === undefined && this.mustArrive(job, entry))
+      .filter(([job, { startedBy }]) => replay.successesOf(job.result, startedBy.id).length === 0)
+      .filter(([job, entry]) => !this.run.history.isDiscarded(job.result) && this.mustArrive(job, entry))
       .map(([job]) => `${describe(job.result)} has not arrived`)
 
   /** A cancellation does not stop the result of a job that has ended, unless the end was lost. One that has crashed arrives through its dead letter. */
@@ -294,7 +304,7 @@ class Jobs implements Part {
   }
 
   readonly isInUse: Part["isInUse"] = ({ after, before }, replay) =>
-    [...this.model.after(before)].some(([{ result }, { cancelledBy }]) =>
+    [...this.model.after(before).values()].some(({ cancelledBy, job: { result } }) =>
       cancelledBy === undefined && (replay.stepOf(result)?.id ?? Infinity) >= after.id
     )
 }

@@ -4,25 +4,26 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { When } from "../../../../durable/DurableActor.js"
 import * as DurableActors from "../../../../durable/DurableActors.js"
-import type { Finding } from "../../judges/Chains.js"
+import type { Finding } from "../../Finding.js"
 import { day } from "../../Setting.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { Model } from "../Model.js"
-import { type Action, describe, type Plan } from "../Plan.js"
+import { type Action, describe, type Plan, type Step } from "../Plan.js"
 import type { Replay, Window } from "../Replay.js"
 
-interface Entry {
+export interface Entry {
   readonly plan: Plan
   /** The step that has set it. */
   readonly cause: number
   /** The bounds of its next time. A handler that waits may set it at any moment of its step. */
   readonly earliest: number
   readonly latest: number
+  readonly timing: Timing
   readonly every: number | undefined
 }
 
-interface Timing {
-  readonly kind: "after" | "at" | "every"
+export interface Timing {
+  readonly kind: "after" | "at" | "every" | "cron"
   readonly millis: number
 }
 
@@ -33,7 +34,7 @@ const names = ["one", "two", "two", "three", "crowd 0", "crowd 17"]
 /** The time of day of a host may differ a little from the virtual time. */
 const toleranceMillis = 5
 
-class Reminders implements Part {
+export class Reminders implements Part {
   readonly model = new Model<string, Entry>("at the call")
   private readonly pulses = new Map<string, Action>()
   private isCrowded = false
@@ -41,32 +42,55 @@ class Reminders implements Part {
   private expected = new Set<string>()
   private settlingSince: number | undefined = undefined
 
-  constructor(private readonly run: Run) {}
+  constructor(protected readonly run: Run) {}
 
-  private set(name: string, next: Plan, { kind, millis }: Timing): Action {
-    const { now, setting: { beginning } } = this.run.stage
-    const every = kind === "every" ? millis : undefined
-    const when = (): When =>
-      every ? { every } : kind === "at" ? { at: new Date(beginning + now() + millis) } : { after: millis }
+  protected whenOf({ kind, millis }: Timing, { process }: Step): When {
+    const { history, stage: { setting: { beginning } } } = this.run
+    if (kind === "at") return { at: new Date(beginning + history.now(process) + millis) }
+    return kind === "every" ? { every: millis } : { after: millis }
+  }
+
+  protected firstTime({ millis }: Timing, { beganAt }: Step): number {
+    return beganAt + millis
+  }
+
+  /** A repeated reminder fires once for all the times that it has missed. */
+  protected nextTime({ earliest, latest, timing: { millis } }: Entry, firedAt: number): number {
+    const missed = Math.max(0, Math.floor((firedAt - toleranceMillis - latest) / millis))
+    return Math.max(earliest + (missed + 1) * millis, firedAt)
+  }
+
+  protected isEarly({ earliest }: Entry, firedAt: number): boolean {
+    return firedAt < earliest - toleranceMillis
+  }
+
+  set(name: string, next: Plan, timing: Timing): Action {
+    const { kind, millis } = timing
+    const every = kind === "every" || kind === "cron" ? millis : undefined
     return {
       text: `remind "${name}" of plan ${next.id} ${kind} ${millis} ms`,
       changes: "other",
       withdraws: `reminder ${name}`,
       perform: ({ release, self, step }) =>
         // nothing proves a later wake, so its message must be the same as that of the first one
-        self.remind(name, when(), release.messageOf(next.id, step.plan.way === "wake" ? 0 : step.id)),
-      expect: ({ beganAt, endedAt, id }) =>
+        self.remind(
+          name,
+          this.whenOf(timing, step),
+          release.messageOf(next.id, step.plan.way === "wake" ? 0 : step.id)
+        ),
+      expect: (step) =>
         void this.model.draft.set(name, {
           plan: next,
-          cause: id,
-          earliest: beganAt + millis,
-          latest: endedAt + millis,
+          cause: step.id,
+          earliest: this.firstTime(timing, step),
+          latest: step.endedAt + millis,
+          timing,
           every
         })
     }
   }
 
-  private cancel(name: string): Action {
+  cancel(name: string): Action {
     return {
       text: `cancel "${name}"`,
       changes: "other",
@@ -85,17 +109,11 @@ class Reminders implements Part {
         const { draft } = this.model
         const entry = draft.get(name)
         // a dead letter returns as a send, which nothing cancels
-        if (this.run.history.isDead(plan)) {
-          if (entry?.plan === plan) draft.delete(name)
-        } else if (entry?.plan !== plan || entry.cause !== cause) return "cancelled, replaced or over"
-        else if (beganAt < entry.earliest - toleranceMillis) return `not due before ${entry.earliest} ms`
-        else if (entry.every === undefined) draft.delete(name)
-        else {
-          // it fires once for all the times that it has missed
-          const missed = Math.max(0, Math.floor((beganAt - toleranceMillis - entry.latest) / entry.every))
-          const earliest = Math.max(entry.earliest + (missed + 1) * entry.every, beganAt)
-          draft.set(name, { ...entry, earliest, latest: Infinity })
-        }
+        const isResent = this.run.history.isDead(plan)
+        if (entry?.plan !== plan || entry.cause !== cause) return isResent ? "due" : "cancelled, replaced or over"
+        if (!isResent && this.isEarly(entry, beganAt)) return `not due before ${entry.earliest} ms`
+        if (entry.every === undefined) draft.delete(name)
+        else draft.set(name, { ...entry, earliest: this.nextTime(entry, beganAt), latest: Infinity })
         return "due"
       }
     }
@@ -131,7 +149,7 @@ class Reminders implements Part {
   }
 
   /** Sets a reminder that fires within the run. */
-  private schedule(drawn: string, next: Plan, timing: Timing): Action {
+  schedule(drawn: string, next: Plan, timing: Timing): Action {
     const { design: { attempts }, script: { draws } } = this.run
     // no handler sees the step that makes a dead letter, so the model could not follow a shared name
     const name = next.mayDie && attempts < 5 ? `of plan ${next.id}` : drawn

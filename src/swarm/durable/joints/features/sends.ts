@@ -20,8 +20,11 @@ export const sendsOf = ({ design: { actors }, history }: Run) => {
     all,
     send: (next: Plan): Action => ({ ...sendAction(next), expect: (step) => void model.draft.set(next, step) }),
     missing: (replay: Replay): Iterable<string> =>
-      all(replay).flatMap(([plan]) =>
-        replay.stepOf(plan) === undefined && !history.isDiscarded(plan) ? [`${describe(plan)} has not arrived`] : []
+      all(replay).flatMap(([plan, by]) =>
+        replay.successesOf(by.plan).some(({ id }) => replay.successesOf(plan, id).length === 0) &&
+          !history.isDiscarded(plan)
+          ? [`${describe(plan)} has not arrived`]
+          : []
       )
   }
 }

@@ -6,7 +6,7 @@
  * list of stamps, which each step reads whole, and to which most steps append.
  */
 import * as ListAppend from "../../../../lab/consistency/ListAppend.js"
-import type { Finding } from "../../judges/Chains.js"
+import type { Finding } from "../../Finding.js"
 import type { History } from "../History.js"
 import type { Plan, Step } from "../Plan.js"
 import type { Replay } from "../Replay.js"
