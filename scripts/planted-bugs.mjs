@@ -52,7 +52,9 @@ const outfile = join(root, "build", `planted-bugs-${process.pid}.mjs`)
 mkdirSync(join(root, "build"), { recursive: true })
 await build({
   stdin: {
-    contents: `export * from "./src/swarm/run.js"\nexport { runPromise } from "effect/Effect"`,
+    contents: `export * from "./src/swarm/run.js"
+      export { designOf } from "./src/swarm/durable/joints/setting.js"
+      export { runPromise } from "effect/Effect"`,
     resolveDir: root
   },
   outfile,
@@ -63,7 +65,9 @@ await build({
   tsconfig: join(root, "config/tsconfig.base.json"),
   plugins: [plant]
 })
-const { isDrawnBy, runPromise, runRange } = await import(pathToFileURL(outfile).href).finally(() => rmSync(outfile))
+const { designOf, drawsOf, isDrawnBy, runPromise, runRange } = await import(pathToFileURL(outfile).href).finally(() =>
+  rmSync(outfile)
+)
 
 /** Some bugs cause endless traffic. It counts only if the seed needs less than half of these turns without a bug. */
 const maxTurns = 400_000
@@ -120,6 +124,7 @@ const attemptTogether = async (seed, some) => {
 const attempt = async (seed, candidates) => {
   const isAlone = ({ feature, law }) => (feature ?? law) !== undefined
   const drawn = candidates.filter(({ needs }) => needs === undefined || isDrawnBy(seed, needs))
+    .filter(({ design = {} }) => Object.entries(design).every(([key, value]) => designOf(drawsOf(seed))[key] === value))
   await attemptTogether(seed, drawn.filter((bug) => !isAlone(bug)))
   for (const bug of drawn.filter(isAlone)) await attemptTogether(seed, [bug])
 }

@@ -1,6 +1,7 @@
 // Faults that Synod has had. `at` is a text of the file, in which «» mark the expression that has fixed the fault, and
 // `bug` replaces that expression. `needs` names what a seed must draw to meet the fault, or after "no" must not draw.
 // With a `feature`, the bug is sought in the joints of durable actors, where a `disturbance` comes in each round.
+// `design` has the values that such a seed must draw.
 // With a `law`, only that law counts as finding it.
 // The expression must run in each seed, and not only when its module is loaded.
 const actor = "src/actor/internal"
@@ -510,7 +511,9 @@ export const bugs = [
     name: "reading-part-takes-no-lock",
     file: "src/durable/internal/transactions/chain/ChainItem.ts",
     at: "return «{ writes, sends: [send], apply: () => ledgers.of(epoch).follow(lock) }»",
-    bug: "{ writes: hasWrites ? writes : [], sends: [send], apply: () => hasWrites && ledgers.of(epoch).follow(lock) }",
+    bug:
+      "{ writes: hasWrites ? writes : [{ ...lock.row, value: undefined }], sends: [send], apply: () => hasWrites && ledgers.of(epoch).follow(lock) }",
+    design: { foreignWrites: "never", isRepeated: false },
     feature: "transactions",
     law: "transactions and calls are strictly serializable"
   },
@@ -599,6 +602,7 @@ export const bugs = [
     file: "src/durable/internal/transactions/one-commit/receipts.ts",
     at: "«epoch.env.store.readsLatest === true» ?",
     bug: "true",
+    design: { foreignWrites: "always", reads: "lagging", isRepeated: false },
     feature: "transactions"
   },
   {

@@ -77,6 +77,8 @@ export interface Part extends Source {
   readonly probe?: (actor: string) => Effect.Effect<unknown> | undefined
   /** Looks at the whole cluster after the disturbances. It is repeated while it returns an obstacle. */
   readonly audit?: Effect.Effect<string | undefined>
+  /** Makes further calls after the verdict, with the features that are on. They must store no message. */
+  readonly epilogue?: (parts: ReadonlyArray<Part>) => Effect.Effect<void> | undefined
   /** Names work in the store that no committed step announces. The run waits for its end before it looks at the steps. */
   readonly pending?: Effect.Effect<string | undefined>
   /** Names the work that has yet to happen. The run waits until all of it has. */

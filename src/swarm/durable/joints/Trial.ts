@@ -204,6 +204,9 @@ export class Trial {
     })
     yield* this.within("calls end", verdict)
     if (isJudged) yield* judgeQuietReport(this.run)
+    for (const calls of this.active.flatMap((part) => part.epilogue?.(this.active) ?? [])) {
+      yield* this.within("calls end", Effect.zipRight(calls, verdict))
+    }
     yield* this.within("nodes stop", together([...cluster.nodes.values()].map((node) => node.stop)))
   })
 

@@ -111,10 +111,9 @@ export class Reminders implements Part {
         // a dead letter returns as a send, which nothing cancels
         const isResent = this.run.history.isDead(plan)
         if (entry?.plan !== plan || entry.cause !== cause) return isResent ? "due" : "cancelled, replaced or over"
-        if (!isResent && this.isEarly(entry, beganAt)) return `not due before ${entry.earliest} ms`
         if (entry.every === undefined) draft.delete(name)
         else draft.set(name, { ...entry, earliest: this.nextTime(entry, beganAt), latest: Infinity })
-        return "due"
+        return !isResent && this.isEarly(entry, beganAt) ? `not due before ${entry.earliest} ms` : "due"
       }
     }
   }

@@ -280,6 +280,19 @@ class Transactions implements Part {
     return last.results.has("committed") ? yield* leftoverOf(this.run) : `${textOf(last)} does not commit`
   })
 
+  /** Reads right behind a commit. Only in an idle cluster does no other write bring the replica of a voter up to date first. */
+  readonly epilogue = (features: ReadonlyArray<Part>) => {
+    const { clients, design: { actors, isRepeated, reads }, fleet, script } = this.run
+    if (isRepeated || reads !== "lagging" || fleet.hosts.length === 1) return undefined
+    const plansOf = (way: "ask" | "part", use: "inspect" | "overwrite") =>
+      actors.map((actor) => {
+        const plan = script.plain(actor, way)
+        return Object.assign(plan, { actions: features.flatMap((feature) => feature[use]?.(plan) ?? []) })
+      })
+    const write = this.call(this.add({ source: "patient", parts: plansOf("part", "overwrite") }))
+    return Effect.zipRight(write, together(plansOf("ask", "inspect").map((plan) => clients.call(plan))))
+  }
+
   private outcomesOf({ outcomes }: Transaction, replay: Replay): ReadonlyArray<Step> {
     return [outcomes?.onCommit, outcomes?.onAbort, outcomes?.onFailure].flatMap((one) =>
       one && replay.stepOf(one) || []
