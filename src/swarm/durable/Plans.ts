@@ -173,11 +173,13 @@ export class Plans {
     const { now, violation } = this.run.stage
     return {
       text: `publish from a fiber after ${millis} ms`,
-      perform: ({ self, step }) =>
-        Effect.match(Effect.try(() => self.publish(step.id)), {
+      perform: ({ self, step }) => {
+        const publish = Effect.match(Effect.try(() => self.publish(step.id)), {
           onSuccess: () => violation("a step owns its effects", `a fiber of step ${step.id} has published an event`),
           onFailure: () => {}
-        }).pipe(Effect.when(() => now() > step.endedAt), Effect.delay(millis), Effect.forkScoped, Effect.asVoid)
+        })
+        return Effect.asVoid(Effect.forkScoped(Effect.delay(Effect.when(publish, () => now() > step.endedAt), millis)))
+      }
     }
   }
 

@@ -2,15 +2,22 @@
  * The laws of calls. A call takes effect at most once, and not at all if it was declined. The calls with one key have
  * one outcome within `keyLifetime`.
  */
-import type { Call } from "../Calls.js"
-import type { Cells } from "../Cells.js"
+import type { Call, Calls } from "../Calls.js"
 import type { Finding } from "../Finding.js"
+import type { History } from "../joints/History.js"
 import { describe, type Plan, type Step } from "../joints/Plan.js"
 import type { Replay } from "../joints/Replay.js"
+import type { Plans } from "../Plans.js"
 import { day } from "../Setting.js"
 
-export function* judgeCalls(cells: Cells, replay: Replay, keyLifetime: number): Iterable<Finding> {
-  const { all } = cells.calls
+interface Evidence {
+  readonly calls: Calls
+  readonly history: History
+  readonly plans: Plans
+}
+
+export function* judgeCalls(evidence: Evidence, replay: Replay, keyLifetime: number): Iterable<Finding> {
+  const { all } = evidence.calls
   for (const plan of new Set(all.map((call) => call.plan))) {
     const calls = all.filter((call) => call.plan === plan)
     const committed = replay.successesOf(plan)
@@ -21,12 +28,12 @@ export function* judgeCalls(cells: Cells, replay: Replay, keyLifetime: number): 
     }
   }
   for (const key of new Set(all.flatMap((call) => call.key ?? []))) {
-    yield* judgeKey(cells, replay, key, all.filter((call) => call.key === key), keyLifetime)
+    yield* judgeKey(evidence, replay, key, all.filter((call) => call.key === key), keyLifetime)
   }
 }
 
 /** Yields the calls that have succeeded, and whose messages have not been executed. */
-export function* missingCalls({ calls, history }: Cells, replay: Replay): Iterable<Finding> {
+export function* missingCalls({ calls, history }: Evidence, replay: Replay): Iterable<Finding> {
   for (const { outcome, plan } of calls.all) {
     if (outcome !== "taken" || replay.successesOf(plan).length > 0) continue
     // a `tell` also succeeds if its key has the failure of an earlier `ask`
@@ -38,7 +45,7 @@ export function* missingCalls({ calls, history }: Cells, replay: Replay): Iterab
 const idsOf = (steps: ReadonlyArray<Step>): string => steps.map(({ id }) => id).join(", ")
 
 function* judgeKey(
-  { history, plans: { jobs } }: Cells,
+  { history, plans: { jobs } }: Evidence,
   replay: Replay,
   key: string,
   calls: ReadonlyArray<Call>,
