@@ -12,7 +12,7 @@ import * as DurableActor from "../../../durable/DurableActor.js"
 import * as DurableActors from "../../../durable/DurableActors.js"
 import { together } from "../../workloads/callers.js"
 import { Cluster } from "../Cluster.js"
-import type { Finding } from "../judges/Chains.js"
+import type { Finding } from "../Finding.js"
 import { minute, type Stage } from "../Setting.js"
 import { SharedStore } from "../SharedStore.js"
 import { Clients } from "./Clients.js"
@@ -204,6 +204,9 @@ export class Trial {
     })
     yield* this.within("calls end", verdict)
     if (isJudged) yield* judgeQuietReport(this.run)
+    for (const calls of this.active.flatMap((part) => part.epilogue?.(this.active) ?? [])) {
+      yield* this.within("calls end", Effect.zipRight(calls, verdict))
+    }
     yield* this.within("nodes stop", together([...cluster.nodes.values()].map((node) => node.stop)))
   })
 
