@@ -144,7 +144,9 @@ export const valuesOf = <Name extends keyof Rows>(
       const start = intervalOf(bounds).after
       let [after, bytes, hasMore] = [prefix + start, 0, true]
       while (hasMore && items.length < limit && bytes < maxPageBytes) {
-        const [page] = yield* node.env.store.scan([{ ...range, after, limit: Math.min(most, limit - items.length) }])
+        const scan = node.env.store.scan([{ ...range, after, limit: Math.min(most, limit - items.length) }])
+        // on a connection that often breaks, a history of many pages would never be read whole
+        const [page] = yield* items.length === 0 ? scan : Effect.retry(scan, { times: 2 })
         for (const [key, value] of page!.rows) {
           const map = yield* readValue(node, type, "collection", { ...collectionRow.decode(value), tag }, id)
           items.push(entryOf(map)[1] as Rows[Name]) // its Schema has decoded it

@@ -15,7 +15,7 @@ import { actorKey, partitionOf } from "../../../../durable/internal/rows/rowKeys
 import { hasEnded, type State, typeName } from "../../../../durable/internal/workflows/execution/data.js"
 import { Read } from "../../../../durable/internal/workflows/execution/declaration.js"
 import { together } from "../../../workloads/callers.js"
-import type { Finding } from "../../judges/Chains.js"
+import type { Finding } from "../../Finding.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import type { Host } from "../Plan.js"
 import type { Replay } from "../Replay.js"

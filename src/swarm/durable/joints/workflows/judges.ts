@@ -1,6 +1,6 @@
 /** Compares the notes of one execution, and its result, with the model of its program. */
 import type { Process } from "../../../../lab/testing/internal/Process.js"
-import type { Finding } from "../../judges/Chains.js"
+import type { Finding } from "../../Finding.js"
 import type { Run } from "../Feature.js"
 import type { Replay } from "../Replay.js"
 import { callOf, interrupted } from "./Body.js"
