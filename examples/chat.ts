@@ -1,7 +1,7 @@
 // A chat room as a durable actor. It publishes each line, and keeps a history that can be paged. It closes itself when
 // nobody has spoken for a while.
-import { Console, Effect, Layer, Schema, Stream } from "effect"
-import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
+import { Console, Effect, Layer, Logger, LogLevel, Schema, Stream } from "effect"
+import { Actor, ActorNode, ClusterNode, DurableActor, Storage } from "synod"
 
 class Say extends Actor.Message("Say", { name: Schema.String, text: Schema.String }) {}
 class History extends Actor.Request("History", {
@@ -50,7 +50,8 @@ const program = Effect.gen(function*() {
   yield* Stream.runForEach(Stream.take(news, 1), ({ event, number }) => Console.log(number, event))
 })
 
-await Effect.runPromise(Effect.provide(program, Layer.provide(DurableActors.layer([Room]), ActorStore.layerMemory)))
+const main = Layer.provide(ActorNode.layer([Room]), ClusterNode.layer({ storage: Storage.layerMemory }))
+await Effect.runPromise(Logger.withMinimumLogLevel(Effect.provide(program, main), LogLevel.Warning))
 /* prints
 page: ann: bye | bob: hi
 page: ann: hello

@@ -1,5 +1,5 @@
 import { Effect, Layer, Schema } from "effect"
-import { Raft, ReplicatedStateMachine } from "synod"
+import { ClusterNode, ReplicatedStateMachine } from "synod"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
 
@@ -10,13 +10,13 @@ class Bank extends ReplicatedStateMachine.Tag<Bank>()("Bank", {
   initial: { ann: 100, bob: 0 },
   apply: ({ ann, bob }, amount) => [{ ann: ann - amount, bob: bob + amount }, undefined]
 }) {}
-const bank = (node: string) => Layer.provide(Bank.layer, Raft.layer({ node, nodes: ["a", "b", "c"] }))
+const main = Layer.provide(Bank.layer, ClusterNode.layer({ peers: ["a", "b", "c"] }))
 const pay = Effect.andThen(Bank, (bank) => bank.propose(1))
 const balances = Effect.andThen(Bank, (bank) => bank.read((state) => state))
 
 const program = Effect.gen(function*() {
   const cluster = yield* Nodes.make()
-  const nodes = yield* Effect.forEach(["a", "b", "c"], (name) => cluster.start(name, bank(name)))
+  const nodes = yield* Effect.forEach(["a", "b", "c"], (name) => cluster.start(name, main))
   const tries = Effect.all(nodes.map((node) => Effect.isSuccess(node.run(pay))), { concurrency: 3 })
   const clients = Effect.replicateEffect(Effect.delay(tries, 250), 15)
   const [results] = yield* Effect.all([clients, cluster.nemesis({ duration: "4 seconds" })], { concurrency: 2 })
