@@ -31,7 +31,7 @@ export const DeadLetters = ({ letters }: { letters: DeadLetterPage["items"] }) =
           <Cause text={cause} />
           {count > 1 && <Badge>{count} times</Badge>}
           {needsForce && (
-            <Badge>{passedBy.length > 0 ? `passed by ${[...new Set(passedBy)].join(", ")}` : "needs force"}</Badge>
+            <Badge>{passedBy.length > 0 ? `overtaken by ${[...new Set(passedBy)].join(", ")}` : "needs force"}</Badge>
           )}
         </>
       )],

@@ -81,9 +81,9 @@ const outOfOrder = ({ key, passedBy = [] }: Letter) => ({
   verb: "Force",
   title: passedBy.length > 0 ? "Resend this dead letter out of order?" : "Resend this dead letter by force?",
   text: passedBy.length > 0
-    ? `Later messages of its sender have passed it: ${passedBy.join(", ")}. It would take effect after them. ` +
+    ? `Later messages of its sender have overtaken it: ${passedBy.join(", ")}. It would take effect after them. ` +
       "Discard it if they have made it obsolete."
-    : "Later messages of its sender may have passed it, a later step may have cancelled its job, " +
+    : "Later messages of its sender may have overtaken it, a later step may have cancelled its job, " +
       "or its calls may take effect a second time. `synod actors retry` names the reason.",
   isDestructive: true,
   call: (api) => api.change("retry", { key, force: true })

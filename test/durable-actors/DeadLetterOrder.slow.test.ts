@@ -42,7 +42,7 @@ const later = (effect, millis = 3_000) => Effect.delay(effect, millis)
 const notesLeft = ({ keys }) =>
   Effect.map(keys("counters"), (all) => all.filter((key) => key.startsWith("~order/")).length)
 
-describe("a dead letter that later messages of its sender have passed", () => {
+describe("a dead letter that later messages of its sender have overtaken", () => {
   story("names them, and is retried only by force, also after a move, a deletion and a restore", function*(stage) {
     const { Wallet, down, open } = makeShop()
     const a = yield* open(stage, "a")
@@ -55,7 +55,7 @@ describe("a dead letter that later messages of its sender have passed", () => {
     const operator = yield* c.operator
     expect([letter, ...(yield* operator.deadLetters({})).items]).toMatchObject([listed, listed])
     expect(yield* c.refusal(letter)).toMatch(
-      /later messages of Order "o1" have passed Tell for Wallet "ann": Tell, Tell\./
+      /later messages of Order "o1" have overtaken Tell for Wallet "ann": Tell, Tell\./
     )
     expect(yield* outcomeOf(operator.retry(letter))).toBe("Unsupported")
     // it fails again, and has not lost its record
@@ -100,7 +100,7 @@ describe("a dead letter that later messages of its sender have passed", () => {
     const a = yield* open(stage, "a")
     hung.add("release")
     yield* a.order("send hold release")
-    expect(yield* a.refusal((yield* a.letters)[0])).toMatch(/have passed/)
+    expect(yield* a.refusal((yield* a.letters)[0])).toMatch(/have overtaken/)
   }, crashes)
 })
 
@@ -125,7 +125,7 @@ describe("dead letters that nothing has passed", () => {
     down.clear()
     const [first, second] = yield* a.letters
     yield* Effect.all([a.operate(DurableActors.pause), a.resend(second)])
-    expect(yield* a.refusal(first)).toMatch(/have passed/)
+    expect(yield* a.refusal(first)).toMatch(/have overtaken/)
     yield* a.operate(DurableActors.resume)
     expect([yield* later(a.wallet), yield* a.letters]).toMatchObject([["2"], [{ passedBy: ["Tell"] }]])
   }, crashes)
@@ -166,7 +166,7 @@ describe("dead letters that nothing has passed", () => {
     yield* Effect.all([a.order("refused 1001"), Effect.sleep(3_000)])
     const letters = yield* a.letters
     expect(letters.map(({ needsForce }) => needsForce)).toEqual(range(1_001).map((i) => i === 1_000))
-    expect(yield* a.refusal(letters.at(-1))).toMatch(/may have passed/)
+    expect(yield* a.refusal(letters.at(-1))).toMatch(/may have overtaken/)
     yield* a.node.stop
     const { open, runs } = makeShop(strict)
     const b = yield* open(stage, "b")

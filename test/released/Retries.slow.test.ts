@@ -97,7 +97,7 @@ story(
     expect(yield* caller.run(now.resend(first.key, { force: true }))).toBe(true)
     yield* b.stop
     const c = yield* stage.start("c", now.layer)
-    expect((yield* Effect.flip(c.run(now.resend(second.key)))).detail).toMatch(/may have passed/)
+    expect((yield* Effect.flip(c.run(now.resend(second.key)))).detail).toMatch(/may have overtaken/)
     yield* c.run(now.resend(second.key, { force: true }))
     expect(yield* Effect.delay(c.run(now.read("x")), 3_000)).toEqual(["send", "send"])
   },
@@ -119,7 +119,7 @@ story("a dead letter needs force after a rollback, in which 0.4.0 may have let m
   for (const _ of [1, 2]) {
     const [{ key, needsForce }] = yield* Effect.delay(c.run(now.letters), 3_000)
     expect(needsForce).toBe(true)
-    expect((yield* Effect.flip(c.run(now.resend(key)))).detail).toMatch(/may have passed.*Synod 0\.4\.0/)
+    expect((yield* Effect.flip(c.run(now.resend(key)))).detail).toMatch(/may have overtaken.*Synod 0\.4\.0/)
     expect(yield* c.run(now.resend(key, { force: true }))).toBe(true)
   }
 }, { crashes: true })

@@ -116,7 +116,13 @@ export const discard = remote(
 
 export const retry = remote(
   "try dead letters or jobs again",
-  { keys, force: flag("force", "also retry a dead letter that was passed or cancelled, or may repeat its calls") },
+  {
+    keys,
+    force: flag(
+      "force",
+      "retry even if the message would run out of order, was cancelled by its actor, or may repeat its calls"
+    )
+  },
   // a node of 0.4.0 does not know the field, so it is sent only if it is set
   (api, given) =>
     forKeys(given, ["retry", "retried"], (key) => api.call("retry", given.force ? { key, force: true } : { key }))

@@ -166,7 +166,7 @@ export const deadLetters = remote("list the messages and jobs that were given up
   printPages(
     given,
     (page) => api.call("deadLetters", page),
-    ["KEY", "TIME", "ACTOR", "MESSAGE", "COUNT", "SENDER", "PASSED BY", "CAUSE"],
+    ["KEY", "TIME", "ACTOR", "MESSAGE", "COUNT", "SENDER", "OVERTAKEN BY", "CAUSE"],
     (one) => [one.key, time(one.time), nameOf(one), one.tag, one.count, ...orderOf(one), one.cause]
   ))
 

@@ -113,7 +113,7 @@ export class Order implements Feature {
     if (first === undefined) return undefined
     const earlier = `an earlier ${first.tag} of ${nameOfKey(sender)}`
     return first.isRetried
-      ? `it must not pass ${earlier}, which an operator has retried`
+      ? `it must not overtake ${earlier}, which an operator has retried`
       : `${nameOfKey(key)} has strict order, and ${earlier} is a dead letter; retry or discard ` +
         `${epoch.partition}/${first.letter}`
   }
@@ -297,17 +297,17 @@ export class Order implements Feature {
       `\`synod actors retry --force ${epoch.partition}/${key}\` or the option \`force\` of \`resend\``
     if (later.length > 0) {
       const more = passedBy.length >= maxPassedBy ? ", and perhaps more" : ""
-      return `later messages of ${from} have passed ${subject}: ${later.join(", ")}${more}. ${advice}`
+      return `later messages of ${from} have overtaken ${subject}: ${later.join(", ")}${more}. ${advice}`
     }
     if (needsForce) {
       const cause = isStale === true
         ? "because a host of Synod 0.4.0, which records none, may have run since it has failed"
         : "which has no record of them"
-      return `later messages of ${from} may have passed ${subject}, ${cause}. ${advice}`
+      return `later messages of ${from} may have overtaken ${subject}, ${cause}. ${advice}`
     }
     const older = own?.letter === key ? this.holderOf(epoch, epoch.env.unknown.typeOf(letter.type), own) : undefined
     if (older === undefined) return undefined
-    return `${subject} has strict order, and would pass an earlier ${older.tag} of ${from}. ` +
+    return `${subject} has strict order, and would overtake an earlier ${older.tag} of ${from}. ` +
       `First retry or discard ${epoch.partition}/${older.letter}`
   }
 
