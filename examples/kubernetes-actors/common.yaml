@@ -54,7 +54,7 @@ spec:
                 - -ec
                 # files older than a day go only after a new one is whole
                 - |
-                  synod actors backup "bank-$(date -u +%Y%m%dT%H%M%SZ).actors"
+                  synod admin backup "bank-$(date -u +%Y%m%dT%H%M%SZ).actors"
                   find . -maxdepth 1 -name 'bank-*.actors' -mmin +1440 -delete
               env:
                 - { name: SYNOD_ENDPOINTS, value: "http://bank:8080" }

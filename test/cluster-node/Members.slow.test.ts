@@ -52,7 +52,7 @@ describe("a machine that a release adds", () => {
     Effect.gen(function*() {
       const nodes = yield* startAll(yield* Nodes.make(), abc, on(Total.layer, { peers: abc, join: true }))
       yield* Effect.sleep("4 seconds")
-      expect(yield* nodes[0]!.run(problems)).toContain("start its members without SYNOD_JOIN")
+      expect(yield* nodes[0]!.run(problems)).toMatch(/restore a backup.*Only if.*start its members without SYNOD_JOIN/)
       for (const node of nodes) yield* node.restart({ layer: on(Total.layer, { peers: abc }) })
       yield* soon(nodes[0]!.run(isReady))
       expect(yield* nodes[0]!.run(count())).toBe(1)

@@ -13,7 +13,9 @@ describe("the runbook", { concurrent: false }, () => {
     for (const machine of "abc") site.start(machine, `SYNOD_ID=${machine} ${threePeers}`)
     await settled(site)
     await traffic.flows()
-    expect(await site.shell(backupPod.spec.containers[0].command.at(-1))).toMatch(/^bank-\w+\.actors: .* actors 17/)
+    expect(await site.shell(backupPod.spec.containers[0].command.at(-1))).toMatch(
+      /^bank-\w+\.actors: .* [1-9]\d+ stored records/
+    )
     const promised = [...traffic.acknowledged]
     await site.follow("Take a backup", async (page) => {
       traffic.hurry(150)
@@ -42,6 +44,33 @@ describe("the runbook", { concurrent: false }, () => {
     expect(kept.size).toBeLessThan(traffic.acknowledged.size)
     await traffic.audit(kept)
     await traffic.repeatAll()
+  })
+
+  story("says to restore a backup when all disks are lost, and restores it", {}, async (site, traffic) => {
+    const stopAll = () => Promise.all([..."abc"].map((machine) => site.stop(machine, "SIGKILL")))
+    for (const machine of "abc") site.start(machine, `SYNOD_ID=${machine} ${threePeers}`)
+    await settled(site)
+    await traffic.flows()
+    await traffic.finish()
+    await site.shell("synod admin backup bank.backup")
+    await stopAll()
+    for (const machine of "abc") {
+      fs.rmSync(join(site.folder, machine, "data"), { recursive: true })
+      site.start(machine, `SYNOD_ID=${machine} SYNOD_CREATE=false SYNOD_JOIN=true ${threePeers}`)
+    }
+    const status = await until(async () => {
+      const output = await site.shell("synod admin status 2>/dev/null", 1)
+      expect(output).toContain("restore a backup")
+      expect(output).not.toContain("not connected")
+      return output
+    })
+    expect(status.match(/restore a backup/g), status).toHaveLength(1)
+    await site.follow("Restore into a folder", async (page) => {
+      await stopAll()
+      await page.run("restore")
+      for (const machine of "abc") page.start(machine)
+      await expectVoters(site, page, "abc")
+    })
   })
 
   story("recovers from a lost majority", {}, async (site, traffic) => {

@@ -94,7 +94,7 @@ export class StoreChoice {
     const setting = this.reading.origins.create ?? "the option create"
     this.problems.push(
       `${place} has no store, and ${setting} is false. If the data should be there, correct the setting that ` +
-        `names it, or bring them back. ${otherwise}For the first start of a new store, set ${setting} to true once`
+        `names it, or restore a backup. ${otherwise}For the first start of a new store, set ${setting} to true once`
     )
   }
 }

@@ -9,9 +9,8 @@ const isAlone = ({ members, node: self }: Status): boolean =>
   members.every(({ node, role }) => node === self || role === "learner")
 
 /** What to do when two nodes of one `SYNOD_PEERS` are clusters of their own. */
-const rivalsAdvice =
-  "Only one node of SYNOD_PEERS may begin with a restored or a single node's folder. Move the folders of " +
-  "the others away, and start them with SYNOD_JOIN=true. Keep those folders: they may have steps of their own"
+const rivalsAdvice = "The other nodes must begin with empty folders. If one of them has also served alone, move its " +
+  "folder away but do not delete it, because it may hold writes that this node lacks"
 
 const folderOf = ({ store }: Plan): string => store._tag === "Postgres" ? "" : store.data
 
@@ -56,7 +55,7 @@ export const mismatch = (plan: Plan, status: Status): string | undefined => {
   const hasPeers = listedIn(plan).length > 1
   if (!hasPeers && !isAlone(status)) return ofCluster(plan, status.members.map(({ node }) => node))
   return hasPeers && status.members.length === 1 && !isJoining(plan)
-    ? `the folder ${plan.store.data} is that of a single node, and SYNOD_PEERS names others. To grow this node into ` +
-      `a cluster, set SYNOD_JOIN=true. ${rivalsAdvice}`
+    ? `the folder ${plan.store.data} was restored or is that of a single node, and SYNOD_PEERS names others. ` +
+      `To grow this node into a cluster, set SYNOD_JOIN=true at all nodes. ${rivalsAdvice}`
     : undefined
 }

@@ -46,8 +46,7 @@ export const reporting = (node: Foundation, consensus: Listing, removal: Removal
   }
 })
 
-const ofFirstMachine = "If the cluster has no replicated service yet, start its members without SYNOD_JOIN: " +
-  "a node that joins never begins a cluster"
+const ofFirstMachine = "Only if the cluster has never had a replicated service, start its members without SYNOD_JOIN"
 
 /** Whether any member has data of this machine, or this node has data of another. */
 const knowsCluster = ({ services }: Foundation, machine: string): boolean =>

@@ -11,8 +11,8 @@ import { InvalidSettings } from "./settings.js"
 import { actorMachine, describeFolder } from "./storeFolder.js"
 
 const wayForward = (setting: string, where: string): string =>
-  "If the actors should be there, correct the setting that names their data, or bring the data back. If this release " +
-  `is the first with durable actors, set ${setting} to true for one start${where}`
+  "If the actors should be there, correct the setting that names their data, or restore a backup with " +
+  `\`synod admin restore\`. If this release is the first with durable actors, set ${setting} to true for one start${where}`
 
 /** Warns or refuses before durable actors start on a node that has only the data of other services. */
 export const admitActorStore = (

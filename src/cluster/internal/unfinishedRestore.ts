@@ -1,5 +1,5 @@
 /**
- * Marks a folder from before `synod actors restore` creates the store in it, until that store itself records the
+ * Marks a folder from before `synod admin restore` creates the store in it, until that store itself records the
  * unfinished import. A node must not open the store meanwhile, even only to find it unused. It would record its own
  * number of partitions, and the backup might then no longer fit.
  */
@@ -47,6 +47,6 @@ export const unfinishedRestoreIn = (data: string): string | undefined =>
     ? `a restore into ${describeFolder(data)} has not finished. Repeat \`synod admin restore\`. To give up the ` +
       "restore instead, delete the folder"
     : existsSync(join(data, mark))
-    ? `a restore into ${describeFolder(data)} has not finished. Repeat \`synod actors restore\`. To give up the ` +
+    ? `a restore into ${describeFolder(data)} has not finished. Repeat \`synod admin restore\`. To give up the ` +
       `restore instead, remove ${mark} from that folder`
     : undefined

@@ -95,7 +95,7 @@ describe("what a replica logs", () => {
       const { of, start } = yield* cluster
       const store = yield* start("a", abc)
       yield* Effect.sleep("4 seconds")
-      const needs = "it has no data yet, and begins when 2 other members have answered"
+      const needs = "this node has no data yet, and begins when 2 other members have answered"
       const first = `waiting for b (not connected), c (not connected): ${needs}`
       expect((yield* store.replica.status).problem).toBe(first)
       yield* start("b", abc)

@@ -92,8 +92,8 @@ const namesIn = (note: string): Effect.Effect<ReadonlyArray<string>, ActorArchiv
 
 export const linesOf = (file: string, summary: Summary): ReadonlyArray<string> => {
   const { bytes, manifest, omitted, partitions, paused, rows } = summary
-  const ofActors = `${partitions} partitions; rows: ` +
-    (Object.entries(rows).map(([table, count]) => `${table} ${count}`).join(", ") || "none")
+  const total = Object.values(rows).reduce((sum, count) => sum + count, 0)
+  const ofActors = `${total} stored ${total === 1 ? "record" : "records"} in ${partitions} partitions`
   const warnings = manifest ? warningsOf(manifest) : omitted.length === 0 ? [] : [`the backup ${omissionOf(omitted)}`]
   return [
     ...manifest === undefined ? [`${file}: ${bytes} bytes, ${ofActors}`] : [

@@ -25,7 +25,7 @@ export const list = remote(
         notes.push("this node knows no leader, so the list may be old")
       }
       const lines = members.length === 0
-        ? ["this node has no replica; synod actors status lists the hosts"]
+        ? ["this node has no replica; synod admin status lists the hosts"]
         : [...table(["NODE", "ROLE", "LEADS", "CONNECTED", "LAG"], rows), ...notes]
       report(json, { members, advice }, lines)
     })

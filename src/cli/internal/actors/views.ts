@@ -3,7 +3,7 @@ import type { Description, Histogram, OpenTransaction, Overview, ServiceReport }
 import type { Members } from "../../../contract/actors/members.js"
 import { hasDurableActors } from "../../../contract/actors/services.js"
 import { troublesOf } from "../../../contract/actors/troubles.js"
-import { type Cell, duration, nameOf, table, time, word } from "./text.js"
+import { type Cell, duration, nameOf, safe, table, time, word } from "./text.js"
 
 type Lines = ReadonlyArray<string>
 
@@ -68,6 +68,14 @@ const serviceRow = ({ data, isLive, isReady, name, problems, replica }: ServiceR
   data,
   problems.join("; ") || undefined
 ]
+
+/** Several lines may quote one problem. Its advice, which follows its first sentence, is printed only once. */
+const withoutRepeats = (services: ReadonlyArray<ServiceReport>, lines: Lines): Lines =>
+  services.flatMap(({ problems }) => problems).flatMap((text) => /\. .+/.exec(safe(text))?.[0] ?? [])
+    .reduce((rest, advice) => {
+      let count = 0
+      return rest.map((line) => line.replaceAll(advice, () => count++ === 0 ? advice : " (see above)"))
+    }, lines)
 
 const transactionHeadings = ["TRANSACTION", "ROLE", "ACTOR", "FOR", "WAITING", "DETAIL"]
 
@@ -161,8 +169,10 @@ export const overviewLines = (
     ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
     ...countLines("Dead letters", letters, "dead-letters"),
     ...countLines("Suspended executions", suspended, "workflows list"),
-    ...section("Problems", problems, [], (problem) => [problem]),
-    ...section("Services", services, ["SERVICE", "STATUS", "LEADER", "DATA", "PROBLEMS"], serviceRow),
+    ...withoutRepeats(services, [
+      ...section("Problems", problems, [], (problem) => [problem]),
+      ...section("Services", services, ["SERVICE", "STATUS", "LEADER", "DATA", "PROBLEMS"], serviceRow)
+    ]),
     ...section("Hosts", hosts, headings, ({ node, partitions, problem, release, report, takesActors }) => [
       word(node),
       release || undefined,
@@ -232,7 +242,7 @@ export const descriptionLines = (actor: Description): Lines => {
     ...section(
       "Dead letters",
       actor.deadLetters,
-      ["KEY", "TIME", "MESSAGE", "SENDER", "PASSED BY", "CAUSE"],
+      ["KEY", "TIME", "MESSAGE", "SENDER", "OVERTAKEN BY", "CAUSE"],
       (one) => [one.key, time(one.time), message(one), ...orderOf(one), one.cause]
     ),
     ...section("Latest events", actor.events.items, ["NUMBER", "EVENT"], ({ json, number }) => [number, json]),

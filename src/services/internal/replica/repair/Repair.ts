@@ -60,7 +60,7 @@ const preferenceMillis = 10_000
 const maxRepairs = 8
 const periodMillis = 600_000
 
-const restore = "restore a backup (synod admin restore, or synod actors restore)"
+const restore = "restore a backup (synod admin restore)"
 
 export interface Port<S> {
   readonly node: NodeId

@@ -63,11 +63,14 @@ export const obstacleOf = (
   const names = (ids: ReadonlyArray<NodeId>) => ids.map(name).join(", ")
   if (waiting?._tag === "Members") {
     const count = waiting.needed === 1 ? "one other member has" : `${waiting.needed} other members have`
-    return `waiting for ${names(waiting.silent)}: it has no data yet, and begins when ${count} answered`
+    return `waiting for ${names(waiting.silent)}: this node has no data yet, and begins when ${count} answered`
   }
   if (waiting?._tag === "Admission") {
+    const answering = waiting.by.filter(isConnected)
     const hint = waiting.isMember
       ? `: this node has a new disk, and the cluster already runs. ${ofNewMember}; ${compare}`
+      : answering.length > 0 && answering.every(isUnadmitted)
+      ? ", but no member that answers has data. If all disks are lost, restore a backup with `synod admin restore`"
       : ""
     return `waiting until the leader${waiting.by.length > 0 ? ` of ${names(waiting.by)}` : ""} admits this node${hint}`
   }
