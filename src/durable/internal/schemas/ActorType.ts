@@ -103,6 +103,9 @@ const options: ReadonlyArray<keyof Declared> = [
   "migration"
 ]
 
+/** Types whose states, rows and answers only Synod builds, from checked messages, and never changes in place. */
+export const trustedTypes = new WeakSet<Declared>()
+
 const known = new WeakMap<Declared, ActorType>()
 
 export const typeOf = (declared: Declared): ActorType => {
@@ -310,6 +313,9 @@ export class ActorType {
   /** Encodes a value, and returns it also as decoding gives it. Throws if it does not satisfy its Schema. */
   check(kind: Kind, tag: string, value: unknown, onExcess?: Warn): readonly [Value, unknown] {
     const codec = this.codec(kind, tag)
+    if (kind !== "message" && trustedTypes.has(this.declared)) {
+      return [{ format: this.format, tag, bytes: encode(codec, value) }, value]
+    }
     const root = kind === "message" || kind === "collection" ? tag : partOf(kind, tag)
     const fields = kind === "message" && this.classes.has(tag) ? { ...value as Tagged } : value
     const walk = new Walk(root)

@@ -8,6 +8,7 @@ import { WorkflowEngine } from "../../../edition/Workflows.js"
 import type { Attachment } from "../attachments.js"
 import { classOf } from "../jobs/Places.js"
 import type { Environment } from "../partition/Environment.js"
+import { trustedTypes } from "../schemas/ActorType.js"
 import { attempt } from "./attempt.js"
 import { presentation } from "./checks.js"
 import { CurrentEngine, Engine } from "./Engine.js"
@@ -91,6 +92,7 @@ const handlersOf = (self: Self) => {
 }
 
 export const behaviorOf = (settings: Settings) => {
+  trustedTypes.add(Execution.declared)
   const attachment: Attachment = {
     pool: { size: settings.maxRunning, groupOf: workflowIn, intake: "Start", className: classOf(typeName, "Run") },
     operatorOf,

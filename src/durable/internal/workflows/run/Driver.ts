@@ -88,9 +88,10 @@ export class Driver {
     const { checker } = run.setup.engine.ground
     yield* body.start
     for (;;) {
-      let yields = 0
-      do yield* checker?.settled ?? Effect.yieldNow()
-      while (run.tasks.pending > 0 && ++yields < maxYields)
+      if (checker !== undefined) yield* checker.settled
+      for (let yields = 0; run.tasks.pending > 0 && yields < maxYields; yields++) {
+        yield* checker?.settled ?? Effect.yieldNow()
+      }
       run.isDirty = false
       const verdict = yield* this.next()
       if (verdict !== undefined) return verdict

@@ -20,8 +20,8 @@ import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/dat
 import { type AnyExit, defectExit, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
-import { isolated } from "./isolation.js"
-import { decoded, instanceOf, nested, resultOf, warnOfReuse } from "./operations.js"
+import { instanceWithin, isolated } from "./isolation.js"
+import { decoded, nested, resultOf, warnOfReuse } from "./operations.js"
 import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
 
 /** Returns the text that stands for an activity's exit. One that cannot be stored becomes a defect, so that it does not run again. */
@@ -44,12 +44,12 @@ const perform = (
   mayBeCut: boolean
 ): Effect.Effect<Stop | "taken" | undefined> =>
   Effect.uninterruptible(Effect.suspend((): Effect.Effect<Stop | "taken" | undefined> => {
-    const { setup: { instance: { executionId, interrupted, workflow }, link, now } } = run
+    const { setup: { link, now } } = run
     const { name } = activity
     const [key, beganAt] = [keys.activity(name, attempt), now()]
     // another branch may have got leave for the same name
     if (run.isUnderWay(key) || run.history.results.has(key) || run.phase === "abandoned") return Effect.succeed("taken")
-    const instance = Object.assign(instanceOf(workflow, executionId), { interrupted })
+    const instance = instanceWithin(run.setup.instance)
     const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = within === undefined && isSleep(key)
     const isRepeated = within?.isRepeated ?? (run.history.firstStarts.get(key) ?? Infinity) < run.firstLength
@@ -121,12 +121,15 @@ const perform = (
           return record(exit)
         }
       }),
-      Effect.ensuring(Effect.sync(() => {
+      // nothing interrupts this region, and `ensuring` would take several times as many operations
+      Effect.exit,
+      Effect.flatMap((exit) => {
         origin.isEnded = true
         run.running.delete(key)
         run.reports.onEnd(running, attempt, ownExit, stored)
         run.wake()
-      }))
+        return exit
+      })
     )
   }))
 
@@ -147,8 +150,8 @@ export const activity = (
     run.unfinished.delete(name)
     run.reports.onResult(name, attempt, text)
     // this run has checked its own results before it stored them
-    const check = position < run.firstLength ? decoded(run, key, () => checkExit(given, exit)) : Effect.void
-    return Effect.as(check, new Complete({ exit }))
+    if (position >= run.firstLength) return Effect.succeed(new Complete({ exit }))
+    return Effect.as(decoded(run, key, () => checkExit(given, exit)), new Complete({ exit }))
   }
   const occurrence = run.starts.nextOccurrence(key, turn)
   const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within, occurrence), (result) => {

@@ -11,6 +11,14 @@ import { type Services, surrounded } from "../../../../edition/Surroundings.js"
 import { Complete, type Instance, intoResult, type Result } from "../../../../edition/Workflows.js"
 import type { AnyExit } from "../exits.js"
 
+/** Returns the instance for an activity. `WorkflowInstance.initial` would run a fiber to make its Scope. */
+export const instanceWithin = (outer: Instance): Instance => ({
+  ...outer,
+  scope: makeScope(),
+  suspended: false,
+  cause: undefined
+})
+
 const hasOtherFiberRefs = (child: AnyFiber, parent: AnyFiber): boolean => {
   for (const [ref, stack] of child.getFiberRefs().locals) {
     if (ref !== FiberRef.currentContext && stack[0][1] !== parent.getFiberRef(ref)) return true
