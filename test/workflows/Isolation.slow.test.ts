@@ -1,6 +1,7 @@
 /** An activity has a fiber and a Scope of its own. */
 import { Activity } from "@effect/workflow"
-import { Effect, Schema } from "effect"
+import { Config, ConfigProvider, Effect, Schema } from "effect"
+import { edition } from "synod/edition/Workflows"
 import { expect } from "vitest"
 import { body, finish, story } from "./office.js"
 
@@ -26,5 +27,22 @@ for (const [name, ending] of Object.entries(endings)) {
     )
     yield* a.run(finish())
     expect(log).toEqual(["child", name === "Success" ? name : "Failure", "two"])
+  })
+}
+
+// Effect 4 has no such function
+if (edition === 3) {
+  story("a setting for its Scope reaches neither the body nor the next one", function*({ host }) {
+    const tenant = Effect.orDie(Config.withDefault(Config.string("TENANT_OF_A_TEST"), "none"))
+    const setting = Effect.withConfigProviderScoped(ConfigProvider.fromJson({ TENANT_OF_A_TEST: "ann" }))
+    const activity = (name, execute) => Activity.make({ name, success: Schema.String, execute })
+    const a = yield* host(
+      "a",
+      body(function*() {
+        return [yield* activity("one", Effect.zipRight(setting, tenant)), yield* tenant, yield* activity("two", tenant)]
+          .join()
+      })
+    )
+    expect(yield* a.run(finish())).toBe("ann,none,none")
   })
 }

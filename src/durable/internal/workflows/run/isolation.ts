@@ -21,7 +21,8 @@ export const instanceWithin = (outer: Instance): Instance => ({
 
 const hasOtherFiberRefs = (child: AnyFiber, parent: AnyFiber): boolean => {
   for (const [ref, stack] of child.getFiberRefs().locals) {
-    if (ref !== FiberRef.currentContext && stack[0][1] !== parent.getFiberRef(ref)) return true
+    const alwaysDiffers = ref === FiberRef.currentContext || ref === FiberRef.currentRuntimeFlags
+    if (!alwaysDiffers && stack[0][1] !== parent.getFiberRef(ref)) return true
   }
   return false
 }
@@ -54,7 +55,9 @@ export const isolated = (
       onSuccess: (exit) => {
         if (exit._tag === "Failure" || !hasOtherFiberRefs(child!, parent)) return conclude(exit)
         const inherit = Effect.locally(child!.inheritAll, FiberRef.currentContext, parent.currentContext)
-        return Effect.flatMap(inherit, () => conclude(exit))
+        // a finalizer resets a scoped FiberRef only on the fiber that runs it
+        const close = Effect.exit(Effect.zipRight(inherit, Scope.close(scope, exit)))
+        return Effect.flatMap(close, (closed) => conclude(closed._tag === "Success" ? exit : closed))
       }
     })
   })
