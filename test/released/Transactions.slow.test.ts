@@ -1,4 +1,4 @@
-/** Transactions beside hosts of 0.4.0, which know neither their messages nor their rows. */
+/** Transactions beside hosts of 0.4.0, which know neither their messages nor their rows, and beside hosts of 0.5.0. */
 import { Effect, Fiber, Schema } from "effect"
 import { mkdirSync } from "node:fs"
 import { fileURLToPath } from "node:url"
@@ -12,6 +12,8 @@ import { unpackDurable } from "./support.js"
 const folder = fileURLToPath(new URL("../../build/released/transactions", import.meta.url))
 mkdirSync(folder, { recursive: true })
 const released = await import(/* @vite-ignore */ unpackDurable("385f6c4", folder))
+mkdirSync(`${folder}/0.5.0`, { recursive: true })
+const previous = await import(/* @vite-ignore */ unpackDurable("6224560", `${folder}/0.5.0`))
 
 /** `Pay` starts a transaction, and its outcome adds 1,000 or nothing. An `Add` for the wallet "slow" waits for `gate`. */
 const programOf = ({ Actor, DurableActor, DurableActors }, options = {}, gate = Effect.void) => {
@@ -130,3 +132,40 @@ story("a transaction that a handler has started stops its partition at 0.4.0, ev
   yield* Effect.zipRight(operatorAt(c).resume(bob), Effect.sleep(30_000))
   expect(yield* c.run(now.read("ann", "bob", "order"))).toEqual([-1, 1, 1_000])
 }, { crashes: true })
+
+/** Each `Add` also sends 1 to the wallet "count". Those for the slow wallets take three seconds. */
+const countingOf = ({ Actor, DurableActor, DurableActors }) => {
+  class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
+  class Count extends Actor.Message("Count") {}
+  class Get extends Actor.Request("Get", { success: Schema.Int }) {}
+  const Wallet = DurableActor.make("Wallet", { messages: [Add, Count, Get], state: Schema.Int, initial: () => 0 })
+    .on((self) => ({
+      Add: (sum, { amount }) => {
+        self.send(Wallet, "count", new Count())
+        return Effect.as(Effect.sleep(self.id.startsWith("slow") ? 3_000 : 0), Actor.reply(0, sum + amount))
+      },
+      Count: (sum) => sum + 1,
+      Get: (sum) => Actor.reply(sum, sum)
+    }))
+  const add = (id, amount) => DurableActor.part(Wallet, id, new Add({ amount }))
+  return {
+    layer: DurableActors.layer([Wallet], { handoverTimeout: "10 seconds" }),
+    move: (i) => DurableActor.transaction([add(`ann ${i}`, -1), add(`slow ${i}`, 1)], { key: String(i) }),
+    get: (id) => Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.ask(new Get()))
+  }
+}
+
+story(
+  "a host of 0.5.0 that joins gets a partition only when its transactions in one commit have ended",
+  function*(stage) {
+    const [now, old] = [countingOf(present), countingOf(previous)]
+    const a = yield* stage.start("a", now.layer)
+    const running = yield* Effect.fork(a.run(together(range(16), now.move)))
+    const b = yield* Effect.delay(stage.start("b", old.layer), 100)
+    yield* Effect.zipRight(Fiber.join(running), Effect.sleep(10_000))
+    expect(stage.logged(/a defect of Synod/)).toEqual([])
+    yield* a.stop
+    const ids = ["count", ...range(16).flatMap((i) => [`ann ${i}`, `slow ${i}`])]
+    expect(yield* b.run(together(ids, old.get))).toEqual([32, ...range(16).flatMap(() => [-1, 1])])
+  }
+)

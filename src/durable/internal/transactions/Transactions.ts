@@ -177,9 +177,14 @@ export class Transactions implements Feature {
     return this.started(epoch).some((client) => client.type === type && client.id === id)
   }
 
-  /** Any next owner can finish a transaction. But the last host has none, and one of Synod 0.4.0 could not load the partition. */
+  /**
+   * Any next owner can finish a transaction. But the last host has none, and one of Synod 0.4.0 could not load the partition. Nor
+   * could one of 0.5.0, with the notes of a transaction in one commit.
+   */
   delaysHandover(epoch: Epoch): boolean {
     const { driver, membership } = epoch.env
+    const isInOneCommit = this.participants.of(epoch).locks.all.size + this.coordinators.of(epoch).open.size > 0
+    if (isInOneCommit && !membership.areAllCurrent) return true
     if (driver.hasSuccessor && !hasEarlierHost(membership)) return false
     return this.locksOf(epoch).length + this.ledgers.of(epoch).state.verdicts.size > 0 ||
       [...this.recordsOf(epoch).values()].some((attempt) => attempt !== undefined)
