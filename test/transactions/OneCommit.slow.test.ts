@@ -157,3 +157,10 @@ watched(
     expect(Array.from(yield* Fiber.join(read), ({ event }) => event)).toEqual(["one", "two", "three"])
   }
 )
+
+story("the log names the key of a transaction whose part has crashed", function*({ host, logged }) {
+  const Rogue = puppet("Rogue", { crash: () => Effect.die("boom") })
+  const a = yield* host("a", [Wallet, Rogue])
+  yield* Effect.flip(a.run(transaction([debit("ann", 1), line(Rogue, "r", "crash")], { key: "order 17" })))
+  expect(logged(/the transaction with the key "order 17" has had no effect.*Rogue "r" crashed.*boom/)).toHaveLength(1)
+}, { crashes: true })

@@ -126,3 +126,14 @@ story("a workflow has its counters before its first execution", function*({ host
     true
   )
 })
+
+story("the log names the key of an execution that a defect holds", function*({ host, logged, step }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return yield* step("charge", readCoupon())
+    }, Held)
+  )
+  yield* begin(a, "order 17", 100)
+  expect(logged(/key "order 17": its run has crashed/)).toHaveLength(1)
+}, { crashes: true })

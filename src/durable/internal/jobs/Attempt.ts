@@ -148,7 +148,8 @@ export class Attempt implements RunningJob {
 export const noteFailure = (job: Job, cause: Cause.Cause<unknown>): void => {
   const { counters, tasks } = job.epoch.env
   const number = (job.failures?.count ?? 0) + 1
+  const { title = `the job ${job.row.job.tag}` } = job
   counters.jobFailures++
-  if (Cause.isDie(cause)) tasks.crashed(job.actorKey, `the job ${job.row.job.tag} has crashed`, cause)
+  if (Cause.isDie(cause)) tasks.crashed(job.actorKey, `${title} has crashed`, cause)
   tasks.warn(`job ${job.className}`, `attempt ${number} of ${subjectOf(job)} has failed: ${textOf(cause)}`)
 }

@@ -68,12 +68,20 @@ export class CalledTransaction implements Transaction {
     release()
   }
 
+  /** The host of the part logs the stack, but does not know the key by which an operator searches. */
+  private logCrash(reason: records.Outcome): void {
+    if (reason._tag !== "Crashed") return
+    const subject = `the transaction with the key ${JSON.stringify(this.client.key.text)}`
+    this.site.epoch.env.tasks.warn(subject, `${subject} has had no effect, because ${reason.detail}`)
+  }
+
   /** The answer takes a step, because a later owner may have committed the same key. */
   private abort(result: Result): void {
     const { client, client: { fingerprints, key }, site: { delivery, epoch, keys, release } } = this
     const outcome = records.outcome.encode({ _tag: "Transacted", fingerprints, result, isKeyUnused: key.isDerived })
     const writes = this.hasOwnKey && isFailure(result) ? keys.rowsOf(client, outcome) : []
     const mayGrow = writes.length > 0
+    if (this.hasOwnKey && result._tag === "Aborted") this.logCrash(records.outcome.decode(result.reason.outcome))
     if (!mayGrow || epoch.env.capacity.take(sizeOf(writes, [], blank))) {
       return void epoch.step({ writes, delivery, outcome, mayGrow, onCommitted: release })
     }
