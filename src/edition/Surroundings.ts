@@ -26,7 +26,7 @@ export interface Surroundings {
   readonly tasks?: { pending: number }
 }
 
-/** So many tasks may share one task of the inner Scheduler. */
+/** Maximum number of tasks that share one task of the inner Scheduler. */
 const maxChain = 4
 
 /**
