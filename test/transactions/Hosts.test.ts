@@ -27,6 +27,19 @@ story("releases that disagree about `hot` do not deadlock", function*(stage) {
   expect(answers.map(([left]) => left).toSorted()).toEqual(range(20).map((i) => 80 + i))
 }, { seeds: 3 })
 
+/** Keeps the versions of the hosts from the node x. */
+const hidingVersions = (isHiding) => ({
+  wrap: (store) => {
+    const hide = (view) => ({
+      ...view,
+      members: view.members.filter(([key]) => !(isHiding() && key.endsWith("/version")))
+    })
+    return store.node === "x"
+      ? { ...store, coordinate: (...given) => Effect.map(store.coordinate(...given), hide) }
+      : store
+  }
+})
+
 let isHidden = false
 
 story("a node that meets a host without its notes does not advise an upgrade at once", function*({ caller, host }) {
@@ -38,14 +51,11 @@ story("a node that meets a host without its notes does not advise an upgrade at 
   expect(yield* Effect.delay(pay, 4_000)).toBe("Unsupported")
   isHidden = false
   expect(yield* Effect.delay(pay, 2_000)).toEqual([undefined])
-}, {
-  wrap: (store) => {
-    const hide = (view) => ({
-      ...view,
-      members: view.members.filter(([key]) => !(isHidden && key.endsWith("/version")))
-    })
-    return store.node === "x"
-      ? { ...store, coordinate: (...given) => Effect.map(store.coordinate(...given), hide) }
-      : store
-  }
-})
+}, hidingVersions(() => isHidden))
+
+story("nor does it advise one for the row that a stopped host has left", function*({ caller, host }) {
+  const a = yield* host("a", [Wallet])
+  yield* a.kill
+  const x = yield* caller("x", [Wallet])
+  expect(yield* Effect.delay(x.run(outcomeOf(transaction([credit("w", 1)]))), 4_000)).toBe("Unreachable")
+}, hidingVersions(() => true))

@@ -66,8 +66,8 @@ export class Membership {
   private lastBeat = 0
   /** The ids of the hosts that have published their version, the oldest first. */
   private readonly versioned = new Set<string>()
-  /** By id, the monotonic time since which a host has lacked its version. */
-  private unversioned: ReadonlyMap<string, number> = new Map()
+  /** By id, the monotonic time since which a host has lacked its version, and for how long it has sent heartbeats since. */
+  private unversioned: ReadonlyMap<string, { since: number; beat: number; millis: number }> = new Map()
 
   constructor(
     private readonly tasks: Tasks,
@@ -131,10 +131,12 @@ export class Membership {
     return host
   }
 
-  /** The time for which a host has looked like one of 0.4.0. This node may have met a later one in a round without its notes. */
+  /**
+   * The time for which a running host has looked like one of 0.4.0. This node may have met a later one in a round without its
+   * notes, and the row of one that has stopped can outlast them.
+   */
   get earlierForMillis(): number {
-    const now = this.tasks.now()
-    return now - Math.min(now, ...this.unversioned.values())
+    return Math.max(0, ...[...this.unversioned.values()].map(({ millis }) => millis))
   }
 
   /** Returns the view for the protocol. The round before this one began at the monotonic time `since`. */
@@ -154,9 +156,11 @@ export class Membership {
     const others = hostsIn(view, this.notes).filter(({ id }) => nodeOf(id) !== this.node)
     this.others = others.filter(({ id }) => isLater(id) || !this.isUpgraded).map((host) => this.withVersion(host))
     this.unversioned = new Map(
-      this.others.filter(({ isEarlier }) => isEarlier).map((
-        { id }
-      ) => [id, this.unversioned.get(id) ?? this.tasks.now()])
+      this.others.filter(({ isEarlier }) => isEarlier).map(({ beat, id }) => {
+        const now = this.tasks.now()
+        const known = this.unversioned.get(id) ?? { since: now, beat, millis: 0 }
+        return [id, known.beat === beat ? known : { since: known.since, beat, millis: now - known.since }]
+      })
     )
     this.observer.onHosts(this.others)
     this.tripwire.observe(this.notes, this.others)
