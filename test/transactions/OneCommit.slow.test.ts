@@ -1,6 +1,6 @@
 /** What a transaction costs, and what becomes of locks in memory when their hosts go. */
 import { Effect, Fiber, Stream } from "effect"
-import { DurableActor } from "synod"
+import { DurableActor, DurableActors } from "synod"
 import { hasWrites } from "synod/protocols/durable-actors/Rows"
 import { expect } from "vitest"
 import { call, message, notes, outcomeOf, puppet, range, story, together } from "../durable-actors/stage.js"
@@ -164,3 +164,11 @@ story("the log names the key of a transaction whose part has crashed", function*
   yield* Effect.flip(a.run(transaction([debit("ann", 1), line(Rogue, "r", "crash")], { key: "order 17" })))
   expect(logged(/the transaction with the key "order 17" has had no effect.*Rogue "r" crashed.*boom/)).toHaveLength(1)
 }, { crashes: true })
+
+story("a listing that begins after the answer has the reminder of each part", function*({ host }) {
+  const Alarm = puppet("Alarm", { set: (self) => self.remind("ring", { after: "1 day" }, message("pass")) })
+  const a = yield* host("a", [Alarm])
+  yield* a.run(transaction(["x", "y"].map((id) => line(Alarm, id, "set"))))
+  const listed = yield* a.run(Stream.runCollect(DurableActors.reminders))
+  expect([...listed].map(({ id }) => id).sort()).toEqual(["x", "y"])
+}, { wrap: (store) => ({ ...store, commit: (batches) => Effect.delay(store.commit(batches), 100) }) })

@@ -154,7 +154,7 @@ export const verdictRow = withJson(layoutOf(Struct({ ...attempt, locked: List(Te
 // ---- The messages of `protocols/transactions/Coordinator.ts`, which are never stored
 
 const fence = { partition: Num, epoch: Num }
-/** With `isAwaited`, the step cancels a job or passes a dead letter, and the caller must not see those after its answer. */
+/** With `isAwaited`, the step changes reminders, jobs or dead letters, whose listings must show that after the answer. */
 const Vote = Struct({
   ...fence,
   actor: Text,

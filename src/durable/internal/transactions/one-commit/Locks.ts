@@ -36,12 +36,14 @@ const accounts = [transactionAccounts.locks]
 
 const isDirect = ({ table }: Row): boolean => table === "actors" || table === "events"
 
+/** True if the remainder of a step has more than sends. The listings of reminders, jobs and dead letters do not read a remainder. */
+export const changesListings = ({ intents: { cancelledJobs, passedLetters }, rows }: PreparedStep): boolean =>
+  cancelledJobs.length + passedLetters.length > 0 || !rows.every(isDirect)
+
 const remainderOf = (step: PreparedStep): PreparedStep | undefined => {
-  const { intents: { cancelledJobs, passedLetters }, sends } = step
+  if (step.sends.length === 0 && !changesListings(step)) return undefined
   const rows = step.rows.filter((row) => !isDirect(row))
-  return rows.length + sends.length + cancelledJobs.length + passedLetters.length === 0
-    ? undefined
-    : { ...step, rows, isDeleted: false, replacesState: false, writesState: false }
+  return { ...step, rows, isDeleted: false, replacesState: false, writesState: false }
 }
 
 const isSame = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>

@@ -9,7 +9,7 @@ import { exceedsOneCommit } from "../../step/limits.js"
 import type { Identity } from "../../step/Origin.js"
 import type { Refused } from "../../step/Result.js"
 import { PartItem } from "../PartItem.js"
-import type { Locks } from "./Locks.js"
+import { changesListings, type Locks } from "./Locks.js"
 import type { Decide, Lock, Reply } from "./messages.js"
 import { blank, withOutcome } from "./receipts.js"
 
@@ -73,7 +73,7 @@ export class VotingItem extends PartItem {
       const lock = locks.prepare(request, step, stepGrowth)
       if ("_tag" in lock) return lock
       const { growth, writes } = lock
-      const isAwaited = step.intents.cancelledJobs.length + step.intents.passedLetters.length > 0
+      const isAwaited = changesListings(step)
       const vote = {
         isAwaited,
         actor,
