@@ -12,6 +12,9 @@ import { describe, expect, it, vi } from "vitest"
 import { seedsTo } from "../../scale.js"
 import { failureOf, simulate } from "./nodesSupport.js"
 
+// while the tests run, the simulation of any of them may have replaced it
+const realSetTimeout = setTimeout
+
 class Tick extends Actor.Message("Tick") {}
 const node = NodeId.make("a")
 const broken = (): never => {
@@ -126,8 +129,7 @@ describe("a failure names", () => {
   })
 
   it("a real timer", async () => {
-    const real = setTimeout
-    const wait = Effect.async<void>((resume) => void real(() => resume(Effect.void), 1))
+    const wait = Effect.async<void>((resume) => void realSetTimeout(() => resume(Effect.void), 1))
     expect(await failureOf(withNode((a) => a.run(Effect.timeout(wait, 5_000))))).toContain("a real timer")
   })
 
