@@ -12,6 +12,9 @@ const named = (kind: string) => [`test/**/*.${kind}.test.ts`]
 /** These tests are written for Effect 4, and `node scripts/effect4.mjs test` runs them. */
 const plainEffect4 = ["test/**/*.e4.*"]
 
+/** Node.js loads these itself. vitest would give each a source map that is too large for it to read back. */
+const releasedBundles = /\/build\/released\/.*durable-\w+\.mjs$/
+
 /** vitest would leave one processor free, which on two doubles the time. */
 const processors = availableParallelism()
 
@@ -32,7 +35,7 @@ export default defineConfig({
   plugins: [compiledSource],
   test: {
     globalSetup: ["test/compiled.ts"],
-    server: { deps: { external: [compiledFiles] } },
+    server: { deps: { external: [compiledFiles, releasedBundles] } },
     forceRerunTriggers: ["**/src/**/*.ts", "**/package.json"],
     setupFiles: ["test/setup.ts"],
     fakeTimers: { toFake: undefined },
