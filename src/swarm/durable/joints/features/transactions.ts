@@ -271,13 +271,21 @@ class Transactions implements Part {
 
   readonly pending = Effect.suspend(() => leftoverOf(this.run))
 
+  /** A verdict is deleted after its answer. If each look began another transaction, it could always find one. */
+  private awaitsCleanup = false
+
   /** Nothing but a disturbance may keep a plain transaction from committing. */
   readonly audit = Effect.gen(this, function*() {
     const { design, script, stage: { draws } } = this.run
-    const answered = this.keyed.filter(({ results }) => results.has("committed") || results.has("failed"))
-    const last = this.add({ source: "patient", parts: design.actors.map((actor) => script.plain(actor, "part")) })
-    yield* together([last, ...draws.shuffled(answered).slice(0, 2)].map((one) => this.call(one)))
-    return last.results.has("committed") ? yield* leftoverOf(this.run) : `${textOf(last)} does not commit`
+    if (!this.awaitsCleanup) {
+      const answered = this.keyed.filter(({ results }) => results.has("committed") || results.has("failed"))
+      const last = this.add({ source: "patient", parts: design.actors.map((actor) => script.plain(actor, "part")) })
+      yield* together([last, ...draws.shuffled(answered).slice(0, 2)].map((one) => this.call(one)))
+      if (!last.results.has("committed")) return `${textOf(last)} does not commit`
+    }
+    const leftover = yield* leftoverOf(this.run)
+    this.awaitsCleanup = leftover !== undefined
+    return leftover
   })
 
   /** Reads right behind a commit. Only in an idle cluster does no other write bring the replica of a voter up to date first. */
