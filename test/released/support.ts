@@ -33,14 +33,14 @@ export const unpackNode = (version: string, folder: string): string => {
 
 /** Writes `synod/durable` of a version as one module, and gives its path. It imports its dependencies from that folder. */
 export const unpackDurable = (version: string, folder: string): string => {
-  const path = join(folder, `durable-${version}.mjs`)
+  const path = join(folder, `durable-${version}.js`)
   writeFileSync(path, unpacked(version, "durable.mjs.br"))
   return path
 }
 
 /** Like `unpackDurable`, for the gateway, its client and a node in memory. */
 export const unpackGateway = (version: string, folder: string): string => {
-  const path = join(folder, `gateway-${version}.mjs`)
+  const path = join(folder, `gateway-${version}.js`)
   writeFileSync(path, unpacked(version, "gateway.mjs.br"))
   return path
 }
