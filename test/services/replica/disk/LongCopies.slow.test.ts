@@ -63,18 +63,24 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
         1
       ))
 
-    it("a member that needs more catches up during the writes, because the leader slows them for a while", () =>
-      simulate(
-        Effect.gen(function*() {
-          const { b, count, problem, write } = yield* comeBack(512, 80)
-          const both = Effect.all([write(undefined, 300), write(b, 300)], { concurrency: 2 })
-          for (let i = 0; i < 150 && (count("are slowed") === 0 || (yield* problem) !== undefined); i++) yield* both
-          expect([yield* problem, count("does not catch up"), count("are slowed")]).toEqual([undefined, 0, 1])
-          // at the slowed rate, these writes would miss their deadline
-          yield* Effect.sleep(200)
-          yield* Effect.all(Array.from({ length: 40 }, () => write(undefined, 2_000)), { concurrency: 40 })
-        }),
-        2
-      ))
+    const slowdownsUntilCaughtUp = Effect.gen(function*() {
+      const { b, count, problem, write } = yield* comeBack(512, 80)
+      const both = Effect.all([write(undefined, 300), write(b, 300)], { concurrency: 2 })
+      for (let i = 0; i < 150 && (count("are slowed") === 0 || (yield* problem) !== undefined); i++) yield* both
+      const slowdowns = count("are slowed")
+      expect([yield* problem, count("does not catch up")]).toEqual([undefined, slowdowns - 1])
+      // at the slowed rate, these writes would miss their deadline
+      yield* Effect.sleep(200)
+      yield* Effect.all(Array.from({ length: 40 }, () => write(undefined, 2_000)), { concurrency: 40 })
+      return slowdowns
+    })
+
+    // In about one seed of four, the writes also overtake the first slowed copy. The leader then halves their rate.
+    it("a member that needs more catches up during the writes, because the leader slows them for a while", async () => {
+      const slowdowns: Array<number> = []
+      for (const seed of [1, 2, 3, 4]) slowdowns.push(await simulate(slowdownsUntilCaughtUp, seed))
+      expect(slowdowns).toContain(1)
+      expect(Math.max(...slowdowns)).toBeLessThanOrEqual(2)
+    })
   }
 )
