@@ -19,7 +19,7 @@ it("no node opens a folder in which a restore could not create its store, until 
   expect((await restore()).stderr).toContain("was not restored")
   rmSync(join(data, "journal-actor-store"))
   for (const more of [{}, forbidden, { SYNOD_ID: "a", SYNOD_PEERS: "a=127.0.0.1:1", SYNOD_JOIN: "true" }]) {
-    expect((await countWith({ ...variables, ...more })).result).toContain("has not finished. Repeat `synod actors")
+    expect((await countWith({ ...variables, ...more })).result).toContain("has not finished. Repeat `synod admin")
   }
   expect(await restore()).toMatchObject({ status: 0 })
   // a restore that is refused does not block the store
