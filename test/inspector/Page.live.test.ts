@@ -5,7 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type Browser, chromium as driver, type Page } from "playwright-core"
-import { Actor, ActorAdmin, ActorNode, DurableActor, DurableActors } from "synod/durable"
+import { Actor, ActorAdmin, ActorNode, ActorStore, DurableActor, DurableActors } from "synod/durable"
+import { onTestFinished, vi } from "vitest"
 import { chromium, skipped } from "../lab/explorer/chromium.js"
 
 const text = { text: Schema.String }
@@ -52,7 +53,7 @@ const tokens = JSON.stringify([
 
 describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, () => {
   let data: string, url: string, browser: Browser, page: Page
-  let node: ManagedRuntime.ManagedRuntime<DurableActors.DurableActors, unknown>
+  let node: ManagedRuntime.ManagedRuntime<ActorStore.ActorStore | DurableActors.DurableActors, unknown>
   const complaints: Array<string> = []
 
   const call = (id: string, message: Write | Hang | Plan, send = DurableActor.execute) =>
@@ -253,25 +254,37 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     await page.unrouteAll({ behavior: "wait" })
   })
 
+  const write = (id: string) => DurableActor.part(Note, id, new Write({ text: "t" }))
+  const transact = (...parts) => node.runPromise(Effect.exit(DurableActor.transaction(parts)))
+
   it("shows a lock that lasts, and the part that waits for it", async () => {
-    const part = (id: string, message: Write | Hang) => DurableActor.part(Note, id, message)
-    const write = (id: string) => part(id, new Write({ text: "t" }))
-    const run = (...parts) => node.runPromise(Effect.exit(DurableActor.transaction(parts)))
-    const first = run(write("tx1"), part("tx2", new Hang()))
+    const first = transact(write("tx1"), DurableActor.part(Note, "tx2", new Hang()))
     await sees("gone on to Note \"tx2\"", "[aria-label='Lasting transactions']")
-    const second = run(write("tx1"))
+    const second = transact(write("tx1"))
     await sees("1 locked actor · 1 waiting message")
     await sees("2 open transactions", "header.heading")
     await page.locator("[aria-label='Lasting transactions']").getByRole("link", { name: "tx1" }).click()
     await sees("Its mailbox has 1 message", ".notice")
     await follow("Transactions")
     await sees("has locked it for Write", "tbody")
-    await follow("Sends")
-    await sees("(transaction)", "tbody")
-    expect(await page.locator("tbody").locator("a, button").count()).toBe(0)
     await open("tx2")
     await confirm("Interrupt")
     expect([(await first)._tag, (await second)._tag]).toEqual(["Failure", "Success"])
+  })
+
+  it("offers no change of the send with which a transaction goes on during an upgrade from 0.5.0", async () => {
+    const store = await node.runPromise(ActorStore.ActorStore)
+    const asBefore = vi.spyOn(store, "takesForeignWrites").mockReturnValue(false)
+    onTestFinished(() => asBefore.mockRestore())
+    const hanging = transact(write("tx3"), DurableActor.part(Note, "tx4", new Hang()))
+    await page.locator("[aria-label='Lasting transactions']").getByRole("link", { name: "tx3" }).click()
+    await sees("tx3", "h1")
+    await follow("Sends")
+    await sees("(transaction)", "tbody")
+    expect(await page.locator("tbody").locator("a, button").count()).toBe(0)
+    await open("tx4")
+    await confirm("Interrupt")
+    expect((await hanging)._tag).toBe("Failure")
   })
 
   it("explains a wrong link", async () => {
