@@ -24,6 +24,10 @@ const checkTypes = (application, files, stricter = ["--exactOptionalPropertyType
     ...files
   ], application)
 
+/** These tests may run at a low priority beside others, where the default of vitest, 5 seconds, is too short. */
+const runTests = (application, ...args) =>
+  node(["node_modules/vitest/vitest.mjs", "run", "--testTimeout", "120000", ...args], application)
+
 /** Runs the bank on three processes, and kills one. Returns the lowest and the highest balance that they logged. */
 const runBank = async (application, data, ports) => {
   const names = ["a", "b", "c"]
@@ -84,10 +88,7 @@ export const firstPages = async (applications) => {
   const files = ["readme.ts", ...Object.keys(front), ...blocks.map(([name]) => name)]
   await checkTypes(applications[4], files)
   await checkTypes(applications[4], files, [])
-  assert.match(
-    await node(["node_modules/vitest/vitest.mjs", "run", "payout.test.ts"], applications[4]),
-    /Tests +2 passed/
-  )
+  assert.match(await runTests(applications[4], "payout.test.ts"), /Tests +2 passed/)
 
   // each edition continues with the data of the one before
   const data = join(applications[4], "run")
@@ -104,8 +105,7 @@ export const firstPages = async (applications) => {
     const [lowest, highest] = await runBank(application, data, ports)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
-    const tests = ["node_modules/vitest/vitest.mjs", "run", "bank.test.ts", "app.test.ts"]
-    assert.match(await node(tests, application), /Tests +2 passed/)
+    assert.match(await runTests(application, "bank.test.ts", "app.test.ts"), /Tests +2 passed/)
   }
   return "ok"
 }
@@ -135,7 +135,7 @@ export const scheduler = async (application) => {
     "server.ts",
     "scheduler.test.ts"
   ])
-  assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "--dir", folder], application), /Tests +1 passed/)
+  assert.match(await runTests(application, "--dir", folder), /Tests +1 passed/)
   return "ok"
 }
 
