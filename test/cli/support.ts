@@ -1,15 +1,16 @@
 /** Runs the command `synod` in its own process. */
 import { beforeAll, vi } from "@effect/vitest"
 import { spawn } from "node:child_process"
+import { join } from "node:path"
 import process from "node:process"
-import { fileURLToPath } from "node:url"
+import { repository } from "../edition/repository.js"
 import { childFlags } from "../flags.js"
 
 /** The command as a user of the checkout starts it; it builds when src is newer. SYNOD_MAIN names another build. */
-const main = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../scripts/synod.mjs", import.meta.url))
+const main = process.env["SYNOD_MAIN"] ?? join(repository, "scripts/synod.mjs")
 
 /** The compiled command. `main` checks at each start whether it is up to date. */
-export const built = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url))
+export const built = process.env["SYNOD_MAIN"] ?? join(repository, "dist/cli/main.js")
 
 export interface Ended {
   readonly status: number | null
@@ -28,7 +29,7 @@ export const synod = (args: ReadonlyArray<string>, options: RunOptions = {}): Pr
 
 /**
  * Runs the command as a function of this process, which costs a fraction of a start. Run one command at a time.
- * Signals, standard input, `-` as an output, and threads need `synod`.
+ * Signals, standard input, `-` as an output, threads, and tests that also run on Effect 4 need `synod`.
  */
 export const call = async (args: ReadonlyArray<string>): Promise<Ended> => {
   const { run } = await import("../../src/cli/internal/commandLine.js")

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { Client } from "pg"
 import { describe, expect, it, onTestFinished, vi } from "vitest"
 import { binaries, start as startPostgres } from "../../benchmarks/suites/commit/postgres.js"
-import { call } from "../cli/support.js"
+import { buildFirst, synod } from "../cli/support.js"
 import { freePort } from "../network/support.js"
 import { programOf } from "../program.js"
 
@@ -17,7 +17,7 @@ const names = ["a", "b", "c"]
 const done = { status: 0, stderr: "" }
 const port = () => Effect.runPromise(freePort)
 const soon = (check) => vi.waitFor(check, { timeout: 120_000, interval: 200 })
-const admin = (...words) => call(["admin", ...words])
+const admin = (...words) => synod(["admin", ...words])
 
 const startNode = async (program, settings) => {
   const [PORT, SYNOD_HTTP] = [await port(), `127.0.0.1:${await port()}`]
@@ -77,6 +77,8 @@ const expectBooks = async (node, ...loads) => {
 }
 
 describe.skipIf(binaries() === undefined)("the backup of a whole application", () => {
+  buildFirst()
+
   it("restores on Raft, moves to PostgreSQL, and comes back", { timeout: 600_000 }, async () => {
     const root = fs.mkdtempSync(join(tmpdir(), "synod-whole-"))
     onTestFinished(() => fs.rmSync(root, { recursive: true }))
