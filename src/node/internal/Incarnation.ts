@@ -31,7 +31,7 @@ import { DiskCheck } from "./identity/DiskCheck.js"
 import { withDiskMessages } from "./identity/formats.js"
 import { openIdentity } from "./identity/open.js"
 import type { NodeOptions } from "./NodeOptions.js"
-import { frameBeside, Pieces } from "./Pieces.js"
+import { framesBeside, Pieces } from "./Pieces.js"
 import type { Problems } from "./Problems.js"
 import { recover, recovering } from "./Recovery.js"
 
@@ -454,10 +454,14 @@ export class Incarnation<P extends Vocabulary> {
     const replacing = this.journal.checkpoint(pieces, this.sequenceDurable)
     const done = (error?: AppendError) =>
       Deferred.unsafeDone(renewed, error === undefined ? Effect.void : Effect.fail(error))
-    const leftOut = [frameBeside(codecs, durable), this.disks?.identity.frame()].filter((frame) => frame !== undefined)
+    const leftOut = [
+      ...framesBeside(codecs, durable, this.pieceBytes),
+      ...this.disks ? [this.disks.identity.frame()] : []
+    ]
     if (leftOut.length === 0) done()
     for (const frame of leftOut) {
-      this.journal.unsafeAppend(frame, (error) => (error !== undefined || frame === leftOut.at(-1)) && done(error))
+      const onDurable = (error?: AppendError) => (error !== undefined || frame === leftOut.at(-1)) && done(error)
+      if (this.journal.unsafeAppend(frame, onDurable) === 0) break // a piece must not follow one that was refused
     }
     return Effect.matchEffect(Effect.zipRight(Deferred.await(renewed), replacing), {
       onSuccess: () =>

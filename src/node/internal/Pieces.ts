@@ -44,16 +44,21 @@ export class Pieces<A> implements Iterable<Uint8Array> {
 }
 
 /**
- * Returns a frame with what the checkpoint of a durable state does not contain. It is written before the checkpoint.
- * Returns undefined if nothing is missing.
+ * Returns frames with what the checkpoint of a durable state does not contain. They are written before the checkpoint,
+ * and are the pieces of one frame, of at most `maxBytes` each.
  */
-export const frameBeside = <P extends Vocabulary>(
+export const framesBeside = <P extends Vocabulary>(
   { isNote, record, uncheckpointed }: NodeOptions<P>["codecs"],
-  durable: P["durable"]
-): Frame | undefined => {
+  durable: P["durable"],
+  maxBytes: number
+): ReadonlyArray<Frame> => {
   const records = uncheckpointed?.(durable) ?? []
-  if (records.length === 0) return undefined
-  const [bytes, notes] = [new Writer(), new Writer()]
-  for (const one of records) record.encode(one, isNote?.(one) === true ? notes : bytes)
-  return cut(bytes.finish(), 0, bytes.length, notes.finish())
+  if (records.length === 0) return []
+  const [plain, noted] = [new Writer(), new Writer()]
+  for (const one of records) record.encode(one, isNote?.(one) === true ? noted : plain)
+  const [bytes, notes] = [plain.finish(), noted.finish()]
+  return Array.from(
+    { length: Math.max(1, Math.ceil(bytes.length / maxBytes)) },
+    (_, i) => cut(bytes, i * maxBytes, Math.min(bytes.length, (i + 1) * maxBytes), notes)
+  )
 }

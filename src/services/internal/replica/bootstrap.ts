@@ -6,8 +6,9 @@
  */
 import * as Effect from "effect/Effect"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import { pieceBytes } from "../../../node/internal/Fragments.js"
 import { firstIdentity } from "../../../node/internal/identity/open.js"
-import { frameBeside, Pieces } from "../../../node/internal/Pieces.js"
+import { framesBeside, Pieces } from "../../../node/internal/Pieces.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import { Storage } from "../../../storage/Storage.js"
 import type { StorageError } from "../../../storage/StorageError.js"
@@ -37,7 +38,8 @@ export const found = <S, C, R, P extends Vocabulary, E>(
     const { codecs } = withOrigin(algorithm, settings)
     const { node, nodes } = settings
     const cluster = clusterOf(settings, machine)
-    const journal = yield* (yield* Storage).open({ node, cluster, journal: machine.name })
+    const storage = yield* Storage
+    const journal = yield* storage.open({ node, cluster, journal: machine.name })
     yield* images.open(journal)
     if (machine.disk !== undefined) yield* machine.disk.open(journal, node)
     const { revision, state } = yield* fill
@@ -57,10 +59,10 @@ export const found = <S, C, R, P extends Vocabulary, E>(
       inner: founded(nodes, made.data, source?.term)
     }
     // as a running node does: the first frame has the layout, and a checkpoint does not contain the origin
-    const origin = frameBeside<Remembering<P>>(codecs, durable)! // there is an origin
-    yield* journal.append(origin)
-    yield* journal.checkpoint(new Pieces(codecs.durable, durable), 1)
-    yield* journal.append(origin)
+    const origin = framesBeside<Remembering<P>>(codecs, durable, pieceBytes(storage))
+    for (const frame of origin) yield* journal.append(frame)
+    yield* journal.checkpoint(new Pieces(codecs.durable, durable), origin.length)
+    for (const frame of origin) yield* journal.append(frame)
     yield* journal.append(yield* firstIdentity(journal))
     made.release()
   }))
