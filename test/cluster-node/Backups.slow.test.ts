@@ -34,10 +34,10 @@ const started = (app, options = {}) =>
     return nodes
   })
 
-const restored = (pieces, app, algorithm = "raft") =>
+const restored = (pieces, app, algorithm = "raft", disks = {}) =>
   Effect.gen(function*() {
     const settings = { algorithm, cluster: "second" }
-    const blank = yield* (yield* Nodes.make()).start("z", Layer.empty)
+    const blank = yield* (yield* Nodes.make({ disks })).start("z", Layer.empty)
     yield* blank.run(restore(pieces, settings))
     return yield* blank.restart({ layer: on(app, settings) })
   })
@@ -195,6 +195,28 @@ it.sim(
     const pieces = yield* second.run(backup())
     expect(manifestOf(pieces).services).toMatchObject([{ version: 2 }])
     expect(yield* (yield* restored(pieces, Later.layer)).run(next)).toBe(9)
+  })
+)
+
+it.sim(
+  "a backup is restored although the Schemas of its releases exceed a frame of the journal",
+  sim(),
+  Effect.gen(function*() {
+    class Later extends ReplicatedStateMachine.Tag()("Total", {
+      version: 2,
+      migration: { from: Total, state: (sum) => ({ sum }) },
+      command: Schema.Int,
+      result: Schema.Int,
+      state: Schema.Struct({ sum: Schema.Int, ["long name ".repeat(500)]: Schema.optional(Schema.Int) }),
+      initial: { sum: 0 },
+      apply: ({ sum }, by) => [{ sum: sum + by }, sum + by]
+    }) {}
+    const next = Effect.flatMap(Later, (replica) => replica.propose(1))
+    const [a] = yield* started(Total.layer)
+    yield* Effect.zipRight(a.run(count(7)), a.restart({ layer: on(Later.layer) }))
+    const pieces = yield* a.run(Effect.zipRight(next, backup()))
+    const node = yield* restored(pieces, Later.layer, "raft", { maxFrameBytes: 2_048 })
+    expect(yield* node.run(next)).toBe(9)
   })
 )
 

@@ -266,25 +266,41 @@ describe("ProtocolNode", () => {
       expect(yield* second.request(1)).toBe(201)
     }))
 
-  it.scoped("writes a checkpoint although the records that it leaves out exceed a frame", () =>
-    Effect.gen(function*() {
-      const context = yield* ground(Storage.layerMemoryDisk(MemoryDisk.make({ maxFrameBytes: 512 })))
-      const codecs = { message: json<number>(), record: json<number>(), durable: json<number>() }
-      const uncheckpointed = () => Array.from({ length: 1_000 }, () => 0)
-      yield* Effect.scoped(Effect.gen(function*() {
-        const first = yield* node(context, a, { checkpointBytes: 100, codecs: { ...codecs, uncheckpointed } })
-        for (let i = 0; i < 200; i++) yield* first.request(1)
-        expect((yield* first.stats).checkpoints).toBeGreaterThan(2)
+  describe("with records beside a checkpoint that exceed a frame", () => {
+    /** Each checkpoint leaves out 1,000 zeros. Returns what a restart finds after 200 additions. */
+    const addAndRestart = (limits = {}) =>
+      Effect.gen(function*() {
+        const context = yield* ground(Storage.layerMemoryDisk(MemoryDisk.make({ maxFrameBytes: 512, ...limits })))
+        const codecs = { message: json<number>(), record: json<number>(), durable: json<number>() }
+        const uncheckpointed = () => Array.from({ length: 1_000 }, () => 0)
+        const stats = yield* Effect.scoped(Effect.gen(function*() {
+          const first = yield* node(context, a, { checkpointBytes: 100, codecs: { ...codecs, uncheckpointed } })
+          for (let i = 0; i < 200; i++) yield* first.request(1)
+          return yield* first.stats
+        }))
+        let zeros = 0
+        const decode = (reader) => {
+          const found = codecs.record.decode(reader)
+          if (found === 0) zeros++
+          return found
+        }
+        const second = yield* node(context, a, { codecs: { ...codecs, record: { ...codecs.record, decode } } })
+        return { checkpoints: stats.checkpoints, total: yield* second.request(1), zeros }
+      })
+
+    it.scoped("writes checkpoints", () =>
+      Effect.gen(function*() {
+        const { checkpoints, total, zeros } = yield* addAndRestart()
+        expect(checkpoints).toBeGreaterThan(2)
+        expect([total, zeros > 0, zeros % 1_000]).toEqual([201, true, 0])
       }))
-      let zeros = 0
-      const decode = (reader) => {
-        const found = codecs.record.decode(reader)
-        if (found === 0) zeros++
-        return found
-      }
-      const second = yield* node(context, a, { codecs: { ...codecs, record: { ...codecs.record, decode } } })
-      expect([yield* second.request(1), zeros > 0, zeros % 1_000]).toEqual([201, true, 0])
-    }))
+
+    it.scoped("recovers no part of them if the disk has refused a piece", () =>
+      Effect.gen(function*() {
+        // the queue takes two full pieces and the short last one
+        expect(yield* addAndRestart({ maxQueuedBytes: 1_100 })).toEqual({ checkpoints: 0, total: 201, zeros: 0 })
+      }))
+  })
 
   it.scoped("writes no checkpoint while it would be large and save nothing", () =>
     Effect.gen(function*() {
