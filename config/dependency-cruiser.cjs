@@ -239,9 +239,10 @@ const shared = {
   "services/internal/(commit/storeCodec|lock/machine|shared-log/(import|postgres/(statements|tables)))": [
     "cluster/internal/backup/"
   ],
-  "cluster/internal/simulated": ["durable/ActorNode", "lab/testing/", "swarm/Deployment"],
+  "cluster/internal/simulated": ["durable/(ActorNode|internal/actor-node/store)", "lab/testing/", "swarm/Deployment"],
+  "cluster/internal/algorithms": ["durable/", "server/member", "lab/testing/internal/nodes/", "swarm/"],
   "cluster/internal/(members|purpose)": ["durable/", "lab/testing/", "swarm/"],
-  "cluster/internal/(?!simulated|members|purpose)": [
+  "cluster/internal/(?!simulated|algorithms|members|purpose)": [
     "durable/",
     "server/member",
     "swarm/",

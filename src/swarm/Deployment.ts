@@ -6,6 +6,7 @@ import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
+import { algorithmOf } from "../cluster/internal/algorithms.js"
 import { NodeParts } from "../cluster/internal/foundation.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { provideMerge } from "../edition/Layers.js"
@@ -211,7 +212,7 @@ export class Deployment {
       }
       const services = Context.make(Storage, probed.storage).pipe(
         Context.add(Network, probed.network),
-        Context.add(SimulatedNode, { name: node, ...probed })
+        Context.add(SimulatedNode, { name: node, algorithmOf, ...probed })
       )
       return restoredAt === undefined
         ? services

@@ -11,15 +11,10 @@ import * as Raft from "../../services/Raft.js"
 import type { ReplicaOptions } from "../../services/ReplicaOptions.js"
 import { Consensus } from "../../services/ReplicatedStateMachine.js"
 import { Storage } from "../../storage/Storage.js"
+import type { Algorithm } from "./Algorithm.js"
 import { built, type Foundation } from "./foundation.js"
 import type { Plan } from "./plan.js"
 import type { InvalidSettings } from "./settings.js"
-
-/** Returns the layer of an algorithm. The plan sets its timeouts. */
-export type Algorithm = (
-  options: ReplicaOptions & { readonly joins: boolean },
-  plan: Plan
-) => Layer.Layer<Consensus, InvalidSettings, Network | Storage>
 
 export type ReplicaLimits = Omit<ReplicaOptions, "cluster" | "node" | "nodes">
 

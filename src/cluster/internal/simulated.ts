@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { NetworkService } from "../../network/Network.js"
 import type { StorageService } from "../../storage/Storage.js"
+import type { Algorithm } from "./Algorithm.js"
 import type { Administration } from "./members.js"
 import type { Plan } from "./plan.js"
 import type { Services } from "./Services.js"
@@ -25,6 +26,8 @@ export class SimulatedNode extends Context.Tag("synod/internal/SimulatedNode")<
     readonly name: string
     readonly network: NetworkService
     readonly storage: StorageService
+    /** A simulation cannot wait for `import()`, so the simulator has loaded all algorithms. */
+    readonly algorithmOf?: ((plan: Plan) => Algorithm) | undefined
     /** The members, if the test has started them together. */
     readonly peers?: ReadonlyArray<string> | undefined
     /** The setting `join` for these `peers`. */

@@ -10,6 +10,7 @@ import { built, foundationOf, networkOf, type NodeParts, refusal } from "../../.
 import type { Plan } from "../../../cluster/internal/plan.js"
 import { guardAgainstRivals } from "../../../cluster/internal/rivals.js"
 import type { InvalidSettings } from "../../../cluster/internal/settings.js"
+import { simulatedNode } from "../../../cluster/internal/simulated.js"
 import { guardRollbacks } from "../../../cluster/internal/standAlone.js"
 import { Network, type NetworkListenError } from "../../../network/Network.js"
 import { Consensus, type ConsensusService, type StartError } from "../../../services/ReplicatedStateMachine.js"
@@ -35,7 +36,8 @@ export const ownNode = (plan: Plan): Effect.Effect<Parts, StoreError, Scope.Scop
     if (plan.store._tag === "Postgres") return { ...node, consensus: undefined }
     const algorithm = (plan.algorithm ?? "raft") === "raft"
       ? raft
-      : (yield* Effect.promise(() => import("../../../cluster/internal/algorithms.js"))).algorithmOf(plan)
+      : (yield* simulatedNode)?.algorithmOf?.(plan) ??
+        (yield* Effect.promise(() => import("../../../cluster/internal/algorithms.js"))).algorithmOf(plan)
     if (plan.store._tag !== "Single") return yield* guardRollbacks(node, algorithm)
     return { ...node, consensus: yield* guardAgainstRivals(node, yield* consensusOf(node, algorithm)) }
   })

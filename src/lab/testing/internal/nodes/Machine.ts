@@ -9,6 +9,7 @@ import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as Scope from "effect/Scope"
 import { Dispatcher } from "../../../../actor/Dispatcher.js"
+import { algorithmOf } from "../../../../cluster/internal/algorithms.js"
 import { SimulatedNode } from "../../../../cluster/internal/simulated.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Fibers from "../../../../edition/Fibers.js"
@@ -138,7 +139,7 @@ export class Machine {
     const process = this.disk.user = simulation.spawn(this.name, this.clock)
     const network = wires.networkOf(process)
     const own = Context.make(Network, network).pipe(
-      Context.add(SimulatedNode, { name: this.name, network, storage: this.disk.storage }),
+      Context.add(SimulatedNode, { name: this.name, network, storage: this.disk.storage, algorithmOf }),
       Context.add(Storage, this.disk.storage),
       Context.add(Dispatcher, simulation.turnsOf(process))
     )
