@@ -1,26 +1,23 @@
-/** Free ports on loopback. Another process may take one before it is used, so callers must be ready to try again. */
+/** Free ports on loopback, for processes that must know each other's addresses before they start. */
 import * as Effect from "effect/Effect"
 import * as Net from "node:net"
+import process from "node:process"
+
+/**
+ * By default, systems take the ports of outgoing connections and of `listen(0)` from 32,768 or above. One of those could
+ * be gone before its process has started, or while it restarts.
+ */
+const [lowest, range] = [20_000, 12_000]
+
+/** Commands that run at the same time begin at different ports. */
+let next = process.pid * 1_009
 
 /** Returns different ports that were free when they were requested. */
 export const freePorts = (count: number): Effect.Effect<ReadonlyArray<number>> =>
-  Effect.scoped(
-    Effect.forEach(
-      Array.from({ length: count }),
-      () =>
-        Effect.acquireRelease(
-          listen,
-          (server) => Effect.async<void>((resume) => void server.close(() => resume(Effect.void)))
-        )
-    ).pipe(
-      // all servers are open at the same time, so no port is repeated
-      // a listening TCP server has a port
-      Effect.map((servers) => servers.map((server) => (server.address() as Net.AddressInfo).port))
-    )
-  )
+  Effect.forEach(Array.from({ length: count }), () => Effect.orDie(Effect.retry(tryNext, { times: range })))
 
-const listen: Effect.Effect<Net.Server> = Effect.async((resume) => {
-  const server = Net.createServer()
-  server.on("error", (error) => resume(Effect.die(error)))
-  server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
+const tryNext = Effect.async<number, Error>((resume) => {
+  const [port, server] = [lowest + next++ % range, Net.createServer()]
+  server.on("error", (error) => resume(Effect.fail(error)))
+  server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(port))))
 })
