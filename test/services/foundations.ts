@@ -47,6 +47,11 @@ export const foundation = (kind: Foundation, nodes: ReadonlyArray<string>, optio
             compact: (position: number) => crashed.has(node) ? Effect.void : opened.compact(position)
           }))
       }))
+    /** A leader takes time to stop. After a crash, it must not restart from its disk meanwhile and stop cleanly. */
+    const storage: Storage.StorageService = {
+      ...disk.storage,
+      open: (owner) => crashed.has(owner.node) ? Effect.die("the node has crashed") : disk.storage.open(owner)
+    }
     const layerOf = (node: string): Layer.Layer<ReplicatedStateMachine.Consensus, unknown> => {
       const all = { node, nodes, seed: ++seed, ...options }
       if (kind === "a shared log") {
@@ -56,7 +61,7 @@ export const foundation = (kind: Foundation, nodes: ReadonlyArray<string>, optio
       const algorithm = kind === "PBFT"
         ? Pbft.layer({ ...all, authentication: { _tag: "Ed25519", privateKey, publicKeys: { a: publicKey } } })
         : (kind === "Raft" ? Raft : MultiPaxos).layer({ ...all, joins })
-      return Layer.provide(algorithm, [Layer.succeedContext(network), Layer.succeed(Storage.Storage, disk.storage)])
+      return Layer.provide(algorithm, [Layer.succeedContext(network), Layer.succeed(Storage.Storage, storage)])
     }
     const stop = (node: string) => Effect.suspend(() => Scope.close(scopes.get(node)!, Exit.void))
     const start = <S, C, R>(node: string, machine: ReplicatedStateMachine.Machine<S, C, R>) =>
