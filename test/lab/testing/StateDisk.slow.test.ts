@@ -95,11 +95,12 @@ it.live("a map that is closed sets no timer", () =>
   simulated(Effect.gen(function*() {
     const disk = new StateDisk(Choice.random(1), { collectMillis: 100 })
     const { write } = yield* Effect.scoped(open(disk))
-    const timers = vi.spyOn(globalThis, "setTimeout")
+    // vitest restores each spy again after the file, and would leave the simulated function to later files
+    const [simulatedTimer, timer] = [setTimeout, vi.fn()]
+    globalThis.setTimeout = timer
     write(() => {})
-    const { length } = timers.mock.calls
-    timers.mockRestore()
-    expect(length).toBe(0)
+    globalThis.setTimeout = simulatedTimer
+    expect(timer).not.toHaveBeenCalled()
   })))
 
 it.live("a map collects its changes also between two commits", () =>
