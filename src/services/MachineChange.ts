@@ -139,7 +139,8 @@ export interface Difference extends SchemaChange.Difference {
  * `rollback` (since 0.5.0) is present if you can go back only under conditions. Each difference names one.
  *
  * `conditions` (since 0.5.0) names each filter of your own. Its code cannot be compared, so the verdict holds only if it
- * accepts the same values in both releases. Without a new version, it also names each wider type in the state or the result.
+ * accepts the same values in both releases, even under a new version. Without a new version, `conditions` also names
+ * each wider type in the state or the result.
  *
  * @since 0.2.0
  * @category models

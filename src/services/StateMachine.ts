@@ -64,6 +64,9 @@ export interface Migration<S, C, R, S0, C0, R0> {
  * replicas change to the new version at the same position of the log, once every voter knows it. So the nodes can be
  * upgraded one by one.
  *
+ * Never edit your own filter in the Schemas in place, because a version does not keep its old behaviour. Test the new
+ * rule in `apply` under a new version, or give the filter a new identifier and declare a migration.
+ *
  * @example
  * ```ts
  * import { Schema } from "effect"

@@ -65,6 +65,8 @@ export const widenedTypes = (before: Stored, after: Stored, isSigned: boolean): 
 export const filtersBetween = (before: Stored, after: Stored): ReadonlyArray<Difference> =>
   uncomparedFilters(sideOf(before).node, sideOf(after).node).map((one) => ({
     ...one,
+    message:
+      `${one.message} Then declare a \`migration\`, because a new \`version\` alone does not make the edit safe.`,
     before: "a filter",
     after: "a filter"
   }))
