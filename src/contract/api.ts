@@ -109,7 +109,7 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
     role: Schema.Literal("voter", "learner", "leaving"),
     protocol: Schema.optional(Schema.Number).annotations({
       description:
-        "the version of the network protocol that the member speaks; 3 is Synod 0.1.0, 4 is 0.2.0, 5 is 0.3.0, 6 is 0.4.0 and 7 is 0.5.0 or 0.6.0"
+        "the version of the network protocol that the member speaks; 3 is Synod 0.1.0, 4 is 0.2.0, 5 is 0.3.0, 6 is 0.4.0 and 7 is 0.5.0 or later"
     }),
     isForeign: Schema.optional(Schema.Boolean).annotations({
       description: "set if its data belong to another cluster of the same name"
