@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import { isData } from "./effectMarks.js"
 
 type Say = (text: string) => string
 
@@ -29,13 +30,6 @@ const write = (value: unknown, path: string, say: Say): string => {
 
 const hasToJSON = (value: object): value is { toJSON(): unknown } =>
   "toJSON" in value && typeof value.toJSON === "function"
-
-/**
- * Whether Effect compares an object by its fields, as its `Data` and the classes of its Schema. In Effect 4 these have
- * only `pipe`. The command line meets values of both versions.
- */
-export const isData = (value: object): boolean =>
-  Symbol.for("effect/Equal") in value || "~effect/Equal" in value || "pipe" in value
 
 const writeObject = (value: object, path: string, say: Say): string => {
   if (Array.isArray(value)) return `[${value.map((item, i) => write(item, `${path}[${i}]`, say)).join()}]`

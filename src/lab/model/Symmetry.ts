@@ -10,7 +10,7 @@
  */
 
 import { encode } from "../../core/Canonical.js"
-import { isData } from "../../core/internal/canonicalText.js"
+import { isData, isRedacted, isYieldable } from "../../core/internal/effectMarks.js"
 import type { Log } from "../../core/Log.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { PersistentMap } from "../../core/PersistentMap.js"
@@ -125,9 +125,8 @@ export const permute = (value: unknown, permutation: Permutation, order: NodeOrd
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype !== Object.prototype && prototype !== null) {
     // the data types of Effect, without its collections
-    const isCollection = Symbol.iterator in value &&
-      ![Symbol.for("effect/Effect"), "~effect/Option", "~effect/Result"].some((mark) => mark in value)
-    if (!isData(value) || isCollection || Symbol.for("effect/Redacted") in value || "~effect/Redacted" in value) {
+    const isCollection = Symbol.iterator in value && !isYieldable(value)
+    if (!isData(value) || isCollection || isRedacted(value)) {
       throw new TypeError(`a ${value.constructor.name} cannot be renamed`)
     }
     return Object.setPrototypeOf(image({ ...value }), prototype as object)

@@ -121,7 +121,11 @@ const actionModel = record({
 
 /** Throws a `Refusal` that names the first invalid part of the model. */
 export const validateActions = <V extends Fields>(model: ActionModel<V>): void => {
-  actionModel(model, nameOf(model))
+  const place = nameOf(model)
+  if (kindOf(model) === "system") {
+    refuse(place, "is a system of nodes: use `Checker.checkSystem` or `Checker.startSystem`")
+  }
+  actionModel(model, place)
   for (const [at, state] of model.initial.entries()) {
     try {
       new Encoder(false).text(state)
@@ -146,6 +150,12 @@ export const validateOptions = (given: object): void => options(given, "options"
 const nameOf = (model: unknown): string => {
   record({ name: text })(model, "model")
   return String((model as Fields)["name"])
+}
+
+const kindOf = (model: object): "actions" | "system" | "unclear" => {
+  const hasActions = "actions" in model
+  const hasProtocol = "protocol" in model
+  return hasActions === hasProtocol ? "unclear" : hasActions ? "actions" : "system"
 }
 
 const handler = /^on[A-Z]/
@@ -200,6 +210,9 @@ const systemModel = (node: Rule): Rule => {
 /** Returns the model with its defaults. Throws a `Refusal` that names its first invalid part. */
 export const validSystem = <P extends Vocabulary, H>(given: SystemModel<P, H>): SystemModel<P, H> => {
   const name = nameOf(given)
+  if (kindOf(given) === "actions") {
+    refuse(name, "is a model of actions: use `Checker.check` or `Checker.start`")
+  }
   list(text)(given.nodes, `${name}.nodes`)
   systemModel(oneOf(...given.nodes))(given, name)
   for (const node of given.nodes) protocol(protocolOf(given, node), `${name}.protocol(${node})`)

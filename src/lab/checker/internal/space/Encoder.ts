@@ -4,6 +4,7 @@
  * `undefined`, and the identity of an object whose content is hidden.
  */
 import { Digest, encode } from "../../../../core/Canonical.js"
+import * as Marks from "../../../../core/internal/effectMarks.js"
 import { isLog, isPersistentMap } from "../../../model/Symmetry.js"
 
 type Fields = { readonly [key: string | symbol]: unknown }
@@ -17,19 +18,11 @@ interface Layout {
 
 const mostLayouts = 1 << 12
 
-/** Whether an object has this data type of Effect. */
-const isEffect = (value: object, ...types: ReadonlyArray<string>): boolean =>
-  types.some((type) => Symbol.for(`effect/${type}`) in value)
-
-const typeOf = (value: object): string => isEffect(value, "Redacted") ? "Redacted" : value.constructor?.name ?? ""
+const typeOf = (value: object): string => Marks.isRedacted(value) ? "Redacted" : value.constructor?.name ?? ""
 
 /** Returns the keys that have the data of an object, without the caches and marks of Effect. */
 export const dataKeys = (value: object): Array<string | symbol> =>
-  Reflect.ownKeys(value).filter((key) =>
-    typeof key === "symbol"
-      ? key.description?.startsWith("effect/") !== true
-      : key !== "stack" || !(value instanceof Error)
-  )
+  Reflect.ownKeys(value).filter((key) => !Marks.isBookkeeping(key) && (key !== "stack" || !(value instanceof Error)))
 
 const isIndex = (key: string): boolean => String(Number(key) >>> 0) === key
 
@@ -145,12 +138,10 @@ export class Encoder {
   private instance(value: object): string {
     const { isPrivate, name } = this.classOf(value)
     const items = () => Array.from(value as Iterable<unknown>, this.write)
-    if (isEffect(value, "HashMap", "HashSet", "MutableHashMap", "MutableHashSet")) return name + this.members(items())
-    if (isEffect(value, "SortedSet", "SortedMap")) this.noteOrder(value)
-    if (isEffect(value, "Chunk", "List", "SortedSet", "SortedMap", "Trie") || Array.isArray(value)) {
-      return `${name}[${items().join()}]`
-    }
-    if (isEffect(value, "BigDecimal", "DateTime")) return `${name}(${String(value)})` // their fields have caches
+    if (Marks.isHashed(value)) return name + this.members(items())
+    if (Marks.isSorted(value)) this.noteOrder(value)
+    if (Marks.isSequence(value) || Array.isArray(value)) return `${name}[${items().join()}]`
+    if (Marks.hasCaches(value)) return `${name}(${String(value)})`
     const fields = value as Fields
     const keys = dataKeys(value)
     if (value instanceof Set || value instanceof Map) {
@@ -159,12 +150,12 @@ export class Encoder {
     const data = keys.filter((key) => typeof fields[key] !== "function")
     const { toJSON } = fields
     if (typeof toJSON !== "function") {
-      if (!isPrivate && (isEffect(value, "Equal") || Object.getPrototypeOf(value) === null)) {
+      if (!isPrivate && (Marks.isData(value) || Object.getPrototypeOf(value) === null)) {
         return name + this.record(fields, keys, false)
       }
       throw new TypeError(`a ${typeOf(value)} has no canonical encoding`)
     }
-    if (!isPrivate && data.length === keys.length && (keys.length > 0 || isEffect(value, "Option"))) {
+    if (!isPrivate && data.length === keys.length && (keys.length > 0 || Marks.isOption(value))) {
       return name + this.record(fields, keys, false)
     }
     // only the model can look inside, so each such object may behave differently

@@ -17,6 +17,7 @@ export const refuseSaving = (what: string): never => {
 
 /** Converts a value to records, lists, Maps, Sets and bytes. `onClass` gets the names that `fromPlain` will need. */
 export const toPlain = (given: unknown, encoder: Encoder, onClass: (name: string) => void): unknown => {
+  const parents = new Set<object>()
   const pairs = (entries: Iterable<readonly [unknown, unknown]>) =>
     Array.from(entries, ([key, item]) => [plain(key), plain(item)] as const)
   const plain = (value: unknown): unknown => {
@@ -40,7 +41,10 @@ export const toPlain = (given: unknown, encoder: Encoder, onClass: (name: string
       return { [mark]: "Log", floor: value.floor, term: value.floorTerm, entries: [...value.entries()].map(plain) }
     }
     if (isPersistentMap(value)) return { [mark]: "PersistentMap", entries: pairs(value) }
+    if (parents.has(value)) return refuseSaving("an object that refers to itself, as a Chunk or a BigDecimal does")
+    parents.add(value)
     const entries = pairs(dataKeys(value).map((key) => [key, Reflect.get(value, key)]))
+    parents.delete(value)
     if (prototype === Object.prototype) return Object.fromEntries(entries)
     const { name } = encoder.classOf(value)
     if (value instanceof Set || value instanceof Map) return refuseSaving(`a ${name}`)

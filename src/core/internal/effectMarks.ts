@@ -1,0 +1,40 @@
+/**
+ * How Effect marks its data types: Effect 3 with symbols, and Effect 4 with strings. Each edition knows both, because
+ * the command line meets values of both versions.
+ *
+ * @internal
+ */
+
+/** Returns a test for objects that have one of these types, which are named as their modules are. */
+const marked = (...types: ReadonlyArray<string>): (value: object) => boolean => {
+  const marks = types.flatMap((type) => [Symbol.for(`effect/${type}`), `~effect/${type}`])
+  return (value) => marks.some((mark) => mark in value)
+}
+
+const hasEquality = marked("Equal")
+
+/** Whether Effect compares an object by its content. In Effect 4, `Data` and the classes of Schema have only `pipe`. */
+export const isData = (value: object): boolean => hasEquality(value) || "pipe" in value
+
+export const isOption = marked("Option")
+
+export const isRedacted = marked("Redacted")
+
+/** Whether an object is a collection whose members have no order. */
+export const isHashed = marked("HashMap", "HashSet", "MutableHashMap", "MutableHashSet")
+
+/** Whether an object is a collection whose members have an order. */
+export const isSequence = marked("Chunk", "List", "SortedSet", "SortedMap", "Trie")
+
+/** Whether an object is a collection with an `Order` of its own. */
+export const isSorted = marked("SortedSet", "SortedMap")
+
+/** Whether some fields of an object are caches, while its text has all its content. */
+export const hasCaches = marked("BigDecimal", "DateTime")
+
+/** Whether an object is iterable only for the sake of `yield*`. */
+export const isYieldable = marked("Effect", "Option", "Result")
+
+/** Whether a key has a mark or a cached hash. No string does: Effect 4 keeps the value of an `Exit` under such a key. */
+export const isBookkeeping = (key: string | symbol): boolean =>
+  typeof key === "symbol" && key.description?.startsWith("effect/") === true
