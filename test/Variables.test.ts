@@ -1,8 +1,8 @@
 /** A node refuses unknown variables, so it must know those that the pages of this repository name. */
 import { Effect } from "effect"
 import { readdirSync, readFileSync } from "node:fs"
-import { planOf } from "synod/cluster/internal/plan"
-import { names, variableOf, type Variables, variables } from "synod/cluster/internal/settings"
+import { planOf } from "synod/cluster/internal/settings/plan"
+import { names, variableOf, type Variables, variables } from "synod/cluster/internal/settings/settings"
 import { expect, it, onTestFinished, vi } from "vitest"
 
 const path = (name: string) => new URL(`../${name}`, import.meta.url)

@@ -34,15 +34,15 @@ import type { LogError } from "../services/SharedLogError.js"
 import type { Storage } from "../storage/Storage.js"
 import * as Files from "./internal/backup/files.js"
 import { make } from "./internal/node.js"
-import { minLostAfter } from "./internal/plan.js"
-import { type InvalidSettings, names, type Settings } from "./internal/settings.js"
+import { minLostAfter } from "./internal/settings/plan.js"
+import { type InvalidSettings, names, type Settings } from "./internal/settings/settings.js"
 import { soleNode } from "./internal/soleNode.js"
 
 /** @since 0.5.0 */
 export { ClusterNode, type ClusterNodeService, type Health } from "../services/internal/cluster-node/types.js"
 
 /** @since 0.5.0 */
-export { InvalidSettings, type Settings } from "./internal/settings.js"
+export { InvalidSettings, type Settings } from "./internal/settings/settings.js"
 
 /** @since 0.6.0 */
 export { BackupFailed } from "../services/internal/cluster-node/backup.js"

@@ -8,12 +8,12 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import { choosePlan } from "../cluster/internal/choosePlan.js"
 import { NodeParts, refusal, serveOperators } from "../cluster/internal/foundation.js"
 import { admitActorStore } from "../cluster/internal/newActorStore.js"
 import { type Purpose, purpose } from "../cluster/internal/purpose.js"
 import { explainRefusal } from "../cluster/internal/refusals.js"
-import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings.js"
+import { choosePlan } from "../cluster/internal/settings/choosePlan.js"
+import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
 import type { NeedsOf } from "../declare/internal/types.js"
@@ -32,7 +32,7 @@ import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
 import type { Behavior } from "./internal/types.js"
 
 /** @since 0.4.0 */
-export { InvalidSettings, type Settings } from "../cluster/internal/settings.js"
+export { InvalidSettings, type Settings } from "../cluster/internal/settings/settings.js"
 
 /**
  * The settings of a node, and the limits of its actors. Four limits have other defaults than in `DurableActors.layer`:

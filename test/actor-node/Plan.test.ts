@@ -1,8 +1,8 @@
 /** What a node makes of its settings. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
-import { type Plan, planOf, sentenceOf } from "synod/cluster/internal/plan"
-import { names, variableOf, type Variables, variables } from "synod/cluster/internal/settings"
+import { type Plan, planOf, sentenceOf } from "synod/cluster/internal/settings/plan"
+import { names, variableOf, type Variables, variables } from "synod/cluster/internal/settings/settings"
 import { ActorNode } from "synod/durable"
 import { afterEach, vi } from "vitest"
 

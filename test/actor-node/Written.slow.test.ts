@@ -1,6 +1,6 @@
 /** Each form of a setting gives the same node as its clean form, or a refusal that names the cause. */
 import { homedir } from "node:os"
-import { names, variableOf } from "synod/cluster/internal/settings"
+import { names, variableOf } from "synod/cluster/internal/settings/settings"
 import { acceptedTokens } from "synod/node/internal/identity/policy"
 import { describe, expect, it, onTestFinished, vi } from "vitest"
 import { type Environment, nodes, planWith } from "./written.js"

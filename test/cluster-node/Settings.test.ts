@@ -2,8 +2,8 @@
 import { describe, expect } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { ClusterNode, FailureDetector, FaultInjection, Network, Storage, TwoPhaseCommit } from "synod/cluster"
-import { planOf } from "synod/cluster/internal/plan"
 import { Services } from "synod/cluster/internal/Services"
+import { planOf } from "synod/cluster/internal/settings/plan"
 import { it } from "synod/testing"
 import { actors, count, on, Total } from "./support.js"
 

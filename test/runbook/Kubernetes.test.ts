@@ -1,5 +1,5 @@
 /** The pods of the examples get settings that a node accepts, and the manifests agree with them. */
-import { type Plan, planOf } from "synod/cluster/internal/plan"
+import { type Plan, planOf } from "synod/cluster/internal/settings/plan"
 import { describe, expect, it } from "vitest"
 import { backupPod, manifest, textOf } from "./manifests.js"
 

@@ -3,8 +3,8 @@ import type { Network } from "../../network/Network.js"
 import type { ReplicaOptions } from "../../services/ReplicaOptions.js"
 import type { Consensus } from "../../services/ReplicatedStateMachine.js"
 import type { Storage } from "../../storage/Storage.js"
-import type { Plan } from "./plan.js"
-import type { InvalidSettings } from "./settings.js"
+import type { Plan } from "./settings/plan.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 /** Returns the layer of an algorithm. The plan sets its timeouts. */
 export type Algorithm = (

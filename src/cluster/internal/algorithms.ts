@@ -12,8 +12,8 @@ import * as Pbft from "../../services/Pbft.js"
 import type { Algorithm } from "./Algorithm.js"
 import { raft } from "./consensus.js"
 import { refusal } from "./foundation.js"
-import type { Keys, Plan } from "./plan.js"
-import type { InvalidSettings } from "./settings.js"
+import type { Keys, Plan } from "./settings/plan.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 const multiPaxos: Algorithm = (options, { lostAfter = usualLostAfter, timeouts }) =>
   MultiPaxos.layer({

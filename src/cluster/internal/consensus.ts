@@ -13,8 +13,8 @@ import { Consensus } from "../../services/ReplicatedStateMachine.js"
 import { Storage } from "../../storage/Storage.js"
 import type { Algorithm } from "./Algorithm.js"
 import { built, type Foundation } from "./foundation.js"
-import type { Plan } from "./plan.js"
-import type { InvalidSettings } from "./settings.js"
+import type { Plan } from "./settings/plan.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 export type ReplicaLimits = Omit<ReplicaOptions, "cluster" | "node" | "nodes">
 

@@ -2,7 +2,7 @@
 import { shown } from "../../core/internal/settingText.js"
 import type { StartError, Status } from "../../services/ReplicatedStateMachine.js"
 import { isJoining, listedIn } from "./consensus.js"
-import type { Plan } from "./plan.js"
+import type { Plan } from "./settings/plan.js"
 
 /** True if no other node votes. */
 const isAlone = ({ members, node: self }: Status): boolean =>

@@ -13,7 +13,7 @@ import type { Journals } from "./journals.js"
 import { followPastData, type PastData } from "./pastData.js"
 import { doubtOf, doubtOfFolder, type Folder, type Knowledge, obstacleTo, type Removal } from "./removalGuard.js"
 import type { Findings } from "./Services.js"
-import type { InvalidSettings } from "./settings.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 export interface Inventory {
   readonly pastData: PastData

@@ -6,9 +6,9 @@ import type { StorageService } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { listedIn } from "./consensus.js"
 import { refusal } from "./foundation.js"
-import type { Plan } from "./plan.js"
 import { explainRefusal } from "./refusals.js"
-import type { InvalidSettings } from "./settings.js"
+import type { Plan } from "./settings/plan.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 export interface Journals {
   /** The storage of the node. It notes which journals are open. */

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
 import { listedIn } from "./consensus.js"
-import type { Plan } from "./plan.js"
+import type { Plan } from "./settings/plan.js"
 
 type Members = ReadonlyArray<NodeId.NodeId>
 

@@ -6,8 +6,8 @@
  * their data. So a member that can copy starts in any case, and `siblings.ts` keeps it from beginning an empty store.
  */
 import * as Effect from "effect/Effect"
-import { describeDatabase, type Plan } from "./plan.js"
-import { InvalidSettings } from "./settings.js"
+import { describeDatabase, type Plan } from "./settings/plan.js"
+import { InvalidSettings } from "./settings/settings.js"
 import { actorMachine, describeFolder } from "./storeFolder.js"
 
 const wayForward = (setting: string, where: string): string =>

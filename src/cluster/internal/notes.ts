@@ -9,7 +9,7 @@ import type { OpenError } from "../../storage/StorageError.js"
 import { explain } from "./folder.js"
 import { type Foundation, refusal } from "./foundation.js"
 import { explainRefusal } from "./refusals.js"
-import type { InvalidSettings } from "./settings.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 const open = ({ plan, storage }: Foundation, journal: string) =>
   storage.open({ node: NodeId.make(plan.id), cluster: `${plan.cluster}/${journal}`, journal })

@@ -26,7 +26,7 @@ import type { OpenError } from "../../storage/StorageError.js"
 import type { Foundation } from "./foundation.js"
 import { type Journals, pastDataJournal } from "./journals.js"
 import * as Notes from "./notes.js"
-import type { InvalidSettings } from "./settings.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 export interface PastData {
   /** True if the folder had a record when the node started. */

@@ -17,12 +17,12 @@ import { Consensus, type ConsensusService } from "../../services/ReplicatedState
 import { SharedLog } from "../../services/SharedLog.js"
 import type { LogError } from "../../services/SharedLogError.js"
 import type { StoredNames } from "./backup/take.js"
-import type { ChooseSchema } from "./choosePlan.js"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "./clusterName.js"
 import { limitsFor, onOwnServices, type ReplicaLimits } from "./consensus.js"
 import { built, refusal } from "./foundation.js"
-import { type Database, defaultSchema, type Plan } from "./plan.js"
-import type { InvalidSettings } from "./settings.js"
+import type { ChooseSchema } from "./settings/choosePlan.js"
+import { type Database, defaultSchema, type Plan } from "./settings/plan.js"
+import type { InvalidSettings } from "./settings/settings.js"
 import * as StoreSchema from "./storeSchema.js"
 
 export const chooseSchema: ChooseSchema<LogError> = (choice, plan, database) =>

@@ -1,7 +1,7 @@
 /** Adds to each refusal of a start what only the node knows: the service, the place of its data, and the way forward. */
 import { resolve } from "node:path"
-import { describeDatabase, type Plan } from "./plan.js"
 import { secondNode } from "./secondNode.js"
+import { describeDatabase, type Plan } from "./settings/plan.js"
 
 /** The tags of the errors that stored data can cause, and an empty store cannot. */
 const ofData: ReadonlyArray<unknown> = [

@@ -17,7 +17,7 @@ import type { Foundation } from "./foundation.js"
 import { mayHaveJournal, rivalsJournal } from "./journals.js"
 import * as Notes from "./notes.js"
 import { advance, type Peer, problemOf } from "./rivalry.js"
-import type { InvalidSettings } from "./settings.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 /** The tokens that an operator has given to this node. Simulated nodes share a process, so each is given its own. */
 export class Tokens extends Context.Reference<Tokens>()("synod/internal/Tokens", {

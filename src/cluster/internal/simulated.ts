@@ -5,8 +5,8 @@ import type { NetworkService } from "../../network/Network.js"
 import type { StorageService } from "../../storage/Storage.js"
 import type { Algorithm } from "./Algorithm.js"
 import type { Administration } from "./members.js"
-import type { Plan } from "./plan.js"
 import type { Services } from "./Services.js"
+import type { Plan } from "./settings/plan.js"
 
 /** What a test gets of a node in place of the API for operators. */
 export interface Controls {

@@ -9,7 +9,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { purpose } from "./purpose.js"
-import { InvalidSettings } from "./settings.js"
+import { InvalidSettings } from "./settings/settings.js"
 
 type Kind = "ClusterNode" | "ActorNode"
 

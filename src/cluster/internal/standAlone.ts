@@ -13,7 +13,7 @@ import { takeInventory } from "./inventory.js"
 import { track } from "./journals.js"
 import { configuredMembers } from "./membership.js"
 import { guardAgainstRivals } from "./rivals.js"
-import type { InvalidSettings } from "./settings.js"
+import type { InvalidSettings } from "./settings/settings.js"
 
 /** The members of the actor store, or those of the settings while the store knows none. */
 const membersOf = ({ plan, services }: Foundation) => {

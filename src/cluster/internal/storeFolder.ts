@@ -4,7 +4,7 @@ import { homedir } from "node:os"
 import { basename, dirname, join, resolve } from "node:path"
 import { shown } from "../../core/internal/settingText.js"
 import { hasJournal, hasJournals, journalAround, ownersOf } from "../../storage/internal/owners.js"
-import { looksLike, type Places, type StoreChoice } from "./StoreChoice.js"
+import { looksLike, type Places, type StoreChoice } from "./settings/StoreChoice.js"
 
 export const describeFolder = (folder: string): string => `the folder ${shown(resolve(folder))}`
 

@@ -6,8 +6,8 @@ import { reading, type Row, text } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
 import { identifier } from "../../postgres/sql.js"
 import { clusterKeyOf } from "./clusterName.js"
-import { type Database, defaultSchema, describeDatabase, type Plan } from "./plan.js"
-import { creating, looksLike, type StoreChoice } from "./StoreChoice.js"
+import { type Database, defaultSchema, describeDatabase, type Plan } from "./settings/plan.js"
+import { creating, looksLike, type StoreChoice } from "./settings/StoreChoice.js"
 
 /**
  * The schemas with a store of durable actors, or with shared logs. The catalogue also lists those that the role may not

@@ -5,10 +5,16 @@ import * as LogLevel from "effect/LogLevel"
 import { statSync } from "node:fs"
 import process from "node:process"
 import * as Files from "../../../cluster/internal/backup/files.js"
-import { databaseOf, planOf } from "../../../cluster/internal/plan.js"
-import { InvalidSettings, type Name } from "../../../cluster/internal/settings.js"
+import { databaseOf, planOf } from "../../../cluster/internal/settings/plan.js"
+import { InvalidSettings, type Name } from "../../../cluster/internal/settings/settings.js"
+import {
+  asVariables,
+  problemsOfNewStore,
+  read,
+  writtenAs,
+  writtenIn
+} from "../../../cluster/internal/settings/written.js"
 import { nestingOf, otherOwnerOf } from "../../../cluster/internal/storeFolder.js"
-import { asVariables, problemsOfNewStore, read, writtenAs, writtenIn } from "../../../cluster/internal/written.js"
 import { variableIn } from "../../../core/internal/settingText.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"

@@ -1,9 +1,15 @@
 /** Reads the flags and the variables of `synod node` by the rules of a `ClusterNode`, and chooses its folder. */
 import * as Effect from "effect/Effect"
-import { variableOf, type Variables } from "../../../cluster/internal/settings.js"
-import { StoreChoice } from "../../../cluster/internal/StoreChoice.js"
+import { variableOf, type Variables } from "../../../cluster/internal/settings/settings.js"
+import { StoreChoice } from "../../../cluster/internal/settings/StoreChoice.js"
+import {
+  asVariables,
+  problemsOfNewStore,
+  read,
+  writtenAs,
+  writtenIn
+} from "../../../cluster/internal/settings/written.js"
 import { chooseFolder, describeFolder, hasStore, requireStore } from "../../../cluster/internal/storeFolder.js"
-import { asVariables, problemsOfNewStore, read, writtenAs, writtenIn } from "../../../cluster/internal/written.js"
 import * as NodeId from "../../../core/NodeId.js"
 import { problemsOfEnvFiles } from "../../../input/envFiles.js"
 import { isBlank } from "../../../input/peers.js"

@@ -16,7 +16,7 @@ import type { Machine } from "../../../services/internal/replica/machine.js"
 import { machine } from "../../../services/StateMachine.js"
 import * as TransactionalStore from "../../../services/TransactionalStore.js"
 import type { Storage } from "../../../storage/Storage.js"
-import type { Plan } from "../plan.js"
+import type { Plan } from "../settings/plan.js"
 import type { Manifest } from "./manifest.js"
 import { type Bytes, forEachService } from "./states.js"
 

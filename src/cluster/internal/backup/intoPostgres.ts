@@ -14,7 +14,7 @@ import { failure } from "../../../services/internal/shared-log/postgres/errors.j
 import { logsOf } from "../../../services/internal/shared-log/postgres/service.js"
 import { idOf } from "../../../services/internal/shared-log/postgres/statements.js"
 import { tablesOf } from "../../../services/internal/shared-log/postgres/tables.js"
-import { type Database, defaultSchema, describeDatabase } from "../plan.js"
+import { type Database, defaultSchema, describeDatabase } from "../settings/plan.js"
 import { restoreMark } from "../storeSchema.js"
 import { ActorArchiveError } from "./error.js"
 import type { Manifest } from "./manifest.js"

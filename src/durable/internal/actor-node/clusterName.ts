@@ -1,7 +1,7 @@
 /** A schema records the name of its cluster, as a folder does. Notes hold only numbers, so the name is in the key. */
 import * as Effect from "effect/Effect"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "../../../cluster/internal/clusterName.js"
-import { InvalidSettings } from "../../../cluster/internal/settings.js"
+import { InvalidSettings } from "../../../cluster/internal/settings/settings.js"
 import { isUnused } from "../../../protocols/durable-actors/Imports.js"
 import type { View } from "../../../protocols/durable-actors/Rows.js"
 import { note } from "../stores/lineage.js"

@@ -7,8 +7,8 @@
  */
 import * as Effect from "effect/Effect"
 import { refusal } from "../../../cluster/internal/foundation.js"
-import { describeDatabase, type Plan } from "../../../cluster/internal/plan.js"
-import type { InvalidSettings } from "../../../cluster/internal/settings.js"
+import { describeDatabase, type Plan } from "../../../cluster/internal/settings/plan.js"
+import type { InvalidSettings } from "../../../cluster/internal/settings/settings.js"
 import { describeFolder } from "../../../cluster/internal/storeFolder.js"
 import { isUnused } from "../../../protocols/durable-actors/Imports.js"
 import * as Durations from "../../../time/Durations.js"

@@ -1,6 +1,6 @@
 /** The checks of what a store is given. Each returns the refusal, or `undefined`. */
 import { Buffer } from "node:buffer"
-import { maxPartitions } from "../../../cluster/internal/plan.js"
+import { maxPartitions } from "../../../cluster/internal/settings/plan.js"
 import type { Batch, Claim, ForeignWrites, Table, Write } from "../../../protocols/durable-actors/Rows.js"
 import { maxKeyLength, overheadBytes, ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
 import { ActorStoreError, type ActorStoreService } from "./types.js"

@@ -1,12 +1,12 @@
 /** Decides from its settings what a node is. A setting that would have no effect is refused, and so is a partial set. */
 import * as Duration from "effect/Duration"
 import * as Redacted from "effect/Redacted"
-import { shown } from "../../core/internal/settingText.js"
-import { isNodeId } from "../../core/NodeId.js"
-import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
-import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
-import type { Address } from "../../network/Network.js"
-import type { Authentication } from "../../services/Pbft.js"
+import { shown } from "../../../core/internal/settingText.js"
+import { isNodeId } from "../../../core/NodeId.js"
+import { formatAddress, isLoopback, parseAddress } from "../../../input/address.js"
+import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../../input/peers.js"
+import type { Address } from "../../../network/Network.js"
+import type { Authentication } from "../../../services/Pbft.js"
 import {
   defaults,
   InvalidSettings,

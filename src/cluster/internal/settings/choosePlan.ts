@@ -4,12 +4,8 @@ import * as Random from "effect/Random"
 import { hostname } from "node:os"
 import { resolve } from "node:path"
 import process from "node:process"
-import { problemsOfEnvFiles } from "../../input/envFiles.js"
-import { type Database, type Plan, planOf, sentenceOf } from "./plan.js"
-import { defaults, InvalidSettings, names, type Settings, variableOf, variables } from "./settings.js"
-import { simulatedNode } from "./simulated.js"
-import { slipsInLines } from "./slips.js"
-import { StoreChoice } from "./StoreChoice.js"
+import { problemsOfEnvFiles } from "../../../input/envFiles.js"
+import { simulatedNode } from "../simulated.js"
 import {
   chooseFolder,
   describeFolder,
@@ -17,8 +13,12 @@ import {
   hasOnlyOtherServices,
   hasStore,
   requireStore
-} from "./storeFolder.js"
-import { unfinishedRestoreIn } from "./unfinishedRestore.js"
+} from "../storeFolder.js"
+import { unfinishedRestoreIn } from "../unfinishedRestore.js"
+import { type Database, type Plan, planOf, sentenceOf } from "./plan.js"
+import { defaults, InvalidSettings, names, type Settings, variableOf, variables } from "./settings.js"
+import { slipsInLines } from "./slips.js"
+import { StoreChoice } from "./StoreChoice.js"
 import { asVariables, problemsOfNewStore, read, unreadIn, writtenIn } from "./written.js"
 
 /** `chooseSchema` of `storeSchema.ts`, with the error that the layer has for an unreachable database. */

@@ -3,8 +3,8 @@
  * forbids a new store, and an existing one opens with a warning. No text quotes a value, which may include a secret.
  */
 import process from "node:process"
-import { shown } from "../../core/internal/settingText.js"
-import { envFiles } from "../../input/envFiles.js"
+import { shown } from "../../../core/internal/settingText.js"
+import { envFiles } from "../../../input/envFiles.js"
 import { type Name, variableOf } from "./settings.js"
 
 const ownLines = "put each variable on a line of its own, and save the file with LF or CRLF line ends"

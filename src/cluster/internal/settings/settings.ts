@@ -4,8 +4,8 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Redacted from "effect/Redacted"
 import process from "node:process"
-import { plainName } from "../../core/internal/settingText.js"
-import { InvalidSettings } from "../../services/internal/cluster-node/types.js"
+import { plainName } from "../../../core/internal/settingText.js"
+import { InvalidSettings } from "../../../services/internal/cluster-node/types.js"
 
 export { InvalidSettings }
 

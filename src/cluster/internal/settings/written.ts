@@ -4,9 +4,9 @@
  * Releases up to 0.4.0 took each text literally. So an odd text in a setting that chooses the store may be the real
  * name of a store, and only a look at the disk or the database can tell. Such a setting is a `Doubt`.
  */
-import { isWrapped, plainName, spellingIn, unwrapped, visible } from "../../core/internal/settingText.js"
-import { isBlank } from "../../input/peers.js"
-import { isReference, type Kind, readSetting } from "../../input/settings.js"
+import { isWrapped, plainName, spellingIn, unwrapped, visible } from "../../../core/internal/settingText.js"
+import { isBlank } from "../../../input/peers.js"
+import { isReference, type Kind, readSetting } from "../../../input/settings.js"
 import { defaults, type Name, names as allNames, variableOf, type Variables } from "./settings.js"
 import { slipInName } from "./slips.js"
 

@@ -2,8 +2,8 @@
  * Decides which store the settings of a node mean, and whether the node may create it. The rules are the same for a
  * folder and for a schema. Nothing is written before they have passed.
  */
-import { visible } from "../../core/internal/settingText.js"
-import { readSetting } from "../../input/settings.js"
+import { visible } from "../../../core/internal/settingText.js"
+import { readSetting } from "../../../input/settings.js"
 import type { Reading } from "./written.js"
 
 /** The folders of a machine, or the schemas of a database. */
