@@ -8,8 +8,8 @@
  *
  * Guarantee: every order that it shows can happen in production.
  *
- * Non-goals: races that involve no two messages, such as on a shared `Ref` or between a stop and a message; timers that
- * fire before a pending delivery; and random faults. `Deterministic.check` covers these.
+ * Non-goals: races that involve no two messages, such as on a shared `Ref` or `Queue`, or between a message and a stop or
+ * an interruption; timers that fire before a pending delivery; and random faults. `Deterministic.check` covers these.
  *
  * @example
  * ```ts
@@ -70,7 +70,7 @@ export interface Options {
  * @category models
  */
 export interface Coverage {
-  /** Whether every order was run. Otherwise a bound has ended the search, or a link has a delay. */
+  /** Whether every order was run. Otherwise `summary` names the reason, such as a bound. */
   readonly isComplete: boolean
   /** All schedules with up to this number of delays were run. */
   readonly delays: number
@@ -109,13 +109,20 @@ export class FailingOrder extends Data.TaggedError("FailingOrder")<{
   }
 }
 
-const coverageOf = (counts: Omit<Coverage, "summary">, hasSlowLink: boolean): Coverage => {
+/** Says why no schedule can reach some orders of a run, if that is so. */
+const obstacleIn = ({ hasForeignSender, hasSlowLink }: Deliveries): string | undefined => {
+  if (hasSlowLink) return "the delay of a link hides orders: remove it, or use it.sim"
+  if (!hasForeignSender) return undefined
+  return "it cannot schedule a fiber that sends, such as one of Effect.runPromise: use `yield*`, or fork the fiber"
+}
+
+const coverageOf = (counts: Omit<Coverage, "summary">, obstacle: string | undefined): Coverage => {
   const { delays, deliveries, isComplete, orders, runs } = counts
   const what = `${counted(orders, "order")} of up to ${counted(deliveries, "delivery", "deliveries")}`
   const extent = isComplete
     ? "these are all"
-    : hasSlowLink ?
-    "incomplete, because the delay of a link hides orders: remove it, or use it.sim"
+    : obstacle !== undefined
+    ? `incomplete, because ${obstacle}`
     : `incomplete, but all with up to ${counted(delays, "delay")} are among them`
   return { ...counts, summary: `${what} in ${counted(runs, "run")}; ${extent}` }
 }
@@ -143,12 +150,12 @@ export const explore = <A, E>(
     const schedules: Array<ReadonlyArray<Turn>> = [[]]
     const warnings = new Warnings()
     let deliveries = 0
-    let hasSlowLink = false
+    let obstacle: string | undefined
     /** The fewest delays of a schedule that a bound has excluded. */
     let excluded = Number.POSITIVE_INFINITY
     for (const [i, delays] of schedules.entries()) {
       const { exit, hash, order } = yield* run(delays, false, warnings)
-      hasSlowLink ||= order.hasSlowLink
+      obstacle ??= obstacleIn(order)
       const failure = Exit.isFailure(exit) && !order.isAbandoned ? exit.cause : undefined
       if (order.mismatch !== undefined) return yield* new NonDeterminism({ seed: 1, hashes: order.mismatch, failure })
       if (failure !== undefined) {
@@ -165,11 +172,11 @@ export const explore = <A, E>(
       }
     }
     const isBounded = excluded < Number.POSITIVE_INFINITY
-    const isComplete = !isBounded && !hasSlowLink
+    const isComplete = !isBounded && obstacle === undefined
     const delays = isBounded ? excluded - 1 : schedules.at(-1)!.length
     const coverage = coverageOf(
       { isComplete, delays, orders: orders.size, deliveries, runs: schedules.length },
-      hasSlowLink
+      obstacle
     )
     if (!isComplete) warn(`${coverage.summary}${isBounded ? ". Raise `maxRuns` or `maxDelays`" : ""}`)
     yield* warnings.conclude

@@ -5,10 +5,15 @@
  * A run differs from this plain schedule by its delays. A delayed turn waits until a turn that conflicts with it has
  * run. If no such turn comes, the run is equivalent to one without that delay, and is abandoned. These are the sleep
  * sets of P. Godefroid, "Partial-Order Methods for the Verification of Concurrent Systems", 1996.
+ *
+ * Two kinds of turns begin without a task, and run at once unless they are delayed. A fiber that has started or woken
+ * another one begins a new turn, because the other one could send first. And Effect 4 starts and resumes fibers on the
+ * stack of other code, so such a fiber has its turn within the turn of that code.
  */
 import { CellImpl } from "../../../actor/internal/CellImpl.js"
 import { DispatchLoop } from "../../../actor/internal/DispatchLoop.js"
 import { Ask, Note } from "../../../actor/internal/Envelope.js"
+import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Mailbox from "../../../actor/Mailbox.js"
@@ -28,6 +33,15 @@ export interface Turn {
   readonly queues: Set<string>
 }
 
+/** The turn that runs now. */
+interface Running {
+  readonly turn: Turn
+  /** Whether a further run may delay it, if it sends or delivers. */
+  readonly isCandidate: boolean
+  /** Whether it has started or woken a fiber or an actor. */
+  hasWoken: boolean
+}
+
 const conflict = (a: Turn, b: Turn): boolean =>
   (a.isDelivery && b.isDelivery) || [...a.queues].some((queue) => b.queues.has(queue))
 
@@ -44,16 +58,20 @@ export class Deliveries implements Order, Search {
   mismatch: readonly [string, string] | undefined
   isAbandoned = false
   hasSlowLink = false
+  /** Whether a fiber that the search cannot schedule has sent a message without a turn of its own. */
+  hasForeignSender = false
   private stage!: Stage
   private turns = 0
   private lastWake = 0
   private done = 0
-  private present: { readonly turn: Turn; readonly hasRival: boolean } | undefined
+  private present: Running | undefined
+  /** The fiber whose next task is a delayed turn. */
+  private yielding: { readonly fiber: AnyFiber; readonly turn: Turn } | undefined
   private delayed: Array<{ readonly turn: Turn; readonly task: Task }> = []
   private readonly links = new Map<string, Array<() => void>>()
   /** The trace entries of the messages in the mailboxes. */
   private readonly sends = new Map<CellImpl, Map<Tagged, Array<number>>>()
-  private receiver: string | undefined
+  private receiver: CellImpl | undefined
 
   constructor(private readonly delays: ReadonlyArray<Turn>) {}
 
@@ -70,27 +88,78 @@ export class Deliveries implements Order, Search {
 
   readonly next = (ready: Ring<Task>): Task | undefined => {
     const task = ready.shift()
-    const [index, { hash }] = [this.turns++, this.stage.transcript]
+    if (task === undefined) return undefined
+    const delay = this.begin(ready.length > 0)
+    if (delay === undefined) return task
+    this.delayed.push({ turn: delay, task })
+    return undefined
+  }
+
+  readonly nest = <A>(fiber: AnyFiber, run: (quota: number) => A): A => {
+    const { present: outer, receiver } = this
+    if (fiber === receiver?.fiber) return run(stock) // a handler begins in the turn of its delivery
+
+    this.present = undefined
+    this.receiver = undefined
+    const result = run(this.beginFor(fiber) === "delayed" ? 0 : stock)
+    this.conclude(this.stage.ready)
+
+    this.yielding = undefined // a fiber may refuse to yield
+    this.present = outer && { ...outer, hasWoken: true }
+    this.receiver = receiver
+    return result
+  }
+
+  readonly hold = (task: Task): boolean => {
+    const { present, yielding } = this
+    if (present !== undefined) present.hasWoken = true
+    if (yielding === undefined || yielding.fiber !== task.fiber) return false
+    this.yielding = undefined
+    this.delayed.push({ turn: yielding.turn, task })
+    return true
+  }
+
+  readonly mustYield = (fiber: AnyFiber): boolean => {
+    if (this.present?.hasWoken !== true) return false
+    this.conclude(this.stage.ready)
+    if (this.beginFor(fiber) === "begun") return false
+    this.stage.endTurn()
+    return true
+  }
+
+  readonly onWait = (queue: string): void => this.touch(queue, false)
+
+  /** Begins a turn for a fiber that is already running. If that turn is delayed, the fiber must yield. */
+  private beginFor(fiber: AnyFiber): "begun" | "delayed" {
+    const turn = this.begin(true)
+    if (turn === undefined) return "begun"
+    this.yielding = { fiber, turn }
+    return "delayed"
+  }
+
+  /** Begins the next turn, or returns its delay. `hasRival` tells whether another turn could go first. */
+  private begin(hasRival: boolean): Turn | undefined {
+    const index = this.turns++
+    const { hash } = this.stage.transcript
     const delay = this.delays[this.done]
-    if (task === undefined || delay?.index !== index) {
-      this.present = { turn: { index, hash, isDelivery: false, queues: new Set() }, hasRival: ready.length > 0 }
-      return task
+    if (delay?.index !== index) {
+      const turn: Turn = { index, hash, isDelivery: false, queues: new Set() }
+      this.present = { turn, isCandidate: hasRival && delay === undefined, hasWoken: false }
+      return undefined
     }
     if (delay.hash !== hash) this.mismatch ??= [delay.hash, hash]
     this.done++
     this.lastWake = index
-    this.delayed.push({ turn: delay, task })
-    return undefined
+    return delay
   }
 
   /** Ends a turn, after the microtasks that it has caused. Returns the delayed turns that conflict with it to `ready`. */
   conclude(ready?: Ring<Task>): void {
     const { present } = this
     if (present === undefined) return
-    const { hasRival, turn } = present
+    const { isCandidate, turn } = present
     this.present = undefined
-    const isVisible = turn.isDelivery || turn.queues.size > 0
-    if (isVisible && hasRival && this.done === this.delays.length) this.candidates.push(turn)
+    if (isCandidate && (turn.isDelivery || turn.queues.size > 0)) this.candidates.push(turn)
     const isOverdue = this.turns - this.lastWake > patience
     const woken = this.delayed.filter((other) => isOverdue || conflict(other.turn, turn))
     if (woken.length === 0) return
@@ -125,9 +194,10 @@ export class Deliveries implements Order, Search {
   }
 
   onSend(cell: CellImpl, entry: Tagged): void {
+    if (this.present?.turn.queues.size !== 0 && this.stage.isFiberForeign()) this.hasForeignSender = true
     this.touch(nameOf(cell), false)
     this.stage.endTurn()
-    const index = this.stage.record(this.receiver, "send", () => `to ${cell.path}: ${textOf(entry)}`)
+    const index = this.stage.record(this.receiver?.path, "send", () => `to ${cell.path}: ${textOf(entry)}`)
     const sends = this.sends.get(cell) ?? new Map<Tagged, Array<number>>()
     this.sends.set(cell, sends.set(entry, [...sends.get(entry) ?? [], index]))
   }
@@ -143,7 +213,7 @@ export class Deliveries implements Order, Search {
         this.delivered.push(`${nameOf(cell)} ${text}`)
         this.stage.record(cell.path, "receive", () => text, this.sends.get(cell)?.get(entry)?.shift())
       }
-      this.receiver = cell.path
+      this.receiver = cell
       cell.run(1)
       if (cell.endBatch()) this.onReady(cell)
       this.receiver = undefined
@@ -164,6 +234,7 @@ const current = (): Deliveries | undefined => {
 }
 
 type Send = (this: CellImpl, entry: Tagged) => unknown
+type Offer = (this: CellImpl, message: Tagged) => unknown
 type Schedule = (this: DispatchLoop, cell: CellImpl) => void
 
 /**
@@ -178,6 +249,12 @@ export const observeActors: () => () => void = Globals.shared(() => [
         return real.call(this, entry)
       })
   ),
+  Globals.replace<Offer>(CellImpl.prototype, "offer", (real) =>
+    function(message) {
+      const waitForRoom = real.call(this, message)
+      if (waitForRoom !== undefined) current()?.onWait(nameOf(this))
+      return waitForRoom
+    }),
   Globals.replace<Schedule>(DispatchLoop.prototype, "schedule", (real) =>
     function(cell) {
       const deliveries = current()

@@ -41,15 +41,26 @@ export interface Search {
   readonly isBlocked: (ready: Ring<Task>) => boolean
   /** Takes a message of the network that is due, or the end of a sync. */
   readonly transmit: (link: string, text: string, deliver: () => void) => void
+  /** Runs a fiber that continues on the stack of other code, as in Effect 4. With a quota of 0 it becomes a ready task. */
+  readonly nest: <A>(fiber: Fiber.RuntimeFiber<unknown, unknown>, run: (quota: number) => A) => A
+  /** Called for each task that becomes ready. Returns whether the search keeps it for later. */
+  readonly hold: (task: Task) => boolean
+  /** Called before each operation of a fiber. Returns whether the search delays the rest of its turn. */
+  readonly mustYield: (fiber: Fiber.RuntimeFiber<unknown, unknown>) => boolean
+  /** Called when a fiber joins a queue of waiting fibers that keeps their order. */
+  readonly onWait: (queue: string) => void
 }
 
 /** The functions of the simulation that a search uses. */
 export interface Stage {
   readonly transcript: Transcript
+  readonly ready: Ring<Task>
   /** Adds a task. It belongs to the process of a fiber with these references, or to the test. */
   readonly soon: (run: () => void, references: References | undefined) => void
   /** Makes the running fiber yield at its next operation. */
   readonly endTurn: () => void
+  /** Whether a fiber runs that ignores `endTurn`, because it has another scheduler or never yields. */
+  readonly isFiberForeign: () => boolean
   /** Adds an entry to the trace, and returns its index. `who` defaults to the running fiber. */
   readonly record: (who: string | undefined, what: Entry["what"], text: () => string, sent?: number) => number
 }

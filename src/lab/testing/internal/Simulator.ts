@@ -35,7 +35,7 @@ import { type Order, type Search, type Stage, stock, type Task } from "./Order.j
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
 import { Roster } from "./Roster.js"
-import { type Driver, isYield, refIn, start, watchFibers } from "./scheduling.js"
+import { type Driver, isDriven, isYield, refIn, start, watchFibers } from "./scheduling.js"
 import { explanation } from "./story.js"
 import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
@@ -119,6 +119,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly search: Search | undefined
   readonly transcript = new Transcript()
   readonly timers = new Timers()
+  readonly ready = new Ring<Task>()
   /** The fibers whose failure goes to a caller. Effect logs it as unhandled even so. */
   readonly awaited = new WeakSet<object>()
   readonly failures = new Failures()
@@ -129,7 +130,6 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Only a run with a trace pays for it. */
   private readonly narration: Narration | undefined
   private strideMillis = 0
-  private readonly ready = new Ring<Task>()
   private readonly fibers = new Roster()
   private readonly coordinators = new Coordinators()
   private readonly jobs = new Jobs()
@@ -234,7 +234,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   shouldYield(fiber: Fiber.RuntimeFiber<unknown, unknown>): number | false {
     if (fiber !== this.admitted && !this.admit(fiber)) return noPriority
-    if (fiber.currentOpCount < this.quota) return false
+    if (fiber.currentOpCount < this.quota) return this.search?.mustYield(fiber) === true ? noPriority : false
     if (fiber.currentOpCount === this.quota) {
       this.fibersBeforeCut = Globals.fiberCount()
       return false
@@ -288,23 +288,29 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
       return run()
     }
     if (this.isOver) return run()
-    const { quota, setup: { order, stallMillis } } = this
+    const { search, setup: { order, stallMillis } } = this
+    if (stallMillis > 0 || Globals.current() !== this) return this.nestedTurn(fiber, 0, run)
+    if (search !== undefined) return search.nest(fiber, (quota) => this.nestedTurn(fiber, quota, run))
+    return this.nestedTurn(fiber, (order.nestedQuota ?? order.quota)(), run)
+  }
+
+  private nestedTurn<B>(fiber: Fiber.RuntimeFiber<unknown, unknown>, quota: number, run: () => B): B {
+    const outer = this.quota
     this.turns++
-    const isOutside = Globals.current() !== this
-    this.quota = stallMillis > 0 || isOutside ? 0 : (order.nestedQuota ?? order.quota)()
-    this.transcript.mix(this.quota)
+    this.quota = quota
+    this.transcript.mix(quota)
     this.tell(fiber, "turn", runs)
     try {
       return run()
     } finally {
-      this.quota = quota
+      this.quota = outer
     }
   }
 
   private schedule(task: Task): void {
     if (this.isOver) return
     if (Globals.current() !== this) return this.escape()
-    this.ready.push(task)
+    if (this.search?.hold(task) !== true) this.ready.push(task)
   }
 
   // ---- processes: called by nodes
@@ -416,6 +422,11 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   readonly endTurn = (): void => {
     this.quota = 0
+  }
+
+  readonly isFiberForeign = (): boolean => {
+    const fiber = Fibers.current()
+    return fiber !== undefined && !isDriven(fiber, this)
   }
 
   readonly record: Stage["record"] = (who, what, text, sent) => {

@@ -31,6 +31,7 @@ export interface Driver {
   readonly scheduleTask: (run: () => void, priority: number, fiber?: AnyFiber) => void
   readonly hasWholeTurn?: (fiber: AnyFiber) => boolean
   readonly scheduleWakeUp: (run: () => void) => void
+  readonly search?: { readonly onWait: (queue: string) => void } | undefined
   readonly runFiber: <A>(fiber: AnyFiber, run: () => A) => A
 }
 
@@ -79,6 +80,8 @@ class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Sup
 
   onBlock(fiber: AnyFiber, blockedOn: object | undefined): void {
     blockers.set(fiber, blockedOn)
+    // in Effect 3 the waiting fibers compete again for each permit
+    if (Semaphore.isSemaphore(blockedOn)) this.driver.search?.onWait("a semaphore")
   }
 
   onUnblock(fiber: AnyFiber): void {
@@ -163,6 +166,9 @@ export const start = <A, E>(
   )
   return Effect.runForkWith(settings)(later(Random.withSeed(program, seed)), { scheduler: control })
 }
+
+export const isDriven = ({ cache: { preventYield, scheduler } }: AnyFiber, driver: Driver): boolean =>
+  scheduler instanceof Control && scheduler.driver === driver && !preventYield
 
 /** `repeat` and `retry` sleep for no time between two runs. As timers, they would keep all later timers from firing. */
 export const isYield = (millis: number): boolean => millis <= 0

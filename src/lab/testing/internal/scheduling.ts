@@ -52,6 +52,9 @@ export const start = <A, E>(
     { scheduler: driver, immediate: false }
   )
 
+/** Whether the driver decides when a fiber yields. */
+export const isDriven = (fiber: AnyFiber, driver: Driver): boolean => fiber.currentScheduler === driver
+
 /** Whether the live Clock only yields for a sleep of this length. In Effect 3 it always sets a timer. */
 export const isYield = (_millis: number): boolean => false
 
