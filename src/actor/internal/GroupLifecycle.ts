@@ -196,37 +196,39 @@ class GroupImpl implements GroupLifecycle {
 }
 
 /**
- * Starts a group and its children, in order. If one child fails to start, the earlier ones are stopped in reverse
- * order.
+ * Starts a group and its children, in order. If one child fails to start, or the caller is interrupted, the earlier ones
+ * are stopped in reverse order.
  */
 export const spawnGroup = <const Specs extends ReadonlyArray<AnySpec>>(
   system: SystemImpl,
   group: Supervision.Group<Specs>,
   name: string | undefined
 ): Effect.Effect<GroupRef<Specs>, SpawnError | ChildrenError<Specs>, ChildrenContext<Specs>> => {
-  const program = Effect.gen(function*() {
-    const ref = yield* system.spawn(undefined, groupBehavior, { name, shutdown: group.shutdown })
-    const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
-    cell.children = new Children<Cell>()
-    if (group.strategy !== "one-for-one") cell.children.independent = "none"
-    const lifecycle = new GroupImpl(cell, group)
-    const children: Record<string, ActorRef<never>> = {}
-    const start = Effect.forEach(group.children, (spec) =>
-      Effect.map(
-        system.spawn(cell, spec.behavior, {
-          name: spec.id,
-          mailbox: spec.mailbox ?? Mailbox.standard,
-          supervision: Supervision.stop,
-          drain: spec.drain,
-          shutdown: millisOf(spec.shutdown, 5_000)
-        }, (child) => lifecycle.adopt(child, spec)),
-        (child) => {
-          children[spec.id] = child
-        }
-      ), { concurrency: isPoolOfThreads(group) ? "unbounded" : undefined, discard: true })
-    yield* Effect.onError(start, () => system.stop(ref, undefined))
-    return { ref, children }
-  })
+  const program = Effect.uninterruptibleMask((restore) =>
+    Effect.gen(function*() {
+      const ref = yield* system.spawn(undefined, groupBehavior, { name, shutdown: group.shutdown })
+      const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
+      cell.children = new Children<Cell>()
+      if (group.strategy !== "one-for-one") cell.children.independent = "none"
+      const lifecycle = new GroupImpl(cell, group)
+      const children: Record<string, ActorRef<never>> = {}
+      const start = Effect.forEach(group.children, (spec) =>
+        Effect.map(
+          system.spawn(cell, spec.behavior, {
+            name: spec.id,
+            mailbox: spec.mailbox ?? Mailbox.standard,
+            supervision: Supervision.stop,
+            drain: spec.drain,
+            shutdown: millisOf(spec.shutdown, 5_000)
+          }, (child) => lifecycle.adopt(child, spec)),
+          (child) => {
+            children[spec.id] = child
+          }
+        ), { concurrency: isPoolOfThreads(group) ? "unbounded" : undefined, discard: true })
+      yield* Effect.onError(restore(start), () => system.stop(ref, undefined))
+      return { ref, children }
+    })
+  )
   // the record contains the ref of each child under its id
   return program as unknown as Effect.Effect<
     GroupRef<Specs>,

@@ -6,6 +6,7 @@ import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { identity } from "effect/Function"
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import * as AsyncContext from "../../edition/AsyncContext.js"
@@ -99,6 +100,9 @@ const cellOptions = (options: SpawnOptions | undefined): CellOptions =>
     shutdownMillis: options.shutdown === undefined ? standard.shutdownMillis : Duration.toMillis(options.shutdown)
   }
 
+/** Makes a wait as interruptible as the spawner is. */
+type Restore = <A, E, R>(wait: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
+
 /** Returns the system that created or decoded a ref. */
 export const systemOf = (ref: ActorRef<never>): SystemImpl => (ref as unknown as { readonly system: SystemImpl }).system
 
@@ -122,6 +126,8 @@ export class SystemImpl implements RemoteSystem {
   private listsAtMost = 64
   private readonly fibers = new Set<ReturnType<typeof fork>>()
   private readonly inheritance = new Inheritance()
+  /** The definition of the last actor whose `initial` has returned a plain state. */
+  private lastPlain: Definition | undefined = undefined
   /**
    * The last incarnation number. With a network, the first one is random, so that an earlier process of this node did
    * not use the same numbers.
@@ -213,16 +219,32 @@ export class SystemImpl implements RemoteSystem {
     return typeof handlers === "function" ? new Table(handlers(cell.self as never)) : shared(handlers)
   }
 
+  /**
+   * Starts an actor. An interruption cannot come between its creation and the wait that would stop it. A plain start is
+   * a single operation, so a series of them needs no mask.
+   */
   spawn<M, E, R>(
     parent: Cell | undefined,
     behavior: Behavior<M, E, R>,
     options?: SpawnOptions,
     prepare?: (cell: Cell) => void
   ): Effect.Effect<ActorRef<M>, E | SpawnError, R> {
+    return behavior.definition === this.lastPlain
+      ? this.start(parent, behavior, options, prepare, identity)
+      : Effect.uninterruptibleMask((restore) => this.start(parent, behavior, options, prepare, restore))
+  }
+
+  private start<M, E, R>(
+    parent: Cell | undefined,
+    behavior: Behavior<M, E, R>,
+    options: SpawnOptions | undefined,
+    prepare: ((cell: Cell) => void) | undefined,
+    restore: Restore
+  ): Effect.Effect<ActorRef<M>, E | SpawnError, R> {
     return Effect.withFiberRuntime<ActorRef<M>, E | SpawnError, R>((fiber) => {
       // checked at every 16th start, because reading the clock costs a thirtieth of a start
       if (this.counters.spawned % 16 === 0 && this.pace.isOver() && canWait(fiber as AnyFiber)) {
-        return Effect.zipRight(this.pace.nextTurn, this.spawn(parent, behavior, options, prepare))
+        return Effect.zipRight(restore(this.pace.nextTurn), this.start(parent, behavior, options, prepare, restore))
       }
       const siblings = parent === undefined ? this.roots : parent.children ??= new Children<Cell>()
       const chosen = options?.name
@@ -244,9 +266,10 @@ export class SystemImpl implements RemoteSystem {
       const { isObserved } = this.inheritance
       prepare?.(cell)
       const begin = this.begin(cell)
+      if (begin === undefined) this.lastPlain = behavior.definition
       const started = begin === undefined
         ? this.startPlain(cell, isObserved)
-        : this.startAndWait(cell, begin)
+        : this.startAndWait(cell, begin, restore)
       // the cell is the ref, and it can only fail to start with the declared error of its behaviour
       return started as unknown as Effect.Effect<ActorRef<M>, E | SpawnError, R>
     })
@@ -291,21 +314,22 @@ export class SystemImpl implements RemoteSystem {
    * Starts an actor whose `initial` is an Effect, and waits for it. If the spawner is interrupted meanwhile, the actor
    * is stopped.
    */
-  private startAndWait(cell: Cell, begin: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<Cell, unknown> {
-    // from the first step of `initial`, an interruption of the spawner also interrupts the actor
-    return Effect.uninterruptibleMask((restore) => {
-      const starter = new Starter()
-      cell.more.starter = starter
-      startFiber(
-        cell,
-        Effect.map(begin, () => {
-          cell.more.starter = undefined
-          starter.end(Exit.succeed(cell))
-        })
-      )
-      const started = Callers.callback<Cell, unknown>((resume) => starter.wait(resume))
-      return Effect.onInterrupt(restore(started), () => stopAndWait(cell, 0))
-    })
+  private startAndWait(
+    cell: Cell,
+    begin: Effect.Effect<unknown, unknown, unknown>,
+    restore: Restore
+  ): Effect.Effect<Cell, unknown> {
+    const starter = new Starter()
+    cell.more.starter = starter
+    startFiber(
+      cell,
+      Effect.map(begin, () => {
+        cell.more.starter = undefined
+        starter.end(Exit.succeed(cell))
+      })
+    )
+    const started = Callers.callback<Cell, unknown>((resume) => starter.wait(resume))
+    return Effect.onInterrupt(restore(started), () => stopAndWait(cell, 0))
   }
 
   deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason): void {
