@@ -6,7 +6,8 @@
  * ask has its own. If the same object is told again while it still waits, the span of the last sending counts.
  */
 import * as Effect from "effect/Effect"
-import type * as Tracer from "effect/Tracer"
+import * as Option from "effect/Option"
+import * as Tracer from "effect/Tracer"
 import * as Spans from "../../edition/Spans.js"
 import type { Cell } from "./Cell.js"
 import { CellImpl } from "./CellImpl.js"
@@ -69,15 +70,29 @@ export const tracedTable = (cell: Cell, handlers: object): Table => {
 
 const follow = (cell: Cell, handler: Handler, name: string, actor: string): Handler => (state, message) => {
   const { current } = cell
-  const parent = current !== undefined && askers.has(current) ? askers.get(current) : origins.get(message as object)
+  const sender = current !== undefined && askers.has(current) ? askers.get(current) : origins.get(message as object)
   arrivals.delete(message as object)
-  if (parent === undefined) return handler(state, message)
+  if (sender === undefined) return handler(state, message)
+  const parent = bounded(sender)
   const handled = Effect.suspend(() => {
     const result = handler(state, message)
     return isEffect(result) ? result : Effect.succeed(result)
   })
   if (!parent.sampled) return Effect.withParentSpan(handled, parent)
   return Effect.withSpan(handled, name, { parent, kind: "consumer", attributes: { actor }, captureStackTrace: false })
+}
+
+/** A span refers to all its ancestors, so an endless exchange of messages would keep every span in memory. */
+const maxAncestors = 32
+
+/** Returns the span, or only its ids if it has too many ancestors. A backend gets the same trace in both cases. */
+const bounded = (span: Tracer.AnySpan): Tracer.AnySpan => {
+  let ancestor: Tracer.AnySpan | undefined = span
+  for (let count = 0; count < maxAncestors; count++) {
+    if (ancestor?._tag !== "Span") return span
+    ancestor = Option.getOrUndefined(ancestor.parent)
+  }
+  return Tracer.externalSpan({ traceId: span.traceId, spanId: span.spanId, sampled: span.sampled })
 }
 
 /** An `Answered` also has the type id of an Effect. */
