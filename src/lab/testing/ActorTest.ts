@@ -169,9 +169,11 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
     type M = InstanceType<Classes[number]>
     const context = yield* Effect.context<ActorSystem.ActorSystem>()
     const arrived: Array<M> = []
+    const hasArrived = Effect.unsafeMakeLatch()
     let self: Self<never> | undefined
     const keep = (state: number, message: M) => {
       arrived.push(message)
+      hasArrived.unsafeOpen()
       return isRequest(message) ? later(state) : state
     }
     const behavior = make("probe", {
@@ -190,7 +192,8 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
         yield* settle
         const elapsed = yield* Durations.makeStopwatch
         while (arrived.length === 0 && elapsed() < withinMillis) {
-          yield* pass(withinMillis - elapsed())
+          hasArrived.unsafeClose()
+          yield* pass(withinMillis - elapsed(), hasArrived.await)
           yield* settle
         }
         return arrived.shift()
@@ -213,14 +216,13 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
     return made
   })
 
-/** Lets time pass until the next sleep ends, but at most `millis`. */
-const pass = (millis: number): Effect.Effect<void> =>
+/** Lets at most `millis` pass: on a `TestClock` until the next sleep ends, and on any other clock until `arrival`. */
+const pass = (millis: number, arrival: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.clockWith((clock) => {
     const [testClock, now] = [Clocks.asTestClock(clock), Clocks.timeOfDay(clock)]
-    if (testClock === undefined) return Effect.sleep(Math.min(pollMillis, millis))
+    if (testClock === undefined) {
+      return Effect.raceFirst(Effect.interruptible(arrival), Effect.interruptible(Durations.sleep(millis)))
+    }
     return Effect.flatMap(testClock.sleeps, (ends) =>
       testClock.setTime([...ends].reduce((first, due) => due > now && due < first ? due : first, now + millis)))
   })
-
-/** The interval in milliseconds at which a probe checks for messages on any other clock. */
-const pollMillis = 5
