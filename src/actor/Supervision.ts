@@ -5,6 +5,7 @@
  */
 import type * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
+import { alwaysRestart, alwaysStop } from "./internal/directives.js"
 import type { AutoShutdown, Backoff, ChildSpec, Directive, Group, Strategy, Supervision } from "./internal/types.js"
 
 /** @since 0.1.0 */
@@ -41,12 +42,13 @@ export interface RestartOptions {
  * @category constructors
  */
 export const restart = (options: RestartOptions = {}): Supervision => ({
-  decide: options.decide ?? (() => "restart"),
+  decide: options.decide ?? alwaysRestart,
   ...limits(options)
 })
 
 /**
- * Keeps the last state that a handler returned, without a limit on crashes. Each crash consumes its message.
+ * Keeps the last state that a handler returned, without a limit on crashes. Each crash consumes its message. The
+ * fibers that the actor has forked go on.
  *
  * @example
  * ```ts
@@ -76,7 +78,7 @@ export const resume: Supervision = {
  * @since 0.1.0
  * @category constructors
  */
-export const stop: Supervision = { decide: () => "stop", intensity: 0, periodMillis: 0, backoff: undefined }
+export const stop: Supervision = { decide: alwaysStop, intensity: 0, periodMillis: 0, backoff: undefined }
 
 /**
  * Supervisions with recommended limits: `sturdy` for transient faults (3 restarts in 5 s), `eager` for short tasks that

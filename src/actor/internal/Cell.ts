@@ -2,6 +2,7 @@
  * The interfaces between the parts of the runtime. A cell is one actor with all that the runtime keeps for it.
  * `CellImpl`, `SystemImpl` and `GroupImpl` implement them.
  */
+import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
@@ -106,6 +107,8 @@ export interface Cell extends ActorRef<never> {
   next(): Effect.Effect<unknown, unknown, unknown>
   /** Takes the result of that effect. */
   settle(value: unknown): void
+  /** Called in the fiber after a crash. Returns whether the fiber continues with the next message. */
+  resumesAfter(cause: Cause.Cause<unknown>): boolean
   /** Called when the instance has ended. */
   onExit(exit: AnyExit): void
   /** Ends this instance, but not the actor: its group starts the next one. */

@@ -5,6 +5,7 @@
  * fiber, synchronously until it first waits. If it never waits, the fiber parks again and the batch continues.
  * `shortPath.ts` runs its first steps without waking the fiber.
  */
+import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
@@ -384,6 +385,11 @@ export class CellImpl implements Cell, Runnable {
     if (entry instanceof Note || entry instanceof Delivery) entry.handled?.()
     if (!(value instanceof Declared)) this.state = value
     else if (entry instanceof Ask) SlowPath.conclude(this, entry, value)
+  }
+
+  resumesAfter(cause: Cause.Cause<unknown>): boolean {
+    this.asking = undefined
+    return Lifecycle.resumesAfter(this, cause)
   }
 
   onExit(exit: AnyExit): void {

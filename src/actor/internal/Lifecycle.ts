@@ -37,6 +37,12 @@ const beginning = new WeakSet<Cell>()
  */
 const endings = new WeakMap<Cell, AnyFiber>()
 
+/** What a supervision has decided, or thrown. */
+type Decision = Directive | { readonly defect: unknown }
+
+/** The decisions that were made in a fiber that still has to end. */
+const decisions = new WeakMap<Cell, Decision>()
+
 /** Whether a stop would still let the actor handle messages. Until it has, its supervision stays in force. */
 const hasBacklog = ({ extras, halt, mailbox, notes, options, verdict }: Cell): boolean =>
   options.drain === "process" && !halt && verdict === undefined &&
@@ -46,6 +52,32 @@ const hasBacklog = ({ extras, halt, mailbox, notes, options, verdict }: Cell): b
 export const restartsToDrain = (cell: Cell | undefined): boolean =>
   cell !== undefined &&
   ((beginning.has(cell) && cell.status === BUSY && hasBacklog(cell)) || restartsToDrain(cell.parent))
+
+/** Decides about a crash in a handler while its fiber still runs. Unless the actor resumes, `onExit` follows. */
+export const resumesAfter = (cell: Cell, cause: Cause.Cause<unknown>): boolean => {
+  const isStarting = cell.extras?.starter !== undefined || beginning.has(cell)
+  if (cell.status === CLOSED || isStarting || Cause.isInterruptedOnly(cause)) return false
+  poison(cell, { _tag: "Failed", cause })
+  if (cell.stopRequested && !hasBacklog(cell)) return false
+
+  const decided = decide(cell, cause)
+  if (decided === "resume") onResume(cell, cause)
+  else decisions.set(cell, decided)
+  return decided === "resume"
+}
+
+const decide = (cell: Cell, cause: Cause.Cause<unknown>): Decision => {
+  try {
+    return cell.options.supervision.decide(cause)
+  } catch (defect) {
+    return { defect }
+  }
+}
+
+const onResume = (cell: Cell, cause: Cause.Cause<unknown>): void => {
+  cell.system.event({ _tag: "Resumed", address: cell.address, life: cell.instance, cause })
+  cell.status = BUSY
+}
 
 /** Called when the fiber of an instance has ended, normally, by interruption or by a crash. */
 export const onExit = (cell: Cell, exit: AnyExit): void => {
@@ -69,20 +101,17 @@ export const onCrash = (cell: Cell, cause: Cause.Cause<unknown>): void => {
   cell.status = GATED
   if (cell.stopRequested && !hasBacklog(cell)) return finish(cell, failed)
   if (cell.group !== undefined) return cell.group.onExit(cell, failed)
-  let decided: Directive
-  try {
-    decided = cell.options.supervision.decide(cause)
-  } catch (defect) {
-    return finish(cell, { _tag: "Failed", cause: Cause.sequential(cause, Cause.die(defect)) })
+  const decided = decisions.get(cell) ?? decide(cell, cause)
+  decisions.delete(cell)
+  if (typeof decided === "object") {
+    return finish(cell, { _tag: "Failed", cause: Cause.sequential(cause, Cause.die(decided.defect)) })
   }
   switch (decided === "resume" && beginning.has(cell) ? "restart" : decided) {
     case "stop":
       return finish(cell, failed)
-    case "resume": {
-      cell.system.event({ _tag: "Resumed", address: cell.address, life: cell.instance, cause })
-      cell.status = BUSY
+    case "resume": // the fiber was also interrupted, and so could not go on
+      onResume(cell, cause)
       return startFiber(cell, undefined)
-    }
     case "restart":
       supervise(cell, restartAfter(cell, cause), () => endIfStopped(cell))
   }

@@ -6,6 +6,7 @@ import type * as Scope from "effect/Scope"
 import * as AsyncContext from "../../edition/AsyncContext.js"
 import { AskCycle } from "../ActorError.js"
 import type { Cell } from "./Cell.js"
+import { mayResume } from "./directives.js"
 import { Ask, isAsked, type Target } from "./Envelope.js"
 import {
   addServices,
@@ -38,10 +39,21 @@ const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
 export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void =>
   startProgram(cell, begin === undefined ? loop(cell) : Effect.zipRight(begin, loop(cell)))
 
-const startProgram = (cell: Cell, program: Effect.Effect<unknown, unknown, unknown>): void => {
+const startProgram = (cell: Cell, given: Effect.Effect<unknown, unknown, unknown>): void => {
+  const program = mayResume(cell.options.supervision) ? resumable(cell, given) : given
   const fiber = cell.fiber = makeFiber(cell.system.FiberClass, cell.inherited, (exit) => cell.onExit(exit), program)
   AsyncContext.empty().runInAsyncScope(runNow, undefined, fiber, program)
 }
+
+/** Lets the fiber survive a crash that the supervision resumes. Its end would interrupt the fibers that it has forked. */
+const resumable = (
+  cell: Cell,
+  program: Effect.Effect<unknown, unknown, unknown>
+): Effect.Effect<unknown, unknown, unknown> =>
+  Effect.catchAllCause(
+    program,
+    (cause) => cell.resumesAfter(cause) ? resumable(cell, loop(cell)) : Effect.failCause(cause)
+  )
 
 /**
  * Resumes an actor with an effect, synchronously until it first waits. Through the scheduler a message took twice
