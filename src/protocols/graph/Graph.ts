@@ -50,6 +50,12 @@ export interface Options {
   readonly keepsLoops?: boolean | undefined
   /** Keeps parallel edges. Otherwise only the lightest one stays. Defaults to false. */
   readonly keepsParallel?: boolean | undefined
+  /**
+   * Receives the numbers of edges that were removed, which may be 0.
+   *
+   * @since 0.7.0
+   */
+  readonly onRemoved?: ((counts: { readonly loops: number; readonly parallel: number }) => void) | undefined
 }
 
 /**
@@ -76,9 +82,14 @@ export const make = (options: Options): Graph => {
   check(vertices, edges)
   const leaving = fromEdges(vertices, isDirected ? edges : bothWays(edges), options)
   const entries = leaving.targets.length
+  const kept = isDirected ? entries : (entries + loopsOf(leaving)) / 2
+  if (options.onRemoved !== undefined) {
+    const loops = options.keepsLoops === true ? 0 : loopsAmong(edges)
+    options.onRemoved({ loops, parallel: edges.sources.length - loops - kept })
+  }
   return {
     vertices,
-    edges: isDirected ? entries : (entries + loopsOf(leaving)) / 2,
+    edges: kept,
     isDirected,
     names: options.names ?? Float64Array.from({ length: vertices }, (_, v) => v),
     leaving,
@@ -141,8 +152,7 @@ const check = (vertices: number, { sources, targets, weights }: Edges): void => 
 const bothWays = ({ sources, targets, weights }: Edges): Edges => {
   const count = sources.length
   const isLoop = (i: number): boolean => sources[i] === targets[i]
-  let loops = 0
-  for (let i = 0; i < count; i++) if (isLoop(i)) loops++
+  const loops = loopsAmong({ sources, targets, weights })
   const from = new Uint32Array(2 * count - loops)
   const to = new Uint32Array(2 * count - loops)
   const weight = weights && new Float64Array(2 * count - loops)
@@ -157,6 +167,12 @@ const bothWays = ({ sources, targets, weights }: Edges): Edges => {
     at++
   }
   return { sources: from, targets: to, weights: weight }
+}
+
+const loopsAmong = ({ sources, targets }: Edges): number => {
+  let loops = 0
+  for (let i = 0; i < sources.length; i++) if (sources[i] === targets[i]) loops++
+  return loops
 }
 
 const loopsOf = ({ begins, ends, targets }: Rows): number => {

@@ -134,7 +134,7 @@ const expectedVertex = "one vertex, an integer from 0 to 2^64 - 1, or a header w
  * @since 0.1.0
  * @category models
  */
-export interface ReaderOptions extends Pick<Options, "isDirected" | "keepsLoops" | "keepsParallel"> {
+export interface ReaderOptions extends Pick<Options, "isDirected" | "keepsLoops" | "keepsParallel" | "onRemoved"> {
   readonly format?: Format | undefined
   readonly names?: Float64Array | BigUint64Array | undefined
   /**

@@ -8,6 +8,7 @@ import * as Stream from "effect/Stream"
 import { constants, isUtf8 } from "node:buffer"
 import { nameOf, readPieces, readText } from "../../../input/files.js"
 import { EdgeTable } from "../../../protocols/graph/EdgeTable.js"
+import type { Options } from "../../../protocols/graph/Graph.js"
 import { expectedId, IdReader } from "../../../protocols/graph/Ids.js"
 import { Lines } from "../../../protocols/graph/Lines.js"
 import { EdgeReader, MalformedLine, VertexReader } from "../../../protocols/graph/Text.js"
@@ -23,7 +24,7 @@ import { readPajek } from "./pajek.js"
 import type { Properties } from "./properties.js"
 
 /** What to read of a graph, and how. */
-export interface Asked extends Omit<Choices, "file" | "isListed"> {
+export interface Asked extends Omit<Choices, "file" | "isListed">, Pick<Options, "keepsLoops" | "onRemoved"> {
   readonly edges: string
   /** A file of vertices. Defaults to the one of the properties, or to the vertices that edges name. */
   readonly vertices: string | undefined
@@ -138,7 +139,7 @@ const documents = {
 
 const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reader<NamedGraph> => {
   const { description, format, names } = layout
-  const { isWeighted, properties: { weightColumn }, warn, weightName } = asked
+  const { isWeighted, keepsLoops, onRemoved, properties: { weightColumn }, warn, weightName } = asked
   const isDirected = asked.isDirected && description.isUndirected !== true
   const onUnread = (columns: ReadonlyArray<string | number>) => {
     if (!layout.isKnown) warn(unreadWarning(columns))
@@ -153,7 +154,8 @@ const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reade
       throw refusal(asked.vertices!, error)
     }
   }
-  const builder = () => new GraphBuilder({ isDirected, isWeighted, weightName, warn, listed: listed(listedNames) })
+  const builder = () =>
+    new GraphBuilder({ isDirected, isWeighted, keepsLoops, onRemoved, weightName, warn, listed: listed(listedNames) })
   if (format === "edges" && names !== undefined) {
     const graph = builder()
     const sides = description.isBipartite === true ? { source: "left:", target: "right:" } : { source: "", target: "" }
@@ -176,6 +178,8 @@ const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reade
       names: listed(listedIds),
       isDirected,
       isWeighted,
+      keepsLoops,
+      onRemoved,
       weightColumn,
       weightName,
       onUnread,

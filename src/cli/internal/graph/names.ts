@@ -4,7 +4,7 @@
  */
 import { idColumnOf } from "../../../protocols/graph/Cells.js"
 import type { TakeEdge } from "../../../protocols/graph/EdgeTable.js"
-import type { Graph } from "../../../protocols/graph/Graph.js"
+import type { Graph, Options } from "../../../protocols/graph/Graph.js"
 import { idOf, make, nameOf } from "../../../protocols/graph/Graph.js"
 import { Growing } from "../../../protocols/graph/Growing.js"
 import { MalformedLine } from "../../../protocols/graph/Lines.js"
@@ -30,7 +30,7 @@ export const numbered = (graph: Graph): NamedGraph => ({
 /** Returns a name as it is, or as a JSON string if it would not be one word of a line. */
 export const wordOf = (name: string): string => /^[^\s"\p{C}]+$/u.test(name) ? name : quoted(name)
 
-export interface BuilderOptions {
+export interface BuilderOptions extends Pick<Options, "keepsLoops" | "onRemoved"> {
   /** False if no edge has a direction, whatever the file says. */
   readonly isDirected: boolean
   readonly isWeighted: boolean
@@ -139,10 +139,12 @@ export class GraphBuilder {
 
     const isDirected = options.isDirected && undirected.length < Math.max(1, sources.length)
     for (const edge of isDirected ? undirected.finish() : []) {
+      if (sources.at(edge) === targets.at(edge)) continue
       sources.push(targets.at(edge)!)
       targets.push(sources.at(edge)!)
       if (weights.length > 0) weights.push(weights.at(edge)!)
     }
+    const { keepsLoops, onRemoved } = options
     const placed = (ends: Growing) => new Uint32Array(ends.finish()).map((number) => places[number]!)
     const edges = {
       sources: placed(sources),
@@ -150,7 +152,7 @@ export class GraphBuilder {
       weights: weights.length > 0 ? weights.finish() : undefined
     }
     return {
-      graph: make({ vertices: names.length, isDirected, edges }),
+      graph: make({ vertices: names.length, isDirected, edges, keepsLoops, onRemoved }),
       textOf: (vertex) => wordOf(names[order[vertex]!]!),
       find: (text) => {
         const number = [

@@ -61,7 +61,9 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
       const survey = new ColumnSurvey(table.delimiter)
       let headerEnd = table.start
       let maySplit = table.delimiter === "," && !column.hasHeader
-      for await (const { cell, line, record } of rowsOf(table, column, signal, (end) => headerEnd = end)) {
+      let emptyLines = 0
+      for await (const { cell, emptyBefore, line, record } of rowsOf(table, column, signal, (end) => headerEnd = end)) {
+        emptyLines = emptyBefore
         survey.add(cell, line)
         maySplit &&= /^[-+]?[\d.]+,\d+$/.test(record.join().trim()) && record.length === 2
       }
@@ -81,9 +83,9 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
         yield bytes.subarray(0, filled)
       }
       await pipeline(written, createWriteStream(records), { signal })
-      return { table, keys, width, headerEnd, warnings }
+      return { table, keys, width, headerEnd, warnings, emptyLines }
     })
-    const { headerEnd, keys, table, warnings, width } = made
+    const { emptyLines, headerEnd, keys, table, warnings, width } = made
     const finish = (output: string) =>
       withFile(table.file, "r", (read) =>
         withFile(output, "w", (write) => {
@@ -102,7 +104,8 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
           const header = copy(headerEnd > table.start ? [[table.start, headerEnd - table.start]] : [])
           return Effect.all([write((target) => target.writeFile(text.mark)), header, rows], { discard: true })
         }))
-    return { type: keys.type, kind: `record${width}:${keys.width}` as const, file: records, sorted, finish, warnings }
+    const kind = `record${width}:${keys.width}` as const
+    return { type: keys.type, kind, file: records, sorted, finish, warnings, emptyLines }
   })
 
 /** The last row of a file may lack its line end. */
@@ -165,12 +168,16 @@ const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal
   pipeline(createReadStream(table.file, { start: table.start }), parser, { signal }).catch(() => {})
   let header: { readonly at: number; readonly width: number } | undefined
   let names: ReadonlyArray<string> = []
+  let emptyBefore = 0
   let [end, next] = [table.start, 1]
   for await (const { info, record } of parser as AsyncIterable<{ info: Info; record: ReadonlyArray<string> }>) {
     const [start, line] = [end, next]
     end = table.start + info.bytes
     next += record.join().split(/\r\n|\n|\r/).length
-    if (record.length === 1 && record[0]!.trim() === "") continue
+    if (record.length === 1 && record[0]!.trim() === "") {
+      if (header !== undefined) emptyBefore++
+      continue
+    }
     if (header === undefined) {
       const cells = record.map((cell) => Buffer.from(cell, "latin1"))
         .map((bytes) => bytes.toString(isUtf8(bytes) ? "utf8" : "latin1").trim())
@@ -187,7 +194,7 @@ const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal
     if (record.length < width || record.slice(width).some((cell) => cell.trim() !== "")) {
       throw new Error(`line ${line} has ${record.length} columns, and the first row has ${width}`)
     }
-    yield { cell: record[at]!.trim(), line, start, end, record }
+    yield { cell: record[at]!.trim(), line, start, end, record, emptyBefore }
   }
   if (header === undefined) {
     throw new Error(

@@ -18,6 +18,8 @@ export interface Records {
   readonly kind: RecordName
   readonly width: number
   readonly text: Utf8
+  /** The number of empty lines before the last number. */
+  readonly emptyLines: number
 }
 
 /** Maximum length of a number. All records are as long as the longest number. */
@@ -53,6 +55,8 @@ export const toRecords = (
     const width = keyBytes + Math.ceil(Math.min(length, longest) / 4) * 4
     const text = new Utf8()
     let line = 0
+    let numbers = 0
+    let emptyLines = 0
     yield* withFile(records, "w", (write) =>
       Stream.runForEach(linesOf(file, text), (lines): Effect.Effect<void, BadInput | CheckFailed> => {
         const bytes = Buffer.alloc(lines.length * width)
@@ -67,12 +71,14 @@ export const toRecords = (
           }
           bytes.write(number, filled + keyBytes, "latin1")
           filled += width
+          numbers++
+          emptyLines = line - numbers
         }
         return write((target) =>
           target.writeFile(bytes.subarray(0, filled))
         )
       }))
-    return { kind: `record${width}:${keyBytes}`, width, text }
+    return { kind: `record${width}:${keyBytes}`, width, text, emptyLines }
   })
 
 const refusal = (line: string, type: NumberType): string => {
