@@ -61,6 +61,8 @@ const { outputFiles: [code] } = buildSync({
     contents: `
       export { Actor, ActorNode, ClusterNode, DistributedLock, DurableActor, DurableActors } from "./cluster.js"
       export { KeyValue, ReplicatedStateMachine, TransactionalStore, TwoPhaseCommit } from "./cluster.js"
+      export * as ActorQueues from "./durable/ActorQueues.js"
+      export * as ActorRateLimits from "./durable/ActorRateLimits.js"
       export * as ActorWorkflows from "./durable/ActorWorkflows.js"`,
     resolveDir: join(distOf(application), "modules")
   },

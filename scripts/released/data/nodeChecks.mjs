@@ -23,7 +23,9 @@ export const stopAll = (nodes) => Promise.all(nodes.map(({ stop }) => stop()))
 
 const list = (stream) => Effect.map(Effect.timeout(Stream.runCollect(stream), patience), (all) => [...all])
 
-const withoutWorkflows = (stream) => list(Stream.filter(stream, ({ type }) => type !== "WorkflowExecution"))
+const typesOfWorkflows = ["WorkflowExecution", "WorkflowQueue", "WorkflowRateLimit"]
+
+const withoutWorkflows = (stream) => list(Stream.filter(stream, ({ type }) => !typesOfWorkflows.includes(type)))
 
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0)
 

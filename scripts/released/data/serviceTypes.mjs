@@ -43,7 +43,8 @@ const walletsOf = ({ Actor, DurableActor }, hang) => {
 }
 
 /** An execution adds 1 to its wallet in an activity. Its result says who has finished that activity. */
-const payoutsOf = ({ Activity, ActorWorkflows, DurableClock, DurableDeferred, Workflow }, { change }, author, hang) => {
+const payoutsOf = (modules, { change }, author, hang) => {
+  const { Activity, ActorQueues, ActorWorkflows, DurableClock, DurableDeferred, Workflow } = modules
   const Payout = Workflow.make({
     name: "Payout",
     payload: { id: Schema.String },
@@ -63,7 +64,11 @@ const payoutsOf = ({ Activity, ActorWorkflows, DurableClock, DurableDeferred, Wo
       return id === "waiting" ? `${booked} ${yield* DurableDeferred.await(Settled)}` : booked
     })
   return {
-    engine: ActorWorkflows.engine({ retention: "110000 days", timeout }),
+    engine: ActorWorkflows.engine({
+      retention: "110000 days",
+      timeout,
+      ...ActorQueues && { concurrency: { Shipment: 1 } }
+    }),
     payouts: Payout.toLayer(body),
     payOut: (id, options) => Payout.execute({ id }, options),
     settle: (id, value) =>
@@ -71,6 +76,40 @@ const payoutsOf = ({ Activity, ActorWorkflows, DurableClock, DurableDeferred, Wo
         DurableDeferred.tokenFromPayload(Settled, { workflow: Payout, payload: { id } }),
         (token) => DurableDeferred.succeed(Settled, { token, value })
       )
+  }
+}
+
+/**
+ * A shipment needs the one permit of its workflow, and waits for a queue at which only readers work. A refund fails, and
+ * so does its compensation at the writer.
+ */
+const shipmentsOf = (modules, { change }, author) => {
+  const { Activity, ActorQueues, ActorRateLimits, DurableQueue, RateLimiter, Workflow } = modules
+  const declared = { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id, success: Schema.String }
+  const Labels = DurableQueue.make({ name: "Labels", ...declared })
+  const Shipment = Workflow.make({ name: "Shipment", ...declared })
+  const Refund = Workflow.make({ name: "Refund", ...declared, error: Schema.String })
+
+  const undo = author === "writer" ? Effect.die(new Error("broken")) : Effect.orDie(change("payout refund", 1))
+  const refund = Activity.make({ name: "reserve", execute: Effect.void }).pipe(
+    Workflow.withCompensation(() => Activity.make({ name: "release", execute: Effect.asVoid(undo) })),
+    Effect.zipRight(Effect.fail("declined"))
+  )
+  const worker = DurableQueue.worker(Labels, ({ id }) => Effect.succeed(`label of ${id}`))
+  return {
+    stores: [ActorQueues.store(), ActorRateLimits.store()],
+    shipments: Layer.mergeAll(
+      Shipment.toLayer((payload) => DurableQueue.process(Labels, payload)),
+      Refund.toLayer(() => refund),
+      author === "writer" ? Layer.empty : worker
+    ),
+    ship: (id, options) => Shipment.execute({ id }, options),
+    refund: Effect.flip(Refund.execute({ id: "refund" })),
+    /** Takes one of ten tokens, and returns the number of those that are left. */
+    takeToken: Effect.flatMap(
+      RateLimiter.RateLimiter,
+      (limiter) => limiter.consume({ key: "mails", limit: 10, window: "1100000 days" })
+    ).pipe(Effect.map(({ remaining }) => remaining))
   }
 }
 
@@ -112,8 +151,9 @@ const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
 
 /**
  * `modules` are those of `synod/cluster`. If they include `ActorWorkflows` and those of `@effect/workflow`, the node runs
- * workflows. The writer leaves work unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a
- * phase of atomic commit. The other options are those of nodeTypes.mjs.
+ * workflows. With `ActorQueues`, `ActorRateLimits` and `RateLimiter` too, it also runs shipments. The writer leaves work
+ * unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a phase of atomic commit. The other
+ * options are those of nodeTypes.mjs.
  */
 export const applicationOf = (modules, { author = "reader", hang = () => Effect.void, ...options } = {}) => {
   const { ActorNode, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachine } = modules
@@ -127,15 +167,18 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
   const wallets = walletsOf(modules, hang)
   const { commit, ...books } = booksOf(modules, hang)
   const { engine, payouts, ...workflows } = modules.Workflow ? payoutsOf(modules, wallets, author, hang) : {}
+  const { shipments = Layer.empty, stores = [], ...shipping } = engine && modules.ActorQueues
+    ? shipmentsOf(modules, wallets, author)
+    : {}
 
   // a reader waits for the lease of the lock that the writer held, and must not lose its own on a busy machine
   const locks = DistributedLock.layer({ lease: author === "writer" ? "2 seconds" : timeout })
   const layerOf = (types, { hasOnlyActors = false, ...settings }) => {
-    const all = [...types, wallets.Wallet, ...engine ? [engine] : []]
+    const all = [...types, wallets.Wallet, ...engine ? [engine, ...stores] : []]
     const actors = ActorNode.layer(all, { timeout, transactionTimeout: timeout })
     const others = hasOnlyActors ? [] : [KeyValue.layer, Journal.layer, locks, ...settings.postgresUrl ? [] : [commit]]
     return Layer.provideMerge(
-      Layer.mergeAll(payouts ? Layer.provideMerge(payouts, actors) : actors, ...others),
+      Layer.mergeAll(payouts ? Layer.provideMerge(Layer.merge(payouts, shipments), actors) : actors, ...others),
       ClusterNode.layer({ ...settings, replicas: { timeout, ...settings.replicas } })
     )
   }
@@ -145,6 +188,7 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
     ...wallets,
     ...books,
     ...workflows,
+    ...shipping,
     note: (line) => Effect.flatMap(Journal, (journal) => journal.propose(line)),
     notes: Effect.flatMap(Journal, (journal) => journal.read((lines) => lines)),
     token: (lock) => DistributedLock.withLock(lock)(({ token }) => Effect.succeed(token))

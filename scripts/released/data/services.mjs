@@ -2,6 +2,8 @@
 // backup. Each has what nodes.mjs lists, finished and open transactions of actors, and finished and open workflows. All but
 // the backup have a key-value store, a state machine and locks. The folders also have a held lock, and atomic commit with a
 // decided and an undecided transaction. The code of the released version also runs in one cluster with the present code.
+// From 0.6.0 on, the stores also have a queue, a permit, a rate limit and a failed compensation, and there is a backup of
+// all services.
 import { Effect, Option, Redacted } from "effect"
 import { deepStrictEqual, ok } from "node:assert"
 import { execFileSync } from "node:child_process"
@@ -29,18 +31,34 @@ import { orders } from "./nodeTypes.mjs"
 import { applicationOf } from "./serviceTypes.mjs"
 import { dataOf, matches, needsPostgres, plain, readJson, withPostgres } from "./support.mjs"
 
-const version = "6224560"
+const releases = [
+  { name: "0.5.0", commit: "6224560", storesLocks: true },
+  { name: "0.6.0", commit: "2c06835", hasShipments: true, hasWholeBackup: true }
+]
 const rounds = Object.keys(orders)
 
 /** The executions and the released code belong to Effect 3. On Effect 4 the nodes run without the engine. */
 const isEffect3 = readJson("node_modules/effect/package.json").version.startsWith("3.")
 
-const versionOf = async (synod) => {
-  const modules = { ...isEffect3 && await import("@effect/workflow"), ...synod }
-  return { ...modules, ...applicationOf(modules) }
+/** Returns the application that has written the data of a release, on some version of Synod. */
+const versionOf = async (release, synod) => {
+  const ofEffect3 = isEffect3 && { ...await import("@effect/workflow"), ...await import("@effect/experimental") }
+  const modules = { ...ofEffect3, ...synod }
+  return { release, ...modules, ...applicationOf(modules) }
 }
-const present = async () => versionOf({ ...Synod, ActorWorkflows: await import("synod/durable/ActorWorkflows") })
-const released = async () => versionOf(await import(pathToFileURL(unpackDurable(version, resolve())).href))
+
+const present = async (release) =>
+  versionOf(release, {
+    ...Synod,
+    ActorWorkflows: await import("synod/durable/ActorWorkflows"),
+    ...release.hasShipments && {
+      ActorQueues: await import("synod/durable/ActorQueues"),
+      ActorRateLimits: await import("synod/durable/ActorRateLimits")
+    }
+  })
+
+const released = async (release) =>
+  versionOf(release, await import(pathToFileURL(unpackDurable(release.commit, resolve())).href))
 
 /** A call of a service can fail while a busy machine delays its leader. */
 const patiently = (effect) =>
@@ -54,17 +72,25 @@ const balances = {
   "slow dan": 107
 }
 
-/** The open transactions end without their caller, and each key still has its answer. */
-const hasTransactions = async ({ change, move, run }) => {
-  const all = Effect.all(Object.fromEntries(Object.keys(balances).map((id) => [id, change(id, 0)])))
-  await reaches(() => run(all), balances)
+const allBalances = ({ change, run }) =>
+  run(Effect.all(Object.fromEntries(Object.keys(balances).map((id) => [id, change(id, 0)]))))
+
+/** With stored locks, the open transaction of a caller ends without it. Otherwise it has left nothing, and is repeated. */
+const endsOpenTransactions = async (node) => {
+  const untouched = node.release.storesLocks ? {} : { "open ann": 100, "slow bob": 100 }
+  await reaches(() => allBalances(node), { ...balances, ...untouched })
+}
+
+/** Each key has its answer, and takes effect once. */
+const hasTransactions = async (node) => {
+  const { move, run } = node
   deepStrictEqual(await run(move("open ann", "slow bob", 30, "open")), [70, 130])
   for (const id of rounds) {
     deepStrictEqual(await run(move(`${id} ann`, `${id} bob`, 30, id)), [70, 130])
     deepStrictEqual(await run(Effect.flip(move(`${id} ann`, `${id} bob`, 71, `${id} too much`))), "not enough")
     deepStrictEqual((await run(Effect.flip(move(`${id} ann`, `${id} bob`, 1, `${id} too much`)))).reason, "KeyReused")
   }
-  deepStrictEqual(await run(all), balances)
+  deepStrictEqual(await allBalances(node), balances)
 }
 
 /** Only the activity that was cut off runs again, and its call gets the first answer. */
@@ -81,6 +107,18 @@ const hasWorkflows = async ({ change, payOut, run, settle }) => {
     const found = [await run(Effect.timeout(payOut(id), patience)), await run(change(`payout ${id}`, 0))]
     deepStrictEqual({ [id]: found }, { [id]: [result, 101] })
   }
+}
+
+/** The item of the queue gets a worker, the permit passes on, the compensation can be retried, and two tokens are gone. */
+const finishShipments = async ({ ActorWorkflows, change, run, ship, takeToken }) => {
+  for (const id of ["queued", "without a permit"]) {
+    deepStrictEqual(await run(Effect.timeout(ship(id), patience)), `label of ${id}`)
+  }
+  const { items: [refund] } = await run(patiently(ActorWorkflows.list({ idempotencyKey: "refund" })))
+  // the execution is older than the keys of any calls
+  deepStrictEqual(await run(ActorWorkflows.retry("Refund", refund.executionId, { force: true })), true)
+  await reaches(() => run(change("payout refund", 0)), 101)
+  deepStrictEqual(await run(takeToken), 7)
 }
 
 const hasActors = async (node, recorded) => {
@@ -133,20 +171,28 @@ const billsAgain = async (node) => {
 const finish = async (nodes, recorded) => {
   await whenReady(nodes)
   await repair(nodes[0], { force: true }) // the dead letters are older than the keys of any calls
+  await endsOpenTransactions(nodes[0])
   await hasActors(nodes[0], recorded)
+  if (isEffect3 && nodes[0].release.hasShipments) await finishShipments(nodes[0])
 }
 
-const open = async (test, settings, recorded) => {
-  const node = start(test, await present(), settings)
+const open = async (test, release, settings, recorded) => {
+  const node = start(test, await present(release), settings)
   await finish([node], recorded)
   return node
 }
 
-describe("ClusterNode", { concurrency: true }, () => {
+/** Returns the report of the command. */
+const restore = async (command, file, data) => {
+  const cli = resolve("node_modules/synod", readJson("node_modules/synod/package.json").bin.synod)
+  return JSON.parse(await runNode([cli, command, "restore", file, "--data", data, "--json"], "."))
+}
+
+const readFolders = (release) => {
   it("services-single", async (test) => {
-    const { path, recorded } = dataOf(version)
+    const { path, recorded } = dataOf(release.commit)
     const [settings, services] = [{ data: path("single") }, servicesOf(recorded.single)]
-    const first = await open(test, settings, recorded.single)
+    const first = await open(test, release, settings, recorded.single)
     await services([first])
     await billsAgain(first)
     await first.stop()
@@ -157,31 +203,40 @@ describe("ClusterNode", { concurrency: true }, () => {
   })
 
   it("services-raft, also beside a released member", async (test) => {
-    const { path, recorded } = dataOf(version)
-    const [[a, , c], code] = [await onRaft(path), await present()]
+    const { path, recorded } = dataOf(release.commit)
+    const [[a, , c], code] = [await onRaft(path), await present(release)]
     // without b, each commit needs one member of each version
-    const nodes = [start(test, code, a), start(test, isEffect3 ? await released() : code, c)]
+    const nodes = [start(test, code, a), start(test, isEffect3 ? await released(release) : code, c)]
     await finish(nodes, recorded.raft)
     await Promise.all([counter()(nodes), servicesOf(recorded.raft)(nodes), billsAgain(nodes[0])])
     await stopAll(nodes)
   })
 
   it("services-backup", async (test) => {
-    const { path, recorded } = dataOf(version)
-    const cli = resolve("node_modules/synod", readJson("node_modules/synod/package.json").bin.synod)
+    const { path, recorded } = dataOf(release.commit)
     const data = path("restored")
-    const report = await runNode([cli, "actors", "restore", path("single.actors"), "--data", data, "--json"], ".")
-    for (const name of ["journal", "key-value", "locks"]) ok(JSON.parse(report).omitted.includes(name), report)
-    await open(test, { data, hasOnlyActors: true }, recorded.single)
+    const { omitted } = await restore("actors", path("single.actors"), data)
+    for (const name of ["journal", "key-value", "locks"]) ok(omitted.includes(name), String(omitted))
+    await open(test, release, { data, hasOnlyActors: true }, recorded.single)
   })
-})
 
-// the start of the server blocks this process, so no other store may run meanwhile
-it("services-postgres, also beside a released node", needsPostgres, (test) => {
-  const { path, recorded } = dataOf(version)
+  if (!release.hasWholeBackup) return
+  it("services-backup of all services", async (test) => {
+    const { path, recorded } = dataOf(release.commit)
+    const data = path("restored")
+    await restore("admin", path("single.backup"), data)
+    const node = await open(test, release, { data }, recorded.single)
+    await servicesOf(recorded.single)([node])
+    const { invoices, revenue } = await node.run(patiently(node.books([...rounds, "decided"])))
+    deepStrictEqual([...invoices, revenue].map(Option.getOrNull), ["10", "10", null, "20"])
+  })
+}
+
+const readPostgres = (release, test) => {
+  const { path, recorded } = dataOf(release.commit)
   return withPostgres(path("postgres.sql"), async (url) => {
-    const nodes = [await open(test, onPostgres(url, "new"), recorded.postgres)]
-    if (isEffect3) nodes.push(start(test, await released(), onPostgres(url, "old")))
+    const nodes = [await open(test, release, onPostgres(url, "new"), recorded.postgres)]
+    if (isEffect3) nodes.push(start(test, await released(release), onPostgres(url, "old")))
     await whenReady(nodes)
     await servicesOf(recorded.postgres)([...nodes, nodes[0]])
     await counter()(nodes)
@@ -190,4 +245,14 @@ it("services-postgres, also beside a released node", needsPostgres, (test) => {
     const exact = execFileSync(join(Postgres.binaries(), "psql"), ["-XAtc", query, Redacted.value(url)])
     deepStrictEqual(JSON.parse(exact), balances)
   })
-})
+}
+
+for (const release of releases) {
+  describe(`ClusterNode of ${release.name}`, { concurrency: true }, () => readFolders(release))
+  // the start of the server blocks this process, so no other store may run meanwhile
+  it(
+    `services-postgres of ${release.name}, also beside a released node`,
+    needsPostgres,
+    (test) => readPostgres(release, test)
+  )
+}

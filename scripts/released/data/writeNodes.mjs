@@ -1,4 +1,5 @@
 // Writes the data that services.mjs opens into the folder `data`. scripts/release-nodes.mjs runs it.
+import { RateLimiter } from "@effect/experimental"
 import * as Workflows from "@effect/workflow"
 import { Effect, Redacted, Stream } from "effect"
 import { deepStrictEqual } from "node:assert"
@@ -8,6 +9,8 @@ import { basename, join } from "node:path"
 import process from "node:process"
 import * as Synod from "synod/cluster"
 import { ActorArchive } from "synod/durable"
+import * as ActorQueues from "synod/durable/ActorQueues"
+import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
 import { members, named, orders } from "./nodeTypes.mjs"
@@ -25,17 +28,22 @@ Error.stackTraceLimit = 0
 
 const until = (isTrue) => Effect.repeat(Effect.delay(isTrue, 100), { until: (answer) => answer })
 
-/** Fills a store through nodes with these settings, and calls `whileRunning` at the end. Returns what a reader must find. */
-const fill = async (settings, whileRunning = () => {}) => {
+/**
+ * Fills a store through nodes with these settings, and calls `whileRunning` at the end. `backup` runs before atomic commit
+ * hangs, for which it would wait. Returns what a reader must find.
+ */
+const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => {
   const recorded = { jobKeys: {} }
   const hasCommit = settings[0].postgresUrl === undefined
   const onCharge = (order, key) => Effect.zipRight(Effect.sync(() => recorded.jobKeys[order] = key), Effect.never)
   const [traps, sprung] = [new Set(), new Set()]
   const hang = (place) => Effect.suspend(() => traps.has(place) ? (sprung.add(place), Effect.never) : Effect.void)
-  const { add, bill, change, fragile, ledger, move, note, pay, payOut, place, start, token } = applicationOf(
-    { ...Workflows, ...Synod, ActorWorkflows },
+  const application = applicationOf(
+    { ...Workflows, ...Synod, ActorQueues, ActorRateLimits, ActorWorkflows, RateLimiter },
     { author: "writer", hang, isBroken: true, onCharge }
   )
+  const { add, bill, change, fragile, ledger, move, note, pay, payOut, place, start, token } = application
+  const { refund, ship, takeToken } = application
 
   function* writeOrder(id, round) {
     // the sends to a paused actor stay in the store
@@ -52,6 +60,7 @@ const fill = async (settings, whileRunning = () => {}) => {
     yield* pay(`${id} cid`, `${id} bob`)
     yield* until(Effect.map(change(`${id} cid`, 0), (balance) => balance > 1_000))
     yield* payOut(id)
+    yield* takeToken
 
     const store = yield* KeyValue.KeyValue
     for (const value of ["first", `second \u00e9\u{1F600}`]) yield* store.put(`${id}/changed`, value)
@@ -78,7 +87,10 @@ const fill = async (settings, whileRunning = () => {}) => {
     yield* leaveAt("slow dan", pay("open cid", "slow dan"))
     yield* leaveAt("working", payOut("working", { discard: true }))
     for (const id of ["sleeping", "waiting"]) yield* payOut(id, { discard: true })
-    yield* until(Effect.map(ActorWorkflows.list({ status: "waiting" }), ({ items }) => items.length === 2))
+    for (const id of ["queued", "without a permit"]) yield* ship(id, { discard: true })
+    yield* until(Effect.map(ActorWorkflows.list({ status: "waiting" }), ({ items }) => items.length === 4))
+    yield* Effect.exit(refund)
+    yield* backup
     if (hasCommit) {
       yield* leaveAt("commit", bill("decided", 200))
       yield* leaveAt("prepare", bill("undecided", 3_000))
@@ -114,7 +126,7 @@ const alone = () =>
   fill([{ data: "single", partitions: 4 }], ({ run }) => {
     crashed("single")
     return run(ActorArchive.backupFile(join("data", "single.actors")))
-  })
+  }, Synod.ClusterNode.backupFile(join("data", "single.backup")))
 
 const onRaft = async () => {
   const peers = await peersOf(members)
