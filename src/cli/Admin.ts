@@ -145,7 +145,7 @@ const ofServer = {
       )
   ),
   check: action(
-    "only for `synod node`: check the data folder DIR, and show what it holds",
+    "check the data folder DIR of a node for damage, and show what it holds",
     Options.argument("DIR"),
     Options.all({ json }),
     ({ json }, folder = "") => check(folder, json)
