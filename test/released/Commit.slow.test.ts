@@ -1,4 +1,4 @@
-/** Replicated commit beside nodes of 0.5.0, and on their journals. */
+/** Replicated commit beside nodes of released versions, and on their journals. */
 import { Effect, Layer } from "effect"
 import { mkdirSync } from "node:fs"
 import { fileURLToPath } from "node:url"
@@ -12,13 +12,14 @@ import { unpackDurable } from "./support.js"
 
 const folder = fileURLToPath(new URL("../../build/released/commit", import.meta.url))
 mkdirSync(folder, { recursive: true })
-const released: typeof present = await import(/* @vite-ignore */ unpackDurable("6224560", folder))
+const releases: Record<string, typeof present> = {
+  "0.5.0": await import(/* @vite-ignore */ unpackDurable("6224560", folder)),
+  "0.6.0": await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
+}
 
 const nodeOf = (synod: typeof present) => Layer.provideMerge(books(synod), synod.ClusterNode.layer())
 
-it.sim(
-  "a cluster upgrades node by node with open transactions, loses a disk meanwhile, and rolls back",
-  { seeds: scaled(1), timeout: 170_000 },
+const upgradeFrom = (released: typeof present) =>
   Effect.gen(function*() {
     const { nodes: { a, b, c } } = yield* TestCluster.make(nodeOf(released), { nodes: ["a", "b", "c"] })
     let count = 0
@@ -49,4 +50,11 @@ it.sim(
       yield* allEnlistEachOther
     }
   })
-)
+
+for (const [version, released] of Object.entries(releases)) {
+  it.sim(
+    `a cluster of ${version} upgrades node by node with open transactions, loses a disk meanwhile, and rolls back`,
+    { seeds: scaled(1), timeout: 170_000 },
+    upgradeFrom(released)
+  )
+}

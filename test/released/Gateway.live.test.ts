@@ -16,6 +16,7 @@ mkdirSync(folder, { recursive: true })
 const versions = {
   "0.4.0": await import(/* @vite-ignore */ unpackGateway("385f6c4", folder)),
   "0.5.0": await import(/* @vite-ignore */ unpackGateway("6224560", folder)),
+  "0.6.0": await import(/* @vite-ignore */ unpackGateway("2c06835", folder)),
   present: {
     ...Actor,
     ...DurableActor,
@@ -53,7 +54,7 @@ const serve = async (version) => {
   return { cut, url: `http://127.0.0.1:${server.address().port}/actors` }
 }
 
-const pairs = ["0.4.0", "0.5.0"].flatMap((released) => [[released, "present"], ["present", released]])
+const pairs = ["0.4.0", "0.5.0", "0.6.0"].flatMap((released) => [[released, "present"], ["present", released]])
 
 it.each(pairs)("a %s client uses a %s gateway", async (own, other) => {
   const [{ cut, url }, { Pads, Read, Write }] = [await serve(versions[other]), declare(versions[own])]

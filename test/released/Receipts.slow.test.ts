@@ -14,6 +14,7 @@ import { unpackDurable } from "./support.js"
 const folder = fileURLToPath(new URL("../../build/released/receipts", import.meta.url))
 mkdirSync(folder, { recursive: true })
 const released = await import(/* @vite-ignore */ unpackDurable("6224560", folder))
+const previous = await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
 
 const programOf = ({ Actor, DurableActor, DurableActors }, { lacks = "", ...options } = {}) => {
   class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -122,7 +123,9 @@ const damage = ofKeys((read, keys) =>
   Effect.map(read, (rows) => rows.map((row, i) => row && keys[i].table === "keys" ? Uint8Array.of(99) : row))
 )
 
-describe.each([["this release", present], ["0.5.0", released]])("a retry at an owner of %s", (_, release) => {
+const owners = [["this release", present], ["0.5.0", released], ["0.6.0", previous]]
+
+describe.each(owners)("a retry at an owner of %s", (_, release) => {
   const next = programOf(release)
 
   law("gets the answer of its one execution, although the actor is paused", function*(stage, faults) {

@@ -1,4 +1,4 @@
-/** Workflows beside hosts of 0.4.0, which know neither their type nor their pool, and beside hosts of 0.5.0. */
+/** Workflows beside hosts of 0.4.0, which know neither their type nor their pool, and beside later ones. */
 import { Workflow } from "@effect/workflow"
 import { Cause, Effect, Layer, Schema } from "effect"
 import { mkdirSync } from "node:fs"
@@ -15,6 +15,7 @@ mkdirSync(folder, { recursive: true })
 const released = await import(/* @vite-ignore */ unpackDurable("385f6c4", folder))
 mkdirSync(`${folder}/0.5.0`, { recursive: true })
 const previous = await import(/* @vite-ignore */ unpackDurable("6224560", `${folder}/0.5.0`))
+const latest = await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
 
 const sumOf = ({ Actor, DurableActor }) => {
   class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -88,17 +89,19 @@ story("hosts of 0.5.0 work beside new ones, and continue a restarted execution a
   expect(yield* back.run(Effect.timeout(rest, "1 minute"))).toEqual([undefined, "go", -5])
 }, { crashes: true })
 
-story("an activity whose partition moves to a host of 0.5.0 runs once", function*(office) {
-  const ids = range(8).map(String)
-  const layer = body(function*(id) {
-    return yield* office.step(`slow ${id}`, Effect.delay(Effect.succeed(id), 20_000))
+for (const [version, synod] of [["0.5.0", previous], ["0.6.0", latest]]) {
+  story(`an activity whose partition moves to a host of ${version} runs once`, function*(office) {
+    const ids = range(8).map(String)
+    const layer = body(function*(id) {
+      return yield* office.step(`slow ${id}`, Effect.delay(Effect.succeed(id), 20_000))
+    })
+    const oldLayer = () => Layer.provideMerge(layer, synod.DurableActors.layer([synod.ActorWorkflows.engine()]))
+    const old = yield* office.start("old", oldLayer())
+    const a = yield* Effect.delay(office.host("a", layer, { handoverTimeout: 30_000 }), 2_000)
+    yield* Effect.delay(old.stop, 2_000)
+    yield* a.run(together(ids, (id) => start(id)))
+    yield* office.start("back", oldLayer())
+    expect(yield* a.run(Effect.timeout(together(ids, (id) => finish(id)), "1 minute"))).toEqual(ids)
+    expect(office.log.toSorted()).toEqual(ids.map((id) => `slow ${id}`))
   })
-  const oldLayer = () => Layer.provideMerge(layer, previous.DurableActors.layer([previous.ActorWorkflows.engine()]))
-  const old = yield* office.start("old", oldLayer())
-  const a = yield* Effect.delay(office.host("a", layer, { handoverTimeout: 30_000 }), 2_000)
-  yield* Effect.delay(old.stop, 2_000)
-  yield* a.run(together(ids, (id) => start(id)))
-  yield* office.start("back", oldLayer())
-  expect(yield* a.run(Effect.timeout(together(ids, (id) => finish(id)), "1 minute"))).toEqual(ids)
-  expect(office.log.toSorted()).toEqual(ids.map((id) => `slow ${id}`))
-})
+}

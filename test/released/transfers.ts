@@ -1,4 +1,4 @@
-/** Transfers and audits, for a cluster whose nodes run 0.5.0 or the present version. */
+/** Transfers and audits, for a cluster whose nodes run a released or the present version. */
 import { Effect, Fiber, Schedule, Schema } from "effect"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
@@ -25,11 +25,11 @@ const programOf = ({ Actor, ActorNode, DurableActor, DurableActors }: typeof pre
 
 export type Program = ReturnType<typeof programOf>
 
-export const programs = async (name: string, sql = false) => {
+export const programs = async (name: string, sql = false, commit = "6224560") => {
   const folder = fileURLToPath(new URL(`../../build/released/${name}`, import.meta.url))
   mkdirSync(folder, { recursive: true })
   // a private symbol leads a state on disk to the simulated disk, so the unpacked copy gets that of the simulator
-  const path = unpackDurable("6224560", folder)
+  const path = unpackDurable(commit, folder)
   Object.assign(globalThis, { mediumKey: Object.getOwnPropertySymbols(onMedium({}, "", fileMedium))[0] })
   writeFileSync(path, readFileSync(path, "utf8").replace(`Symbol("medium")`, "globalThis.mediumKey"))
   const released = await import(/* @vite-ignore */ path)
