@@ -27,6 +27,8 @@ export interface KernelLocks {
 
 /** The package has no binary for musl, and a bundler may leave it out. */
 const loadPackage = (): TryLock | undefined => {
+  // it calls functions of libuv that Deno and older versions of Bun lack, and such a call ends the process
+  if ("deno" in process.versions || "bun" in process.versions) return undefined
   try {
     const require = createRequire(import.meta.url)
     const { tryLock }: { readonly tryLock: TryLock } = require("fs-native-extensions")
