@@ -3,12 +3,13 @@ import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import type { ServerResponse } from "node:http"
-import { Server } from "node:net"
+import type { Server } from "node:net"
 import { Duplex } from "node:stream"
 import { requestBytes } from "../links/Holdings.js"
 import type { Gateway } from "../server/Server.js"
 import { Download } from "./Download.js"
 import { pipelineOf } from "./Pipeline.js"
+import { serverOf } from "./serverStop.js"
 
 /** A connection takes about this much memory anyway. */
 const smallBytes = 16_384
@@ -32,8 +33,7 @@ export class Reply {
     const raw = this.raw = connectionOf(request)
     // this is what `NodeHttpServerRequest.toServerResponse` returns, whose package an application need not have
     this.outgoing = raw && Reflect.get(request, "resolvedResponse")
-    const listener: unknown = raw && Reflect.get(raw, "server")
-    this.listener = listener instanceof Server ? listener : undefined
+    this.listener = serverOf(raw)
     if (this.listener?.listening === true) hasListened.add(this.listener)
     if (raw !== undefined && this.outgoing?.socket === null) {
       pipelineOf(raw, server).hold(this.outgoing, requestBytes, undefined)
