@@ -12,9 +12,12 @@ const tested = readJson(join(home, "package.json")).devDependencies
 
 const isEffect = (name) => name === "effect" || name.startsWith("@effect/")
 
-/** Packages of Effect are limited to the minor version that the tests use. The others moved into `effect`. */
+/** The oldest version of Effect that the package accepts. A node checks a later minor version when it starts. */
+export const oldestEffect = "4.2.1"
+
+/** The packages of Effect have one version. Those that the tests do not install have moved into `effect`. */
 const peers = Object.fromEntries([
-  ...Object.keys(tested).filter(isEffect).map((name) => [name, `~${tested[name]}`]),
+  ...Object.keys(tested).filter(isEffect).map((name) => [name, `^${oldestEffect}`]),
   ...Object.entries(manifest.peerDependencies).filter(([name]) => !isEffect(name) && name !== "pg"),
   ["vitest", ">=5.0.0"]
 ])

@@ -37,6 +37,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
+import { checkUntestedEffect } from "../actor/internal/untestedEffect.js"
 import { defaultSchema } from "../cluster/internal/settings/plan.js"
 import * as NodeId from "../core/NodeId.js"
 import * as Sides from "../edition/Sides.js"
@@ -120,6 +121,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
   return Layer.scoped(
     ActorStore,
     Effect.gen(function*() {
+      yield* checkUntestedEffect
       const [client, network] = [yield* PgClient, yield* Network]
       const { creation, found, partitions, takesForeign, trustedMillis } = yield* Effect.mapError(
         beforeJoining(network, awaitDatabase(open(client, schema, wanted), startMillis)),

@@ -40,6 +40,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import { checkUntestedEffect } from "../actor/internal/untestedEffect.js"
 import { configured } from "../network/internal/config.js"
 import { tlsProblem } from "../network/internal/tls.js"
 import { makeStopwatch } from "../time/Durations.js"
@@ -86,6 +87,7 @@ const make = <E, R>(
   return Layer.scoped(
     SharedLog,
     Effect.gen(function*() {
+      yield* checkUntestedEffect
       // half of the time, since an append may wait for the one before it
       const client = makeClient(yield* transport(endpoints), endpoints, {
         user: options.login,

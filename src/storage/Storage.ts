@@ -44,6 +44,7 @@ import type { ConfigError } from "effect/ConfigError"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { checkUntestedEffect } from "../actor/internal/untestedEffect.js"
 import { anchored, makeFile } from "./internal/FileStorage.js"
 import { nodeFileSystem } from "./internal/FileSystem.js"
 import type { FileOptions, StorageService } from "./internal/types.js"
@@ -78,7 +79,7 @@ export type { FileOptions } from "./internal/types.js"
  * @category layers
  */
 export const layerFile = (options: FileOptions): Layer.Layer<Storage> =>
-  Layer.sync(Storage, () => makeFile(anchored(options), nodeFileSystem))
+  Layer.effect(Storage, Effect.map(checkUntestedEffect, () => makeFile(anchored(options), nodeFileSystem)))
 
 /**
  * `layerFile` with options from Effect's `Config`, such as environment variables.

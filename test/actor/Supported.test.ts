@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
-import { fiberParts, programParts, supportedRange } from "../../src/actor/internal/effectParts.js"
+import { fiberParts, installCommand, programParts, supportedRange } from "../../src/actor/internal/effectParts.js"
 import { assertInstalled, assertSupported } from "../../src/actor/internal/effectVersion.js"
 
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"))
@@ -24,14 +24,14 @@ describe("the supported versions of Effect", () => {
     expect(assertInstalled).not.toThrow()
   })
 
-  it.effect("exclude a version whose fibers lack a private part; the error names the part and the range", () =>
+  it.effect("exclude a version whose fibers lack a private part; the error names the part and what to install", () =>
     Effect.gen(function*() {
       expect(Object.keys(fiberParts)).not.toEqual([])
       for (const part of Object.keys(fiberParts)) {
         const fiber = yield* fiberWithout(part)
         const refuse = () => assertSupported(fiber, [])
         expect(refuse).toThrow(`lacks ${part}`)
-        expect(refuse).toThrow(`synod supports effect ${supportedRange}`)
+        expect(refuse).toThrow(installCommand)
       }
     }))
 

@@ -2,7 +2,14 @@ import * as Effect from "effect/Effect"
 
 export { getCurrentVersion } from "effect/Version"
 
-export const supportedRange = "~4.2.1"
+export const supportedRange = "^4.2.1"
+
+/** Any other minor version must pass the check of `untestedEffect.e4.ts`. */
+export const testedMinor = "4.2"
+
+/** Each package of Effect needs at least its own version of `effect`, so they go back together. */
+export const installCommand = `npm install --save-exact effect@${testedMinor} @effect/platform-node@${testedMinor} ` +
+  `@effect/sql-pg@${testedMinor}`
 
 export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   evaluate: ["function"],

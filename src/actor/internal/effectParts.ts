@@ -7,6 +7,8 @@ export { getCurrentVersion } from "effect/ModuleVersion"
 /** The versions of Effect that the tests run with; the same range as in `peerDependencies`. */
 export const supportedRange = "~3.22.4"
 
+export const installCommand = `npm install "effect@${supportedRange}"`
+
 /** The parts of a running fiber. */
 export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   start: ["function"],

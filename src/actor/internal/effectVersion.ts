@@ -3,7 +3,7 @@
  * version fails later, in the middle of a message.
  */
 import * as Effect from "effect/Effect"
-import { fiberParts, getCurrentVersion, programParts, programs, supportedRange } from "./effectParts.js"
+import { fiberParts, getCurrentVersion, installCommand, programParts, programs } from "./effectParts.js"
 
 const kindOf = (value: unknown): string => value === null ? "null" : Array.isArray(value) ? "array" : typeof value
 
@@ -11,15 +11,13 @@ const missing = (value: object, parts: Readonly<Record<string, ReadonlyArray<str
   Object.entries(parts).filter(([name, kinds]) => !(name in value && kinds.includes(kindOf(Reflect.get(value, name)))))
     .map(([name]) => name)
 
-/** Throws an error that names the supported range if a part of this fiber or of these programs is missing. */
+/** Throws an error that names a tested version if a part of this fiber or of these programs is missing. */
 export const assertSupported = (fiber: object, programs: ReadonlyArray<object>): void => {
   const absent = [...missing(fiber, fiberParts), ...programs.flatMap((program) => missing(program, programParts))]
   if (absent.length === 0) return
   throw new Error(
-    `synod supports effect ${supportedRange}. This is effect ${getCurrentVersion()}, which lacks ${
-      absent.join(", ")
-    }. ` +
-      `Install a supported version: npm install "effect@${supportedRange}"`
+    `synod cannot run on effect ${getCurrentVersion()}, which lacks ${absent.join(", ")}. ` +
+      `Install a tested version: ${installCommand}`
   )
 }
 

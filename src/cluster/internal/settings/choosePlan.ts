@@ -4,6 +4,7 @@ import * as Random from "effect/Random"
 import { hostname } from "node:os"
 import { resolve } from "node:path"
 import process from "node:process"
+import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
 import { problemsOfEnvFiles } from "../../../input/envFiles.js"
 import { simulatedNode } from "../simulated.js"
 import {
@@ -48,6 +49,7 @@ const realPlan = <E>(
   hasOwnStorage: boolean
 ): Effect.Effect<Plan, InvalidSettings | E> =>
   Effect.gen(function*() {
+    yield* checkUntestedEffect
     const all = yield* variables
     const needed = names.filter((name) => options[name] === undefined)
     const written = writtenIn(all, needed)

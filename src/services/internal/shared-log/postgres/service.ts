@@ -7,6 +7,7 @@ import * as PgClients from "@effect/sql-pg/PgClient"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import { checkUntestedEffect } from "../../../../actor/internal/untestedEffect.js"
 import * as Sides from "../../../../edition/Sides.js"
 import { Backlog } from "../../../../postgres/backlog.js"
 import { driverOf, sharing } from "../../../../postgres/driver.js"
@@ -44,6 +45,7 @@ export const logsOf = (options: Options) => {
   if (!(leaseMillis >= 100)) throw new RangeError("postgres log: lease must be at least 100 ms")
   const startMillis = startMillisOf(options.startTimeout)
   return Effect.gen(function*() {
+    yield* checkUntestedEffect
     const client = yield* PgClients.PgClient
     const sql = client.withoutTransforms()
     const attempt = driverOf(client).pipe(
