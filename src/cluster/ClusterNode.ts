@@ -69,13 +69,15 @@ export type NodeError = InvalidSettings | NetworkListenError | StartError | LogE
  * @since 0.5.0
  * @category models
  */
-export interface Options<A = never, E = never, R = never> extends Settings {
+export interface Options<A = never, E = never, R = never> extends Omit<Settings, "network"> {
   /**
-   * Replaces TCP by another network, such as one in memory. `peers` then needs only names. A function receives the
+   * With "postgres", the nodes talk through their database, and need no ports. A Layer replaces TCP by another
+   * network, such as one in memory. `peers` then needs only names. A function receives the
    * network that the node would use, and can wrap it, for example in `FaultInjection.layer`. The node then also provides
    * the other services of the result.
    */
   readonly network?:
+    | Settings["network"]
     | Layer.Layer<Network, E, R>
     | ((own: Layer.Layer<Network, InvalidSettings | NetworkListenError>) => Layer.Layer<A | Network, E, R>)
     | undefined
@@ -87,7 +89,7 @@ export interface Options<A = never, E = never, R = never> extends Settings {
   readonly tracing?: boolean | undefined
 }
 
-const ownOptions = ["network", "storage", "replicas", "tracing"]
+const ownOptions = ["storage", "replicas", "tracing"]
 
 /**
  * Starts a node. Without settings it is a single node, with its data in the folder `data`. `peers` makes it a member of

@@ -51,7 +51,7 @@ import { checkClient, driverOf, sharing } from "../postgres/driver.js"
 import { checkSharedClient } from "../postgres/habits.js"
 import { Runner } from "../postgres/runner.js"
 import { checkedSchema } from "../postgres/schema.js"
-import { distrustingAfter, sessionsOf } from "../postgres/sessions.js"
+import { distrustingAfter, type Sessions, sessionsOf } from "../postgres/sessions.js"
 import { identifier } from "../postgres/sql.js"
 import { awaitDatabase, startMillisOf } from "../postgres/start.js"
 import * as Durations from "../time/Durations.js"
@@ -128,12 +128,14 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
         startFailure
       )
       if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
-      const sessions = sessionsOf(client, Either.getOrUndefined(found))
-      const runner = new Runner(
-        trustedMillis > 0 ? distrustingAfter(yield* sessions, trustedMillis) : yield* sessions,
-        timeoutMillis,
-        new Backlog(identifier(schema), { hasLockTimeout: true })
-      )
+      const driver = Either.getOrUndefined(found)
+      const budget = driver?.budget
+      const backlog = new Backlog(identifier(schema), { hasLockTimeout: true })
+      const runnerOn = (sessions: Sessions) =>
+        new Runner(trustedMillis > 0 ? distrustingAfter(sessions, trustedMillis) : sessions, timeoutMillis, backlog)
+      const runner = runnerOn(budget?.common.sessions ?? (yield* sessionsOf(client, driver)))
+      const reserved = budget && { heartbeats: runnerOn(budget.heartbeats), views: runnerOn(budget.views) }
+      const apart = budget?.backup ?? sessionsOf(client, driver)
       const now = yield* Durations.makeStopwatch
       return {
         node,
@@ -141,7 +143,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
         readsLatest: true,
         takesForeignWrites: () => takesForeign,
         prepareJson: prepareJson(client.withoutTransforms(), schema),
-        ...callsOf(runner, { creation, partitions, schema, timeoutMillis, now, apart: sessions })
+        ...callsOf(runner, { creation, partitions, schema, timeoutMillis, now, apart, reserved })
       }
     })
   )

@@ -118,7 +118,10 @@ export const clientOver = (
     return { execute: run, executeUnprepared: run } as Connection
   })
   return SqlClient.make({ acquirer, compiler: module.makeCompiler(), driver: "pg", spanAttributes: [] }).pipe(
-    Effect.map((client) => client as PgClient & SqlClient.SqlClient),
+    Effect.map((client) => {
+      const config: PgClientConfig = { host: pool.options.host, port: pool.options.port }
+      return Object.assign(client, { config }) as PgClient & SqlClient.SqlClient
+    }),
     Effect.provide(Reactivity.layer)
   )
 }

@@ -11,16 +11,18 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { clientOver } from "../edition/Postgres.js"
+import { budgetOf, type Demand } from "./budget.js"
 import { checkTls, makeDriver, ownClients } from "./driver.js"
 import { Runner } from "./runner.js"
 import { borrowed, poolOf } from "./sessions.js"
 import { standby } from "./sql.js"
 import { awaitDatabase, startMillisOf } from "./start.js"
 
-/** Waits up to `startMillis` until the server answers as a primary. */
+/** Waits up to `startMillis` until the server answers as a primary. With a `demand`, it is the client of a whole node. */
 export const layerClient = (
   connection: PgClients.PgClientConfig,
-  startMillis = startMillisOf()
+  startMillis = startMillisOf(),
+  demand?: Demand
 ): Layer.Layer<PgClients.PgClient, SqlError> =>
   Layer.scoped(
     PgClients.PgClient,
@@ -29,16 +31,19 @@ export const layerClient = (
       const driver = "onAcquire" in config ? undefined : yield* makeDriver(config) // only Effect's client has this hook
       if (driver === undefined) {
         yield* checkTls(config)
-        return Context.get(yield* awaitDatabase(Layer.build(PgClients.layer(config)), startMillis), PgClients.PgClient)
+        // the log and the network then each listen on a connection outside of the pool
+        const layer = PgClients.layer(demand ? { ...config, maxConnections: demand.connections - 2 } : config)
+        return Context.get(yield* awaitDatabase(Layer.build(layer), startMillis), PgClients.PgClient)
       }
-      const { pool } = yield* Effect.acquireRelease(
+      const budget = demand && (yield* budgetOf(driver, demand))
+      const { pool } = budget?.common ?? (yield* Effect.acquireRelease(
         Effect.sync(() => poolOf(driver)),
         ({ close }) => Effect.sync(close)
-      )
+      ))
       const client = yield* clientOver(pool, PgClients)
       const runner = new Runner(borrowed(client), Duration.toMillis(config.connectTimeout))
       yield* awaitDatabase(runner.run(`SELECT ${standby}`), startMillis)
-      ownClients.set(client, driver)
+      ownClients.set(client, budget === undefined ? driver : { ...driver, budget })
       return client
     })
   )

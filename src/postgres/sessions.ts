@@ -24,6 +24,7 @@ import type * as Pg from "pg"
 import * as Fibers from "../edition/Fibers.js"
 import { execute, executeAll, executeAtomically, sqlError } from "../edition/Postgres.js"
 import * as Sides from "../edition/Sides.js"
+import type { Budget } from "./budget.js"
 import { checked, type Row, type Rows } from "./columns.js"
 import { dataSamples } from "./habits.js"
 import type { Login } from "./login.js"
@@ -61,6 +62,8 @@ export interface Driver {
   readonly pg: Pick<typeof Pg, "Pool">
   readonly login: Login
   readonly config: PgClientConfig
+  /** The connections of a node. Its services open no others. */
+  readonly budget?: Budget
 }
 
 /** The options of `pg`, and a function that closes all sockets that were opened with them. */
@@ -140,26 +143,41 @@ export const poolOf = (
   }
 }
 
+export interface Pooled {
+  readonly pool: Pg.Pool
+  readonly sessions: Sessions
+  readonly close: () => void
+}
+
+/** Ends a connection, and gives its place back to the pool. */
+type Drop = (client: Pg.PoolClient) => void
+
 /** The connections of such a pool. It uses `spare` while the server refuses it. */
 export const pooled = (
   driver: Driver,
-  spare: Sessions,
-  limits: Limits = {}
-): { readonly sessions: Sessions; readonly close: () => void } => {
+  spare: Sessions | undefined,
+  limits: Limits = {},
+  drop: Drop = (client) => client.release(true)
+): Pooled => {
   const { close, pool } = poolOf(driver, limits)
   const open = new Set<Pg.PoolClient>()
   pool.on("connect", (client) => open.add(client)).on("remove", (client) => open.delete(client))
   const sessions: Sessions = (onTaken, isWanted, onRefused) =>
     pool.connect((cause, client) => {
-      if (!cause && client !== undefined) return onTaken(Either.right(ownSession(client)))
+      if (!cause && client !== undefined) return onTaken(Either.right(ownSession(client, drop)))
       if (!isRefusedLogin(cause) || !isWanted()) {
         return onTaken(Either.left(sqlError(notAcquired, cause)))
       }
       if (cause) onRefused?.(cause)
-      if (codeOf(cause) !== tooManyConnections || open.size === 0) return spare(onTaken, isWanted, onRefused)
-      setTimeout(sessions, crowdedMillis, onTaken, isWanted, onRefused)
+      if (codeOf(cause) === tooManyConnections && open.size > 0) {
+        setTimeout(sessions, crowdedMillis, onTaken, isWanted, onRefused)
+      } else if (spare === undefined) {
+        onTaken(Either.left(sqlError(notAcquired, cause)))
+      } else {
+        spare(onTaken, isWanted, onRefused)
+      }
     })
-  return { sessions, close }
+  return { pool, sessions, close }
 }
 
 const queryCanceled = "57014"
@@ -168,7 +186,7 @@ const queryCanceled = "57014"
  * A commit whose wait for a synchronous standby is cancelled succeeds with a warning. Here it fails, with a code that
  * leaves its outcome open.
  */
-const ownSession = (client: Pg.PoolClient): Session => {
+const ownSession = (client: Pg.PoolClient, drop: Drop): Session => {
   let isOver = false
   let warning: Error | undefined
   const onNotice = (notice: { readonly message: string | undefined; readonly routine: string | undefined }): void => {
@@ -177,8 +195,11 @@ const ownSession = (client: Pg.PoolClient): Session => {
   }
   client.on("notice", onNotice)
   const end = (isDropped: boolean): void => {
-    if (!isOver) client.off("notice", onNotice).release(isDropped)
+    if (isOver) return
     isOver = true
+    client.off("notice", onNotice)
+    if (isDropped) drop(client)
+    else client.release()
   }
   return {
     query: (query, values, done) =>
@@ -300,7 +321,7 @@ const borrowedIfFaithful = (sql: SqlClient): Sessions => (onTaken, ...rest) =>
     })
   }, ...rest)
 
-/** The connections of a service, until the Scope closes. */
+/** The connections of a service without a `Budget`, until the Scope closes. */
 export const sessionsOf = (sql: SqlClient, driver: Driver | undefined): Effect.Effect<Sessions, never, Scope.Scope> =>
   driver === undefined ? Effect.succeed(borrowed(sql)) : Effect.map(
     Effect.acquireRelease(

@@ -12,6 +12,8 @@ const problemsOf = (variables: Record<string, string>, hasOwnNetwork = false) =>
   return "problems" in plan ? plan.problems.join("\n") : ""
 }
 
+const onPostgres = { SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_SECRET: "s" }
+
 describe("the options of a node", () => {
   it.sim(
     "replace TCP and the folder, so that the faults of the network apply",
@@ -63,7 +65,12 @@ describe("the options of a node", () => {
     [{ SYNOD_ALGORITHM: "pbft" }, "set SYNOD_PBFT_KEY_FILE and SYNOD_PBFT_PUBLIC_KEYS"],
     [{ SYNOD_PBFT_KEY_FILE: "a.key", SYNOD_PBFT_PUBLIC_KEYS: "keys" }, "SYNOD_ALGORITHM is not pbft"],
     [{ SYNOD_ALGORITHM: "pbft", SYNOD_JOIN: "true", SYNOD_ID: "a", SYNOD_PEERS: "a=127.0.0.1:1" }, "never change"],
-    [{ SYNOD_ALGORITHM: "raft", SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_SECRET: "s" }, "exclude each other"]
+    [{ SYNOD_ALGORITHM: "raft", SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_SECRET: "s" }, "exclude each other"],
+    [{ SYNOD_NETWORK: "postgres" }, "SYNOD_POSTGRES_URL is missing"],
+    [{ ...onPostgres, SYNOD_NETWORK: "nats" }, "takes tcp or postgres"],
+    [{ ...onPostgres, SYNOD_NETWORK: "postgres", SYNOD_LISTEN: "0.0.0.0:7000" }, "SYNOD_LISTEN has no effect"],
+    [{ SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_NETWORK: "postgres" }, "SYNOD_SECRET is missing"],
+    [{ ...onPostgres, SYNOD_POSTGRES_CONNECTIONS: "6.5" }, "takes a whole number"]
   ])("are refused for %j", (variables, remedy) => expect(problemsOf(variables)).toContain(remedy))
 
   it("take names as peers on another network, and no setting of TCP", () => {

@@ -36,6 +36,10 @@ const roundMillis = 1_000
 /** The number of rounds after which the leader erases the address of a node that does not run. */
 const eraseAfterRounds = 60
 
+const otherNetwork = (node: string): string =>
+  `synod: ${node} and this node cannot connect, because only one of them has SYNOD_NETWORK=postgres. ` +
+  "Stop all nodes, and start them with the same value"
+
 /** The node connects to nobody before `admitted` has ended. `refresh` updates the members, and reads the addresses. */
 export const discover = (
   { network, plan }: Foundation,
@@ -50,6 +54,7 @@ export const discover = (
     const channel = "synod/addresses"
     const { directory } = yield* network.join({ node: self, channel, codec, admitted, receive: () => {} })
     let absences = new Map<string, number>()
+    let reported: string | undefined
     const follow = Effect.tap(replica.status, ({ members }) => membership.set(members.map(({ node }) => node)))
     const round = Effect.gen(function*() {
       const { members, role } = yield* follow
@@ -59,6 +64,11 @@ export const discover = (
       const addressOf = (node: string) => entries.find((entry) => entry.node === node)?.address
       directory.list(new Map(running.filter((node) => node !== self).map((node) => [node, addressOf(node)])))
       directory.sweep(true)
+      const stranger = entries.find(({ address, node }) =>
+        node !== self && running.some((other) => other === node) && directory.isOfOtherKind?.(address)
+      )?.node
+      if (stranger !== undefined && stranger !== reported) yield* Effect.logWarning(otherNetwork(stranger))
+      reported = stranger
       const [own, known] = [directory.address, addressOf(self)]
       if (known?.host !== own.host || known.port !== own.port) yield* replica.propose({ node: self, address: own })
       const absent = entries.filter(({ node }) => !running.some((other) => other === node))

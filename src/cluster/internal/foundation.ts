@@ -1,4 +1,5 @@
 /** What every node has, whichever services it runs: its plan, its network, its storage and its table of services. */
+import type { PgClient } from "@effect/sql-pg/PgClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -24,8 +25,19 @@ import { creating } from "./settings/StoreChoice.js"
 import { simulatedNode } from "./simulated.js"
 import { describeFolder, hasStore } from "./storeFolder.js"
 
+/** The connections of a node to PostgreSQL, which all its services share. */
+export interface Connections {
+  readonly client: Layer.Layer<PgClient>
+  /** Present if the nodes talk through the database. */
+  readonly network:
+    | ((limits: Network.TcpOptions["limits"]) => Effect.Effect<Network.NetworkService, InvalidSettings, Scope.Scope>)
+    | undefined
+}
+
 export interface Foundation {
   readonly plan: Plan
+  /** Present on PostgreSQL. */
+  readonly connections?: Connections | undefined
   /** The time after which a silent node counts as lost, in milliseconds. All timeouts of the node follow from it. */
   readonly lostAfter: number
   readonly network: Network.NetworkService
@@ -47,14 +59,19 @@ export const refusal = (problem: string): InvalidSettings => new InvalidSettings
 export const built = <I, S, E, R>(tag: Context.Tag<I, S>, layer: Layer.Layer<I, E, R>) =>
   Effect.map(Layer.build(layer), (context) => Context.get(context, tag))
 
-/** The network that a plan describes: that of the test, TCP, or one in memory for a node without peers. */
+/** The network that a plan describes: that of the test, TCP, PostgreSQL, or one in memory for a node without peers. */
 export const networkOf = (
-  plan: Plan
+  plan: Plan,
+  connections?: Connections
 ): Effect.Effect<Network.NetworkService, InvalidSettings | Network.NetworkListenError, Scope.Scope> =>
   Effect.gen(function*() {
     const { cluster, id, lostAfter = usualLostAfter, store, tcp } = plan
     const simulated = yield* simulatedNode
     if (simulated !== undefined) return simulated.network
+    const limits = lostAfter > usualLostAfter
+      ? { silenceTimeoutMillis: Math.ceil(0.6 * lostAfter), handshakeTimeoutMillis: Math.ceil(2 * lostAfter) }
+      : undefined
+    if (connections?.network !== undefined) return yield* connections.network(limits)
     if (tcp === undefined) return yield* built(Network.Network, Network.layerMemory())
     const { listen, memberTls, peers, secret } = tcp
     const Secrets = yield* Effect.promise(() => import("../../http/secrets.js"))
@@ -76,9 +93,7 @@ export const networkOf = (
         newTls: Stream.fromQueue(renewed),
         meetsStrangers: plan.meetsStrangers ?? true,
         addressFile: store._tag === "Raft" ? join(store.data, "addresses.json") : undefined,
-        limits: lostAfter > usualLostAfter
-          ? { silenceTimeoutMillis: Math.ceil(0.6 * lostAfter), handshakeTimeoutMillis: Math.ceil(2 * lostAfter) }
-          : undefined
+        limits
       })
     ).pipe(Effect.mapError(explainConflict(plan)))
   })
@@ -113,7 +128,8 @@ const folderStorage = (store: Exclude<Plan["store"], Database>) =>
 
 export const foundationOf = (
   plan: Plan,
-  network: Network.NetworkService
+  network: Network.NetworkService,
+  connections?: Connections
 ): Effect.Effect<Foundation, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { lostAfter = usualLostAfter, store } = plan
@@ -122,6 +138,7 @@ export const foundationOf = (
       (store._tag === "Postgres" ? noStorage : yield* Effect.zipRight(tolerateFullLog, folderStorage(store)))
     return {
       plan,
+      connections,
       lostAfter,
       network,
       storage,

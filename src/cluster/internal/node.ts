@@ -21,7 +21,16 @@ import { algorithmOf } from "./algorithms.js"
 import { Backups } from "./backup/take.js"
 import { consensusOf, type ReplicaLimits } from "./consensus.js"
 import { discover } from "./discovery.js"
-import { built, type Foundation, foundationOf, networkOf, NodeParts, refusal, serveOperators } from "./foundation.js"
+import {
+  built,
+  type Connections,
+  type Foundation,
+  foundationOf,
+  networkOf,
+  NodeParts,
+  refusal,
+  serveOperators
+} from "./foundation.js"
 import { hostOn, hostRebuildingOn } from "./hosting.js"
 import { takeInventory } from "./inventory.js"
 import { type Journals, mark, track } from "./journals.js"
@@ -39,8 +48,12 @@ import { SimulatedNode } from "./simulated.js"
 type OwnNetwork = Layer.Layer<Network, InvalidSettings | NetworkListenError>
 
 /** The options of `ClusterNode.layer`. */
-interface Options<A, E, R> extends Settings {
-  readonly network?: Layer.Layer<Network, E, R> | ((own: OwnNetwork) => Layer.Layer<A | Network, E, R>) | undefined
+interface Options<A, E, R> extends Omit<Settings, "network"> {
+  readonly network?:
+    | Settings["network"]
+    | Layer.Layer<Network, E, R>
+    | ((own: OwnNetwork) => Layer.Layer<A | Network, E, R>)
+    | undefined
   readonly storage?: Layer.Layer<Storage> | undefined
   readonly replicas?: ReplicaLimits | undefined
   readonly tracing?: boolean | undefined
@@ -52,8 +65,9 @@ const onPostgres = Effect.tryPromise({
 })
 
 export const make = <A, E, R>(options: Options<A, E, R>) =>
-  Layer.unwrapEffect(Effect.gen(function*() {
-    const { network } = options
+  Layer.unwrapScoped(Effect.gen(function*() {
+    const network = typeof options.network === "string" ? undefined : options.network
+    const settings = { ...options, network: typeof options.network === "string" ? options.network : undefined }
     const isSimulated = Option.isSome(yield* Effect.serviceOption(SimulatedNode))
     if (network === undefined && !isSimulated && Option.isSome(yield* Effect.serviceOption(FaultInjection))) {
       return yield* refusal(
@@ -61,13 +75,14 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
           "Pass the faulty network as an option: ClusterNode.layer({ network })"
       )
     }
-    const plan = yield* choosePlan(options, (...all) =>
+    const plan = yield* choosePlan(settings, (...all) =>
       Effect.flatMap(onPostgres, (loaded) => loaded.chooseSchema(...all)), {
       hasOwnNetwork: Layer.isLayer(network),
       hasOwnStorage: options.storage !== undefined
     })
     // a node outlives the request that may have started it, and must not use its transaction or its locks
-    const own: OwnNetwork = Layer.scoped(Network, Requests.outside(networkOf(plan)))
+    const connections = yield* Requests.outside(connectionsOf(plan))
+    const own: OwnNetwork = Layer.scoped(Network, Requests.outside(networkOf(plan, connections)))
     // only the function form provides `A`
     const chosen = (typeof network === "function" ? network(own) : isSimulated ? own : network ?? own) as Layer.Layer<
       A | Network,
@@ -75,14 +90,25 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
       R
     >
     return provideMerge(
-      Layer.scopedContext(Requests.outside(start(plan, isSimulated ? { ...options, storage: undefined } : options))),
+      Layer.scopedContext(
+        Requests.outside(start(plan, connections, isSimulated ? { ...options, storage: undefined } : options))
+      ),
       chosen
     )
   }))
 
-const start = (plan: Plan, options: Omit<Options<never, never, never>, "network">) =>
+const connectionsOf = (plan: Plan) =>
   Effect.gen(function*() {
-    const foundation = yield* foundationOf(plan, yield* Network)
+    return plan.store._tag === "Postgres" ? yield* (yield* onPostgres).connectionsOf(plan, plan.store) : undefined
+  })
+
+const start = (
+  plan: Plan,
+  connections: Connections | undefined,
+  options: Omit<Options<never, never, never>, "network">
+) =>
+  Effect.gen(function*() {
+    const foundation = yield* foundationOf(plan, yield* Network, connections)
     const journals = yield* track(
       plan,
       options.storage === undefined ? foundation.storage : yield* ownStorage(plan, options.storage)
@@ -143,7 +169,8 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
       const coordinated = yield* coordinate(node, bare, membership, journals, inventory)
       return { ...coordinated, findings: inventory.findings, isShared: false, stored: journals.idle }
     }
-    const open = Effect.flatMap(onPostgres, ({ sharedLogOf }) => sharedLogOf(plan, store, limits)).pipe(
+    const connections = node.connections! // a node on PostgreSQL has them
+    const open = Effect.flatMap(onPostgres, ({ sharedLogOf }) => sharedLogOf(plan, store, connections, limits)).pipe(
       Effect.mapError(explainConflict(plan))
     )
     const shared = yield* beforeJoining(node.network, open)

@@ -5,7 +5,6 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
 import { reading, type Row, text } from "../../postgres/columns.js"
-import { layerClient } from "../../postgres/connect.js"
 import { identifier, printable } from "../../postgres/sql.js"
 import { stretched, usualLostAfter } from "../../services/internal/cluster-node/lostAfter.js"
 import { nameOf } from "../../services/internal/shared-log/name.js"
@@ -19,7 +18,8 @@ import type { LogError } from "../../services/SharedLogError.js"
 import type { StoredNames } from "./backup/take.js"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "./clusterName.js"
 import { limitsFor, onOwnServices, type ReplicaLimits } from "./consensus.js"
-import { built, refusal } from "./foundation.js"
+import { connect } from "./database.js"
+import { built, type Connections, refusal } from "./foundation.js"
 import type { ChooseSchema } from "./settings/choosePlan.js"
 import { type Database, defaultSchema, type Plan } from "./settings/plan.js"
 import type { InvalidSettings } from "./settings/settings.js"
@@ -27,6 +27,12 @@ import * as StoreSchema from "./storeSchema.js"
 
 export const chooseSchema: ChooseSchema<LogError> = (choice, plan, database) =>
   Effect.mapError(StoreSchema.chooseSchema(choice, plan, database), failure)
+
+export const connectionsOf = (
+  plan: Plan,
+  database: Database
+): Effect.Effect<Connections, InvalidSettings | LogError, Scope.Scope> =>
+  Effect.catchTag(connect(plan, database, { hasLog: true }), "SqlError", (error) => Effect.fail(failure(error)))
 
 /** After a crash, a node waits 15 seconds for the lease on its name to end. So no lease may be that long. */
 const timesFor = (lostAfter: number) => ({
@@ -37,7 +43,8 @@ const timesFor = (lostAfter: number) => ({
 /** The machines of the application serve only after the guard has started. */
 export const sharedLogOf = (
   { cluster, id, lostAfter = usualLostAfter }: Plan,
-  { schema = defaultSchema, url }: Database,
+  { schema = defaultSchema }: Database,
+  { client }: Connections,
   limits: ReplicaLimits = {}
 ): Effect.Effect<
   { readonly consensus: ConsensusService; readonly guard: LogGuard; readonly storedMachines: StoredNames },
@@ -45,7 +52,6 @@ export const sharedLogOf = (
   Scope.Scope
 > =>
   Effect.gen(function*() {
-    const client = yield* Layer.build(Layer.mapError(layerClient({ url }), failure))
     yield* Effect.provide(checkActorStore(schema, cluster), client)
     const { server, service } = yield* Effect.provide(logsOf({ schema, ...timesFor(lostAfter) }), client)
     const guard = new LogGuard(NodeId.make(id), server)

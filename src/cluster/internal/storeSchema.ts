@@ -6,6 +6,7 @@ import { reading, type Row, text } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
 import { identifier } from "../../postgres/sql.js"
 import { clusterKeyOf } from "./clusterName.js"
+import { configOf } from "./database.js"
 import { type Database, defaultSchema, describeDatabase, type Plan } from "./settings/plan.js"
 import { creating, looksLike, type StoreChoice } from "./settings/StoreChoice.js"
 
@@ -63,7 +64,7 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
     const lacksActors = found.some(({ hasActors, name }) => name === schema && !hasActors)
     const foundActors = stores.includes(schema) && !lacksActors
     return { ...plan, cluster, foundActors, lacksActors, store: { ...database, schema } }
-  }).pipe(Effect.provide(layerClient({ url: database.url })))
+  }).pipe(Effect.provide(layerClient(configOf(database))))
 
 /** Whether the store of durable actors in a schema belongs to this cluster. */
 const records = (schema: string, cluster: string) =>

@@ -129,6 +129,10 @@ export interface PeerSpeech {
 export interface Directory {
   /** The address that this node publishes. */
   readonly address: Address
+  /** False if the links pass through a server. */
+  readonly hasAddresses?: boolean
+  /** Whether only one of this node and the one with that address talks through a server, so that they cannot connect. */
+  readonly isOfOtherKind?: (address: Address) => boolean
   /** Replaces the list. A network that meets strangers connects to these nodes. They still need the secret. */
   readonly list: (peers: ReadonlyMap<NodeId, Address | undefined>) => void
   /**

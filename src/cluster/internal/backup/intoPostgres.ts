@@ -14,6 +14,7 @@ import { failure } from "../../../services/internal/shared-log/postgres/errors.j
 import { logsOf } from "../../../services/internal/shared-log/postgres/service.js"
 import { idOf } from "../../../services/internal/shared-log/postgres/statements.js"
 import { tablesOf } from "../../../services/internal/shared-log/postgres/tables.js"
+import { configOf } from "../database.js"
 import { type Database, defaultSchema, describeDatabase } from "../settings/plan.js"
 import { restoreMark } from "../storeSchema.js"
 import { ActorArchiveError } from "./error.js"
@@ -68,5 +69,5 @@ export const restoreIntoPostgres = (
     yield* run(`DELETE FROM ${log} WHERE id = $1`, restoreMark)
   }).pipe(
     Effect.scoped,
-    Effect.provide(Layer.mapError(layerClient({ url: database.url }), failure))
+    Effect.provide(Layer.mapError(layerClient(configOf(database)), failure))
   )

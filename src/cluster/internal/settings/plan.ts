@@ -58,11 +58,18 @@ export interface Plan {
   readonly store:
     | { readonly _tag: "Single"; readonly data: string }
     | { readonly _tag: "Raft"; readonly data: string; readonly nodes: ReadonlyArray<string>; readonly joins: boolean }
-    | { readonly _tag: "Postgres"; readonly url: Redacted.Redacted<string>; readonly schema: string | undefined }
+    | {
+      readonly _tag: "Postgres"
+      readonly url: Redacted.Redacted<string>
+      readonly schema: string | undefined
+      readonly connections?: number | undefined
+    }
   /** Without it the node opens no port for other nodes. */
   readonly tcp?:
     | Pick<PemFiles, "memberTls"> & { readonly listen: Address; readonly peers: Peers; readonly secret: string }
     | undefined
+  /** Present in place of `tcp` if the nodes talk through their database. */
+  readonly postgresNetwork?: { readonly secret: string }
   readonly http?:
     | Pick<PemFiles, "tls"> & {
       readonly address: Address
@@ -184,6 +191,8 @@ const checkEach = (given: Given): void => {
     const count = Number(text)
     return Number.isInteger(count) && count >= 1 && count <= maxPartitions
   })
+  given.expect("network", "tcp or postgres", (text) => text === "tcp" || text === "postgres")
+  given.expect("postgresConnections", "a whole number", (text) => /^\d{1,4}$/.test(text))
   given.expect("postgresSchema", "1 to 63 bytes", (text) => new TextEncoder().encode(text).length <= 63)
 }
 
@@ -223,7 +232,7 @@ const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keys"] => {
     : { privateKeyFile, publicKeysFolder }
 }
 
-type Role = Pick<Plan, "id" | "store" | "tcp">
+type Role = Pick<Plan, "id" | "postgresNetwork" | "store" | "tcp">
 
 const folderOf = ({ texts }: Given): string => texts.data ?? defaults.data
 
@@ -272,13 +281,17 @@ const namesOf = (given: Given): ReadonlyArray<string> => {
 }
 
 /** These settings would promise a protection or an address that another network does not have. */
-const ofTcp = ["secret", "listen", "advertise", "memberCertFile", "memberKeyFile", "memberCaFile"] as const
+const ofTcp = ["listen", "advertise", "memberCertFile", "memberKeyFile", "memberCaFile"] as const
+
+const refuseUnused = (given: Given, unused: ReadonlyArray<Name>, reason: string): void => {
+  for (const name of unused.filter((one) => given.texts[one] !== undefined)) {
+    given.refuse(`${given.name(name)} has no effect, because ${reason}: remove it`)
+  }
+}
 
 const onOwnNetwork = (given: Given, freshName: string): Role | undefined => {
   const { id, peers, postgresUrl } = given.texts
-  for (const name of ofTcp.filter((one) => given.texts[one] !== undefined)) {
-    given.refuse(`${given.name(name)} has no effect, because the option network replaces TCP: remove it`)
-  }
+  refuseUnused(given, ["network", "secret", ...ofTcp], "the option network replaces TCP")
   if (postgresUrl !== undefined) return { id: id ?? freshName, store: databaseIn(given, postgresUrl) }
   if (peers === undefined) return single(given, id ?? defaults.id)
   const own = idAmongPeers(given)
@@ -311,11 +324,21 @@ const onRaft = (given: Given): Role | undefined => {
 const databaseIn = (given: Given, url: string): Plan["store"] => {
   // the text may have a password
   if (!/^postgres(ql)?:\/\//.test(url)) given.refuse(`${given.name("postgresUrl")} must begin with postgres://`)
-  return { _tag: "Postgres", url: Redacted.make(url), schema: given.texts.postgresSchema }
+  const { postgresConnections, postgresSchema: schema } = given.texts
+  const connections = postgresConnections === undefined ? undefined : Number(postgresConnections)
+  return { _tag: "Postgres", url: Redacted.make(url), schema, connections }
 }
 
 const onPostgres = (given: Given, url: string, id: string): Role => {
   const store = databaseIn(given, url)
+  if (given.texts.network === "postgres") {
+    refuseUnused(given, ofTcp, `${given.name("network")} is postgres`)
+    const { secret = "" } = given.texts
+    if (secret === "") {
+      given.refuse("SYNOD_SECRET is missing: all nodes share one, which keeps other users of the database out")
+    }
+    return { id, store, postgresNetwork: { secret } }
+  }
   const advertised = given.address("advertise")
   given.expect("advertise", "an address that other nodes can reach", (text) => !/^(0\.0\.0\.0|\[::\]):/.test(text))
   const listen = given.address("listen") ?? listenerFor(advertised ?? { host: "", port: 0 })
@@ -352,7 +375,10 @@ const httpOf = (given: Given, tls: PemFiles["tls"]): Plan["http"] => {
 }
 
 /** Says what a node has chosen. `whole` completes the name of its folder. */
-export const sentenceOf = ({ algorithm = "raft", id, store, tcp }: Plan, whole: (folder: string) => string): string => {
+export const sentenceOf = (
+  { algorithm = "raft", id, postgresNetwork, store, tcp }: Plan,
+  whole: (folder: string) => string
+): string => {
   const port = tcp === undefined
     ? ""
     : `; it listens on ${tcp.listen.port === 0 ? `a free port of ${tcp.listen.host}` : formatAddress(tcp.listen)}${
@@ -366,7 +392,9 @@ export const sentenceOf = ({ algorithm = "raft", id, store, tcp }: Plan, whole: 
         whole(store.data)
       }${port}`
     case "Postgres":
-      return `${id} is a host on ${databaseOf(store)}${port}`
+      return `${id} is a host on ${databaseOf(store)}${
+        postgresNetwork ? "; it talks to the others through the database" : port
+      }`
   }
 }
 

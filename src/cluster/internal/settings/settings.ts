@@ -55,6 +55,19 @@ export interface Settings {
   readonly postgresUrl?: Secret | undefined
   /** Defaults to "synod_actors". */
   readonly postgresSchema?: string | undefined
+  /**
+   * The most connections to PostgreSQL that this node has at once, for all its services. Defaults to 6.
+   *
+   * @since 0.7.0
+   */
+  readonly postgresConnections?: number | undefined
+  /**
+   * How nodes on PostgreSQL talk to each other. With "postgres" they use its notifications, and need no ports, as on
+   * Heroku or Cloud Run. All nodes need the same value. Defaults to "tcp".
+   *
+   * @since 0.7.0
+   */
+  readonly network?: "tcp" | "postgres" | undefined
   /** The secret that all nodes share. Only nodes on loopback need none. */
   readonly secret?: Secret | undefined
   /** The `host:port` to listen on for other nodes. Defaults to the port of `peers` or `advertise`, or to a free one. */
@@ -99,6 +112,8 @@ export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } =
   pbftPublicKeys: ["pbftKeyFile"],
   postgresUrl: [],
   postgresSchema: ["postgresUrl"],
+  postgresConnections: ["postgresUrl"],
+  network: ["postgresUrl"],
   secret: ["peers", "postgresUrl"],
   listen: ["peers", "postgresUrl"],
   advertise: ["postgresUrl"],

@@ -21,6 +21,8 @@ const kinds: { readonly [name in Name]-?: Kind } = {
   pbftPublicKeys: "file",
   postgresUrl: "url",
   postgresSchema: "text",
+  postgresConnections: "text",
+  network: "word",
   secret: "secret",
   listen: "text",
   advertise: "text",

@@ -5,10 +5,17 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import { consensusOf, raft } from "../../../cluster/internal/consensus.js"
 import { contradiction, explain } from "../../../cluster/internal/folder.js"
-import { built, foundationOf, networkOf, type NodeParts, refusal } from "../../../cluster/internal/foundation.js"
+import {
+  built,
+  type Connections,
+  foundationOf,
+  networkOf,
+  type NodeParts,
+  refusal
+} from "../../../cluster/internal/foundation.js"
 import { guardAgainstRivals } from "../../../cluster/internal/rivals.js"
 import type { ChooseSchema } from "../../../cluster/internal/settings/choosePlan.js"
-import type { Plan } from "../../../cluster/internal/settings/plan.js"
+import type { Database, Plan } from "../../../cluster/internal/settings/plan.js"
 import type { InvalidSettings } from "../../../cluster/internal/settings/settings.js"
 import { simulatedNode } from "../../../cluster/internal/simulated.js"
 import { guardRollbacks } from "../../../cluster/internal/standAlone.js"
@@ -31,7 +38,10 @@ export type Parts = typeof NodeParts.Service
  */
 export const ownNode = (plan: Plan): Effect.Effect<Parts, StoreError, Scope.Scope> =>
   Effect.gen(function*() {
-    const node = yield* foundationOf(plan, yield* networkOf(plan))
+    const connections = plan.store._tag === "Postgres"
+      ? yield* (yield* onPostgres).connectionsOf(plan, plan.store)
+      : undefined
+    const node = yield* foundationOf(plan, yield* networkOf(plan, connections), connections)
     node.services.settle()
     if (plan.store._tag === "Postgres") return { ...node, consensus: undefined }
     const algorithm = (plan.algorithm ?? "raft") === "raft"
@@ -43,11 +53,11 @@ export const ownNode = (plan: Plan): Effect.Effect<Parts, StoreError, Scope.Scop
   })
 
 export const storeOn = (
-  { consensus, network, plan, services, storage }: Parts,
+  { connections, consensus, network, plan, services, storage }: Parts,
   partitions = plan.partitions
 ): Effect.Effect<ActorStoreService, StoreError, Scope.Scope> => {
   const opened: Effect.Effect<ActorStoreService, StoreError, Network | Scope.Scope> = plan.store._tag === "Postgres"
-    ? inPostgres({ ...plan, partitions }, plan.store)
+    ? inPostgres({ ...plan, partitions }, plan.store, connections!) // a node on PostgreSQL has them
     : inFolder({ ...plan, partitions }, consensus!, storage.hasFiles !== false) // only a node on PostgreSQL lacks it
   return Effect.map(Effect.provideService(opened, Network, network), (store) => ({ ...store, services }))
 }
@@ -58,16 +68,18 @@ const withDriver = <A>(load: () => Promise<A>) =>
     catch: (cause) => new ActorStoreError({ detail: `install the peer dependency @effect/sql-pg: ${String(cause)}` })
   })
 
-export const chooseSchema: ChooseSchema<ActorStoreError> = (...all) =>
-  Effect.flatMap(withDriver(() => import("./postgres.js")), (loaded) => loaded.chooseSchema(...all))
+const onPostgres = withDriver(() => import("./postgres.js"))
 
-const inPostgres = (plan: Plan, { schema, url }: Extract<Plan["store"], { _tag: "Postgres" }>) =>
+export const chooseSchema: ChooseSchema<ActorStoreError> = (...all) =>
+  Effect.flatMap(onPostgres, (loaded) => loaded.chooseSchema(...all))
+
+const inPostgres = (plan: Plan, { schema }: Database, { client }: Connections) =>
   Effect.flatMap(
     withDriver(() => import("../../PostgresActorStore.js")),
-    ({ layerConnect }) => {
+    ({ layer }) => {
       const { id, isRestoring, partitions } = plan
       const startTimeout = isRestoring ? 0 : undefined // a person waits for that command, which shows no log
-      return built(ActorStore, layerConnect({ url }, { node: id, partitions, schema, startTimeout }))
+      return built(ActorStore, Layer.provide(layer({ node: id, partitions, schema, startTimeout }), client))
     }
   ).pipe(
     Effect.flatMap((store) => guardUnused(plan, store)),

@@ -4,15 +4,12 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
 import { BrokerError } from "../../NetworkError.js"
-import type { Address } from "../../TcpOptions.js"
+import { throughServer } from "../tcp/directory.js"
 import { admit } from "../tcp/sockets.js"
 import { emptySecret, hasSecret, makeLinked } from "../tcp/tcp.js"
 import type { Wire } from "../tcp/wire.js"
 import type { BrokerOptions, Identified, NetworkService } from "../types.js"
 import type { Packets } from "./packets.js"
-
-/** The address of every node. The name of a node is its address. */
-const anywhere: Address = { host: "server", port: 1 }
 
 /** Fails if the options of a node are invalid. `server` appears in the error. */
 export const checkOptions = (options: BrokerOptions, server: string): Effect.Effect<void, BrokerError> =>
@@ -30,7 +27,7 @@ export const makeBrokered = (
     hasAddresses: false,
     listen: (host, onLink) =>
       Effect.sync(() => {
-        host.port = anywhere.port
+        host.port = throughServer.port
         // each process with this name gets the requests for a link, and the first that answers has it
         packets.takesOnlyInquiries = () => !host.admission.isGranted
         packets.onLink = (link) => {
@@ -51,8 +48,8 @@ export const makeBrokered = (
   const { newPeers, peers, ...others } = options
   return makeLinked({
     ...others,
-    listen: anywhere,
-    peers: Object.fromEntries(peers.map((peer) => [peer, anywhere])),
-    newPeers: newPeers && Stream.map(newPeers, (peer) => [peer, anywhere] as const)
+    listen: throughServer,
+    peers: Object.fromEntries(peers.map((peer) => [peer, throughServer])),
+    newPeers: newPeers && Stream.map(newPeers, (peer) => [peer, throughServer] as const)
   }, wire)
 }

@@ -27,7 +27,7 @@ const packetBytes = Math.floor(7_999 / 4) * 3
 
 /** The node sends notifications to itself. If none arrives for some time, it subscribes again. */
 const testMillis = 500
-const lostMillis = 3_000
+const leastLostMillis = 3_000
 const startMillis = 10_000
 const retryMillis = 250
 const test = "test"
@@ -63,7 +63,7 @@ const addressOf = (cluster: string, node: string): string =>
   `synod_node_${createHash("sha256").update(JSON.stringify([cluster, node])).digest("hex").slice(0, 40)}`
 
 /** Waits for a server that cannot be reached, as the rest of the start does. */
-const connect = (client: PgClient & SqlClient, server: string) =>
+const connect = (client: PgClient & SqlClient, server: string, lostMillis: number) =>
   Effect.gen(function*() {
     const found = yield* Effect.mapError(
       awaitDatabase(driverOf(client), startMillis),
@@ -71,7 +71,9 @@ const connect = (client: PgClient & SqlClient, server: string) =>
     )
     if (Either.isLeft(found)) yield* Effect.logWarning(`network: ${sharing(Sides.left(found))}`)
     const driver = Either.getOrUndefined(found)
-    return { listen: listenerOf(client, driver), run: new Runner(yield* sessionsOf(client, driver), lostMillis).run }
+    // a node sends on the connection that listens, where no slow statement delays the packets
+    const sessions = driver?.budget?.listener.sessions ?? (yield* sessionsOf(client, driver))
+    return { listen: listenerOf(client, driver), run: new Runner(sessions, lostMillis).run }
   })
 
 export const makePostgres = (
@@ -82,7 +84,8 @@ export const makePostgres = (
     const { host = "localhost", port = 5432 } = client.config
     const server = `${host}:${port}`
     yield* checkOptions(options, server)
-    const { listen, run } = yield* connect(client, server)
+    const lostMillis = Math.max(leastLostMillis, 2 * (options.limits?.silenceTimeoutMillis ?? 0))
+    const { listen, run } = yield* connect(client, server, lostMillis)
     const now = yield* Durations.makeStopwatch
     const started = yield* Deferred.make<void, BrokerError>()
     const due = Effect.unsafeMakeLatch()

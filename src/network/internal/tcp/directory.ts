@@ -14,6 +14,11 @@ const forgetAfterSweeps = 10
 
 const isAddress = Schema.is(PeerAddress)
 
+/** The address of every node whose links pass through a server. Its name is enough there. */
+export const throughServer: Address = { host: "server", port: 1 }
+
+const isThroughServer = ({ host, port }: Address): boolean => host === throughServer.host && port === throughServer.port
+
 /** Replaces the address of all interfaces by the first one that another machine can use. IPv4 comes first. */
 export const publishedOf = (own: Address, interfaces = networkInterfaces): Address => {
   if (!isAnywhere(own.host)) return own
@@ -36,6 +41,9 @@ export const directoryOf = (host: Host, channel: string): Directory => {
   let address: Address | undefined
   let unused = new Map<NodeId, number>()
 
+  const isOfOtherKind = (at: Address): boolean => isThroughServer(at) === host.hasAddresses
+  const canDial = (at: Address | undefined): at is Address => isAddress(at) && !isOfOtherKind(at)
+
   /** Another channel could not find the peer again. */
   const mayHaveOtherUse = (peer: NodeId): boolean => {
     const declared = peerSchemas.channelsOf(peer).filter((name) => name !== controlChannel)
@@ -48,12 +56,14 @@ export const directoryOf = (host: Host, channel: string): Directory => {
     get address() {
       return address ??= publishedOf(contacts.ownAddress)
     },
+    hasAddresses: host.hasAddresses,
+    isOfOtherKind,
     list: (peers) => {
       if (options.meetsStrangers !== true) return
       const before = contacts.lists.get(channel) ?? new Map<NodeId, undefined>()
       contacts.lists.set(channel, peers)
       for (const [peer, at] of peers) {
-        if (!isAddress(at) || book.isConfigured(peer)) continue
+        if (!canDial(at) || book.isConfigured(peer)) continue
         const isNews = before.get(peer)?.host !== at.host || before.get(peer)?.port !== at.port
         if (book.hear(peer, at) || (isNews && !outbound.has(peer))) host.toDial(peer)
       }
@@ -68,7 +78,7 @@ export const directoryOf = (host: Host, channel: string): Directory => {
         : node === options.node
         ? options.peers[node] ?? listed
         : book.of(node)[0]
-      return !host.isClosing && isAddress(at)
+      return !host.isClosing && canDial(at)
         ? inquire(host, { address: at, channel, node, text }, onEnd)
         : onEnd(undefined)
     },

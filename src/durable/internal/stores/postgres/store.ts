@@ -85,8 +85,10 @@ interface Settings {
   readonly schema: string
   readonly timeoutMillis: number
   readonly now: () => number
-  /** Connections for a snapshot, which must take none from the commits. */
-  readonly apart: Effect.Effect<Sessions, never, Scope.Scope>
+  /** Connections for a snapshot, which must leave some to the commits. */
+  readonly apart: Effect.Effect<Sessions, SqlError, Scope.Scope>
+  /** For the statements of a heartbeat, and for views that write nothing, if they have connections of their own. */
+  readonly reserved?: { readonly heartbeats: Runner; readonly views: Runner } | undefined
 }
 
 /** A claim that names the epoch which it begins. */
@@ -103,8 +105,9 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
     failures++
     return failure(error)
   }
-  const run: Run = (read, statement, ...values) =>
-    Effect.mapError(Columns.reading(runner.run(statement, ...values), read), counted)
+  const runOn = (one: Runner): Run => (read, statement, ...values) =>
+    Effect.mapError(Columns.reading(one.run(statement, ...values), read), counted)
+  const run = runOn(runner)
   const { bindTo, boundTo, coordinate, timelineOf } = coordinatorOf(runner, statements, settings)
   const waitMillis = waitMillisOf(timeoutMillis)
   const watch = new MarkerWatch(identifier(schema), Effect.suspend(() => run(unmarkedIn, statements.unmarked)), now)
@@ -149,7 +152,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       return yield* change([], seals, timelineOf(view))
     })
 
-  const commit: Calls["commit"] = (batches, expected = 0) =>
+  const commitBy = (run: Run): Calls["commit"] => (batches, expected = 0) =>
     Effect.suspend(() => {
       if (isReset || expected !== (identity ?? expected)) return Effect.succeed(batches.map((): Verdict => "Fenced"))
       const [known, at] = [batches.map(seenOf), boundTo()]
@@ -167,13 +170,16 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       })
     })
 
+  const commit = commitBy(run)
+  const check = commitBy(runOn(settings.reserved?.heartbeats ?? runner)) // it precedes each heartbeat
+
   /** Looks for the last commit of this node in each partition. One that is idle would not show its loss. */
   const audit = Effect.gen(function*() {
     const before = failures
     const checks = seen.flatMap((one, partition) =>
       one !== undefined && one.sequence > 0 ? [{ partition, epoch: one.epoch, sequence: 0, writes: [] }] : []
     )
-    if (checks.length > 0 && (yield* commit(checks, identity)).includes("Fenced")) yield* change([], [])
+    if (checks.length > 0 && (yield* check(checks, identity)).includes("Fenced")) yield* change([], [])
     audited = before
   })
 
@@ -197,7 +203,8 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
 
 /** Calls the routine `coordinate`, and remembers the timeline of each view. `bindTo` replaces the `statements`. */
 const coordinatorOf = (runner: Runner, statements: ReturnType<typeof statementsOf>, settings: Settings) => {
-  const watch = new TimelineWatch(runner, settings.schema)
+  const { heartbeats = runner, views = runner } = settings.reserved ?? {}
+  const watch = new TimelineWatch(heartbeats, settings.schema)
   const timelines = new WeakMap<View<Uint8Array>, Timeline>()
   let bound: Timeline | undefined
   const bindTo = (next: Timeline | undefined): void => {
@@ -211,12 +218,13 @@ const coordinatorOf = (runner: Runner, statements: ReturnType<typeof statementsO
     const owners = sorted.map(({ owner }) => printable(owner))
     const claimed = [column(sorted, "partition"), column(sorted, "epoch"), owners, column(sorted, "next")]
     const values = [waitMillisOf(settings.timeoutMillis), ...columnsOf(rows), ...claimed]
+    const { run } = writes.length + changes.length > 0 ? heartbeats : views
     return watch.run((expected) => {
       const isElsewhere = at !== undefined && expected !== undefined && expected.timeline.started !== at.started
       if (isElsewhere && writes.length + changes.length > 0) return Effect.fail(sqlError(otherServer))
       const reply = expected === undefined
-        ? runner.run(statements.coordinate, ...values)
-        : runner.run(statements.coordinateOnTimeline, ...values, expected.label)
+        ? run(statements.coordinate, ...values)
+        : run(statements.coordinateOnTimeline, ...values, expected.label)
       return Effect.map(Columns.reading(reply, viewOf(settings.partitions)), (view) => {
         if (expected !== undefined) timelines.set(view, expected.timeline)
         return view
@@ -281,7 +289,8 @@ const snapshotOf = (watch: MarkerWatch, settings: Settings) =>
   Effect.gen(function*() {
     const timeoutMillis = 4 * settings.timeoutMillis
     const statements = statementsOf(identifier(settings.schema), timeoutMillis)
-    const within = yield* Effect.mapError(repeatableRead(yield* settings.apart, timeoutMillis), failure)
+    const sessions = yield* Effect.mapError(settings.apart, failure)
+    const within = yield* Effect.mapError(repeatableRead(sessions, timeoutMillis), failure)
     const run: Run = (read, statement, ...values) =>
       Effect.mapError(Columns.reading(within(statement, ...values), read), failure)
     const view = yield* run(viewOf(settings.partitions), statements.view)

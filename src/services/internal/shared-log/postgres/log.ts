@@ -30,6 +30,8 @@ const limits: Limits = { appendBytes: 4_194_304, appendEntries: 4_096, pieceByte
 /** The state that the logs of a schema share. */
 interface Database {
   readonly runner: Runner
+  /** Runs the statements of leases, which must not wait for large entries or snapshots. */
+  readonly leases: Runner
   readonly statements: Statements
   readonly news: Notifications
   readonly leaseMillis: number
@@ -38,12 +40,15 @@ interface Database {
 export const open = (database: Database, name: string): Effect.Effect<Log, LogError> =>
   Effect.flatMap(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (firstMark) => openAt(database, name, firstMark))
 
+const runOn = (runner: Runner): Run => (read, statement, ...parameters) =>
+  Effect.mapError(Columns.reading(runner.run(statement, ...parameters), read), failure)
+
 /** Each append has a mark. Clients count their marks from different random numbers. */
 const openAt = (database: Database, name: string, firstMark: number): Effect.Effect<Log, LogError> => {
   const { leaseMillis, news, runner, statements } = database
   const id = idOf(name)
-  const run: Run = (read, statement, ...parameters) =>
-    Effect.mapError(Columns.reading(runner.run(statement, ...parameters), read), failure)
+  const run = runOn(runner)
+  const onLease = runOn(database.leases)
   const last = new Last(name)
   let nextMark = firstMark
 
@@ -124,9 +129,9 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
     campaign: (candidate) =>
       campaign({
         millis: leaseMillis,
-        acquire: run(optionalInteger("term"), statements.acquire, id, printable(candidate), leaseMillis),
-        renew: (term) => run(hasRow, statements.renew, id, term, printable(candidate), leaseMillis),
-        release: (term) => run(nothing, statements.release, id, term, printable(candidate))
+        acquire: onLease(optionalInteger("term"), statements.acquire, id, printable(candidate), leaseMillis),
+        renew: (term) => onLease(hasRow, statements.renew, id, term, printable(candidate), leaseMillis),
+        release: (term) => onLease(nothing, statements.release, id, term, printable(candidate))
       }),
     snapshot: snapshotsOf(run, statements, name, head),
     compact

@@ -56,12 +56,14 @@ export const logsOf = (options: Options) => {
     if (Either.isLeft(found)) yield* Effect.logWarning(`shared log: ${sharing(Sides.left(found))}`)
     const driver = Either.getOrUndefined(found)
     const backlog = new Backlog(identifier(schema), { hasLockTimeout: false })
-    const runner = new Runner(yield* sessionsOf(client, driver), timeoutMillis, backlog)
+    const budget = driver?.budget
+    const runner = new Runner(budget?.log ?? (yield* sessionsOf(client, driver)), timeoutMillis, backlog)
+    const leases = budget === undefined ? runner : new Runner(budget.heartbeats, timeoutMillis, backlog)
     const news = yield* Notifications.make(
       { run: runner.run, listen: listenerOf(client, driver, runner) },
       `synod ${idOf(schema)}`
     )
-    const database = { runner, statements: statementsOf(tables), news, leaseMillis }
+    const database = { runner, leases, statements: statementsOf(tables), news, leaseMillis }
     return {
       service: { engine, open: (name: string) => open(database, name) },
       server: serverOf(runner, tables, database.statements)

@@ -1,0 +1,133 @@
+/**
+ * All connections of a node. Its services divide one number of them, so the node never has more.
+ *
+ * ```
+ * 1  heartbeats and renewals of leases
+ * 1  the shared log, which also renews the locks       only if the node has a log
+ * 1  LISTEN, and the packets of the network            only if the node has a log or this network
+ * the rest, in common: commits, reads, backups and the start
+ * ```
+ * The heartbeats and the log also take a common connection, if that is free before their own. Nothing takes theirs.
+ * Only a backup keeps a connection while it waits for something else, and backups always leave one. So no wait is circular.
+ *
+ * @internal
+ */
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import type * as Scope from "effect/Scope"
+import type * as Pg from "pg"
+import { sqlError } from "../edition/Postgres.js"
+import { type Done, type Driver, type Pooled, pooled, type Session, type Sessions } from "./sessions.js"
+
+export interface Demand {
+  readonly connections: number
+  readonly hasLog: boolean
+  readonly listens: boolean
+}
+
+export interface Budget {
+  readonly common: Pooled
+  readonly heartbeats: Sessions
+  /** For reading the members. A heartbeat may wait for that, but a flood of such reads must not delay it. */
+  readonly views: Sessions
+  readonly log: Sessions
+  readonly listener: Pooled
+  /** Admits a backup until the Scope closes. */
+  readonly backup: Effect.Effect<Sessions, SqlError, Scope.Scope>
+}
+
+const reservedOf = ({ hasLog, listens }: Demand): number => 1 + Number(hasLog) + Number(listens)
+
+/** A backup and the commits each need a common connection. */
+export const leastConnections = (demand: Demand): number => reservedOf(demand) + 2
+
+/** A reserved connection stays open, because the application may have taken the server's last one by its next use. */
+const reserved = { max: 1, idleTimeoutMillis: 0 }
+
+/** The connections open on demand, and close with the Scope. */
+export const budgetOf = (driver: Driver, demand: Demand): Effect.Effect<Budget, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const open = (...all: Parameters<typeof pooled>) =>
+      Effect.acquireRelease(Effect.sync(() => pooled(...all)), ({ close }) => Effect.sync(close))
+    const size = demand.connections - reservedOf(demand)
+    const abandoned = new Abandoned()
+    const common = yield* open(driver, undefined, { max: size }, abandoned.keep)
+    const log = yield* open(driver, common.sessions, reserved, abandoned.keep)
+    const beats = yield* open(driver, common.sessions, reserved, abandoned.forgetAll)
+    const listener = yield* open(driver, undefined, reserved)
+    for (const { pool } of [common, log]) abandoned.watch(pool)
+
+    const heartbeats = ownOrCommon(beats, common)
+    return {
+      common,
+      heartbeats,
+      views: (...all) => beats.pool.waitingCount === 0 ? heartbeats(...all) : common.sessions(...all),
+      log: ownOrCommon(log, common),
+      listener,
+      backup: Effect.as(admitting(size - 1), common.sessions)
+    }
+  })
+
+/** While the own connection is in use, the caller gets whichever is free first. */
+const ownOrCommon = (own: Pooled, common: Pooled): Sessions => (onTaken, isWanted, onRefused) => {
+  const { idleCount, totalCount, waitingCount } = own.pool
+  if (totalCount === 0 || idleCount > waitingCount) return own.sessions(onTaken, isWanted, onRefused)
+
+  let isAnswered = false
+  const answer: Done<Session> = (taken) => {
+    if (isAnswered) return Either.getOrUndefined(taken)?.release()
+    isAnswered = true
+    onTaken(taken)
+  }
+  const isStillWanted = () => !isAnswered && isWanted()
+  own.sessions(answer, isStillWanted, onRefused)
+  common.sessions((taken) => Either.isRight(taken) ? answer(taken) : undefined, isStillWanted)
+}
+
+const admitting = (most: number): Effect.Effect<void, SqlError, Scope.Scope> => {
+  let count = 0
+  const refusal = `backups use all ${most} connections that this node has for them; ` +
+    "wait until one has ended, or raise SYNOD_POSTGRES_CONNECTIONS"
+  return Effect.asVoid(Effect.acquireRelease(
+    Effect.suspend(() => count < most ? Effect.succeed(count++) : Effect.fail(sqlError(refusal))),
+    () => Effect.sync(() => count--)
+  ))
+}
+
+/** A broken route to the server closes no connection. */
+const mostAbandonedMillis = 30_000
+
+/**
+ * The connections whose statements have timed out. A backend runs on until its statement ends, so its connection counts
+ * until the server has closed it. Otherwise each timeout would add a backend to a server that is already slow.
+ *
+ * If a heartbeat times out too, the server may be gone. The node must then reach its successor, and waits for none of the
+ * connections that it had at that moment.
+ */
+class Abandoned {
+  private readonly waiting = new Set<() => void>()
+  private trusted = new WeakSet<Pg.PoolClient>()
+
+  watch(pool: Pg.Pool): void {
+    pool.on("connect", (client) => this.trusted.add(client))
+  }
+
+  readonly keep = (client: Pg.PoolClient): void => {
+    const { stream } = client.connection
+    if (stream.destroyed || !this.trusted.has(client)) return client.release(true)
+    const free = (): void => {
+      clearTimeout(timer)
+      if (this.waiting.delete(free)) client.release(true)
+    }
+    const timer = setTimeout(free, mostAbandonedMillis).unref()
+    this.waiting.add(free)
+    stream.once("close", free).end()
+  }
+
+  readonly forgetAll = (heartbeats: Pg.PoolClient): void => {
+    heartbeats.release(true)
+    this.trusted = new WeakSet()
+    for (const free of this.waiting) free()
+  }
+}
