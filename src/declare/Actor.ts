@@ -52,7 +52,8 @@ export const Message = <const Tag extends string, Fields extends Schema.Struct.F
 
 /**
  * Creates the class of a request. `payload` contains its fields; `success` and `failure` are the Schemas of its answer.
- * By default a request has no fields and no declared failure.
+ * By default a request has no fields and no declared failure. The class has these Schemas as `schema`, `success` and
+ * `failure`, so an endpoint of `HttpApi` or an `Rpc` can use them too.
  *
  * @example
  * ```ts
@@ -75,17 +76,20 @@ export const Request = <
   I,
   Fields extends Schema.Struct.Fields = {},
   F = never,
-  FI = never
+  FI = never,
+  // these come last, because programs may give the others explicitly
+  SuccessSchema = Schema.Schema<A, I, unknown>,
+  FailureSchema = [F] extends [never] ? typeof Schema.Never : Schema.Schema<F, FI, unknown>
 >(tag: Tag, options: {
-  readonly success: Schema.Schema<A, I, unknown>
-  readonly failure?: Schema.Schema<F, FI, unknown>
+  readonly success: SuccessSchema & Schema.Schema<A, I, unknown>
+  readonly failure?: FailureSchema & Schema.Schema<F, FI, unknown>
   readonly payload?: Fields
-}): MessageClass<Tag, Fields, Asked<A, F>> =>
-  // the answer exists in the type only; no instance carries it
+}): MessageClass<Tag, Fields, Asked<A, F>> & { readonly success: SuccessSchema; readonly failure: FailureSchema } =>
+  // the class is built at runtime, and no instance carries the answer of its type
   makeClass(tag, options.payload ?? {}, {
     success: options.success,
     failure: options.failure ?? Schema.Never
-  }) as MessageClass<Tag, Fields, Asked<A, F>>
+  }) as never
 
 /**
  * The result of a request's handler: an answer and the next state. `later` returns one without an answer.
