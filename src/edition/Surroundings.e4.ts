@@ -1,6 +1,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
+import { CurrentLogAnnotations } from "effect/References"
 import * as Scheduler from "effect/Scheduler"
 import * as Tracer from "effect/Tracer"
 import { hasDefaultScheduler, microtasks } from "./resumption.js"
@@ -12,8 +13,21 @@ export interface Gate {
 
 export type Services = ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
 
+type Annotations = Readonly<Record<string, unknown>>
+
+export type Annotate = (outer: Annotations) => Annotations
+
+export const annotating = (values: Readonly<Record<string, string>>): Annotate => {
+  let last: { readonly outer: Annotations; readonly all: Annotations } | undefined
+  return (outer) => {
+    if (last?.outer !== outer) last = { outer, all: { ...outer, ...values } }
+    return last.all
+  }
+}
+
 export interface Surroundings {
   readonly services?: Services
+  readonly annotate?: Annotate | undefined
   readonly around?: <X>(f: () => X) => X
   readonly gate?: Gate | undefined
   readonly tasks?: { pending: number }
@@ -69,11 +83,14 @@ const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"
 
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { around, gate, services = [], tasks }: Surroundings
+  { annotate, around, gate, services = [], tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     let { context } = fiber
     for (const [tag, service] of services) context = Context.add(context, tag as Context.Key<never, unknown>, service) // it is one
+    if (annotate !== undefined) {
+      context = Context.add(context, CurrentLogAnnotations, annotate(fiber.getRef(CurrentLogAnnotations)))
+    }
     if (around !== undefined) context = Context.add(context, Tracer.Tracer, within(fiber.getRef(Tracer.Tracer), around))
     if (gate !== undefined) context = Context.add(context, Scheduler.Scheduler, paced(fiber, gate))
     else if (tasks !== undefined) context = Context.add(context, Scheduler.Scheduler, counted(fiber, tasks))

@@ -4,6 +4,7 @@ import { currentServices } from "effect/DefaultServices"
 import * as Effect from "effect/Effect"
 import * as FiberRef from "effect/FiberRef"
 import * as FiberRefs from "effect/FiberRefs"
+import * as HashMap from "effect/HashMap"
 import type { Scheduler } from "effect/Scheduler"
 import * as Tracer from "effect/Tracer"
 
@@ -16,8 +17,23 @@ export interface Gate {
 
 export type Services = ReadonlyArray<readonly [tag: { readonly key: string }, service: unknown]>
 
+type Annotations = HashMap.HashMap<string, unknown>
+
+/** Adds to the log annotations of a fiber. */
+export type Annotate = (outer: Annotations) => Annotations
+
+/** Fibers that begin with the same annotations share one result, so keep the function for as long as its values hold. */
+export const annotating = (values: Readonly<Record<string, string>>): Annotate => {
+  let last: { readonly outer: Annotations; readonly all: Annotations } | undefined
+  return (outer) => {
+    if (last?.outer !== outer) last = { outer, all: HashMap.union(outer, HashMap.fromIterable(Object.entries(values))) }
+    return last.all
+  }
+}
+
 export interface Surroundings {
   readonly services?: Services
+  readonly annotate?: Annotate | undefined
   /** Runs each operation. */
   readonly around?: <X>(f: () => X) => X
   /** Can put a fiber off when it continues after a wait. */
@@ -98,7 +114,7 @@ const copyOf = <K, V>(map: ReadonlyMap<K, V>): Map<K, V> => {
  */
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { around, gate, services, tasks }: Surroundings
+  { annotate, around, gate, services, tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiberRuntime((fiber) => {
     const inner = fiber as unknown as InternalFiber // `actor/internal/effectVersion` checks these parts
@@ -111,6 +127,9 @@ export const surrounded = <A, E, R>(
       const all = copyOf(fiber.currentContext.unsafeMap)
       for (const [{ key }, service] of services) all.set(key, service)
       set(FiberRef.currentContext, Context.unsafeMake(all))
+    }
+    if (annotate !== undefined) {
+      set(FiberRef.currentLogAnnotations, annotate(fiber.getFiberRef(FiberRef.currentLogAnnotations)))
     }
     if (around !== undefined) {
       const all = copyOf(fiber.currentDefaultServices.unsafeMap)

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import { lifted } from "../../../actor/internal/generators.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { tagOf } from "../../../edition/Schemas.js"
-import { surrounded } from "../../../edition/Surroundings.js"
+import { annotating, surrounded } from "../../../edition/Surroundings.js"
 import { originOfResult } from "../rows/origins.js"
 
 import { refusePromise } from "../../../core/internal/promises.js"
@@ -15,7 +15,7 @@ import type * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { detached } from "../step/asyncContext.js"
 import { CurrentOrigin, type Origin } from "../step/Origin.js"
-import { traced } from "../step/tracing.js"
+import { labelsOf, traced } from "../step/tracing.js"
 import { readable } from "../stores/listings.js"
 import type { JobOptions } from "../types.js"
 import { type Driver, failureOf, resume, step, streakAfter } from "./retrySchedule.js"
@@ -125,9 +125,13 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
       return []
     })
   const work = epoch.env.settings.tracing && row.trace !== undefined
-    ? traced(row.trace, row.job.tag, actorKey, run)
+    ? traced(row.trace, row.job.tag, { key: actorKey, type: row.type, id: row.id }, run)
     : run()
-  return surrounded(work, { services: [[CurrentOrigin, origin]], around: detached() })
+  // the jobs of a pool run workflows, which name their execution instead
+  const annotate = epoch.env.types.get(row.type)?.pool === undefined
+    ? annotating({ ...labelsOf(row.type, row.id), job: row.job.tag })
+    : undefined
+  return surrounded(work, { services: [[CurrentOrigin, origin]], annotate, around: detached() })
 }
 
 /** Returns the failures of a job with one more, which has just happened. */

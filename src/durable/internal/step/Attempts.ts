@@ -8,7 +8,7 @@ import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import { lifted } from "../../../actor/internal/generators.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { refusePromise } from "../../../core/internal/promises.js"
-import { type Gate, surrounded } from "../../../edition/Surroundings.js"
+import { type Annotate, annotating, type Gate, surrounded } from "../../../edition/Surroundings.js"
 import { invariant, textOf } from "../errors.js"
 import { Continuations } from "../partition/Continuations.js"
 import { done } from "../partition/Epoch.js"
@@ -26,7 +26,7 @@ import { Resources } from "./Resources.js"
 import { crashed, type Result, type Running, succeeded } from "./Result.js"
 import { selfOf } from "./self.js"
 import { isAbandoned, TimedOut } from "./timeouts.js"
-import { traced } from "./tracing.js"
+import { labelsOf, traced } from "./tracing.js"
 
 export class Attempts {
   /** The draft of the handler that runs. `self` writes to it. */
@@ -34,6 +34,7 @@ export class Attempts {
   /** The Scopes of the handlers that have returned Effects. */
   resources: Resources | undefined = undefined
   private continuations: Continuations | undefined = undefined
+  private annotate: Annotate | undefined = undefined
   private handlers: Handlers | undefined = undefined
 
   constructor(private readonly actor: Stepper & { readonly waiters: Blocker }, private readonly code: Code) {}
@@ -90,7 +91,8 @@ export class Attempts {
   }
 
   private traced(draft: Draft, trace: records.Trace, message: Tagged, handler: NonNullable<Handlers[string]>): unknown {
-    return traced(trace, message._tag, this.actor.key, (own) => {
+    const { id, key, type } = this.actor
+    return traced(trace, message._tag, { key, type: type.name, id }, (own) => {
       draft.trace = own
       const result = lifted(handler(draft.state.value, message))
       return Effect.isEffect(result) && !(result instanceof Answered) ? result : Effect.succeed(result)
@@ -105,7 +107,7 @@ export class Attempts {
       : undefined
   }
 
-  /** Gives the Effect of a handler its Scope, and the context from which its calls get their keys. */
+  /** Gives the Effect of a handler its Scope, its log annotations, and the context from which its calls get their keys. */
   private provide(
     draft: Draft,
     handler: Effect.Effect<unknown, unknown>,
@@ -124,6 +126,7 @@ export class Attempts {
     const isView = draft.input.call?.body.isView === true
     return surrounded(origin.enter(isView ? onClockRead(handler, () => draft.readsTime = true) : handler), {
       services: [[CurrentOrigin, origin], [StartedIn, origin], [Scope.Scope, scope]],
+      annotate: this.annotate ??= annotating(labelsOf(type.name, id)),
       around,
       gate: this.gate
     })
