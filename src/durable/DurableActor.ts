@@ -28,6 +28,7 @@
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import type * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { AnyRequest, Failure, Success, Tagged } from "../actor/Actor.js"
 import { make as declare } from "../declare/DurableActor.js"
@@ -35,6 +36,7 @@ import type { AnswersOf, FailureOf, Part } from "../declare/internal/transaction
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import * as calls from "./internal/calls/calls.js"
 import * as inspection from "./internal/calls/inspection.js"
+import { type CronOptions, cronTask } from "./internal/cronTask.js"
 import type { EventsLost, Refused, StepFailed } from "./internal/errors.js"
 import * as subscriptions from "./internal/events/subscriptions.js"
 import { DurableActors } from "./internal/node.js"
@@ -42,10 +44,12 @@ import { typeOf } from "./internal/schemas/ActorType.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
 import { PartImpl } from "./internal/transactions/parts.js"
 import { transact } from "./internal/transactions/transact.js"
-import type { Type } from "./internal/types.js"
+import type { Behavior, Type } from "./internal/types.js"
 
 /** @since 0.3.0 */
 export type { CallOptions, Numbered } from "./internal/calls/calls.js"
+/** @since 0.7.0 */
+export type { CronOptions } from "./internal/cronTask.js"
 /** @since 0.3.0 */
 export { EventsLost, Refused, StepFailed } from "./internal/errors.js"
 /** @since 0.3.0 */
@@ -77,6 +81,37 @@ export const make: typeof declare = (name, options) => {
   typeOf(declaration.declared)
   return declaration
 }
+
+/**
+ * Declares a task that runs once in the cluster at each time of a cron expression. Add the result to the list of
+ * `ActorNode.layer`, and it starts by itself. A task that is a function gets its scheduled time.
+ *
+ * Each run is a job, so a crash of its host repeats it: use the scheduled time as an idempotency key. A run that fails is
+ * retried until the next time. Of the times that pass during an outage or during a run, only the latest gets a run.
+ *
+ * Throws a `RangeError` for an invalid expression or time zone.
+ *
+ * @example
+ * ```ts
+ * import { Effect } from "effect"
+ * import { ActorNode, DurableActor } from "synod"
+ *
+ * const Report = DurableActor.cron("nightly-report", "0 3 * * *", (time) => Effect.log(`report of ${time.toISOString()}`))
+ *
+ * export const main = ActorNode.layer([Report])
+ * ```
+ *
+ * @since 0.7.0
+ * @category constructors
+ */
+export const cron = <R = never>(
+  name: string,
+  expression: string,
+  task: Effect.Effect<unknown, unknown, R> | ((time: Date) => Effect.Effect<unknown, unknown, R>),
+  options: CronOptions = {}
+): Behavior<never, unknown, never, Exclude<R, Scope.Scope | DurableActors>> =>
+  // the layer that gets the type provides `R` to its jobs
+  cronTask(name, expression, task as Parameters<typeof cronTask>[2], options)
 
 /**
  * A reference to a durable actor. It stays valid wherever the actor runs, and as long as this node does.

@@ -2,13 +2,14 @@
 import * as Effect from "effect/Effect"
 import * as Sessions from "../../../protocols/durable-actors/Sessions.js"
 import { type Task, TaskItem } from "../activation/TaskItem.js"
-import type { Arrival } from "../activation/types.js"
+import type { Actor, Arrival } from "../activation/types.js"
 import type { Feature, Host, Partition, RequestHandlers } from "../Feature.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import type { KeptStates } from "../kept-states/KeptStates.js"
 import { outOfTurn } from "../partition/Declines.js"
 import { type Delivery, type Epoch, removal } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
+import { isCronTask } from "../reminders/cronTasks.js"
 import { isByName } from "../reminders/handles.js"
 import type { Reminders } from "../reminders/Reminders.js"
 import * as records from "../rows/records.js"
@@ -19,6 +20,13 @@ import { readable } from "../stores/listings.js"
 const prefix = "~discard/"
 
 const receiptOf = ({ call }: Delivery): string => Sessions.receiptKey(call.session, call.sequence)
+
+/** A discard only skips a time of a cron task. The task sets its reminder when it wakes, but it never sleeps. */
+const renewSchedule = (actor: Actor | undefined): void => {
+  if (actor === undefined || !isCronTask(actor)) return
+  actor.isAwake = false
+  actor.wake()
+}
 
 interface Discarded {
   readonly jobs: Jobs
@@ -49,13 +57,14 @@ export class Discards implements Feature {
     }
     if (kind === "state") return offer({ edit: (draft) => draft.part(keptStates).discard(key) })
     if (kind === "reminder") {
-      if (isByName(key)) return offer({ edit: (draft) => draft.part(reminders).cancel(key) })
+      const onEnd = () => renewSchedule(actors.get(actorKey(type, id)))
+      if (isByName(key)) return offer({ onEnd, edit: (draft) => draft.part(reminders).cancel(key) })
       let name: string | undefined
       const load = () =>
         Effect.map(epoch.env.store.get([{ table: "reminders", partition: epoch.partition, key }]), ([value]) => {
           name = readable(() => value && records.reminderRow.decode(value))[0]?.name
         })
-      return offer({ load, edit: (draft) => draft.part(reminders).discard(key, name) })
+      return offer({ load, onEnd, edit: (draft) => draft.part(reminders).discard(key, name) })
     }
     const job = runner.all(epoch).find((one) => one.key === key)
     if (job === undefined) epoch.answer(delivery, { _tag: "Absent" })

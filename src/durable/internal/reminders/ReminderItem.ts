@@ -11,6 +11,7 @@ import { identityOfReminder, ordered, prefixOfReminder, reminderNames, timeOfRem
 import type { Draft, PartOwner } from "../step/Draft.js"
 import { migrated } from "../step/messages.js"
 import type { Identity } from "../step/Origin.js"
+import { isOfAbsentTask, warnOfAbsentTask } from "./cronTasks.js"
 import type { RemindersPart, Shared } from "./RemindersPart.js"
 import { getsRetries, nextAttempt, retryOf } from "./retries.js"
 
@@ -78,7 +79,8 @@ export class ReminderItem extends Item {
 
   /** A reminder fires only if its name still leads to its row. */
   admit(actor: Actor): Admission | undefined {
-    const { key } = this.due
+    const { key, row } = this.due
+    if (isOfAbsentTask(actor, row)) warnOfAbsentTask(actor)
     const all = this.context.renewed.get(actor)
     const renewed = all?.get(key)
     // a single reminder keeps its key when `onWake` gives it another message
@@ -155,7 +157,10 @@ export class ReminderItem extends Item {
     else this.giveUp(actor, textOf(cause))
   }
 
-  /** A repeated reminder has one dead letter with a count, so that it cannot fill the store with them. */
+  /**
+   * A repeated reminder has one dead letter with a count, so that it cannot fill the store with them. The schedule of a removed
+   * cron task just ends, because the task sets it again if it returns.
+   */
   protected override writeDeadLetter(
     actor: Actor,
     draft: Draft,
@@ -164,6 +169,7 @@ export class ReminderItem extends Item {
   ): void {
     const { epoch } = actor
     const { row } = this.due
+    if (isOfAbsentTask(actor, row)) return this.fire(draft, { ...row, repeat: undefined }, 0)
     const isCounted = row.repeat !== undefined && epoch.isUpgraded
     const earlier = isCounted ? row.failures : undefined
     const key = this.announceDeadLetter(actor, draft, letter, earlier?.key)

@@ -13,7 +13,7 @@ import * as Option from "effect/Option"
 import type { Repeat } from "../rows/records.js"
 
 /** A list without members accepts every value. */
-type Fields = Extract<Repeat, { readonly _tag: "Cron" }>
+export type Fields = Extract<Repeat, { readonly _tag: "Cron" }>
 
 /** Returns by how many milliseconds the wall time is ahead at a whole second. */
 type Offsets = (time: number) => number
@@ -50,6 +50,19 @@ export const nextMatch = (fields: Fields, after: number): number => {
     } else if (isInterval || !isRepeated(offsetAt, time, offset)) return time
     else start = time + second
   }
+}
+
+/** Returns the last time of a Cron in `(since, now]`, or else `since`. It bisects, because an outage may have any length. */
+export const lastMatch = (fields: Fields, since: number, now: number): number => {
+  let low = since
+  // `low` is the result so far, and no time after `high` and up to `now` fires
+  for (let high = now; nextMatch(fields, low) <= now;) {
+    const middle = Math.floor((low + high) / 2)
+    const time = nextMatch(fields, middle)
+    if (time <= now) low = time
+    else high = middle
+  }
+  return low
 }
 
 const offsetsOf = (name: string | undefined): Offsets => {

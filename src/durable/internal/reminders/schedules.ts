@@ -1,10 +1,11 @@
 /** The times of reminders. */
+import type * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import type { Repeat } from "../rows/records.js"
 import type { When } from "../types.js"
-import { nextMatch } from "./cron.js"
+import { type Fields, nextMatch } from "./cron.js"
 
 /** A time that lies further in the future than expected was set by a clock that was ahead. */
 export const skewMillis = 10_000
@@ -25,22 +26,7 @@ export const scheduleOf = (given: When, now: number): readonly [due: number, rep
     throw new TypeError(`a reminder needs one of after, at, every and cron, got {${fields}}`)
   }
   if ("cron" in when) {
-    const { days, hours, minutes, months, seconds, tz, weekdays } = when.cron
-    // only Effect 4 has this option, and a stored reminder has no place for it
-    if ("onDstOverlap" in when.cron && when.cron.onDstOverlap !== "earlier") {
-      throw new RangeError("the Cron of a reminder must have the default of onDstOverlap")
-    }
-    const repeat: Repeat = {
-      _tag: "Cron",
-      zone: Option.getOrUndefined(Option.map(tz, DateTime.zoneToString)),
-      seconds: [...seconds],
-      minutes: [...minutes],
-      hours: [...hours],
-      days: [...days],
-      months: [...months],
-      weekdays: [...weekdays],
-      and: Reflect.get(when.cron, "and") === true // not every version of Effect has it
-    }
+    const repeat = fieldsOf(when.cron)
     return [nextTime(repeat, now, now), repeat]
   }
   if ("every" in when) {
@@ -52,4 +38,24 @@ export const scheduleOf = (given: When, now: number): readonly [due: number, rep
   }
   if ("after" in when) return [now + Duration.toMillis(when.after), undefined]
   return [DateTime.toEpochMillis(DateTime.unsafeMake(when.at)), undefined]
+}
+
+/** Returns a Cron in the form in which a reminder stores it. */
+export const fieldsOf = (cron: Cron.Cron): Fields => {
+  const { days, hours, minutes, months, seconds, tz, weekdays } = cron
+  // only Effect 4 has this option, and a stored reminder has no place for it
+  if ("onDstOverlap" in cron && cron.onDstOverlap !== "earlier") {
+    throw new RangeError("the Cron of a reminder must have the default of onDstOverlap")
+  }
+  return {
+    _tag: "Cron",
+    zone: Option.getOrUndefined(Option.map(tz, DateTime.zoneToString)),
+    seconds: [...seconds],
+    minutes: [...minutes],
+    hours: [...hours],
+    days: [...days],
+    months: [...months],
+    weekdays: [...weekdays],
+    and: Reflect.get(cron, "and") === true // not every version of Effect has it
+  }
 }

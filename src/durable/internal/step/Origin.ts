@@ -83,7 +83,11 @@ export interface RunningStep {
   readonly minKeyLifetime: number | undefined
   /** That of the actor's last step. */
   readonly ticket: number
-  readonly input: { readonly transactionTimeout?: number; work?(partition: number): Work | undefined }
+  readonly input: {
+    readonly transactionTimeout?: number
+    readonly storedAs?: { readonly dueAt: number }
+    work?(partition: number): Work | undefined
+  }
 }
 
 /** What an origin knows of its job. */
@@ -168,6 +172,11 @@ export class Origin {
     private readonly step?: RunningStep,
     readonly job?: RunningJob
   ) {}
+
+  /** The time of day at which the reminder of its step was due. */
+  get dueAt(): number | undefined {
+    return this.step?.input.storedAs?.dueAt
+  }
 
   /** The attempts of a job may outlast `keyLifetime`, and the host of the called actor may have a shorter one. */
   get minKeyLifetime(): number | undefined {
