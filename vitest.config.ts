@@ -5,6 +5,7 @@ import { compiledFiles, compiledSource } from "./test/compiled.js"
 import { lateOptimization } from "./test/flags.js"
 import { LongestFirst } from "./test/longestFirst.js"
 import { scaled } from "./test/scale.js"
+import { translatedExamples } from "./test/translated.js"
 
 /** The name of a file decides its project, and the scripts of package.json choose projects. */
 const named = (kind: string) => [`test/**/*.${kind}.test.ts`]
@@ -35,7 +36,7 @@ const virtual = { pool: "threads", sequence: { groupOrder: 0, concurrent: true }
 const real = { pool: "forks", sequence: { groupOrder: 1 } } as const
 
 export default defineConfig({
-  plugins: [compiledSource],
+  plugins: [compiledSource, translatedExamples],
   test: {
     globalSetup: ["test/compiled.ts"],
     server: { deps: { external: [compiledFiles, releasedBundles] } },
@@ -61,7 +62,7 @@ export default defineConfig({
       },
       // each further process would load and optimize Effect again, so these share one, which runs beside the quick tests
       { name: "smoke", include: named("smoke"), pool: "forks", poolOptions: { forks: { singleFork: true } } },
-      { name: "slow", include: [...named("slow"), "examples/**/*.test.ts"], ...virtual },
+      { name: "slow", include: [...named("slow"), "examples/*/*.test.ts"], ...virtual },
       { name: "live", include: named("live"), ...real },
       // these files replace clocks and timers of the whole process
       { name: "alone", include: named("alone"), pool: "forks", isolate: true, sequence: { groupOrder: 2 } }

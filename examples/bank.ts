@@ -1,5 +1,5 @@
 // A bank of durable actors, on one node. Without the option `storage`, the balances outlast the process.
-import { Console, Effect, Layer, Logger, LogLevel, Schema } from "effect"
+import { Console, Effect, Layer, References, Schema } from "effect"
 import { Actor, ActorNode, ClusterNode, DurableActor, Storage } from "synod"
 
 class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -23,7 +23,7 @@ const program = Effect.gen(function*() {
 })
 
 const bank = Layer.provide(ActorNode.layer([Account]), ClusterNode.layer({ storage: Storage.layerMemory }))
-await Effect.runPromise(Logger.withMinimumLogLevel(Effect.provide(program, bank), LogLevel.Warning))
+await Effect.runPromise(Effect.provideService(Effect.provide(program, bank), References.MinimumLogLevel, "Warn"))
 /* prints
 ann has 95
 */

@@ -1,6 +1,6 @@
 // A chat room as a durable actor. It publishes each line, and keeps a history that can be paged. It closes itself when
 // nobody has spoken for a while.
-import { Console, Effect, Layer, Logger, LogLevel, Schema, Stream } from "effect"
+import { Console, Effect, Layer, References, Schema, Stream } from "effect"
 import { Actor, ActorNode, ClusterNode, DurableActor, Storage } from "synod"
 
 class Say extends Actor.Message("Say", { name: Schema.String, text: Schema.String }) {}
@@ -51,7 +51,7 @@ const program = Effect.gen(function*() {
 })
 
 const main = Layer.provide(ActorNode.layer([Room]), ClusterNode.layer({ storage: Storage.layerMemory }))
-await Effect.runPromise(Logger.withMinimumLogLevel(Effect.provide(program, main), LogLevel.Warning))
+await Effect.runPromise(Effect.provideService(Effect.provide(program, main), References.MinimumLogLevel, "Warn"))
 /* prints
 page: ann: bye | bob: hi
 page: ann: hello

@@ -1,6 +1,6 @@
 // One call each of several services that share a node. Run it with `npm run example -- services`.
 // A real member keeps running, and keeps its commit layer open, because the other members need its answers.
-import { Console, Effect, Layer, Logger, LogLevel, Option, Schema, Stream } from "effect"
+import { Console, Effect, Layer, Option, References, Schema, Stream } from "effect"
 import {
   Actor,
   ActorRef,
@@ -66,7 +66,9 @@ const program = Effect.gen(function*() {
 })
 
 const main = Layer.provideMerge(services, ClusterNode.layer({ storage: Storage.layerMemory }))
-await Effect.runPromise(Logger.withMinimumLogLevel(Effect.provide(Effect.scoped(program), main), LogLevel.Warning))
+await Effect.runPromise(
+  Effect.provideService(Effect.provide(Effect.scoped(program), main), References.MinimumLogLevel, "Warn")
+)
 /* prints
 hello from a
 blue

@@ -11,6 +11,7 @@ import { writeFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
+import { writeTranslation } from "./package/effect3.mjs"
 import { showProgress } from "./progress.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
@@ -111,9 +112,13 @@ const build = ({ name }, body) => {
 }
 
 /** Builds if src is newer than the target. Returns false if there were errors, which the compiler has printed. */
-export const ensureBuilt = (wanted = wholePackage) =>
-  isCurrent(wanted) || build(wanted, () => isCurrent(wanted) || compile(wanted))
+export const ensureBuilt = (wanted = wholePackage) => {
+  const isBuilt = isCurrent(wanted) || build(wanted, () => isCurrent(wanted) || compile(wanted))
+  // this takes a moment, so a changed page or example needs no whole build
+  if (isBuilt && wanted === wholePackage) writeTranslation()
+  return isBuilt
+}
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  process.exitCode = build(wholePackage, () => compile(wholePackage)) ? 0 : 1
+  process.exitCode = build(wholePackage, () => compile(wholePackage)) && ensureBuilt() ? 0 : 1
 }

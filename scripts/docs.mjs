@@ -1,155 +1,127 @@
-// Type-checks all examples: the `ts` blocks of README.md, docs/ and benchmarks/, and those in docstrings. An example in
-// a docstring must have its imports. Files with examples that have none are listed at the end.
-// Those of the README and the guide must also compile with plain `strict`.
+// Compiles all code that users read: the `ts` blocks of the pages, the examples in docstrings, and examples/. It compiles
+// them as they stand on Effect 4, and their translation on Effect 3. An example in a docstring must have its imports.
+// The pages and examples/ must also compile with plain `strict`, under which the compiler infers other types.
 // If a page has `console` blocks, this script carries out its steps. A `ts` block that begins with `// name.ts` creates
 // that file, and a `diff` block changes it. Each command must print what the page shows.
-// A `ts` block that begins with `// examples/PATH` must equal that file, which `npm run check` compiles.
+// A `ts` block that begins with `// examples/PATH` must equal that file.
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import path from "node:path"
-import { fileURLToPath } from "node:url"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { ensureBuilt } from "./build.mjs"
-import { guidePages } from "./effect4/guide.mjs"
+import { linkPackages, prepareTypes } from "./effect4/editor.mjs"
+import { home, staged } from "./effect4/stage.mjs"
+import { docstringsForEffect3, filesIn, needsEffect3, pages, pagesOnEffect3, translated } from "./package/effect3.mjs"
+import { root } from "./package/manifest.mjs"
+import { blocksOf, docstringSamples, samplesOf, writeSamples } from "./samples.mjs"
 
-if (!ensureBuilt()) throw new Error("the build failed, see above") // the examples use its declarations
-
-const root = fileURLToPath(new URL("..", import.meta.url))
-const out = path.join(root, "build", "docs")
-fs.rmSync(out, { recursive: true, force: true })
-fs.mkdirSync(out, { recursive: true })
-
-const files = (directory, end) =>
-  fs.existsSync(directory)
-    ? fs.readdirSync(directory, { recursive: true }).filter((file) => file.endsWith(end)).map((file) =>
-      path.join(directory, file)
-    )
-    : []
-
-/** Names a file by its whole path, because pages in different folders may have the same name. */
-const flatName = (file) => path.relative(root, file).replaceAll(/[^a-zA-Z0-9]/g, "_")
-
-const blocks = []
-const unchecked = []
+const read = (file) => fs.readFileSync(join(root, file), "utf8")
+const typeScriptIn = (folder) => filesIn(folder).filter((file) => file.endsWith(".ts"))
 const failures = []
-for (
-  const file of [
-    path.join(root, "README.md"),
-    ...files(path.join(root, "docs"), ".md"),
-    ...files(path.join(root, "benchmarks"), ".md")
-  ]
-) {
-  const text = fs.readFileSync(file, "utf8")
-  for (const match of text.matchAll(/^```ts\n(.*?)^```/gms)) {
-    const [, example, code] = /^\/\/ (examples\/\S+)\n(.*)$/s.exec(match[1]) ?? []
-    if (example === undefined) blocks.push({ file, at: match.index, text, code: match[1] })
-    else if (fs.readFileSync(path.join(root, example), "utf8") !== code) {
-      failures.push(`${file} does not show the present text of ${example}`)
+
+/** In the checkout, a project on Effect 4 would also find the packages of Effect 3. */
+const temporary = fs.mkdtempSync(join(tmpdir(), "synod-docs-"))
+process.on("exit", () => fs.rmSync(temporary, { recursive: true, force: true }))
+
+const compareWithExamples = (page) => {
+  for (const { code, file } of blocksOf(root, page)) {
+    if (file?.startsWith("examples/") && code !== `// ${file}\n${read(file)}`) {
+      failures.push(`${page} does not show the present text of ${file}`)
     }
   }
-}
-for (const file of files(path.join(root, "src"), ".ts")) {
-  const text = fs.readFileSync(file, "utf8")
-  for (const match of text.matchAll(/^ *\* ```ts\n(.*?)^ *\* ```/gms)) {
-    const code = match[1].replaceAll(/^ *\* ?/gm, "")
-    if (code.startsWith("import ")) blocks.push({ file, at: match.index, text, code })
-    else unchecked.push(path.relative(root, file))
-  }
-}
-
-/** Applies a `diff` block to a file, which must contain the old lines exactly once. */
-const patched = (code, diff) => {
-  const lines = diff.trimEnd().split("\n")
-  const side = (sign) => lines.filter((line) => line[0] !== sign).map((line) => `${line.slice(1)}\n`).join("")
-  const parts = code.split(side("+"))
-  if (parts.length !== 2) {
-    throw new Error(`expected these lines once in the file, found them ${parts.length - 1} times:\n${diff}`)
-  }
-  return parts.join(side("-"))
 }
 
 const withoutTimes = (output) => output.trimEnd().replaceAll(/\d+ ms of CPU/g, "some CPU")
 
 const follow = (page) => {
-  const text = fs.readFileSync(page, "utf8")
-  if (!text.includes("```console\n")) return
-  const folder = path.join(out, flatName(page))
-  fs.mkdirSync(folder)
-  const last = new Map()
-  let name
-  let code
-  for (const { 1: kind, 2: block, index: at } of text.matchAll(/^```(ts|diff|console)\n(.*?)^```/gms)) {
-    if (kind === "diff") {
-      code = patched(code, block)
-      blocks.push({ file: page, at, text, code })
-    } else if (kind === "ts") {
-      const [, given] = /^\/\/ (\w+\.ts)\n/.exec(block) ?? []
-      if (given !== undefined) [name, code] = [given, block]
-    } else {
-      const [, words, expected] = /^\$ npx synod (.*)\n([^]*)$/.exec(block)
-      const command = [path.join(root, "scripts", "synod.mjs"), ...words.split(" ")]
-      const { stderr, stdout } = spawnSync(process.execPath, command, { cwd: folder, encoding: "utf8" })
-      const said = withoutTimes(stdout + stderr)
-      if (said !== withoutTimes(expected) && expected !== "") failures.push(`${page}: synod ${words} printed\n${said}`)
-    }
-    if (name === undefined || kind === "console") continue
-    last.set(name, code)
-    fs.writeFileSync(path.join(folder, name), code)
+  const blocks = blocksOf(join(root, translated), page)
+  if (!blocks.some(({ kind }) => kind === "console")) return
+  const folder = join(root, "build", "docs")
+  fs.rmSync(folder, { recursive: true, force: true })
+  fs.mkdirSync(folder, { recursive: true })
+  for (const { code, file, kind } of blocks) {
+    if (file !== undefined) fs.writeFileSync(join(folder, file), code)
+    if (kind !== "console") continue
+    const [, words, expected] = /^\$ npx synod (.*)\n([^]*)$/.exec(code)
+    const command = [join(root, "scripts", "synod.mjs"), ...words.split(" ")]
+    const { stderr, stdout } = spawnSync(process.execPath, command, { cwd: folder, encoding: "utf8" })
+    const said = withoutTimes(stdout + stderr)
+    if (said !== withoutTimes(expected) && expected !== "") failures.push(`${page}: synod ${words} printed\n${said}`)
   }
-  for (const [name, code] of last) {
-    fs.writeFileSync(path.join(out, name), code) // blocks may import it
-    const example = path.join(root, "examples", "models", name)
-    if (fs.readFileSync(example, "utf8") !== code) {
-      failures.push(`${example} is not the last form of the file on ${page}`)
+  for (const file of new Set(blocks.flatMap((block) => block.file ?? []))) {
+    if (read(`${translated}/examples/models/${file}`) !== read(`build/docs/${file}`)) {
+      failures.push(`examples/models/${file} is not the last form of the file on ${page}`)
     }
   }
 }
-for (const page of files(path.join(root, "docs"), ".md")) follow(page)
 
-// other blocks import these
-for (const name of ["app.ts", "payout.ts"]) {
-  fs.writeFileSync(path.join(out, name), blocks.find(({ code }) => code.startsWith(`// ${name}\n`)).code)
+/** Returns the examples in the source, and those that differ from them in the declarations that users get. */
+const docstringsOf = (sources, declarations, translate = (text) => text) => {
+  const all = [
+    ...typeScriptIn(declarations).flatMap((file) => docstringSamples(file, read(file))),
+    ...sources.flatMap((file) => docstringSamples(file, translate(read(file))))
+  ]
+  const samples = [...new Map(all.map((sample) => [sample.code, sample])).values()]
+  for (const { code, name } of samples) if (!code.startsWith("import ")) failures.push(`${name} has no imports`)
+  return samples
 }
 
-for (const [index, { at, code, file, text }] of blocks.entries()) {
-  const line = text.slice(0, at).split("\n").length + 1
-  const name = `${flatName(file)}_${line}.ts`
-  fs.writeFileSync(path.join(out, name), `${code}\nexport const example${index} = 0\n`)
+const compile = (project, description) => {
+  const compiler = join(root, "node_modules", "@typescript", "native", "bin", "tsc")
+  const { status } = spawnSync(process.execPath, [compiler, "-p", project], { cwd: temporary, stdio: "inherit" })
+  if (status !== 0) failures.push(`the examples do not compile ${description}`)
 }
-const paths = { synod: ["../../dist/index.d.ts"], "synod/*": ["../../dist/*.d.ts"] }
-fs.writeFileSync(
-  path.join(out, "tsconfig.json"),
-  JSON.stringify({
-    extends: "../../config/tsconfig.examples.json",
-    include: ["./*.ts", "../../src/**/*.d.ts"],
-    references: [],
-    compilerOptions: {
-      rootDir: "../..",
-      noUnusedLocals: false,
-      incremental: false,
-      tsBuildInfoFile: null,
-      types: ["node"],
-      paths
-    }
-  })
-)
-// the project of a reader has only `strict`, under which the compiler infers other types
-fs.writeFileSync(
-  path.join(out, "tsconfig.plain.json"),
-  JSON.stringify({
-    include: ["README.md", ...guidePages()].map((page) => `./${flatName(path.join(root, page))}_*.ts`),
-    compilerOptions: { strict: true, module: "NodeNext", target: "ES2022", skipLibCheck: true, types: ["node"], paths }
-  })
-)
-if (blocks.length === 0) throw new Error("no example was found")
-for (const project of ["tsconfig.json", "tsconfig.plain.json"]) {
-  const { status } = spawnSync(
-    process.execPath,
-    ["node_modules/@typescript/native/bin/tsc", "-p", path.join(out, project), "--noEmit"],
-    { cwd: root, stdio: "inherit" }
-  )
-  if (status !== 0) failures.push(`the examples do not compile with ${path.join(out, project)}`)
+
+const check = ({ docstrings, examples, samples, synod, tools, version }) => {
+  const project = join(temporary, `effect${version}`)
+  linkPackages(project, tools, synod)
+  fs.writeFileSync(join(project, "package.json"), JSON.stringify({ type: "module" }))
+  const programs = examples.map((file) => file.slice(file.indexOf("examples/")))
+  for (const [at, file] of examples.entries()) fs.cpSync(join(root, file), join(project, programs[at]))
+  const plain = [...writeSamples(project, samples), ...programs]
+
+  const compileWith = (name, files, options, base) => {
+    const compilerOptions = { ...options, types: ["node"], noEmit: true, allowImportingTsExtensions: true }
+    fs.writeFileSync(join(project, `${name}.json`), JSON.stringify({ extends: base, files, compilerOptions }))
+    compile(join(project, `${name}.json`), `on Effect ${version}, with the ${name} options`)
+  }
+  compileWith("plain", plain, { strict: true, module: "NodeNext", target: "ES2023", skipLibCheck: true })
+  compileWith("strictest", [...plain, ...writeSamples(project, docstrings)], {
+    lib: ["ES2023", "es2024.string", "DOM"],
+    noUnusedLocals: false,
+    composite: false,
+    incremental: false,
+    declaration: false,
+    declarationMap: false
+  }, join(root, "config", "tsconfig.base.json"))
+  console.log(`Effect ${version}: ${samples.length} blocks, ${docstrings.length} docstrings, ${examples.length} files`)
 }
-console.log(`${blocks.length} examples in the documentation`)
-if (unchecked.length > 0) console.log(`not checked, because they import nothing: ${unchecked.join(", ")}`)
+
+if (!ensureBuilt()) throw new Error("the build failed, see above")
+await prepareTypes()
+
+for (const page of pages()) {
+  compareWithExamples(page)
+  follow(page)
+}
+
+check({
+  version: 4,
+  tools: home,
+  synod: staged,
+  samples: samplesOf(root, [...pages().filter((page) => !pagesOnEffect3.includes(page)), "benchmarks/README.md"]),
+  docstrings: docstringsOf(typeScriptIn("src"), "effect4/build/dist").filter(({ code }) => !needsEffect3(code)),
+  examples: typeScriptIn("examples").filter((file) => !needsEffect3(read(file)))
+})
+check({
+  version: 3,
+  tools: root,
+  synod: root,
+  samples: samplesOf(join(root, translated), pages()),
+  docstrings: docstringsOf(typeScriptIn("src").filter((file) => !file.includes(".e4.")), "dist", docstringsForEffect3),
+  examples: typeScriptIn(`${translated}/examples`)
+})
+compile(join(root, "examples"), "in an editor, with examples/tsconfig.json")
+
 for (const failure of failures) console.error(failure)
 process.exitCode = failures.length > 0 ? 1 : 0

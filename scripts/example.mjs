@@ -1,8 +1,10 @@
 // Runs an example with the library from src, without a build: npm run example -- NAME
+// It runs the form for Effect 3, which needs neither Node.js 22 nor the packages of Effect 4.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
+import { examplesForEffect3 } from "./package/effect3.mjs"
 import { withInspector } from "./package/inspector.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
@@ -22,7 +24,7 @@ if (!names.includes(name)) {
     target: "node20",
     alias: { synod: "./src" },
     packages: "external",
-    plugins: [withInspector],
+    plugins: [withInspector, examplesForEffect3],
     logLevel: "error"
   })
   const { status } = spawnSync(process.execPath, ["--input-type=module", "-", ...process.argv.slice(3)], {

@@ -4,6 +4,11 @@ import { existsSync } from "node:fs"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { commandOnly, ensureBuilt, isCurrent, wholePackage } from "./build.mjs"
+import { translated } from "./package/effect3.mjs"
+
+/** The checkout has Effect 3, so `check examples/shop/check.ts` reads the translation of that file. */
+const inEffect3 = (word) =>
+  word.replace(/^(\.\/)?(?=examples\/shop\/.*\.ts)/, existsSync(translated) ? `./${translated}/` : "$&")
 
 // Other commands, and the shop, may load programs that import the library.
 const needsLibrary = process.argv[2] !== "demo" || process.argv.includes("shop")
@@ -17,5 +22,6 @@ if (!ensureBuilt(target)) {
   process.exitCode = 2
 } else {
   process.argv[1] = target.main
+  process.argv = process.argv.map(inEffect3)
   await import(pathToFileURL(target.main).href)
 }

@@ -28,10 +28,11 @@ import { dirname, join } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { supportedModules } from "./modules.mjs"
+import { translated } from "./package/effect3.mjs"
 import { checkLoads } from "./package/loads.mjs"
 import { isPublic, manifest, namesIn, root } from "./package/manifest.mjs"
 
-const maxBytes = 26_000_000
+const maxBytes = 28_000_000
 
 const temporary = mkdtempSync(join(tmpdir(), "synod-tarball-"))
 const failures = []
@@ -290,7 +291,7 @@ try {
   copyFileSync(join(installed, "examples", "models", "queue.ts"), join(temporary, "queue.ts"))
   const checked = run(process.execPath, [join(installed, manifest.bin.synod), "check", "./queue.ts"], temporary)
   if (checked.status !== 0) failures.push(`synod check does not read a model without esbuild:\n${checked.text}`)
-  const shopCheck = ["check", join(installed, "examples", "shop", "check.ts"), "--max-faults", "0"]
+  const shopCheck = ["check", join(installed, translated, "examples", "shop", "check.ts"), "--max-faults", "0"]
   const actors = run(process.execPath, [join(installed, manifest.bin.synod), ...shopCheck], temporary)
   if (actors.status !== 0) failures.push(`synod check does not check the shop from the package:\n${actors.text}`)
 

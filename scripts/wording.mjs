@@ -82,7 +82,7 @@ const main = () => {
     ...["benchmarks", "docs"].flatMap((folder) => below(folder, ".md")),
     ...["benchmarks", "examples", "src", "test"].flatMap((folder) => below(folder, ".ts")),
     ...below("src", ".tsx")
-  ].filter((file) => !/^test.released.\w+.programs/.test(file)).toSorted()
+  ].filter((file) => !/^test.released.\w+.programs|node_modules/.test(file)).toSorted()
   const list = `${root}scripts/wording.json`
   const allowed = JSON.parse(readFileSync(list, "utf8"))
   const left = {}

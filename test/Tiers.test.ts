@@ -19,6 +19,7 @@ const testFiles = ["test", "src", "benchmarks", "examples"]
   .flatMap((top) =>
     fs.readdirSync(path.join(root, top), { recursive: true, encoding: "utf8" }).map((name) => path.join(top, name))
   )
+  .filter((name) => !name.includes("node_modules"))
   .filter((name) => !/^test.types..*\.tst\.ts$/.test(name)) // tstyche runs these
   .filter((name) =>
     /\.(test|spec)\.[cm]?[jt]sx?$/.test(name) || (/^test.*\.ts$/.test(name) && /^(describe|it)[.(]/m.test(read(name)))

@@ -1,10 +1,11 @@
-/** Runs every program in examples/, and compares its output with its last comment. */
+/** Runs every program in examples/ on Effect 3, and compares its output with its last comment. */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import { build } from "esbuild"
 import { execFile } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
+import { examplesForEffect3 } from "../scripts/package/effect3.mjs"
 import { childFlags } from "./flags.js"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
@@ -24,6 +25,7 @@ beforeAll(async () => {
     format: "esm",
     target: "node20",
     alias: { synod: "./src" },
+    plugins: [examplesForEffect3],
     external: ["fs-native-extensions"],
     // a name that no module of the bundle uses
     banner: {

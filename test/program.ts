@@ -2,6 +2,8 @@
 import { build, type Plugin } from "esbuild"
 import * as path from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
+import { examplesForEffect3 } from "../scripts/package/effect3.mjs"
+import { repository } from "./edition/repository.js"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
 const src = path.join(root, "src", path.sep)
@@ -33,7 +35,7 @@ export const programOf = async (file: URL): Promise<string> => {
     target: "node20",
     packages: "external",
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
-    plugins: [withCompiledSource],
+    plugins: [withCompiledSource, ...root === repository ? [examplesForEffect3] : []],
     logLevel: "error"
   })
   return outfile

@@ -3,7 +3,7 @@ import { TransactionalStore, TwoPhaseCommit } from "synod"
 import type { Task } from "./queue.ts"
 
 type Stores = Record<"invoices" | "revenue", TransactionalStore.TransactionalStore>
-export class Books extends Context.Tag("Books")<Books, Stores>() {}
+export class Books extends Context.Service<Books, Stores>()("Books") {}
 
 export const openBooks = Effect.all({
   invoices: TransactionalStore.makeReplicated({ name: "invoices" }),

@@ -23,7 +23,7 @@ export const dispatch = Effect.gen(function*() {
     return task !== undefined
   })
   const turn = DistributedLock.withLock("dispatch")(() => next).pipe(
-    Effect.catchAll((error) => Effect.as(Effect.logWarning(`the dispatcher will try again: ${error.message}`), false)),
+    Effect.catch((error) => Effect.as(Effect.logWarning(`the dispatcher will try again: ${error.message}`), false)),
     Effect.flatMap((hasWorked) => hasWorked ? Effect.void : Effect.sleep("500 millis"))
   )
   return yield* LeaderElection.whileLeading(() => Effect.forever(turn))

@@ -10,8 +10,8 @@ const services = Layer.mergeAll(
   Queue.layer,
   DistributedLock.layer(),
   Layer.provide(LeaderElection.layerOmega, FailureDetector.layerAdaptive()),
-  Layer.provideMerge(Layer.unwrapEffect(commit), Layer.scoped(Books, openBooks)),
+  Layer.provideMerge(Layer.unwrap(commit), Layer.effect(Books, openBooks)),
   ActorNode.layer([Customer])
 )
-const app = Layer.provideMerge(Layer.scopedDiscard(Effect.forkScoped(dispatch)), services)
+const app = Layer.provideMerge(Layer.effectDiscard(Effect.forkScoped(dispatch)), services)
 export const main = Layer.provideMerge(app, ClusterNode.layer())

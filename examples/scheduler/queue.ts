@@ -5,7 +5,7 @@ export const Task = Schema.Struct({ id: Schema.String, customer: Schema.String, 
 export type Task = typeof Task.Type
 
 export class Queue extends ReplicatedStateMachine.Tag<Queue>()("Queue", {
-  command: Schema.Struct({ action: Schema.Literal("add", "remove"), task: Task }),
+  command: Schema.Struct({ action: Schema.Literals(["add", "remove"]), task: Task }),
   result: Schema.Int, // the number of waiting tasks
   state: Schema.Array(Task),
   initial: [],

@@ -6,7 +6,7 @@ import { submit, Task, waiting } from "./queue.ts"
 
 /** Ids become keys and parts of paths. A task whose id a service refuses would block the queue. */
 const isId = (text: string) => /^[\w-]{1,64}$/.test(text)
-const parseTask = Schema.decodeUnknownOption(Schema.parseJson(Task))
+const parseTask = Schema.decodeUnknownOption(Schema.fromJsonString(Task))
 const usage =
   `send JSON with the strings "id", "customer" and "document"; the first two have 1 to 64 of A-Z a-z 0-9 _ -`
 
@@ -32,5 +32,5 @@ export const route = (method = "", url = "", body?: string) =>
     return reply(404, { error: "not found" })
   }).pipe(
     Effect.timeout("10 seconds"),
-    Effect.catchAll((error) => Effect.as(Effect.logWarning(error), reply(503, { error: "unavailable; try again" })))
+    Effect.catch((error) => Effect.as(Effect.logWarning(error), reply(503, { error: "unavailable; try again" })))
   )

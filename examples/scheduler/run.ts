@@ -15,7 +15,7 @@ const order = Effect.gen(function*() {
 })
 
 order.pipe(
-  Effect.catchAll(Effect.logWarning),
+  Effect.catch(Effect.logWarning),
   Effect.delay("1 second"),
   Effect.forever,
   Effect.provide(main),

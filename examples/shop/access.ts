@@ -4,7 +4,7 @@ import { ActorGateway } from "synod"
 import { Customers, idOf, Orders, Shows } from "./shared.ts"
 
 export const gateway = Effect.gen(function*() {
-  const secret = yield* Config.string("WEBHOOK_SECRET")
+  const secret = yield* Config.String("WEBHOOK_SECRET")
   const provider = yield* Effect.promise(() => idOf(secret))
   return yield* ActorGateway.make([Shows, Orders, Customers], {
     // each token is a guest; check your own sessions here

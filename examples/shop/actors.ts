@@ -1,6 +1,6 @@
 /** The rules of the shop. Each handler is one step: its state, rows, sends, reminders and jobs commit together. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Clock, Context, Effect, Option, Schedule, Schema, Stream } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { Charge, Expired, Held, Hold, Refund, Refunded, Rejected, Release, Sell, Taken } from "./shared.ts"
 import { Customer, hall, maxTickets, Order, priceOf, programme, sectionOf, Show } from "./shared.ts"
@@ -12,7 +12,7 @@ export interface Provider {
   readonly charge: (charge: Charge, key: string) => Effect.Effect<void, unknown>
   readonly refund: (refund: Refund, key: string) => Effect.Effect<void, unknown>
 }
-export class Payments extends Context.Tag("Payments")<Payments, Provider>() {}
+export class Payments extends Context.Service<Payments, Provider>()("Payments") {}
 
 const holdMillis = 2 * 60_000
 
@@ -133,8 +133,7 @@ export const OrderLive = orderWith(({ payment }, { id }) =>
   Effect.asVoid(Repayment.execute({ order: id, payment }, { discard: true }))
 )
 
-export const Repayment = Workflow.make({
-  name: "Repayment",
+export const Repayment = Workflow.make("Repayment", {
   payload: { order: Schema.String, payment: Schema.String },
   idempotencyKey: ({ order }) => order
 })

@@ -10,4 +10,4 @@ const post = (url: string) => (job: object, key: string) =>
   })
 
 const providerAt = (url: string) => ({ charge: post(`${url}/charges`), refund: post(`${url}/refunds`) })
-export const PaymentsLive = Layer.effect(Payments, Effect.map(Config.string("PROVIDER_URL"), providerAt))
+export const PaymentsLive = Layer.effect(Payments, Effect.map(Config.String("PROVIDER_URL"), providerAt))

@@ -1,9 +1,9 @@
 /** One process of the shop. The variables SYNOD_* make it a member of a cluster, or a host on PostgreSQL. */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import * as HttpRouter from "@effect/platform/HttpLayerRouter"
-import { file } from "@effect/platform/HttpServerResponse"
 import { Effect, Layer } from "effect"
+import * as HttpRouter from "effect/http/HttpRouter"
+import { file } from "effect/http/HttpServerResponse"
 import { createServer } from "node:http"
 import { ActorNode } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"

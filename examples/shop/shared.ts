@@ -20,7 +20,7 @@ export const idOf = async (token: string) => {
 // A show decides who has each seat.
 
 const Seats = Schema.Array(Schema.Int)
-const SeatStatus = Schema.Literal("free", "held", "sold")
+const SeatStatus = Schema.Literals(["free", "held", "sold"])
 export type SeatStatus = typeof SeatStatus.Type
 
 export class Hold extends Actor.Message("Hold", { order: Schema.String, seats: Seats }) {}
@@ -60,7 +60,7 @@ export const priceOf = (tickets: ReadonlyArray<Ticket>) =>
   tickets.reduce((sum, { show }) => sum + programme.get(show)!.cents, 0)
 
 const Checkout = Schema.Struct({
-  status: Schema.Literal("new", "holding", "held", "paying", "paid", "cancelled", "refunding", "refunded"),
+  status: Schema.Literals(["new", "holding", "held", "paying", "paid", "cancelled", "refunding", "refunded"]),
   customer: Schema.String,
   tickets: Schema.Array(Ticket),
   cents: Schema.Int,
@@ -102,7 +102,7 @@ export const Order = DurableActor.make("Order", {
   jobOptions: {
     Charge: {
       timeout: "10 seconds",
-      retry: Schedule.intersect(Schedule.exponential("500 millis"), Schedule.recurs(5)),
+      retry: Schedule.max([Schedule.exponential("500 millis"), Schedule.recurs(5)]),
       onGiveUp: () => new Unanswered()
     },
     Refund: { timeout: "10 seconds", retry: Schedule.spaced("3 seconds") } // a debt is never given up

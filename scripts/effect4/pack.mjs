@@ -2,18 +2,17 @@
 // The registry gets that folder, under the name synod-effect4, and users install it as `synod@npm:synod-effect4`.
 // npm installs a tarball under the name in its package.json. So the tarball is called synod, and cannot be published.
 import { spawnSync } from "node:child_process"
-import { cpSync, renameSync, rmSync } from "node:fs"
+import { cpSync, existsSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import process from "node:process"
 import { isCurrent } from "../build.mjs"
 import { writeCommandLine } from "../package/commandLine.mjs"
 import { writeDeclarations } from "../package/declarations.mjs"
+import { filesIn } from "../package/effect3.mjs"
 import { forward } from "../package/forward.mjs"
 import { writeLibrary } from "../package/library.mjs"
 import { manifest, root } from "../package/manifest.mjs"
-import { writeExamples } from "./examples.mjs"
-import { writeGuide } from "./guide.mjs"
 import { edition, modules } from "./manifest.mjs"
 import { withPlainTypes } from "./plainTypes.mjs"
 import { staged, write, writeManifest } from "./stage.mjs"
@@ -36,8 +35,20 @@ const copyOrWriteCommandLine = () =>
     ? cpSync(join(root, "dist", "cli"), join(staged, "dist", "cli"), { recursive: true })
     : writeCommandLine(staged)
 
-const writeDist = async () => {
-  rmSync(join(staged, "dist"), { recursive: true, force: true })
+/** This file is written when the declarations in dist are complete. */
+const stamp = join(staged, "build", "declarations.stamp")
+
+const changedAt = (file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
+
+/** Writes only the declarations of the staged source, unless they are current. */
+export const ensureTypes = async () => {
+  const inputs = ["effect4/build/src", "scripts/package", "scripts/effect4"].flatMap(filesIn)
+  const isFresh = inputs.every((file) => changedAt(join(root, file)) < changedAt(stamp))
+  if (!isFresh || !existsSync(join(staged, "dist", "index.d.ts"))) await writeTypes()
+}
+
+const writeTypes = async () => {
+  rmSync(stamp, { force: true })
   const compilerOptions = {
     types: ["node"],
     rootDir: "../src",
@@ -58,11 +69,13 @@ const writeDist = async () => {
       }
     })
   )
-  const [imports] = await Promise.all([
-    writeLibrary(staged, modules(), 4),
-    writeDeclarations(staged, modules(), withPlainTypes),
-    copyOrWriteCommandLine()
-  ])
+  await writeDeclarations(staged, modules(), withPlainTypes)
+  writeFileSync(stamp, "")
+}
+
+const writeDist = async () => {
+  rmSync(join(staged, "dist"), { recursive: true, force: true })
+  const [imports] = await Promise.all([writeLibrary(staged, modules(), 4), writeTypes(), copyOrWriteCommandLine()])
   assertDeclared(imports)
   forward(staged)
 }
@@ -70,12 +83,13 @@ const writeDist = async () => {
 /** Returns the path of the tarball. */
 export const pack = async () => {
   await writeDist()
-  for (const name of manifest.files.filter((file) => file !== "dist")) {
+  for (const name of manifest.files.filter((file) => file !== "dist" && !file.startsWith("!"))) {
     rmSync(join(staged, name), { recursive: true, force: true })
-    cpSync(join(root, name), join(staged, name), { recursive: true })
+    cpSync(join(root, name), join(staged, name), {
+      recursive: true,
+      filter: (file) => basename(file) !== "node_modules"
+    })
   }
-  writeExamples()
-  writeGuide()
   writeManifest({ ...edition, name: manifest.name, private: true })
   const { status } = spawnSync("npm", ["pack", "--ignore-scripts", "--loglevel=error"], {
     cwd: staged,

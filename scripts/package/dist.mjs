@@ -3,12 +3,13 @@
 import process from "node:process"
 import { writeCommandLine } from "./commandLine.mjs"
 import { writeDeclarations } from "./declarations.mjs"
+import { docstringsForEffect3 } from "./effect3.mjs"
 import { forward } from "./forward.mjs"
 import { writeLibrary } from "./library.mjs"
 import { publicModules, root } from "./manifest.mjs"
 
 const outcomes = await Promise.allSettled([
-  writeDeclarations(root, publicModules()),
+  writeDeclarations(root, publicModules(), docstringsForEffect3),
   writeCommandLine(root),
   writeLibrary(root, publicModules(), 3)
 ])

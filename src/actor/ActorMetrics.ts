@@ -74,7 +74,7 @@ export const layer = (interval: Duration.DurationInput = "10 seconds"): Layer.La
  * import { Config } from "effect"
  * import { ActorMetrics } from "synod"
  *
- * ActorMetrics.layerConfig(Config.duration("METRICS_INTERVAL"))
+ * ActorMetrics.layerConfig(Config.Duration("METRICS_INTERVAL"))
  * ```
  *
  * @since 0.2.0

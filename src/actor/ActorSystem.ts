@@ -191,7 +191,7 @@ export const layerLocal = (options: LocalOptions = {}): Layer.Layer<ActorSystem>
  * import { Config } from "effect"
  * import { ActorSystem } from "synod"
  *
- * ActorSystem.layerLocalConfig({ tracing: Config.boolean("TRACING"), shutdown: Config.duration("SHUTDOWN") })
+ * ActorSystem.layerLocalConfig({ tracing: Config.Boolean("TRACING"), shutdown: Config.Duration("SHUTDOWN") })
  * ```
  *
  * @since 0.2.0
@@ -272,10 +272,10 @@ export const layer = (options: NetworkOptions): Layer.Layer<ActorSystem, Network
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { ActorSystem } from "synod"
  *
- * ActorSystem.layerConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * ActorSystem.layerConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0

@@ -8,7 +8,7 @@
  *
  * @example
  * ```ts
- * import { FetchHttpClient } from "@effect/platform"
+ * import { FetchHttpClient } from "effect/http"
  * import { Effect, Layer } from "effect"
  * import { Client } from "synod/client"
  *
@@ -209,7 +209,7 @@ export const make = (
  *
  * @example
  * ```ts
- * import { FetchHttpClient } from "@effect/platform"
+ * import { FetchHttpClient } from "effect/http"
  * import { Layer } from "effect"
  * import { Client } from "synod/client"
  *
@@ -227,12 +227,12 @@ export const layer = (options: Options): Layer.Layer<Client, InvalidEndpoint, Ht
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { Client } from "synod/client"
  *
  * const client = Client.layerConfig({
- *   endpoints: Config.array(Config.string(), "SYNOD_ENDPOINTS"), // http://a:8101,http://b:8101
- *   token: Config.redacted("SYNOD_TOKEN")
+ *   endpoints: Config.Array(Schema.String, "SYNOD_ENDPOINTS"), // http://a:8101,http://b:8101
+ *   token: Config.Redacted("SYNOD_TOKEN")
  * })
  * ```
  *
@@ -321,16 +321,20 @@ export const transact = Effect.serviceFunctionEffect(Client, (client) => client.
  *
  * @example
  * ```ts
- * import { Chunk, Effect, Option, Stream } from "effect"
+ * import { Effect } from "effect"
  * import { Client } from "synod/client"
  *
  * // all keys with the prefix, as they were at the revision of the first page
- * const all = Stream.paginateChunkEffect({}, (page: { readonly after?: string; readonly revision?: number }) =>
- *   Effect.map(Client.list("stock/", page), ({ entries, more, revision }) => {
- *     const after = entries.at(-1)?.key
- *     const next = more && after !== undefined ? Option.some({ after, revision }) : Option.none()
- *     return [Chunk.fromIterable(entries), next]
- *   }))
+ * const all = Effect.gen(function*() {
+ *   let page = yield* Client.list("stock/")
+ *   const entries = [...page.entries]
+ *   const { revision } = page
+ *   while (page.more) {
+ *     page = yield* Client.list("stock/", { after: entries.at(-1)!.key, revision })
+ *     entries.push(...page.entries)
+ *   }
+ *   return entries
+ * })
  * ```
  *
  * @since 0.2.0

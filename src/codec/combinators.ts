@@ -2,7 +2,7 @@
  * States a layout of bytes once, for both writing and reading it. A struct is a table of its fields, in the order of
  * their bytes. A union is a table of its kinds. The number of a kind is part of the format, so never reuse one.
  *
- * ```ts
+ * ```
  * const message = union<Message>("message", {
  *   Ping: [0, { round: varint }],
  *   Pong: [1, { round: varint, from: nodeId }]

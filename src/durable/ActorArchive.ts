@@ -15,7 +15,7 @@
  * import { ActorArchive, ActorStore } from "synod"
  *
  * const [source, target] = [ActorStore.layerMemoryWith({}), ActorStore.layerMemoryWith({})]
- * const move = ActorArchive.importStream(Stream.provideLayer(ActorArchive.exportStream, source))
+ * const move = ActorArchive.importStream(Stream.provide(ActorArchive.exportStream, source))
  * Effect.runPromise(Effect.provide(move, target))
  * ```
  *

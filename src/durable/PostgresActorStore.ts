@@ -173,8 +173,8 @@ const open = (client: SqlClient, schema: string, wanted: number | undefined) =>
  * import { Config, Layer } from "effect"
  * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
  *
- * const store = PostgresActorStore.layerConfig({ node: Config.string("NODE") }).pipe(
- *   Layer.provide(PgClient.layerConfig({ url: Config.redacted("DATABASE_URL") }))
+ * const store = PostgresActorStore.layerConfig({ node: Config.String("NODE") }).pipe(
+ *   Layer.provide(PgClient.layerConfig({ url: Config.Redacted("DATABASE_URL") }))
  * )
  * ```
  *
@@ -214,7 +214,7 @@ export const layerConnect = (
  * import { Config } from "effect"
  * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
  *
- * const store = PostgresActorStore.layerConnectConfig({ url: Config.redacted("DATABASE_URL") }, { node: Config.string("NODE") })
+ * const store = PostgresActorStore.layerConnectConfig({ url: Config.Redacted("DATABASE_URL") }, { node: Config.String("NODE") })
  * ```
  *
  * @since 0.3.0

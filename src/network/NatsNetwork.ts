@@ -60,15 +60,15 @@ export const layer: (options: NatsOptions) => Layer.Layer<Network.Network, Netwo
  *
  * @example
  * ```ts
- * import { Config, Redacted } from "effect"
+ * import { Config, Redacted, Schema } from "effect"
  * import * as NatsNetwork from "synod/network/NatsNetwork"
  *
  * NatsNetwork.layerConfig({
- *   servers: Config.string("NATS_URL"),
+ *   servers: Config.String("NATS_URL"),
  *   cluster: Config.succeed("orders"),
- *   secret: Config.map(Config.redacted("CLUSTER_SECRET"), Redacted.value),
- *   node: Config.string("NODE"),
- *   peers: Config.array(Config.string(), "NODES")
+ *   secret: Config.map(Config.Redacted("CLUSTER_SECRET"), Redacted.value),
+ *   node: Config.String("NODE"),
+ *   peers: Config.Array(Schema.String, "NODES")
  * })
  * ```
  *

@@ -106,9 +106,9 @@ export const layerTcp = (options: TcpOptions): Layer.Layer<Network, NetworkListe
  *
  * Network.layerTcpConfig({
  *   cluster: Config.succeed("shop"),
- *   secret: Config.map(Config.redacted("CLUSTER_SECRET"), Redacted.value),
- *   node: Config.string("NODE"),
- *   listen: { host: Config.succeed("0.0.0.0"), port: Config.port("PORT") },
+ *   secret: Config.map(Config.Redacted("CLUSTER_SECRET"), Redacted.value),
+ *   node: Config.String("NODE"),
+ *   listen: { host: Config.succeed("0.0.0.0"), port: Config.Port("PORT") },
  *   peers: Config.succeed({ a: { host: "a.internal", port: 7000 }, b: { host: "b.internal", port: 7000 } })
  * })
  * ```

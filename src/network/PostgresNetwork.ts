@@ -63,15 +63,15 @@ export const layer = (options: BrokerOptions): Layer.Layer<Network, BrokerError,
  * @example
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
- * import { Config, Layer, Redacted } from "effect"
+ * import { Config, Layer, Redacted, Schema } from "effect"
  * import * as PostgresNetwork from "synod/network/PostgresNetwork"
  *
  * const network = PostgresNetwork.layerConfig({
  *   cluster: Config.succeed("shop"),
- *   secret: Config.map(Config.redacted("CLUSTER_SECRET"), Redacted.value),
- *   node: Config.string("NODE"),
- *   peers: Config.array(Config.string(), "NODES")
- * }).pipe(Layer.provide(PgClient.layerConfig({ url: Config.redacted("DATABASE_URL") })))
+ *   secret: Config.map(Config.Redacted("CLUSTER_SECRET"), Redacted.value),
+ *   node: Config.String("NODE"),
+ *   peers: Config.Array(Schema.String, "NODES")
+ * }).pipe(Layer.provide(PgClient.layerConfig({ url: Config.Redacted("DATABASE_URL") })))
  * ```
  *
  * @since 0.2.0

@@ -180,14 +180,14 @@ export interface ReadOptions {
  *
  * @example
  * ```ts
- * import { Either, Schema } from "effect"
+ * import { Result, Schema } from "effect"
  * import { Codec, SchemaChange } from "synod"
  *
  * const before = Schema.Struct({ amount: Schema.Int })
  * const after = Schema.Struct({ amount: Schema.Int, note: Schema.optional(Schema.String) })
  * const stored = Codec.encodeSync(Codec.fromSchema(before), { amount: 3 })
  *
- * const decode = Either.getOrThrow(SchemaChange.decoder(SchemaChange.describe(before), after))
+ * const decode = Result.getOrThrow(SchemaChange.decoder(SchemaChange.describe(before), after))
  * decode(new Codec.Reader(stored)) // { amount: 3 }
  * ```
  *
@@ -220,12 +220,12 @@ export type Translate = (input: Reader, output: Writer) => void
  *
  * @example
  * ```ts
- * import { Either, Schema } from "effect"
+ * import { Result, Schema } from "effect"
  * import { Codec, SchemaChange } from "synod"
  *
  * const before = Schema.Struct({ id: Schema.Int, note: Schema.String })
  * const after = Schema.Struct({ id: Schema.Int })
- * const translate = Either.getOrThrow(SchemaChange.translator(before, after))
+ * const translate = Result.getOrThrow(SchemaChange.translator(before, after))
  *
  * // rewrites a stored value in the new layout, without decoding it
  * export const migrate = (stored: Uint8Array): Uint8Array => {

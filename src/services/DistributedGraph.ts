@@ -91,13 +91,13 @@ export const layer: NodeLayer<Options, DistributedGraph, StartError, Network | S
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { DistributedGraph, GraphProtocol } from "synod"
  *
  * DistributedGraph.layerConfig({
- *   node: Config.string("NODE"),
- *   nodes: Config.array(Config.string(), "NODES"),
- *   graph: Config.map(Config.integer("SCALE"), (scale) => GraphProtocol.Generators.rMat({ scale, seed: 1 }))
+ *   node: Config.String("NODE"),
+ *   nodes: Config.Array(Schema.String, "NODES"),
+ *   graph: Config.map(Config.Int("SCALE"), (scale) => GraphProtocol.Generators.rMat({ scale, seed: 1 }))
  * })
  * ```
  *

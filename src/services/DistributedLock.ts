@@ -145,7 +145,7 @@ export const layer = DistributedLock.layer
  * import { Config } from "effect"
  * import { DistributedLock } from "synod"
  *
- * DistributedLock.layerConfig({ lease: Config.duration("LEASE") })
+ * DistributedLock.layerConfig({ lease: Config.Duration("LEASE") })
  * ```
  *
  * @since 0.2.0

@@ -164,8 +164,7 @@ export interface Options {
 /**
  * @example
  * ```ts
- * import { FileSystem } from "@effect/platform"
- * import { Effect, Stream } from "effect"
+ * import { Effect, FileSystem, Stream } from "effect"
  * import { DistributedSort } from "synod"
  *
  * const program = Effect.gen(function*() {
@@ -231,12 +230,12 @@ export const layer = DistributedSort.layer
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { Datasets, DistributedSort } from "synod"
  *
  * DistributedSort.layerConfig({
- *   node: Config.string("NODE"),
- *   nodes: Config.array(Config.string(), "NODES"),
+ *   node: Config.String("NODE"),
+ *   nodes: Config.Array(Schema.String, "NODES"),
  *   datasets: Config.succeed(Datasets.files)
  * })
  * ```
@@ -271,8 +270,7 @@ export const run = Effect.serviceFunctionEffect(DistributedSort, (sort) => sort.
  *
  * @example
  * ```ts
- * import { FileSystem } from "@effect/platform"
- * import { Effect, Stream } from "effect"
+ * import { Effect, FileSystem, Stream } from "effect"
  * import { DistributedSort } from "synod"
  *
  * const program = Effect.gen(function*() {

@@ -154,10 +154,10 @@ const checkTls = (tls: Tls | undefined): Effect.Effect<void, LogRefused> =>
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import * as EtcdLog from "synod/services/EtcdLog"
  *
- * EtcdLog.layerConfig({ endpoints: Config.array(Config.string(), "ETCD_ENDPOINTS") })
+ * EtcdLog.layerConfig({ endpoints: Config.Array(Schema.String, "ETCD_ENDPOINTS") })
  * ```
  *
  * @since 0.2.0
@@ -173,7 +173,7 @@ export const layerConfig = (
  *
  * @example
  * ```ts
- * import { FetchHttpClient } from "@effect/platform"
+ * import { FetchHttpClient } from "effect/http"
  * import { Layer } from "effect"
  * import * as EtcdLog from "synod/services/EtcdLog"
  *
@@ -194,11 +194,11 @@ export const layerWithoutClient = (options: Options): Layer.Layer<SharedLog, Log
  *
  * @example
  * ```ts
- * import { FetchHttpClient } from "@effect/platform"
+ * import { FetchHttpClient } from "effect/http"
  * import { Config, Layer } from "effect"
  * import * as EtcdLog from "synod/services/EtcdLog"
  *
- * const engine = EtcdLog.layerWithoutClientConfig({ endpoints: Config.string("ETCD_ENDPOINT") }).pipe(
+ * const engine = EtcdLog.layerWithoutClientConfig({ endpoints: Config.String("ETCD_ENDPOINT") }).pipe(
  *   Layer.provide(FetchHttpClient.layer)
  * )
  * ```

@@ -107,10 +107,10 @@ export const layerTimeout: NodeLayer<TimeoutOptions, FailureDetector, StartError
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { FailureDetector } from "synod"
  *
- * FailureDetector.layerTimeoutConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * FailureDetector.layerTimeoutConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0
@@ -148,10 +148,10 @@ export const layerAdaptive: NodeLayer<AdaptiveOptions, FailureDetector | Eventua
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { FailureDetector } from "synod"
  *
- * FailureDetector.layerAdaptiveConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * FailureDetector.layerAdaptiveConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0
@@ -194,10 +194,10 @@ export const layerPhiAccrual: NodeLayer<PhiOptions, FailureDetector, StartError,
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { FailureDetector } from "synod"
  *
- * FailureDetector.layerPhiAccrualConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * FailureDetector.layerPhiAccrualConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0
@@ -232,10 +232,10 @@ export const layerSwim: NodeLayer<Options, FailureDetector, StartError, Network>
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { FailureDetector } from "synod"
  *
- * FailureDetector.layerSwimConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * FailureDetector.layerSwimConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0

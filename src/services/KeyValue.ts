@@ -143,13 +143,16 @@ export interface KeyValueService {
  * import { Effect, Schedule } from "effect"
  * import { KeyValue } from "synod"
  *
+ * const untilAnswered = <A, E extends { readonly _tag: string }>(call: Effect.Effect<A, E>) =>
+ *   Effect.retry(call, { while: (error) => error._tag !== "LeaseNotFound", schedule: Schedule.spaced("1 second") })
+ *
  * // announces a worker: the key is deleted ten seconds after the last renewal
  * const announce = Effect.gen(function*() {
- *   const store = yield* KeyValue.KeyValue
- *   const { lease } = yield* store.leases.grant("10 seconds")
- *   yield* store.transact({ success: [{ _tag: "Put", key: "workers/a", value: "ready", lease }] })
- *   yield* Effect.repeat(store.leases.keepAlive(lease), Schedule.spaced("3 seconds"))
- * })
+ *   const { leases, transact } = yield* KeyValue.KeyValue
+ *   const { lease } = yield* leases.grant("10 seconds")
+ *   yield* untilAnswered(transact({ success: [{ _tag: "Put", key: "workers/a", value: "ready", lease }] }))
+ *   yield* Effect.repeat(untilAnswered(leases.keepAlive(lease)), Schedule.spaced("3 seconds"))
+ * }).pipe(Effect.retry(Schedule.spaced("1 second"))) // if the lease ends during an outage, begin with a new one
  * ```
  *
  * @since 0.1.0
@@ -275,14 +278,14 @@ export const list = Effect.serviceFunctionEffect(KeyValue, (store) => store.list
  *
  * @example
  * ```ts
- * import { Console, Effect, Stream } from "effect"
+ * import { Console, Effect, Schedule, Stream } from "effect"
  * import { KeyValue } from "synod"
  *
- * const program = Effect.gen(function*() {
+ * const follow = Effect.gen(function*() {
  *   const { entries, revision } = yield* KeyValue.list("users/")
  *   yield* Console.log(entries)
  *   yield* Stream.runForEach(KeyValue.watch({ prefix: "users/", from: revision + 1 }), Console.log)
- * })
+ * }).pipe(Effect.retry(Schedule.spaced("1 second"))) // lists the keys again after `Unavailable` or `Compacted`
  * ```
  *
  * @since 0.2.0

@@ -147,7 +147,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
  * import * as LogConsensus from "synod/services/LogConsensus"
  *
  * LogConsensus.layerConfig({
- *   node: Config.string("NODE"),
+ *   node: Config.String("NODE"),
  *   cluster: Config.succeed("shop")
  * })
  * ```

@@ -19,7 +19,7 @@
  * })
  * const after = ReplicatedStateMachine.machine("account", {
  *   ...account,
- *   command: Schema.Union(Deposit, Withdraw),
+ *   command: Schema.Union([Deposit, Withdraw]),
  *   apply: (total, { _tag, amount }) => {
  *     const next = _tag === "Deposit" ? total + amount : total - amount
  *     return [next, next]
@@ -300,13 +300,13 @@ export const check = <S, C, R, S2, C2, R2>(
  *
  * @example
  * ```ts
- * import { Effect, Either, Schema } from "effect"
+ * import { Effect, Result, Schema } from "effect"
  * import { Codec, MachineChange, ReplicatedStateMachine, SchemaChange } from "synod"
  *
  * export const lostCredits = <S, C, R>(replica: ReplicatedStateMachine.Replica<S, C, R>) =>
  *   Effect.map(MachineChange.keptStates(replica), (all) =>
  *     all.filter(({ fields }) => fields.includes("credit")).map(({ bytes, description }) => {
- *       const decode = Either.getOrThrow(SchemaChange.decoder(description, Schema.Struct({ credit: Schema.Int })))
+ *       const decode = Result.getOrThrow(SchemaChange.decoder(description, Schema.Struct({ credit: Schema.Int })))
  *       return decode(new Codec.Reader(bytes)).credit
  *     }))
  * ```

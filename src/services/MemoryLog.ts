@@ -109,7 +109,7 @@ export interface MemoryLog {
  *   )
  * const test = Effect.gen(function*() {
  *   yield* engine.cut("a")
- *   yield* Effect.fork(KeyValue.put("colour", "blue"))
+ *   yield* Effect.forkChild(KeyValue.put("colour", "blue"))
  *   yield* engine.heal
  * }).pipe(Effect.provide(store("a")))
  * ```

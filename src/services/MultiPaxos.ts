@@ -104,10 +104,10 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { MultiPaxos } from "synod"
  *
- * MultiPaxos.layerConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * MultiPaxos.layerConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0

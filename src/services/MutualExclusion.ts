@@ -194,10 +194,10 @@ export const layerLamport = MutualExclusion.layerLamport
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { MutualExclusion } from "synod"
  *
- * MutualExclusion.layerLamportConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * MutualExclusion.layerLamportConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0
@@ -228,10 +228,10 @@ export const layerRicartAgrawala = MutualExclusion.layerRicartAgrawala
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { MutualExclusion } from "synod"
  *
- * MutualExclusion.layerRicartAgrawalaConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * MutualExclusion.layerRicartAgrawalaConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0
@@ -262,10 +262,10 @@ export const layerMaekawa = MutualExclusion.layerMaekawa
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { MutualExclusion } from "synod"
  *
- * MutualExclusion.layerMaekawaConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * MutualExclusion.layerMaekawaConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0
@@ -298,10 +298,10 @@ export const layerSuzukiKasami = MutualExclusion.layerSuzukiKasami
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { MutualExclusion } from "synod"
  *
- * MutualExclusion.layerSuzukiKasamiConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * MutualExclusion.layerSuzukiKasamiConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0

@@ -155,16 +155,16 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { Pbft } from "synod"
  *
  * declare const publicKeys: { readonly [node: string]: string }
  *
  * Pbft.layerConfig({
- *   node: Config.string("NODE"),
- *   nodes: Config.array(Config.string(), "NODES"),
+ *   node: Config.String("NODE"),
+ *   nodes: Config.Array(Schema.String, "NODES"),
  *   authentication: Config.map(
- *     Config.string("PRIVATE_KEY"),
+ *     Config.String("PRIVATE_KEY"),
  *     (privateKey) => ({ _tag: "Ed25519", privateKey, publicKeys }) as const
  *   )
  * })

@@ -110,8 +110,8 @@ export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, P
  * import { Config, Layer } from "effect"
  * import * as PostgresLog from "synod/services/PostgresLog"
  *
- * const engine = PostgresLog.layerConfig({ schema: Config.string("SCHEMA"), lease: Config.duration("LEASE") }).pipe(
- *   Layer.provide(PgClient.layerConfig({ url: Config.redacted("DATABASE_URL") }))
+ * const engine = PostgresLog.layerConfig({ schema: Config.String("SCHEMA"), lease: Config.Duration("LEASE") }).pipe(
+ *   Layer.provide(PgClient.layerConfig({ url: Config.Redacted("DATABASE_URL") }))
  * )
  * ```
  *
@@ -152,7 +152,7 @@ export const layerConnect = (
  * import { Config } from "effect"
  * import * as PostgresLog from "synod/services/PostgresLog"
  *
- * const engine = PostgresLog.layerConnectConfig({ url: Config.redacted("DATABASE_URL") }, { schema: Config.string("SCHEMA") })
+ * const engine = PostgresLog.layerConnectConfig({ url: Config.Redacted("DATABASE_URL") }, { schema: Config.String("SCHEMA") })
  * ```
  *
  * @since 0.2.0

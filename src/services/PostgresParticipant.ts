@@ -13,7 +13,7 @@
  *
  * @example
  * ```ts
- * import { SqlClient } from "@effect/sql"
+ * import { SqlClient } from "effect/sql"
  * import { Effect } from "effect"
  * import { TwoPhaseCommit } from "synod"
  * import * as PostgresParticipant from "synod/services/PostgresParticipant"
@@ -93,7 +93,7 @@ export interface Options<in P> {
  * @example
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
- * import { SqlClient } from "@effect/sql"
+ * import { SqlClient } from "effect/sql"
  * import { Effect, Redacted } from "effect"
  * import * as PostgresParticipant from "synod/services/PostgresParticipant"
  *

@@ -112,10 +112,10 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { Raft } from "synod"
  *
- * Raft.layerConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
+ * Raft.layerConfig({ node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") })
  * ```
  *
  * @since 0.2.0

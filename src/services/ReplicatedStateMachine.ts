@@ -361,9 +361,9 @@ export interface TagClass<Self, Name extends string, S, C, R> extends Context.Ta
  * const Take = Schema.TaggedStruct("Take", { seat: Schema.String, guest: Schema.String })
  * const Free = Schema.TaggedStruct("Free", { seat: Schema.String })
  * class Seats extends ReplicatedStateMachine.Tag<Seats>()("Seats", {
- *   command: Schema.Union(Take, Free),
+ *   command: Schema.Union([Take, Free]),
  *   result: Schema.Boolean,
- *   state: Schema.ReadonlyMap({ key: Schema.String, value: Schema.String }),
+ *   state: Schema.ReadonlyMap(Schema.String, Schema.String),
  *   initial: new Map<string, string>(),
  *   apply: (taken, command) => {
  *     if (command._tag === "Take" && taken.has(command.seat)) return [taken, false]

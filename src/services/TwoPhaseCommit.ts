@@ -126,12 +126,12 @@ export const layer: NodeLayer<Options, TwoPhaseCommit, StartError, Network | Sto
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { TwoPhaseCommit } from "synod"
  *
  * TwoPhaseCommit.layerConfig({
- *   node: Config.string("NODE"),
- *   nodes: Config.array(Config.string(), "NODES"),
+ *   node: Config.String("NODE"),
+ *   nodes: Config.Array(Schema.String, "NODES"),
  *   participants: Config.succeed([]) // a coordinator that keeps no data
  * })
  * ```
@@ -183,10 +183,10 @@ const amongMembers = onNode(needsOfMember, (options: Options) => layerOf(setting
  *
  * @example
  * ```ts
- * import { Config, Layer } from "effect"
+ * import { Config, Layer, Schema } from "effect"
  * import { Raft, TwoPhaseCommit } from "synod"
  *
- * const members = { node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") }
+ * const members = { node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") }
  * const commit = TwoPhaseCommit.layerReplicatedConfig({ ...members, participants: Config.succeed([]) }).pipe(
  *   Layer.provide(Raft.layerConfig(members))
  * )
@@ -235,14 +235,14 @@ export const layerPaxosCommit: NodeLayer<PaxosCommitOptions, TwoPhaseCommit, Sta
  *
  * @example
  * ```ts
- * import { Config } from "effect"
+ * import { Config, Schema } from "effect"
  * import { TwoPhaseCommit } from "synod"
  *
  * TwoPhaseCommit.layerPaxosCommitConfig({
- *   node: Config.string("NODE"),
- *   nodes: Config.array(Config.string(), "NODES"),
+ *   node: Config.String("NODE"),
+ *   nodes: Config.Array(Schema.String, "NODES"),
  *   participants: Config.succeed([]),
- *   f: Config.withDefault(Config.integer("TOLERATED_CRASHES"), 1)
+ *   f: Config.withDefault(Config.Int("TOLERATED_CRASHES"), 1)
  * })
  * ```
  *

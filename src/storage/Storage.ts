@@ -89,7 +89,7 @@ export const layerFile = (options: FileOptions): Layer.Layer<Storage> =>
  * import { Config } from "effect"
  * import { Storage } from "synod"
  *
- * Storage.layerFileConfig({ directory: Config.string("DATA") })
+ * Storage.layerFileConfig({ directory: Config.String("DATA") })
  * ```
  *
  * @since 0.2.0

@@ -6,6 +6,8 @@ import { join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
 import { temporaryFolder } from "../../benchmarks/harness/Machine.js"
 import { ensureBuilt } from "../../scripts/build.mjs"
+import { edition } from "../../scripts/effect4/manifest.mjs"
+import { translated, writeTranslation } from "../../scripts/package/effect3.mjs"
 import { buildImage, compose, manifestIn, root } from "./containers.js"
 
 const patiently = { timeout: 120_000, interval: 1_000 }
@@ -19,8 +21,13 @@ const bytesIn = (folder: string) =>
     .flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? [])
     .reduce((sum, { blocks, size }) => sum + Math.max(size, 512 * blocks), 0)
 
-it("the project asks for the versions that Synod needs", () => {
-  const [synod, project] = [manifestIn(root), manifestIn(`${root}examples/scheduler`)]
+it.each([
+  [4, edition, "examples/scheduler"],
+  [3, manifestIn(root), `${translated}/examples/scheduler`]
+])("the project for Effect %i asks for the versions that Synod needs", (_, synod, folder) => {
+  writeTranslation()
+  const project = manifestIn(root + folder)
+  expect(project.engines).toEqual(synod.engines)
   expect({ ...synod.dependencies, ...synod.optionalDependencies }).toMatchObject(project.dependencies)
   const required = Object.entries(synod.peerDependencies).filter(([name]) => !(name in synod.peerDependenciesMeta))
   expect(project.devDependencies).toMatchObject(Object.fromEntries(required))

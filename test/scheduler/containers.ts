@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { expect, onTestFinished } from "vitest"
 import { freePorts } from "../../benchmarks/harness/Ports.js"
+import { translated } from "../../scripts/package/effect3.mjs"
 
 /** The parser that @effect/cli brings. */
 const yaml = createRequire(createRequire(import.meta.url).resolve("@effect/cli/package.json"))("yaml")
@@ -19,6 +20,9 @@ export const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folde
 const tarball = process.env["SCHEDULER_TARBALL"]
 
 const shell = (command: string, cwd: string) => promisify(exec)(command, { cwd })
+
+const unpack = (examples: string) =>
+  `tar -xzf synod.tgz --strip-components=${examples.split("/").length + 2} package/${examples}/scheduler`
 
 /** Replaces `npm install` and `npm prune` by links to the declared packages in this checkout. */
 const link = async (folder: string, omitsDev: boolean) => {
@@ -36,8 +40,8 @@ export const buildImage = async (home: string) => {
   mkdirSync(context)
   await shell(
     tarball === undefined
-      ? `cp -r "${root}examples/scheduler/." . && touch synod.tgz`
-      : `cp "${tarball}" synod.tgz && tar -xzf synod.tgz --strip-components=3 package/examples/scheduler`,
+      ? `cp -r "${root}${translated}/examples/scheduler/." . && touch synod.tgz`
+      : `cp "${tarball}" synod.tgz && (${unpack(`${translated}/examples`)} || ${unpack("examples")})`,
     context
   )
   const image = { context, files: "", workdir: "", env: {} as Record<string, string>, command: new Array<string>() }

@@ -1,20 +1,28 @@
-// Compiles the code of the guide as it stands there. Runs its first programs, and the examples that the package has.
+// Compiles the code of the pages as the repository prints it, in an empty project with the newest Effect 4. Runs their
+// tests and first programs in both editions, and the examples that the package has.
 import assert from "node:assert/strict"
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { basename, join } from "node:path"
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
 import process from "node:process"
+import { needsEffect3, pages, pagesOnEffect3, translated } from "../../package/effect3.mjs"
 import { root } from "../../package/manifest.mjs"
-import { needsEffect3 } from "../examples.mjs"
-import { guidePages } from "../guide.mjs"
+import { samplesOf, writeSamples } from "../../samples.mjs"
+import { readJson } from "../stage.mjs"
 import { freePorts, kill, node, run, start, until } from "./processes.mjs"
 
-const blocksOf = (page, info = "ts", folder = root) =>
-  Array.from(
-    readFileSync(join(folder, page), "utf8").matchAll(new RegExp(`^\`\`\`${info}\n(.*?)^\`\`\``, "gms")),
-    ([, code]) => code
-  )
-
-const isExample = (code) => code.startsWith("// examples/")
+/** Returns a project beside an application. It has the same Synod, and the newest Effect that this Synod accepts. */
+const withNewestEffect = async (application) => {
+  const folder = `${application}-newest`
+  if (existsSync(join(folder, "package-lock.json"))) return folder
+  const { peerDependencies: peers } = readJson(join(application, "node_modules", "synod", "package.json"))
+  const { synod, "@types/node": types } = readJson(join(application, "package.json")).dependencies
+  const ranges = ["effect", "@effect/vitest", "vitest"].map((name) => [name, peers[name]])
+  const dependencies = { synod, "@types/node": types, ...Object.fromEntries(ranges) }
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module", private: true, dependencies }))
+  await run("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund"], folder, process.env)
+  return folder
+}
 
 const checkTypes = (application, files, stricter = ["--exactOptionalPropertyTypes"]) =>
   node([
@@ -33,7 +41,7 @@ const runBank = async (application, data, ports) => {
   const names = ["a", "b", "c"]
   const SYNOD_PEERS = names.map((name, at) => `${name}=127.0.0.1:${ports[at]}`).join()
   const members = names.map((name) =>
-    start(process.execPath, [join(application, "bank.ts")], data, {
+    start(process.execPath, [join(application, "member.ts")], data, {
       SYNOD_PEERS,
       SYNOD_ID: name,
       SYNOD_DATA: `data-${name}`
@@ -51,15 +59,23 @@ const runBank = async (application, data, ports) => {
   return [Math.min(...all), Math.max(...all)]
 }
 
-/** Returns a file name and the code of each block of the installed guide. `scheduler` checks those that are files of examples/. */
-const guideBlocks = (application) =>
-  guidePages().flatMap((page) =>
-    blocksOf(page, "ts(?: effect4)?", join(application, "node_modules", "synod"))
-      .map((code, at) => [/^\/\/ (payout\S*)\n/.exec(code)?.[1] ?? `${basename(page, ".md")}-${at}.ts`, code])
-  ).filter(([, code]) => !isExample(code))
+/** A `diff` plants a bug in a test, so only a whole block counts. */
+const isTest = ({ code, kind }) => kind === "ts" && /^(it|test|describe)\b/m.test(code)
 
-/** Returns the example with which a page begins. */
-const programOf = (page) => blocksOf(`docs/${page}.md`)[0]
+/** Writes the code of the pages in `top` into an application. Returns the names of the files, and of the tests. */
+const writePages = (application, top) => {
+  const samples = samplesOf(top, pages().filter((page) => !pagesOnEffect3.includes(page)))
+  const firstOf = (name, page) => ({ name, code: samplesOf(top, [`docs/${page}.md`])[0].code })
+  const files = writeSamples(application, samples)
+  writeSamples(application, [
+    firstOf("account", "guide/getting-started"),
+    firstOf("calls", "guide/durable-actors"),
+    firstOf("events", "guide/events"),
+    firstOf("member", "operations/cluster")
+  ])
+  const tests = samples.filter(isTest).map(({ code, name }) => ({ code, name: `${name}.test` }))
+  return { files, tests: writeSamples(application, tests) }
+}
 
 /** On a busy machine, a node may log a warning after its program has printed the result. */
 const lastPrinted = (output) =>
@@ -67,47 +83,31 @@ const lastPrinted = (output) =>
 
 export const firstPages = async (applications) => {
   const ports = await freePorts(3)
-  // each block of the README begins with the name of its file
-  const readme = Object.fromEntries(blocksOf("README.md").map((code) => [/^\/\/ (\S+)/.exec(code)[1], code]))
-  const { "bank.ts": durable, ...front } = readme
-  const programs = {
-    ...front,
-    "readme.ts": durable,
-    "account.ts": programOf("guide/getting-started"),
-    "calls.ts": programOf("guide/durable-actors"),
-    "events.ts": programOf("guide/events"),
-    "bank.ts": programOf("operations/cluster"),
-    "bank.test.ts": programOf("testing/simulation")
-  }
-  const blocks = guideBlocks(applications[4])
-  for (const [name, code] of blocks) writeFileSync(join(applications[4], name), code)
-  for (const application of Object.values(applications)) {
-    for (const [name, code] of Object.entries(programs)) writeFileSync(join(application, name), code)
-  }
-  // `npm run docs:check` does this for Effect 3
-  const files = ["readme.ts", ...Object.keys(front), ...blocks.map(([name]) => name)]
-  await checkTypes(applications[4], files)
-  await checkTypes(applications[4], files, [])
-  assert.match(await runTests(applications[4], "payout.test.ts"), /Tests +2 passed/)
+  const newest = await withNewestEffect(applications[4])
+  const { files, tests } = writePages(newest, root)
+  writePages(applications[3], join(root, translated))
+  // `npm run docs:check` compiles the translation
+  await checkTypes(newest, files, [])
 
   // each edition continues with the data of the one before
-  const data = join(applications[4], "run")
+  const data = join(newest, "run")
   mkdirSync(data)
   let [wallet, bank] = [0, 0]
-  for (const application of [applications[4], applications[3]]) {
+  for (const application of [newest, applications[3]]) {
     const lastLine = async (name) =>
       lastPrinted(await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` }))
     assert.equal(await lastLine("actor.ts"), "2")
-    assert.equal(await lastLine("readme.ts"), String(wallet += 5))
+    assert.equal(await lastLine("bank.ts"), String(wallet += 5))
     assert.equal(await lastLine("account.ts"), String(wallet))
     assert.equal(await lastLine("calls.ts"), "[ 4, 4, 'sold out' ]")
     assert.equal(await lastLine("events.ts"), "1 hello")
     const [lowest, highest] = await runBank(application, data, ports)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
-    assert.match(await runTests(application, "bank.test.ts", "app.test.ts"), /Tests +2 passed/)
+    assert.match(await runTests(application, ...tests), new RegExp(`Test Files +${tests.length} passed`))
   }
-  return "ok"
+  const { version } = readJson(join(newest, "node_modules", "effect", "package.json"))
+  return `${files.length} blocks on Effect ${version}, ${tests.length} of them tests`
 }
 
 /** Checks the types of a copy of the shop, loads it as plain Node.js does, checks it, and audits a sale on three processes. */
@@ -124,8 +124,9 @@ export const shop = async (application, isSoak) => {
   return `${report.paid} of ${report.orders} orders paid, ${report.refunded} refunded`
 }
 
-/** Checks the types of a copy of the scheduler, and runs its test. */
-export const scheduler = async (application) => {
+/** Checks the types of a copy of the scheduler on the newest Effect, and runs its test. */
+export const scheduler = async (installed) => {
+  const application = await withNewestEffect(installed)
   const folder = join(application, "scheduler")
   cpSync(join(application, "node_modules", "synod", "examples", "scheduler"), folder, { recursive: true })
   await checkTypes(folder, [
@@ -134,7 +135,7 @@ export const scheduler = async (application) => {
     "run.ts",
     "server.ts",
     "scheduler.test.ts"
-  ])
+  ], [])
   assert.match(await runTests(application, "--dir", folder), /Tests +1 passed/)
   return "ok"
 }

@@ -1,5 +1,5 @@
 // The programs that read released data are written for Effect 3. This module gives them the equivalent Schemas and
-// functions of Effect 4, as docs/reference/effect-4.md lists them.
+// functions of Effect 4, as docs/reference/effect-3.md lists them.
 export * from "effect"
 
 const { Context: C, Duration, Effect: E, Layer: L, References, Schema: S } = await import("effect")

@@ -130,7 +130,7 @@ const check: Check = <R, P>(name: string, options: ActorCheck.Options<R, P> & Pi
  *
  * it.sim("what goes in comes out", { seeds: 1_000 }, Effect.gen(function*() {
  *   const queue = yield* Queue.bounded<number>(1)
- *   yield* Effect.fork(Queue.offer(queue, 1))
+ *   yield* Effect.forkChild(Queue.offer(queue, 1))
  *   return yield* Queue.take(queue)
  * }))
  * ```
