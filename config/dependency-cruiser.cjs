@@ -130,6 +130,7 @@ const features = {
       "transactions"
     ),
     queues: onCore("events", "jobs", "workflows"),
+    inbox: onCore("jobs", "operations", "queues", "workflows"),
     "rate-limits": onCore("workflows"),
     workflows: onCore("deploys", "events", "indexes", "jobs", "keys", "operations", "reminders"),
     admin: onCore("operations"),

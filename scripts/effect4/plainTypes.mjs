@@ -45,6 +45,7 @@ const singles = /^import type \{ (\w+) \} from "[./]+edition\/effect\/([\w/-]+)\
 /** The modules of single types. */
 const homes = {
   ConfigError: "effect/Config",
+  "sql/SqlClient": "effect/sql/SqlClient",
   "sql/SqlError": "effect/sql/SqlError",
   "sql-pg/PgClient": "@effect/sql-pg/PgClient"
 }

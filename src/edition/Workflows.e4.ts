@@ -12,7 +12,7 @@ import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Activity from "effect/workflow/Activity"
 import type * as DurableClock from "effect/workflow/DurableClock"
-import type * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import * as Clocks from "./Clocks.js"
@@ -35,6 +35,9 @@ export const nameOf = (workflow: AnyWorkflow): string => workflow._tag
 
 export const idempotencyKeyOf = (workflow: AnyWorkflow, payload: unknown): string | undefined =>
   workflow.idempotencyKey(payload)
+
+export const parseToken = (token: string): Record<"deferredName" | "executionId" | "workflowName", string> =>
+  DurableDeferred.TokenParsed.fromString(token)
 
 export const interruption: Cause.Cause<never> = Cause.interrupt()
 

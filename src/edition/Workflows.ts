@@ -1,7 +1,7 @@
 /** The workflows of Effect, as far as an engine needs them. Effect 3 has them in `@effect/workflow`, and Effect 4 in `effect`. */
 import * as Activity from "@effect/workflow/Activity"
 import type * as DurableClock from "@effect/workflow/DurableClock"
-import type * as DurableDeferred from "@effect/workflow/DurableDeferred"
+import * as DurableDeferred from "@effect/workflow/DurableDeferred"
 import * as Workflow from "@effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "@effect/workflow/WorkflowEngine"
 import * as Cause from "effect/Cause"
@@ -40,6 +40,10 @@ export const nameOf = (workflow: AnyWorkflow): string => workflow.name
 
 /** Effect 3 keeps the function to itself. */
 export const idempotencyKeyOf: (workflow: AnyWorkflow, payload: unknown) => string | undefined = () => undefined
+
+/** Returns the execution and the deferred that a token names. Throws if it is no token. */
+export const parseToken = (token: string): Record<"deferredName" | "executionId" | "workflowName", string> =>
+  DurableDeferred.TokenParsed.fromString(token)
 
 export const interruption: Cause.Cause<never> = Cause.interrupt(FiberId.none)
 

@@ -103,12 +103,12 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       return given === name ? cluster.start(name, whole) : given.restart({ layer: whole })
     }
     const start = (given, layer) => Effect.tap(launch(given, layer), (node) => node.run(DurableActors.ready))
-    const copy = (source) =>
+    const copy = (source, options = {}) =>
       Effect.gen(function*() {
         const archive = yield* Effect.provideService(all(source), ActorStore.ActorStore, store)
         store = yield* blank
         yield* Effect.provideService(
-          ActorArchive.importStream(Stream.fromIterable(archive)),
+          ActorArchive.importStream(Stream.fromIterable(archive), options),
           ActorStore.ActorStore,
           store
         )
@@ -128,6 +128,7 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       keys: (table) => keysOf(store, table),
       /** Copies the store into a new one, on which the later nodes run. Stop all nodes first. */
       restore: copy(ActorArchive.exportStream),
+      restorePaused: copy(ActorArchive.exportStream, { paused: true }),
       /** The same with a backup, which may be taken while the nodes run. */
       restoreBackup: copy(ActorArchive.backupStream())
     }

@@ -26,6 +26,8 @@ const gauges = {
   lockedActors: gauge("locked_actors", "Actors that a transaction has locked."),
   lock: gauge("oldest_lock_seconds", "Age of the oldest of these locks."),
   lockWaiters: gauge("lock_waiters", "Messages in the mailboxes of locked actors."),
+  inboxRows: gauge("inbox_rows", "Rows that wait in the SQL inbox, up to 100,000."),
+  inboxRow: gauge("oldest_inbox_row_seconds", "Age of the oldest of these rows."),
   storeSilence: gauge("store_silence_seconds", "Time since the store has last answered a heartbeat."),
   storeFill: gauge("store_fill_ratio", "Size of the store divided by its maximum. 0 if it has none.")
 }

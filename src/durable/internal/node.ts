@@ -18,6 +18,7 @@ import type { Event } from "../../protocols/durable-actors/Types.js"
 import * as Durations from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
 import { Hosting } from "./activation/Hosting.js"
+import { inboxOf } from "./attachments.js"
 import { Caller } from "./calls/Caller.js"
 import { Bars } from "./deploys/Bars.js"
 import { isForeignRequest } from "./deploys/Conversions.js"
@@ -156,6 +157,7 @@ class Parts implements Node, Listener {
       ...counters,
       ...hosting.named.operations.gauges,
       ...gaugesOf(hosting.named.transactions, hosting.partitions.values()),
+      ...inboxOf(this.env)?.figuresOf(this.env) ?? { inboxRows: 0, inboxRow: 0 },
       commits: driver.link.commits,
       awake: [...hosting.partitions.values()].reduce((sum, { actors }) => sum + actors.size, 0),
       partitions: hosting.partitions.size,

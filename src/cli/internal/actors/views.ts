@@ -31,7 +31,18 @@ const p99 = ({ bounds, counts }: Histogram): Cell => {
   return bound === undefined ? `> ${duration(bounds.at(-1) ?? 0)}` : duration(bound)
 }
 
-export const problemsOf = ({ hosts, partitions, problem, services = [] }: Overview): Lines => {
+/** Rows of the SQL inbox that wait for this many seconds are a problem, as sends are. */
+const inboxPatience = 10
+
+/** Only the host of its relay reports the inbox. */
+const inboxLines = (hosts: Overview["hosts"], leastSeconds: number): Lines =>
+  hosts.flatMap(({ report }) => {
+    const { inboxRow: seconds = 0, inboxRows: rows = 0 } = report?.figures ?? {}
+    const count = rows === 1 ? "1 row waits" : `${rows} rows wait`
+    return rows === 0 || seconds < leastSeconds ? [] : `${count} in the SQL inbox, the oldest for ${duration(seconds)}`
+  })
+
+export const problemsOf = ({ hosts, isPaused, partitions, problem, services = [] }: Overview): Lines => {
   const unready = services.filter(({ isReady }) => !isReady).map(({ name }) => name)
   const { sendCount, stuckCount } = troublesOf(hosts.flatMap(({ report }) => report ?? []))
   const unowned = partitions.filter(({ owner }) => owner === null).length
@@ -42,7 +53,8 @@ export const problemsOf = ({ hosts, partitions, problem, services = [] }: Overvi
     // the health of a node leaves out a service that starts late
     ...unready.length === 0 ? [] : [`not ready: ${unready.join(", ")}`],
     ...stuckCount === 0 ? [] : [stuckCount === 1 ? "1 actor is stuck" : `${stuckCount} actors are stuck`],
-    ...sendCount === 0 ? [] : [sendCount === 1 ? "1 send waits" : `${sendCount} sends wait`]
+    ...sendCount === 0 ? [] : [sendCount === 1 ? "1 send waits" : `${sendCount} sends wait`],
+    ...isPaused ? [] : inboxLines(hosts, inboxPatience)
   ]
 }
 
@@ -167,6 +179,7 @@ export const overviewLines = (
         services.length === 1 ? "service" : "services"
       }, and no durable actors.`,
     ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
+    ...inboxLines(hosts, 0).filter((line) => !problems.includes(line)).map((line) => `${line}.`),
     ...countLines("Dead letters", letters, "dead-letters"),
     ...countLines("Suspended executions", suspended, "workflows list"),
     ...withoutRepeats(services, [

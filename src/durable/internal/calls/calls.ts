@@ -21,6 +21,7 @@ import { maxNameLength } from "../settings.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
+import { warnInTransaction } from "./openTransactions.js"
 
 /** An actor, as a node reaches it. */
 export interface Target {
@@ -191,7 +192,9 @@ export const call = (
     const oversize = oversizeOf(options)
     if (oversize !== undefined) return oversize
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
-    const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
+    const context = Fibers.contextOf(fiber)
+    warnInTransaction(target.node.env, context, type.name)
+    const current = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
     if (current?.isCutOff === true) return Effect.fail(cutOff())
     const origin = current?.isEnded === false ? current : undefined
     if (origin?.isInTransaction === true) {

@@ -1,6 +1,8 @@
 /** A worker's attempt at one item. It renews the lease, and reports an attempt that is slow or keeps failing. */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Requests from "../../../edition/Requests.js"
 import { observed } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Target } from "../calls/calls.js"
@@ -12,12 +14,16 @@ import { RetryWatch } from "../workflows/RetryWatch.js"
 import { ask } from "./calls.js"
 import { type Lease, Renew } from "./declaration.js"
 
+/** The attempt of the worker in which a fiber runs. */
+export class CurrentItem extends Context.Tag("synod/ActorQueues/Item")<CurrentItem, Work>() {}
+Requests.addService(CurrentItem)
+
 export class Work {
   private status: "held" | "withdrawn" | "lost" = "held"
   /** The last failure since the last renewal, of a loop that has failed often enough to be reported. */
   private failure: string | undefined = undefined
 
-  constructor(private readonly queue: Target, private readonly item: Lease) {}
+  constructor(readonly queue: Target, readonly item: Lease) {}
 
   private readonly describe = (): string => {
     const { item: { id, waiter }, queue } = this
@@ -36,7 +42,7 @@ export class Work {
       if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
       tasks.warn(`retries ${id}`, `${this.describe()} has failed, and is retried: ${detailOfCause(Cause.fail(error))}`)
     })
-    return observed(effect, { hasSpan: () => true, onFailure, onOperation })
+    return observed(Effect.provideService(effect, CurrentItem, this), { hasSpan: () => true, onFailure, onOperation })
   }
 
   renewEvery(millis: number): Effect.Effect<void> {

@@ -84,6 +84,7 @@ export interface RunningStep {
   /** That of the actor's last step. */
   readonly ticket: number
   readonly input: {
+    readonly source: string
     readonly transactionTimeout?: number
     readonly storedAs?: { readonly dueAt: number }
     work?(partition: number): Work | undefined
@@ -187,6 +188,11 @@ export class Origin {
 
   get isOfStep(): boolean {
     return this.step !== undefined
+  }
+
+  /** True if its step handles a send, whose answer nobody gets. */
+  get isOfSend(): boolean {
+    return this.step?.input.source === "send"
   }
 
   get isInTransaction(): boolean {

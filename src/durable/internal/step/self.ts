@@ -40,6 +40,11 @@ const send = (draft: Draft, to: Type<never>, id: string, message: Tagged): void 
   draft.recording?.send(type, id, message)
 }
 
+const currentDraft = Symbol("draft")
+
+/** Returns the draft of the running step, for a type of Synod that sends messages which it cannot decode. */
+export const draftOf = (self: object): Draft => (Reflect.get(self, currentDraft) as () => Draft)() // `selfOf` has put it there
+
 export const selfOf = (actor: Stepper, running: { readonly draft: Draft | undefined }): Self => {
   const { services: { features }, type } = actor
   const current = (): Draft => {
@@ -50,7 +55,8 @@ export const selfOf = (actor: Stepper, running: { readonly draft: Draft | undefi
     }
     throw new Error(`self of ${type.name} was used outside of a step. Tell the actor a message instead`)
   }
-  const self: Partial<Self> = {
+  const self: Partial<Self> & { readonly [currentDraft]: () => Draft } = {
+    [currentDraft]: current,
     id: actor.id,
     send: (to, id, message) => send(current(), to, id, message as Tagged), // a type has only such messages
     delete: () => current().delete()

@@ -10,10 +10,8 @@ import * as Fibers from "../../../edition/Fibers.js"
 import * as Requests from "../../../edition/Requests.js"
 import {
   type AnyWorkflow,
-  checkExit,
   Complete,
   CompletedDeferred,
-  edition,
   type Engine as WorkflowEngine,
   engineOf,
   type Instance,
@@ -23,30 +21,24 @@ import {
   suspended,
   WorkflowInstance
 } from "../../../edition/Workflows.js"
-import { briefOf } from "../errors.js"
+import { inboxOf } from "../attachments.js"
+import type { Environment } from "../partition/Environment.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import { Client } from "./client.js"
 import { details } from "./defects.js"
-import { type Engine, versionOf } from "./Engine.js"
+import type { Engine } from "./Engine.js"
 import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
-import { Interrupt, Look, Resume, Signal, Start, type Summary } from "./execution/declaration.js"
-import { decodeResult, encodePayload, exitOf, textOfExit } from "./exits.js"
+import { Execution, Interrupt, Look, Resume, type Summary } from "./execution/declaration.js"
+import { decodeResult, exitOf } from "./exits.js"
 import { resultOfItem } from "./items.js"
 import { metricsOf } from "./metrics.js"
+import { checked, idOf, refusedSignal, signalOf, startOf } from "./requests.js"
 import { activity } from "./run/activities.js"
 import { keyless } from "./run/calls.js"
 import * as operations from "./run/operations.js"
 import { type Scene, sceneOf } from "./run/Run.js"
 import { Runs } from "./Runs.js"
-import { maxNameLength, maxValueBytesOf, maxWorkflowLength } from "./settings.js"
-
-const checked = (what: string, name: string, most = maxNameLength): string => {
-  if (name.length <= most) return name
-  throw new RangeError(`${what} has ${name.length} characters, and the maximum is ${most}`)
-}
-
-const idOf = (workflow: string, executionId: string): string =>
-  actorIdOf(checked("the name of the workflow", workflow, maxWorkflowLength), checked("the execution id", executionId))
+import { maxValueBytesOf, maxWorkflowLength } from "./settings.js"
 
 const inScene = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
   withFiber((fiber) => {
@@ -134,58 +126,57 @@ const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, firs
   return summary
 })
 
+/** Adds a start to the SQL transaction of the running fiber, if it has one and the node has the inbox. Otherwise it runs `direct`. */
+const inTransactionOr = <A>(
+  env: Environment,
+  { actorId, message }: ReturnType<typeof startOf>,
+  direct: Effect.Effect<A>
+): Effect.Effect<A | void> => {
+  const joined = inboxOf(env)?.join(env, Execution, actorId, message)
+  return joined === undefined ? direct : Effect.flatMap(joined, (isJoined) => isJoined ? Effect.void : direct)
+}
+
 const execute =
   (engine: Engine): Methods["execute"] => (workflow, { detached, discard, executionId, isPatient, payload }) =>
     Effect.flatMap(engine.ground.node, ({ env }) =>
       located((scene, instance) => {
-        const [actorId, version] = [idOf(nameOf(workflow), executionId), versionOf(workflow)]
-        const text = Effect.catchAll(
-          encodePayload(workflow, payload, maxValueBytesOf(env)),
-          (error) =>
-            Effect.die(new Error(`the payload of ${nameOf(workflow)} cannot be stored as JSON: ${briefOf(error)}`))
-        )
+        const start = startOf(workflow, executionId, payload, maxValueBytesOf(env))
+        const { actorId, message, text, version } = start
         if (scene !== undefined) {
-          return operations.child(scene, instance, {
-            workflow,
-            actorId,
-            version,
-            payload: text,
-            isAwaited: !discard,
-            isDetached: detached === true
-          })
+          const child = Effect.suspend(() =>
+            operations.child(scene, instance, {
+              workflow,
+              actorId,
+              version,
+              payload: text,
+              isAwaited: !discard,
+              isDetached: detached === true
+            })
+          )
+          return discard && scene.within !== undefined ? inTransactionOr(env, start, child) : child
         }
-        const start = Effect.flatMap(text, (json) =>
-          ask(engine, actorId, new Start({ version, edition, payload: json, parent: null })))
-        return discard ? Effect.asVoid(start) : start.pipe(
-          Effect.flatMap((first) =>
-            follow(engine, actorId, first, !isPatient)
-          ),
+        const started = Effect.flatMap(message, (request) => ask(engine, actorId, request))
+        if (discard) return inTransactionOr(env, start, Effect.asVoid(started))
+        return started.pipe(
+          Effect.flatMap((first) => follow(engine, actorId, first, !isPatient)),
           Effect.flatMap((last) => resultOf(workflow, last))
         )
       }))
 
-const deferredDone = (engine: Engine): Methods["deferredDone"] => ({ deferredName, executionId, exit, workflowName }) =>
-  Effect.flatMap(engine.ground.node, ({ env }) =>
+const deferredDone = (engine: Engine): Methods["deferredDone"] => (options) =>
+  Effect.flatMap(Effect.zip(engine.ground.node, CompletedDeferred), ([{ env }, deferred]) =>
     located((scene) => {
-      const [actorId, name] = [idOf(workflowName, executionId), checked("the name of the deferred", deferredName)]
+      const { deferredName: name, exit } = options
+      const detail = name.startsWith(queuePrefix) && !engine.ground.isCheck ? details.full : details.none
+      const { actorId, message } = signalOf(options, deferred, maxValueBytesOf(env), detail)
       const own = scene?.run.setup.actorId === actorId ? scene : undefined
       if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
-      const refuse = (reason: string) =>
-        Effect.die(new Error(`the execution ${actorId} has not got the signal ${name}, because ${reason}`))
-      const detail = name.startsWith(queuePrefix) && !engine.ground.isCheck ? details.full : details.none
-      // a value such as NaN can be encoded, and would block the execution when it is read back
-      const storable = Effect.flatMap(CompletedDeferred, (deferred) => {
-        const text = textOfExit(exit, maxValueBytesOf(env), detail)
-        return Effect.as(deferred === undefined ? Effect.void : checkExit(deferred, exitOf(text, "encoded")), text)
-      })
-      return Effect.matchCauseEffect(storable, {
-        onFailure: (cause) => refuse(`it cannot be stored as JSON: ${briefOf(cause)}`),
-        onSuccess: (text) =>
-          own !== undefined ? operations.complete(own, name, text) : Effect.flatMap(
-            ask(engine, actorId, new Signal({ name, exit: text, edition })),
-            (refusal) => refusal === null ? Effect.void : refuse(refusal)
-          )
-      })
+      return Effect.flatMap(message, (signal) =>
+        own !== undefined ? operations.complete(own, name, signal.exit) : Effect.flatMap(
+          ask(engine, actorId, signal),
+          (refusal) =>
+            refusal === null ? Effect.void : refusedSignal(actorId, name, refusal)
+        ))
     }))
 
 export const workflowEngineOf = (engine: Engine): WorkflowEngine => {

@@ -6,6 +6,7 @@ import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
 import { edition } from "../../../../edition/Workflows.js"
 import { hashed } from "../../rows/rowKeys.js"
+import { CurrentOrigin } from "../../step/Origin.js"
 import { describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
 import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, isSignal, keys, sizeOf } from "./data.js"
 import * as messages from "./declaration.js"
@@ -73,13 +74,23 @@ const refusalOf = (
 const count = (step: Step, entry: Entry): void =>
   step.set({ signals: step.state.signals + 1, signalBytes: step.state.signalBytes + sizeOf(entry) })
 
+/** Nobody gets the answer to a send, so a refused one becomes a dead letter. */
+const refuse = (name: string, reason: string): Effect.Effect<string> =>
+  Effect.flatMap(
+    Effect.serviceOption(CurrentOrigin),
+    (origin) =>
+      Option.isSome(origin) && origin.value.isOfSend
+        ? Effect.die(new Error(`the signal ${name} is refused, because ${reason}`))
+        : Effect.succeed(reason)
+  )
+
 export const signal = Effect.fnUntraced(function*(step: Step, message: messages.Signal) {
   const { edition: theirs = edition, exit, name } = message
-  if (theirs !== edition && step.state.version === 0) return otherEdition(theirs)
+  if (theirs !== edition && step.state.version === 0) return yield* refuse(name, otherEdition(theirs))
   const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
   if (hasEnded(step.state.status) || (yield* step.isSettled(key))) return null
   const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
-  if (refusal !== null) return refusal
+  if (refusal !== null) return yield* refuse(name, refusal)
   if (step.state.status === "absent") {
     step.set({ status: "early", edition })
     step.expireAfter(step.circumstances.settings.earlySignalLifetime)

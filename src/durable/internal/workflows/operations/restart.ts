@@ -4,7 +4,13 @@
  */
 import type { RestartPreview } from "../../../../contract/actors/executions.js"
 import type { RestartOptions } from "../../attachments.js"
-import { type Compensation, type Entry, entryOf, keys } from "../execution/data.js"
+import {
+  type Compensation,
+  compensations as directCompensations,
+  type Entry,
+  entryOf,
+  keys
+} from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { type Amendment, amendmentOf, type Fate } from "./amendments.js"
 import { isOutsideSignal, isWork, nestedIn } from "./retry.js"
@@ -56,10 +62,14 @@ const failedStepOf = (entries: ReadonlyArray<Entry>, end: number, steps: Readonl
   return [...steps.values()].find(({ begin, kind }) => kind === "activity" && begin > last)
 }
 
-/** Returns entries that give new automatic keys to the calls of these activities, and of all that has run after the body. */
+/** Returns entries that give new keys to the calls and the receipts of these activities, and of all that has run after the body. */
 const renewals = (entries: ReadonlyArray<Entry>, end: number, names: ReadonlySet<string>): ReadonlyArray<Entry> => {
-  const calls = entries.filter(({ kind, name }, position) => kind === "calls" && (position > end || names.has(name)))
-  const generations = new Map(calls.map(({ name, number }) => [name, number]))
+  const renewed = entries.filter(({ name }, position) => position > end || names.has(name))
+  const generations = new Map([[directCompensations, 0]])
+  for (const { kind, name } of renewed) if (kind === "activity" || kind === "calls") generations.set(name, 0)
+  for (const { kind, name, number } of entries) {
+    if (kind === "calls" && generations.has(name)) generations.set(name, number)
+  }
   return Array.from(generations, ([name, number]) => entryOf("calls", { name, number: number + 1, value: "[]" }))
 }
 

@@ -83,6 +83,8 @@ export class History {
   private freshPatches: ReadonlyArray<Trace> = []
   /** By the names of the activities. */
   readonly pins = new Map<string, Pins>()
+  /** How often a restart has found each activity undone, so that its effects must happen again. */
+  readonly renewals = new Map<string, number>()
   /** The positions of the latest `resume`, of the latest one that lets calls be repeated, and of the latest entry from outside. */
   readonly latest = { resume: -1, force: -1, arrival: -1 }
   /** True if an operator lets the body leave its recorded work aside. That lasts until it has got further. */
@@ -157,6 +159,7 @@ export class History {
         }
         return void this.patches.set(name, this.patches.get(name) ?? number === 1)
       case "calls":
+        if (value === "[]") this.renewals.set(name, (this.renewals.get(name) ?? 0) + 1)
         this.addBegun(keys.activity(name, 1), turn, position)
         return this.pin(name, { formats: JSON.parse(value), generation: number, position })
       case "interrupt":

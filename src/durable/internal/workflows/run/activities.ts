@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { withFiber } from "../../../../actor/internal/fiber.js"
+import { wantsTransaction } from "../../../../edition/OpenTransactions.js"
 import type { Services } from "../../../../edition/Surroundings.js"
 import {
   type AnyActivity,
@@ -14,6 +15,7 @@ import {
   type Result as Returned,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"
+import { inboxOf } from "../../attachments.js"
 import { briefOf } from "../../errors.js"
 import { CurrentOrigin } from "../../step/Origin.js"
 import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
@@ -34,6 +36,26 @@ const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<s
       defectExit(`the activity ${activity.name} has run, but its result cannot be stored as JSON: ${briefOf(cause)}`)
     )
   ))
+
+/** Returns the work of an activity. With `WithTransaction`, its result commits together with its statements. */
+const encodedOf = (run: Run, activity: AnyActivity, attempt: number): Effect.Effect<unknown, unknown, unknown> => {
+  if (!wantsTransaction(activity)) return activity.executeEncoded
+  const { history, setup: { link, origin: { epoch: { env } } } } = run
+  const inbox = inboxOf(env)
+  if (inbox === undefined) {
+    const text = `the activity ${activity.name} runs without a transaction, although it has WithTransaction`
+    env.tasks.warn("WithTransaction", `${text}. Add SqlInbox.actor() to the node`)
+    return activity.executeEncoded
+  }
+  // a retry around several activities runs a successful one again, and that is another change
+  let successes = 0
+  for (let earlier = 1; earlier < attempt; earlier++) {
+    const result = history.results.get(keys.activity(activity.name, earlier))
+    if (result !== undefined && isSuccess(result.exit)) successes++
+  }
+  const text = Effect.map(activity.executeEncoded, (value) => textOfExit(Exit.succeed(value), link.line.maxValueBytes))
+  return Effect.flatMap(inbox.transact(env, successes, text), (stored) => exitOf(stored))
+}
 
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
 const perform = (
@@ -89,7 +111,7 @@ const perform = (
         return undefined
       })
     const isGivenUp = () => running.isGivenUp && ownExit !== undefined
-    const execute = withFiber((fiber) => (running.fiber = fiber, activity.executeEncoded)).pipe(
+    const execute = withFiber((fiber) => (running.fiber = fiber, encodedOf(run, activity, attempt))).pipe(
       Effect.catchAllCause((cause) => {
         ownExit = Exit.failCause(cause)
         // the defect that ends its retries is no crash of this fiber

@@ -1,0 +1,42 @@
+/** `SqlInbox.once`. */
+import { SqlClient } from "@effect/sql/SqlClient"
+import * as Effect from "effect/Effect"
+import { withFiber } from "../../../actor/internal/fiber.js"
+import { inboxOf } from "../attachments.js"
+import { cached } from "../schemas/manifests.js"
+import { assertName } from "../step/messages.js"
+import { exactlyOnce } from "./receipts.js"
+import { type Running, runningIn } from "./work.js"
+
+/** The names that each attempt has used. */
+const used = new WeakMap<object, Set<string>>()
+const maxUsed = 1_000
+
+/** A loop that gives all its changes one name makes only the first. A retry within the attempt looks the same, so this only warns. */
+const noteUse = ({ attempt, env }: Running, name: string): void => {
+  const names = cached(used, attempt, () => new Set())
+  if (names.has(name)) {
+    env.tasks.warn(
+      "name of a receipt",
+      `SqlInbox.once has skipped ${JSON.stringify(name)}, which this attempt has committed before. ` +
+        "If that is another change, as in a loop, give it another name"
+    )
+  }
+  if (names.size < maxUsed) names.add(name)
+}
+
+export const once = <A, E, R>(name: string, change: Effect.Effect<A, E, R>): Effect.Effect<void, E, R | SqlClient> =>
+  withFiber((fiber): Effect.Effect<void, E, R | SqlClient> => {
+    assertName("the name of a change", name)
+    const running = runningIn(fiber)
+    if (running === undefined) {
+      throw new Error("SqlInbox.once works only in a job, an activity, a compensation or the worker of a queue")
+    }
+    if (inboxOf(running.env) === undefined) {
+      throw new Error("SqlInbox.once needs SqlInbox.actor() in the list of the node, which deletes its receipts")
+    }
+    return SqlClient.pipe(
+      Effect.flatMap((sql) => exactlyOnce(sql, running, [name], Effect.as(change, ""))),
+      Effect.map(() => noteUse(running, name))
+    )
+  })

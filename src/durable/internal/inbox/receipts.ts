@@ -1,0 +1,139 @@
+/**
+ * Changes the tables of the application once, although the work that does it runs at least once. The change commits together
+ * with a receipt, whose key is the same in each attempt.
+ *
+ * A receipt is deleted when its work has ended. So an attempt that has inserted a new one asks the store whether its work is still
+ * open. If it is, no receipt of that work has been deleted, however long this attempt was paused.
+ */
+import type { SqlClient } from "@effect/sql/SqlClient"
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { createHash } from "node:crypto"
+import { isOpenOn } from "../../../edition/OpenTransactions.js"
+import { codeOf, isSqlState, reasonOf } from "../../../postgres/sql.js"
+import * as Durations from "../../../time/Durations.js"
+import { briefOf } from "../errors.js"
+import { inTime } from "../operations/overview.js"
+import type { Environment } from "../partition/Environment.js"
+import { statementMillis } from "./polls.js"
+import { query } from "./schema.js"
+import { endedAmong, type Running } from "./work.js"
+
+/** It waits for another attempt that has inserted the same key, and has not ended. */
+const insert = `INSERT INTO synod_inbox.receipts (key, work) VALUES ($1::text, $2::text)
+  ON CONFLICT (key) DO NOTHING RETURNING key`
+const select = "SELECT result FROM synod_inbox.receipts WHERE key = $1::text"
+const complete = "UPDATE synod_inbox.receipts SET result = $2::text WHERE key = $1::text"
+
+/** A lost connection, a server that restarts or lacks resources, a conflict with another transaction, or a former primary. */
+const transientStates = /^(08|40|53|57P|25006)/
+
+const isTransient = (error: unknown): boolean => {
+  const code = codeOf(error)
+  return !isSqlState(code) || transientStates.test(code)
+}
+
+const firstRetryMillis = 50
+const maxRetryMillis = 5_000
+
+/** Fails the transaction, and carries what the caller gets once that has rolled back. */
+class Rollback<E> {
+  constructor(readonly cause: Cause.Cause<E>) {}
+}
+
+const ended = new Rollback(
+  Cause.die(new Error("its work has ended or has moved to another host, so this attempt may not change the database"))
+)
+
+const abortedTransaction = "25P02"
+
+/** A change that has failed because its connection is lost must be repeated, whatever it has made of that error. */
+const rollBack = <E>(sql: SqlClient, cause: Cause.Cause<E>): Effect.Effect<never, Rollback<E> | SqlError> =>
+  Effect.matchEffect(query(sql, "SELECT 1"), {
+    onSuccess: () => Effect.fail(new Rollback(cause)),
+    onFailure: (error) => Effect.fail(codeOf(error) === abortedTransaction ? new Rollback(cause) : error)
+  })
+
+const attempt = Effect.fnUntraced(function*<E, R>(
+  sql: SqlClient,
+  running: Running,
+  name: ReadonlyArray<string | number>,
+  change: Effect.Effect<string, E, R>
+) {
+  const work = yield* inTime(running.work)
+  if (work === undefined) return yield* Effect.fail(ended)
+  const key = createHash("sha256").update(JSON.stringify([work, running.part, name])).digest("base64url")
+  return yield* sql.withTransaction(Effect.gen(function*() {
+    const inserted = yield* query(sql, insert, [key, JSON.stringify(work)])
+    if (inserted.length === 0) {
+      const [receipt] = yield* query<[string]>(sql, select, [key])
+      return receipt === undefined ? yield* Effect.fail(ended) : receipt[0]
+    }
+    if (!(yield* inTime(running.isCurrent))) return yield* Effect.fail(ended)
+    const result = yield* Effect.catchAllCause(change, (cause) => rollBack(sql, cause))
+    // this also fails if the change has caught the error of a statement. The COMMIT would then roll back without an error
+    yield* query(sql, complete, [key, result])
+    return result
+  }))
+})
+
+/**
+ * Runs `change` in a transaction, unless an earlier attempt has committed it. Returns the text that the committed one has
+ * returned. An outage repeats the transaction, because its caller could not tell whether the COMMIT has arrived.
+ */
+export const exactlyOnce = Effect.fnUntraced(function*<E, R>(
+  sql: SqlClient,
+  running: Running,
+  name: ReadonlyArray<string | number>,
+  change: Effect.Effect<string, E, R>
+) {
+  const isNested = isOpenOn(sql, yield* Effect.context<never>())
+  for (let millis = firstRetryMillis;; millis = Math.min(2 * millis, maxRetryMillis)) {
+    const exit = yield* Effect.exit(attempt(sql, running, name, change))
+    if (Exit.isSuccess(exit)) return exit.value
+    // a COMMIT that has failed may be a defect
+    const [error] = [...Cause.failures(exit.cause), ...Cause.defects(exit.cause)]
+    if (error instanceof Rollback) return yield* Effect.failCause((error as Rollback<E>).cause)
+    if (error === undefined) return yield* Effect.interrupt
+    if (isNested || !isTransient(error)) return yield* Effect.die(error)
+    running.env.tasks.warn("receipt", `a transaction with a receipt is repeated: ${reasonOf(error)}`)
+    yield* Durations.sleep(millis)
+  }
+})
+
+const pageSize = 1_000
+
+const due = `SELECT key, work FROM synod_inbox.receipts WHERE review_at <= now() ORDER BY review_at LIMIT ${pageSize}`
+
+/** The time until the next review grows with the age of a receipt, up to a day. */
+const review = `WITH page AS (SELECT * FROM json_to_recordset($1::text::json) AS t(key text, "hasEnded" boolean)),
+  removed AS (DELETE FROM synod_inbox.receipts r USING page WHERE r.key = page.key AND page."hasEnded")
+  UPDATE synod_inbox.receipts r
+  SET review_at = now() + least(greatest(now() - created_at, interval '1 minute'), interval '1 day')
+  FROM page WHERE r.key = page.key AND NOT page."hasEnded"`
+
+/** Deletes the receipts that are due for a review, and whose work has ended. */
+export const sweep = Effect.fnUntraced(function*(env: Environment, sql: SqlClient) {
+  const run = <A>(statement: Effect.Effect<A, SqlError>) => inTime(statement, statementMillis)
+  while (true) {
+    const receipts = yield* run(query<[string, string]>(sql, due))
+    if (receipts.length === 0) return
+    const ended = new Set(yield* endedAmong(env, new Set(receipts.map(([, work]) => work))))
+    const page = receipts.map(([key, work]) => ({ key, hasEnded: ended.has(work) }))
+    yield* run(query(sql, review, [JSON.stringify(page)]))
+    if (receipts.length < pageSize) return
+  }
+})
+
+const sweepMillis = 20_000
+
+export const sweepRegularly = (env: Environment, sql: SqlClient): Effect.Effect<never> =>
+  sweep(env, sql).pipe(
+    Effect.catchAllCause((cause) =>
+      Effect.sync(() => env.tasks.warn("receipts", `the receipts of the SQL inbox are not deleted: ${briefOf(cause)}`))
+    ),
+    Effect.zipRight(Durations.sleep(sweepMillis)),
+    Effect.forever
+  )

@@ -1,0 +1,22 @@
+/** The bodies of the rows that start a workflow and send a signal. */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { type AnyDeferred, type AnyWorkflow, parseToken } from "../../../edition/Workflows.js"
+import { Execution } from "../workflows/execution/declaration.js"
+import type { AnyExit } from "../workflows/exits.js"
+import { signalOf, startOf } from "../workflows/requests.js"
+import { bodyOf } from "./body.js"
+
+export const startBody = Effect.fnUntraced(function*(workflow: AnyWorkflow, fields: unknown) {
+  const executionId = yield* workflow.executionId(fields)
+  const payload: object = Reflect.get(workflow.payloadSchema, "make").call(workflow.payloadSchema, fields)
+  const { actorId, message } = startOf(workflow, executionId, payload, Infinity)
+  return { executionId, body: yield* bodyOf(Execution, actorId, yield* message) }
+})
+
+export const signalBody = Effect.fnUntraced(function*(deferred: AnyDeferred, token: string, exit: AnyExit) {
+  const schema: Schema.Schema<AnyExit, AnyExit> = Reflect.get(deferred, "exitSchema") as never // Effect's engine encodes with it too
+  const encoded = yield* Effect.orDie(Schema.encodeUnknown(schema)(exit))
+  const { actorId, message } = signalOf({ ...parseToken(token), exit: encoded }, deferred, Infinity)
+  return yield* bodyOf(Execution, actorId, yield* message)
+})

@@ -1,0 +1,20 @@
+/** In Effect 4 each client has a key of its own for its transaction. */
+import * as Context from "effect/Context"
+import type { SqlClient } from "effect/sql/SqlClient"
+
+/** Names the key of the innermost transaction. It is private to Effect, so only a warning depends on it. */
+const Innermost = Context.Service<Context.Key<unknown, unknown>>("effect/sql/CurrentTransactionService")
+
+/** It is named by its key, because its module loads much of Effect Cluster. */
+const WithTransaction = Context.Service<boolean>("effect/cluster/ClusterSchema/WithTransaction")
+
+export const isOpen = (context: Context.Context<never>): boolean => {
+  const key = Context.getOrUndefined(context, Innermost)
+  return key !== undefined && Context.getOrUndefined(context, key) !== undefined
+}
+
+export const isOpenOn = (sql: SqlClient, context: Context.Context<never>): boolean =>
+  Context.getOrUndefined(context, sql.transactionService) !== undefined
+
+export const wantsTransaction = ({ annotations }: { readonly annotations: Context.Context<never> }): boolean =>
+  Context.getOrUndefined(annotations, WithTransaction) === true

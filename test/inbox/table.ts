@@ -1,0 +1,57 @@
+/** The table of the inbox in memory, with transactions. Its statements take time, and may fail before or after their effect. */
+import { Effect, Random } from "effect"
+
+export const makeTable = () => {
+  let rows = []
+  let seq = 0
+  let count = 0
+  const faults = { rate: 0 }
+  const rejected = []
+
+  const delay = Effect.flatMap(Random.next, (chance) => Effect.sleep(chance < faults.rate ? 3_000 : 1 + 20 * chance))
+  const mayFail = Effect.flatMap(
+    Random.next,
+    (chance) => chance < faults.rate ? Effect.fail(new Error("the connection is lost")) : Effect.void
+  )
+  const leg = Effect.zipRight(delay, mayFail)
+  const statement = (run) => Effect.zipLeft(Effect.zipRight(leg, Effect.sync(run)), leg)
+  const committed = () => rows.filter(({ transaction }) => transaction.isCommitted)
+  const isIn = (listed, row) => listed.some(({ id, seq }) => id === row.id && seq === row.seq)
+
+  const table = {
+    backlog: statement(() => ({ rows: committed().length, seconds: 0 })),
+    oldest: (limit) =>
+      statement(() => committed().slice(0, limit).map(({ body, id, seq }) => ({ seq, id, body, bytes: body.length }))),
+    hasAny: (listed) => statement(() => committed().some((row) => isIn(listed, row))),
+    remove: (listed) =>
+      statement(() => {
+        const refused = listed.filter(({ isRejected }) => isRejected)
+        rejected.push(...rows.filter((row) => isIn(refused, row)).map(({ body }) => body))
+        rows = rows.filter((row) => !isIn(listed, row))
+      })
+  }
+
+  const begin = () => {
+    const transaction = {
+      isCommitted: false,
+      insert: (body) => void rows.push({ seq: `${++seq}`, id: `row ${++count}`, body, transaction }),
+      commit: () => void (transaction.isCommitted = true),
+      rollback: () => void (rows = rows.filter((row) => row.transaction !== transaction))
+    }
+    return transaction
+  }
+
+  /** Drops the table, and creates it again. */
+  const reset = () => {
+    rows = []
+    seq = 0
+  }
+
+  const add = (...bodies) => {
+    const transaction = begin()
+    for (const body of bodies) transaction.insert(body)
+    transaction.commit()
+  }
+
+  return { add, begin, faults, rejected, reset, size: () => committed().length, table }
+}
