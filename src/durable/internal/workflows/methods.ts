@@ -128,11 +128,12 @@ const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, firs
 
 /** Adds a start to the SQL transaction of the running fiber, if it has one and the node has the inbox. Otherwise it runs `direct`. */
 const inTransactionOr = <A>(
+  { ground }: Engine,
   env: Environment,
   { actorId, message }: ReturnType<typeof startOf>,
   direct: Effect.Effect<A>
 ): Effect.Effect<A | void> => {
-  const joined = inboxOf(env)?.join(env, Execution, actorId, message)
+  const joined = ground.isCheck ? undefined : inboxOf(env)?.join(env, Execution, actorId, message)
   return joined === undefined ? direct : Effect.flatMap(joined, (isJoined) => isJoined ? Effect.void : direct)
 }
 
@@ -153,10 +154,10 @@ const execute =
               isDetached: detached === true
             })
           )
-          return discard && scene.within !== undefined ? inTransactionOr(env, start, child) : child
+          return discard && scene.within !== undefined ? inTransactionOr(engine, env, start, child) : child
         }
         const started = Effect.flatMap(message, (request) => ask(engine, actorId, request))
-        if (discard) return inTransactionOr(env, start, Effect.asVoid(started))
+        if (discard) return inTransactionOr(engine, env, start, Effect.asVoid(started))
         return started.pipe(
           Effect.flatMap((first) => follow(engine, actorId, first, !isPatient)),
           Effect.flatMap((last) => resultOf(workflow, last))
