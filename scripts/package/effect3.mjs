@@ -7,7 +7,7 @@ import { manifest, root } from "./manifest.mjs"
 
 /** What Effect 4 writes, and what Effect 3 writes instead. */
 const rules = [
-  [/"effect\/(workflow|sql)"/g, "\"@effect/$1\""],
+  [/"effect\/(workflow|sql|rpc)"/g, "\"@effect/$1\""],
   ["\"effect/persistence\"", "\"@effect/experimental\""],
   ["\"effect/http/HttpRouter\"", "\"@effect/platform/HttpLayerRouter\""],
   ["\"effect/http", "\"@effect/platform"],

@@ -1,7 +1,10 @@
 /** Log lines and spans say whose code has made them. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { DurableQueue, Workflow } from "@effect/workflow"
+import { Effect, Layer, Logger, Schema } from "effect"
 import { ActorNode, DurableActor } from "synod"
+import * as ActorQueues from "synod/durable/ActorQueues"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { DurableActorTest } from "synod/testing"
 import { ask, Chain, durable, hosting, places, Step, until } from "./actors.js"
 
@@ -55,4 +58,26 @@ it.effect("the log lines of a cron task name it and its scheduled time", () => {
     yield* DurableActorTest.advance("1 day")
     expect(lines.run).toMatchObject({ actorType: "report", scheduledTime: "1970-01-01T03:00:00.000Z" })
   }).pipe(Effect.provide(DurableActorTest.layer(app)), Effect.provide(logging))
+})
+
+it.live("the log lines of a workflow and of its queue's worker name the execution, and no actor of the engine", () => {
+  const { lines, logging } = recorder()
+  const keyed = { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id }
+  const Pdfs = DurableQueue.make({ name: "Pdfs", ...keyed })
+  const Invoice = Workflow.make({ name: "Invoice", ...keyed })
+  const app = Layer.merge(
+    Invoice.toLayer(({ id }) => Effect.andThen(Effect.log("body"), DurableQueue.process(Pdfs, { id }))),
+    DurableQueue.worker(Pdfs, () => Effect.log("worker"))
+  ).pipe(Layer.provideMerge(hosting([ActorWorkflows.engine(), ActorQueues.store()])))
+  return Effect.gen(function*() {
+    yield* Invoice.execute({ id: "7" })
+    const execution = { workflow: "Invoice", executionId: yield* Invoice.executionId({ id: "7" }) }
+    expect(lines.body).toMatchObject(execution)
+    expect(lines.body).not.toHaveProperty("actorType")
+    expect(lines.worker).toMatchObject({
+      ...execution,
+      queue: expect.stringContaining("Pdfs"),
+      itemId: expect.any(String)
+    })
+  }).pipe(Effect.provide(app), Effect.provide(logging))
 })

@@ -9,6 +9,7 @@ import type { Target } from "../calls/calls.js"
 import { briefOf } from "../errors.js"
 import { stuckFailures } from "../jobs/troubles.js"
 import { secondsOf } from "../runtime/Waits.js"
+import { executionIdIn, workflowIn } from "../workflows/execution/data.js"
 import { detailOfCause } from "../workflows/exits.js"
 import { RetryWatch } from "../workflows/RetryWatch.js"
 import { ask } from "./calls.js"
@@ -42,7 +43,17 @@ export class Work {
       if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
       tasks.warn(`retries ${id}`, `${this.describe()} has failed, and is retried: ${detailOfCause(Cause.fail(error))}`)
     })
-    return observed(Effect.provideService(effect, CurrentItem, this), { hasSpan: () => true, onFailure, onOperation })
+    const watched = observed(Effect.provideService(effect, CurrentItem, this), {
+      hasSpan: () => true,
+      onFailure,
+      onOperation
+    })
+    const { id: itemId, waiter } = this.item
+    return Effect.annotateLogs(watched, {
+      queue: id,
+      itemId,
+      ...waiter !== null && { workflow: workflowIn(waiter.execution), executionId: executionIdIn(waiter.execution) }
+    })
   }
 
   renewEvery(millis: number): Effect.Effect<void> {
