@@ -69,6 +69,22 @@ export const main = async (options: Options): Promise<void> => {
   }
 }
 
+const onEffect4 = ["headline", "actor", "durable"]
+
+/** Throws `UnknownName` if these options cannot run on Effect 4. The command asks before it builds that edition. */
+export const checkForEffect4 = (options: Options): void => {
+  const { against, rewrite, suites } = options
+  const isPossible = suites.length > 0 && suites.every((name) => onEffect4.includes(name))
+  if (!isPossible || against.length > 0 || rewrite === true) {
+    throw new UnknownName("--effect4 takes headline, or the suites actor and durable, and no --against or --rewrite")
+  }
+  if (suites.includes("headline")) choosePublished(options)
+  else choose(options)
+  if (Number.parseInt(process.versions.node) < 22) {
+    throw new UnknownName(`--effect4 needs Node.js 22 or later, and this is ${process.version}`)
+  }
+}
+
 const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
 
 const run = async (options: Options, interruption: AbortSignal): Promise<void> => {
@@ -107,7 +123,8 @@ const runSuites = async (options: Options, interruption: AbortSignal): Promise<v
   }
   const { operations, quick, rounds = 5 } = options
   const measureOne = measuring({ warmups: quick ? 1 : 2, rounds, quick, operations }, options, interruption)
-  const part = partOf(options)
+  // without its peers, a run on Effect 4 cannot replace a published one
+  const part = partOf(options) || (options.effect4 === true ? ".part" : "")
   const runs: Array<Run> = []
   for (const selected of chosen) {
     const { suite } = selected

@@ -5,9 +5,11 @@ import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 
+/** The compiled copy for Effect 4 is in a package of the same name, which has no `run.mjs`. */
 const isRoot = (folder: string): boolean => {
   const file = join(folder, "package.json")
-  return existsSync(file) && (JSON.parse(readFileSync(file, "utf8")) as { readonly name?: string }).name === "synod"
+  return existsSync(file) && existsSync(join(folder, "benchmarks", "run.mjs")) &&
+    (JSON.parse(readFileSync(file, "utf8")) as { readonly name?: string }).name === "synod"
 }
 
 const findRoot = (from: string): string => {

@@ -12,6 +12,8 @@ export interface Names {
   readonly against: ReadonlyArray<string>
   /** Runs only groups whose names contain one of these texts. If empty, all run. */
   readonly cases: ReadonlyArray<string>
+  /** Whether the benchmarks were compiled for Effect 4. Outside of the overview, their peers need Effect 3. */
+  readonly effect4?: boolean
 }
 
 /** A name on the command line is unknown, or does not fit the others. */
@@ -76,7 +78,9 @@ export const choose = (options: Names, isListing = false): ReadonlyArray<Selecte
     (options.against.length === 0 || group.implementations.some(({ peer }) => isIn(options.against, peer)))
   return chosen.flatMap((suite) =>
     suite.groups.filter(wanted).map((group) => {
-      const implementations = group.implementations.filter((one) => isListing || isChosen(one, options.against))
+      const implementations = group.implementations.filter((one) =>
+        options.effect4 === true ? one.role === "ours" : isListing || isChosen(one, options.against)
+      )
       return { suite, group: { ...group, implementations } }
     })
   )

@@ -44,6 +44,11 @@ const options = {
   quick: Options.boolean("quick").pipe(
     Options.withDescription("run few operations, only to see that everything works")
   ),
+  effect4: Options.boolean("effect4").pipe(
+    Options.withDescription(
+      "build and measure the edition for Effect 4, which needs Node.js 22: headline, or actor and durable without peers"
+    )
+  ),
   resume: Options.boolean("resume").pipe(
     Options.withDescription("skip the cases that have results of this commit and this machine")
   ),

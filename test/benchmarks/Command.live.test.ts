@@ -48,6 +48,10 @@ const misuses = [
 ]
 
 describe.sequential("synod bench", () => {
+  it("refuses a suite that does not run on Effect 4, before it builds that edition", async () => {
+    assert.include(refusal(await synod(["bench", "pages", "--effect4"])), "--effect4 takes headline")
+  })
+
   it.each(
     [
       ...isSoak ? misuses.map(({ args, expected }) => [args, expected] as const) : [],

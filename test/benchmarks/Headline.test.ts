@@ -56,6 +56,14 @@ describe("the table", () => {
   const rows = (...runs: ReadonlyArray<Run>) => speedTable([row], runs).split("\n").slice(2, 4)
   const put = run("put", [line(0.5, "a"), line(2, "b")])
 
+  it("marks the ratio of a peer that only the other edition has measured", () => {
+    const onEffect4 = { machine: { ...put.machine, effect: "4" } }
+    const runs = [run("put", [line(2, "b")]), run("put", [line(3, "a")], onEffect4)]
+    const table = speedTable([{ ...row, cases: [{ group: "put" }] }], runs).split("\n")
+    expect(table.slice(2, 4)).toEqual(["| calls | 1.00 k | a 1.2 | 3.0 |", "|  |  | b 1.2 | 2.0ᵃ |"])
+    expect(table.at(-1)).toMatch(/Effect 4.* ᵃ .*Effect 3/)
+  })
+
   it("gives ranges over the cases, and names those that lose", () => {
     const ours = { median: 3_000 }
     expect(rows(put, run("get", [line(12, "a", { ours }), line(2, "b", { ours })]))).toEqual([

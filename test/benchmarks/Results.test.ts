@@ -21,7 +21,7 @@ describe("the pages", () => {
 
   it("have each question once", () => {
     const marks = pages.flatMap((page) => [...read(page).matchAll(/<!-- figures of (.*) -->/g)].map(([, name]) => name))
-    expect(marks.toSorted()).toEqual(["overview", ...Object.keys(questions)].toSorted())
+    expect(marks.toSorted()).toEqual(["hardware", "overview", ...Object.keys(questions)].toSorted())
   })
 
   it("show all that is stored, which has one run a line", () => {
@@ -32,6 +32,13 @@ describe("the pages", () => {
       expect(text === textOf(shown(stored(name))), name).toBe(true)
       expect(text.trim().split("\n").slice(1, -1), name).toHaveLength(stored(name).length)
     }
+  })
+
+  it("name the usual machine once, and any other below its table", () => {
+    const page = ["hardware", "overview"].map((name) => `<!-- figures of ${name} --><!-- end of figures -->`).join("\n")
+    const moved = (suite: string) =>
+      stored(suite).map((one) => ({ ...one, machine: { ...one.machine, cpu: suite === "lock" ? "rare" : "usual" } }))
+    expect(fill(page, moved).match(/cores of \w+/g)).toEqual(["cores of usual", "cores of rare"])
   })
 
   it("keep their text, and say that a table has no results", () => {

@@ -2,12 +2,21 @@
 import type { Run } from "../Results.js"
 import { distinct, span } from "./cells.js"
 
+const hardwareOf = ({ cores, cpu }: Run["machine"]): string => `${cores} cores of ${cpu}`
+
+/** Returns the hardware of most of these runs. */
+export const usualHardware = (runs: ReadonlyArray<Run>): string | undefined => {
+  const all = runs.map(({ machine }) => hardwareOf(machine))
+  const count = (hardware: string): number => all.filter((one) => one === hardware).length
+  return distinct(all).toSorted((a, b) => count(b) - count(a))[0]
+}
+
 export const originOf = (
-  { condition, machine: { cores, cpu, effect, node }, version }: Pick<Run, "condition" | "machine" | "version">
+  { condition, machine, machine: { effect, node }, version }: Pick<Run, "condition" | "machine" | "version">
 ): string =>
   [
     `Synod ${version}${condition === undefined ? "" : ` with ${condition}`}`,
-    `${cores} cores of ${cpu}`,
+    hardwareOf(machine),
     ...(node === undefined ? [] : [`Node.js ${node.replace(/^v/, "")}`]),
     ...(effect === undefined ? [] : [`Effect ${effect}`])
   ].join(", ")

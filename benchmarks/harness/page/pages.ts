@@ -4,6 +4,7 @@ import { questions } from "../../questions.js"
 import type { Run } from "../Results.js"
 import { distinct } from "./cells.js"
 import { chart } from "./chart.js"
+import { usualHardware } from "./origins.js"
 import { speedTable } from "./speed.js"
 import { shows, tableOf } from "./tables.js"
 
@@ -36,6 +37,12 @@ const figuresOf = (name: string, runsOf: RunsOf): string => {
 
 const marked = /(<!-- figures of ([a-z-]+) -->)[^]*?(<!-- end of figures -->)/g
 
-/** Replaces each table of a page. */
-export const fill = (page: string, runsOf: RunsOf): string =>
-  page.replaceAll(marked, (_, begin, name, end) => `${begin}\n\n${figuresOf(name, runsOf)}\n\n${end}`)
+/** Replaces each table of a page. The mark `hardware` names the usual machine, and the tables name only others. */
+export const fill = (page: string, runsOf: RunsOf): string => {
+  const usual = usualHardware(headlineRuns(runsOf))
+  const textOf = (name: string): string =>
+    name === "hardware"
+      ? `Unless a table names another machine, it was measured on ${usual}.`
+      : figuresOf(name, runsOf).replaceAll(`, ${usual},`, ",")
+  return page.replaceAll(marked, (_, begin, name, end) => `${begin}\n\n${textOf(name)}\n\n${end}`)
+}

@@ -30,12 +30,12 @@ export const eachCase = (row: Row, all: ReadonlyArray<Found>, other?: string): R
   return found.length === row.cases.length ? found : undefined
 }
 
-/** A range that begins with a loss names the cases that lose. */
-const ratiosOf = (row: Row, found: ReadonlyArray<Found>): string => {
+/** A range that begins with a loss names the cases that lose. A missing peer keeps its ratio, so that has its own `marks`. */
+const ratiosOf = (row: Row, found: ReadonlyArray<Found>, marks: string): string => {
   const ratios = found.map((one) => advantageOf(one)!)
   const losses = row.cases.filter((_, i) => isLoss(ratios[i]!)).map(({ group, label }) => label ?? group)
   const named = losses.length === 0 || losses.length === ratios.length ? "" : `; **slower: ${losses.join(", ")}**`
-  return `${span(ratios, ratioText)}${named}`
+  return `${span(ratios, ratioText)}${marks}${named}`
 }
 
 const rateOf = (own: ReadonlyArray<Found> | undefined): string =>
@@ -43,15 +43,17 @@ const rateOf = (own: ReadonlyArray<Found> | undefined): string =>
 
 export const speedTable = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): string => {
   const all = foundIn(runs)
-  const { legend, mark } = originsOf(distinct(rows.flatMap((row) => eachCase(row, all) ?? []).map(({ run }) => run)))
+  const shown = rows.flatMap((row) => [undefined, ...row.others].flatMap((other) => eachCase(row, all, other) ?? []))
+  const { legend, mark } = originsOf(distinct(shown.map(({ run }) => run)))
+  const marksOf = (found: ReadonlyArray<Found> = []): string => distinct(found.map(({ run }) => mark(run))).join("")
   const cells = rows.flatMap((row) => {
     const own = eachCase(row, all)
-    const figure = rateOf(own) + distinct((own ?? []).map(({ run }) => mark(run))).join("")
+    const figure = rateOf(own) + marksOf(own)
     return row.others.map((other, i) => {
       const found = eachCase(row, all, other)
       return [
         ...(i === 0 ? [row.text, figure] : ["", ""]),
-        ...(found === undefined ? [other, absent] : [otherOf(found[0]!)!, ratiosOf(row, found)])
+        ...(found === undefined ? [other, absent] : [otherOf(found[0]!)!, ratiosOf(row, found, marksOf(found))])
       ]
     })
   })

@@ -20,6 +20,7 @@ import type { Started } from "../../harness/Suite.js"
 import { File } from "./floor.js"
 import type { Server } from "./postgres.js"
 import { start } from "./postgres.js"
+import { transactionOf } from "./transaction.js"
 import { closedLoop, keyOf, keys, percentiles } from "./transfers.js"
 
 type Sql = SqlClient.SqlClient
@@ -64,7 +65,7 @@ const byHand = (folder: string, both: readonly [Sql, Sql]) =>
       Effect.scoped(Effect.gen(function*() {
         const connection = yield* sql.reserve
         yield* connection.executeUnprepared("BEGIN", [], undefined)
-        yield* Effect.provideService(add(sql, i), SqlClient.TransactionConnection, [connection, 0])
+        yield* Effect.provideService(add(sql, i), transactionOf(sql), [connection, 0])
         yield* connection.executeUnprepared(`PREPARE TRANSACTION 'hand ${i}'`, [], undefined)
       }))
     const decide = (i: number) =>
@@ -82,10 +83,10 @@ const byHand = (folder: string, both: readonly [Sql, Sql]) =>
 
 const round = (n: number, inFlight: number, both: readonly [Sql, Sql], transfer: Transfer) =>
   Effect.gen(function*() {
-    const fork = Runtime.runCallback(yield* Effect.runtime<never>())
+    const fork = Runtime.runFork(yield* Effect.runtime<never>())
     const { latencies, seconds } = yield* Effect.promise(() =>
       closedLoop(n, inFlight, (i, done) => {
-        fork(transfer(i), { onExit: (exit) => exit._tag === "Success" ? done() : done(new Error(String(exit.cause))) })
+        fork(transfer(i)).addObserver((exit) => exit._tag === "Success" ? done() : done(new Error(String(exit.cause))))
       })
     )
     const sums = yield* Effect.forEach(

@@ -24,7 +24,7 @@ const build = (): string => {
   if (built !== undefined) return built
   process.stderr.write("synod bench: building the edition for Effect 4\n")
   const script = join(root, "scripts", "effect4", "bench.mjs")
-  return built = execFileSync(laterNode, [script, "--build"], { encoding: "utf8" }).trim()
+  return built = execFileSync(laterNode, [script], { encoding: "utf8" }).trim()
 }
 
 const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group> =>

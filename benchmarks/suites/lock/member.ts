@@ -4,7 +4,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Runtime from "effect/Runtime"
 import * as Scope from "effect/Scope"
 import * as DistributedLock from "synod/services/DistributedLock"
 import { type Answer, type Asked, host, placeAmong, raft } from "../replicated/host.js"
@@ -35,7 +34,7 @@ const open = Effect.map(DistributedLock.DistributedLock, (locks) => {
     const scope = Effect.runSync(Scope.make())
     held.set(owner, scope)
     const taken = Effect.map(locks.acquire(request.key, { owner }), ({ token }) => String(token))
-    Runtime.runCallback(Runtime.provideService(Runtime.defaultRuntime, Scope.Scope, scope))(taken, { onExit: answer })
+    Effect.runCallback(Effect.provideService(taken, Scope.Scope, scope), { onExit: answer })
   }
 })
 

@@ -8,7 +8,6 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/TestClock"
-import * as TestContext from "effect/TestContext"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -109,13 +108,16 @@ export const simulated = (carrier: Carrier) => async () => {
 }
 
 /** Effect's own clock for tests, moved as far as the shortest way of a message each time. */
-export const testClock = async () => ({
-  run: (n: number): Promise<Round> =>
-    Effect.runPromise(
-      Effect.gen(function*() {
-        const fiber = yield* Effect.fork(program(n, "fiber"))
-        for (let i = 0; i < (beatsOf(n) + 2) * 10; i++) yield* TestClock.adjust(Duration.millis(everyMillis / 10))
-        return yield* Fiber.join(fiber)
-      }).pipe(Effect.provide(TestContext.TestContext))
-    )
-})
+export const testClock = async () => {
+  const TestContext = await import("effect/TestContext") // Effect 4 also loads this module, and has no TestContext
+  return {
+    run: (n: number): Promise<Round> =>
+      Effect.runPromise(
+        Effect.gen(function*() {
+          const fiber = yield* Effect.fork(program(n, "fiber"))
+          for (let i = 0; i < (beatsOf(n) + 2) * 10; i++) yield* TestClock.adjust(Duration.millis(everyMillis / 10))
+          return yield* Fiber.join(fiber)
+        }).pipe(Effect.provide(TestContext.TestContext))
+      )
+  }
+}

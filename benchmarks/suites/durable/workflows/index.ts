@@ -17,7 +17,8 @@ const cluster: Implementation = {
   role: "peer",
   peer: "cluster",
   share: 0.2,
-  version: versionOf("@effect/cluster"),
+  // from version 4 on, it is a part of Effect
+  version: versionOf(versionOf("effect").startsWith("3.") ? "@effect/cluster" : "effect"),
   requires: Postgres.requires,
   start: async () => (await import("./cluster.js")).start()
 }
