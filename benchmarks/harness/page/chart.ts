@@ -1,6 +1,6 @@
 /** The chart of the README: a bar for each brief row and other system, on a logarithmic axis. */
 import type { Run } from "../Results.js"
-import { advantageOf, foundIn, isLoss, span, twoDigits } from "./cells.js"
+import { advantageOf, distinct, foundIn, isLoss, span, twoDigits } from "./cells.js"
 import { absent, eachCase, type Row } from "./speed.js"
 
 const width = 840
@@ -19,7 +19,10 @@ rect.win { fill: #0969da } .loss { fill: #bc4c00; font-weight: 700 }
   .even { stroke: #9198a1 } rect.win { fill: #4493f8 } .loss { fill: #f0883e }
 }`
 
-const title = "How many times as fast Synod is"
+const titleOf = (runs: ReadonlyArray<Run>): string => {
+  const editions = distinct(runs.flatMap(({ machine }) => machine.effect?.split(".")[0] ?? [])).toSorted()
+  return `How many times as fast Synod is${editions.length === 0 ? "" : ` on Effect ${editions.join(" and ")}`}`
+}
 
 const text = (x: number, y: number, content: string, kind = "", anchor = "start"): string =>
   `<text x="${x}" y="${y}" class="${kind}" text-anchor="${anchor}">${
@@ -36,9 +39,11 @@ export const chart = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): strin
       y: bottom += lineHeight + (i === 0 ? gap : 0),
       label: i === 0 ? row.brief : undefined,
       other,
-      ratios: eachCase(row, all, other)?.flatMap((found) => advantageOf(found) ?? []) ?? []
+      ratios: eachCase(row, all, other)?.flatMap((found) => advantageOf(found) ?? []) ?? [],
+      sources: eachCase(row, all, other)?.map(({ run }) => run) ?? []
     }))
   )
+  const title = titleOf(bars.flatMap(({ sources }) => sources))
   const powers = bars.flatMap(({ ratios }) => ratios.map(Math.log2))
   const [least, most] = [Math.floor(Math.min(-1, ...powers)), Math.ceil(Math.max(1, ...powers))]
   const x = (ratio: number) =>
