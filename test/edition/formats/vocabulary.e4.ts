@@ -118,7 +118,10 @@ export const singles = {
   literalKeys: S.Record(S.Literals(["a", "b"]), S.Int),
   rest: S.StructWithRest(S.Struct({ a: S.Int }), [S.Record(S.String, S.Int)]),
   fallback: S.Int.pipe(S.catchDecoding(() => Effect.succeedSome(0))),
-  list: S.Array(S.Int).pipe(S.decodeTo(S.declare(Array.isArray, { identifier: "effect/List" })))
+  list: S.declare(Array.isArray, {
+    identifier: "effect/List",
+    toCodec: () => S.link()(S.Array(S.Int), SchemaTransformation.passthrough())
+  })
 }
 
 export const wrappers = {
