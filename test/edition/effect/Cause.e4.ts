@@ -1,2 +1,2 @@
-export { hasFails as isFailure } from "effect/Cause"
+export { combine as parallel, hasFails as isFailure } from "effect/Cause"
 export * from "../../../src/edition/effect/Cause.js"

@@ -1,7 +1,7 @@
 import * as Config from "effect/Config"
 import * as Schema from "effect/Schema"
 
-export { Duration as duration } from "effect/Config"
+export { Duration as duration, Redacted as redacted } from "effect/Config"
 export * from "../../../src/edition/effect/Config.js"
 
 /** Tests have only arrays of strings. Effect 4 takes the Schema of an element. */

@@ -1,2 +1,6 @@
-export { fromDateUnsafe as unsafeFromDate } from "effect/DateTime"
+export {
+  fromDateUnsafe as unsafeFromDate,
+  makeZonedUnsafe as unsafeMakeZoned,
+  zoneMakeNamedUnsafe as zoneUnsafeMakeNamed
+} from "effect/DateTime"
 export * from "../../../src/edition/effect/DateTime.js"

@@ -5,9 +5,11 @@ import * as Fiber from "effect/Fiber"
 import { dual } from "effect/Function"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
+import * as Scheduler from "effect/Scheduler"
 import * as Adapter from "../../../src/edition/effect/Effect.js"
 import { adopt, clockWith } from "./Clock.js"
 
+export { withSupervisor as supervised } from "effect/Effect"
 export * from "../../../src/edition/effect/Effect.js"
 export { clockWith }
 
@@ -27,6 +29,8 @@ export const provide = dual(
 )
 
 export const withRandom = dual(2, (self, random) => Effect.provideService(self, Random.Random, random))
+
+export const withScheduler = dual(2, (self, scheduler) => Effect.provideService(self, Scheduler.Scheduler, scheduler))
 
 export const merge = (self) => Effect.catch(self, Effect.succeed)
 

@@ -4,6 +4,8 @@ import * as Option from "effect/Option"
 
 export * from "../../../src/edition/effect/Fiber.js"
 
+export const getCurrentFiber = () => Option.fromNullishOr(Fiber.getCurrent())
+
 export const poll = (fiber) => Effect.sync(() => Option.fromNullishOr(fiber.pollUnsafe()))
 
 export const interruptFork = (fiber) => Effect.sync(() => fiber.interruptUnsafe())

@@ -2,4 +2,6 @@
 
 export const empty = () => []
 
+export const make = (...all) => all
+
 export const cons = (head, tail) => [head, ...tail]

@@ -1,6 +1,9 @@
 /** The constructors of Effect 3 that only tests use. */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import { dual } from "effect/Function"
 import * as Schema from "effect/Schema"
+import { passthrough } from "effect/SchemaTransformation"
 import { omit as omitKeys } from "effect/Struct"
 import * as Actor from "synod/actor/Actor"
 import * as Adapter from "../../../src/edition/effect/Schema.js"
@@ -11,9 +14,11 @@ export {
   Enum as Enums,
   Finite as JsonNumber,
   optionalKey as optionalElement,
+  ReadonlySet as Set,
   Symbol as SymbolFromSelf
 } from "effect/Schema"
 export * from "../../../src/edition/effect/Schema.js"
+export { ReadonlyMap as Map } from "../../../src/edition/effect/Schema.js"
 
 Object.assign(Object.getPrototypeOf(Schema.String), {
   annotations(this: Schema.Top, annotations: Schema.Annotations.Annotations) {
@@ -28,6 +33,7 @@ export const DateTimeZonedFromSelf = fromSelf(Schema.DateTimeZoned)
 export const OptionFromSelf = (value: Schema.Top) => fromSelf(Schema.Option(value))
 export const HashMapFromSelf = ({ key, value }) => fromSelf(Schema.HashMap(key, value))
 export const MapFromSelf = ({ key, value }) => fromSelf(Schema.ReadonlyMap(key, value))
+export const DurationFromSelf = fromSelf(Schema.Duration)
 export const ValidDateFromSelf = Schema.Date.annotate({ identifier: "ValidDateFromSelf" })
 
 /** Effect 4 compares each struct by its content. */
@@ -35,12 +41,16 @@ export const Data = (schema: Schema.Top) => schema
 
 /** The replacement that the manual gives for a stored `List`. */
 export const List = (value: Schema.Top) =>
-  Schema.Array(value).pipe(Schema.decodeTo(Schema.declare(Array.isArray, { identifier: "effect/List" })))
+  Schema.declare(Array.isArray, {
+    identifier: "effect/List",
+    toCodec: () => Schema.link()(Schema.Array(value), passthrough())
+  })
 
 export const UUID = Schema.String.check(Schema.isGUID())
 export const Defect = Schema.Defect()
 export const Either = ({ left, right }) => Schema.Result(right, left)
 export const Exit = ({ defect, failure, success }) => Schema.Exit(success, failure, defect)
+export const Cause = ({ defect, error }) => Schema.Cause(error, defect)
 export const TemplateLiteral = (...parts) => Schema.TemplateLiteral(parts)
 
 export const Literal = (...all) =>
@@ -78,12 +88,15 @@ export const Struct = (fields, ...records) =>
       records.map((one) => Schema.isSchema(one) ? one : Adapter.Record(one))
     )
 
-export const rename = (struct, names) =>
+export const rename = dual(2, (struct, names) =>
   withKeys(Object.fromEntries(
     Object.entries((struct.to ?? struct).fields).map(([name, field]) =>
       name in names ? [names[name], fromKey(keys.get(field) ?? name)(field)] : [name, field]
     )
-  ))
+  )))
+
+export const attachPropertySignature = (key: string, value: string) => (struct) =>
+  Schema.Struct({ ...struct.fields, [key]: Schema.tagDefaultOmit(value) })
 
 export const NonNegative = Schema.Number.check(Schema.isGreaterThanOrEqualTo(0))
 export const Negative = Schema.Number.check(Schema.isLessThan(0))
@@ -91,6 +104,9 @@ export const positive = (annotations?) => Schema.check(Schema.isGreaterThan(0, a
 export const nonNegative = () => Schema.check(Schema.isGreaterThanOrEqualTo(0))
 export const lessThan = (limit: number) => Schema.check(Schema.isLessThan(limit))
 export const lessThanDate = (date: Date, annotations?) => Schema.check(Schema.isLessThanDate(date, annotations))
+
+export const lessThanDuration = (limit: Duration.Input) =>
+  Adapter.filter((duration) => Duration.isLessThan(duration, Duration.fromInputUnsafe(limit)))
 
 export const omit = (...names) => (struct) => struct.mapFields(omitKeys(names))
 

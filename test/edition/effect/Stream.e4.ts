@@ -1,3 +1,4 @@
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -7,6 +8,10 @@ import * as Adapter from "../../../src/edition/effect/Effect.js"
 
 export { flattenIterable as flattenIterables, provide as provideLayer, result as either } from "effect/Stream"
 export * from "../../../src/edition/effect/Stream.js"
+
+/** The end of the Stream is a failure with None. */
+export const toPull = (self) =>
+  Effect.map(Stream.toPull(self), Effect.mapError((error) => Cause.isDone(error) ? Option.none() : Option.some(error)))
 
 /** The end of the Stream is a failure with None. Tests use only `take` of the queue. */
 export const toQueueOfElements = (self, { capacity }) =>

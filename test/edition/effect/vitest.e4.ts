@@ -33,6 +33,7 @@ export const it = withMembers(plain, {
   live,
   scoped: effect,
   scopedLive: live,
+  sequential: plain,
   prop: propertyOf((result) => result)
 })
 

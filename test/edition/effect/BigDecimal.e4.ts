@@ -1,0 +1,2 @@
+export * from "effect/BigDecimal"
+export { fromStringUnsafe as unsafeFromString } from "effect/BigDecimal"
