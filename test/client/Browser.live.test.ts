@@ -5,6 +5,7 @@ import { build } from "esbuild"
 import * as Http from "node:http"
 import type * as Net from "node:net"
 import { fileURLToPath } from "node:url"
+import { edition } from "synod/edition/Schemas"
 import { chromium, skipped, visit } from "../lab/explorer/chromium.js"
 import { serveStore } from "../server/realStore.js"
 import { quiet } from "../services/support.js"
@@ -12,7 +13,7 @@ import { quiet } from "../services/support.js"
 const root = fileURLToPath(new URL("../..", import.meta.url))
 
 const program = `
-  import { FetchHttpClient } from "@effect/platform"
+  import { FetchHttpClient } from "${edition === 3 ? "@effect/platform" : "effect/http"}"
   import { Effect, Layer, Option, Stream } from "effect"
   import { Client } from "./src/client.js"
 

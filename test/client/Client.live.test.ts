@@ -1,6 +1,6 @@
 import { FetchHttpClient, HttpClient, HttpClientRequest } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
-import { Deferred, Effect, Fiber, Option, Stream } from "effect"
+import { Deferred, Effect, Either, Fiber, Option, Stream } from "effect"
 import { Client, ClientError } from "synod/client"
 import { serveStore } from "../server/realStore.js"
 import { quiet } from "../services/support.js"
@@ -66,7 +66,7 @@ describe("a client over HTTP", () => {
       const outcomes = yield* Effect.forEach(keys, (key) => Effect.either(client.put(key, key)), {
         concurrency: "unbounded"
       })
-      const refused = outcomes.flatMap((outcome, i) => outcome._tag === "Left" ? [[i, outcome.left._tag]] : [])
+      const refused = outcomes.flatMap((outcome, i) => Either.isLeft(outcome) ? [[i, outcome.left._tag]] : [])
       assert.deepEqual(refused, [[7, "BadRequest"], [8, "BadRequest"]])
       const requests = /method="POST",status="200"} (\d+)/.exec((yield* ask("GET", "/metrics")).text)![1]
       assert.isAtMost(Number(requests), 3)

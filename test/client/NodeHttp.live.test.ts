@@ -1,7 +1,7 @@
 /** Batches through `NodeHttp`, and what the client makes of each answer. */
 import { HttpClient, HttpClientRequest } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Deferred, Effect, Either, Exit, identity, Layer, Option, Scope } from "effect"
+import { Context, Deferred, Effect, Either, Exit, Fiber, identity, Layer, Option, Scope } from "effect"
 import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { Client } from "synod/client"
@@ -101,10 +101,10 @@ describe("batches through NodeHttp", () => {
       const context = yield* Layer.buildWithScope(NodeHttp.layer(), ofLayer)
       const make = Effect.provide(Client.make({ endpoints: [origin] }), context)
       const outcome = yield* Effect.fork(outcomeOf(yield* Scope.extend(make, ofClient)))
-      yield* arrived
+      yield* Deferred.await(arrived)
       yield* Scope.close(ofClient, Exit.void)
-      yield* left
-      assert.strictEqual(yield* outcome, "OutcomeUnknown Closed")
+      yield* Deferred.await(left)
+      assert.strictEqual(yield* Fiber.join(outcome), "OutcomeUnknown Closed")
       yield* Scope.close(ofLayer, Exit.void)
       assert.strictEqual(yield* outcomeOf(yield* make), "OutcomeUnknown ConnectionLost")
     }))

@@ -1,13 +1,13 @@
 /** `park` and `resumeHere`, compared with their twin: `Effect.async`. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Scheduler } from "effect"
+import { Effect, Exit, FiberId, Scheduler } from "effect"
 import { currentCaller, park, resumeHere } from "synod/client/internal/callers"
 
 type Step = "answer" | "interrupt" | "pause"
 type Answer = (exit: Exit.Exit<number>) => void
 type Wait = (register: (answer: Answer) => void) => Effect.Effect<number>
 
-const twin: Wait = (register) => Effect.async((resume) => register(resume))
+const twin: Wait = (register) => Effect.async((resume) => void register(resume))
 
 const parked: Wait = (register) =>
   park((resume) => {
@@ -24,7 +24,7 @@ const story = async (steps: ReadonlyArray<Step>, isInterruptible: boolean, wait:
   const fiber = Effect.runFork(Effect.ensuring(body, ask("finalizer")))
   let answers = 0
   for (const step of [...steps, "pause", "answer", "pause", "answer", "pause"]) {
-    if (step === "interrupt") fiber.unsafeInterruptAsFork(fiber.id())
+    if (step === "interrupt") fiber.unsafeInterruptAsFork(FiberId.none)
     else if (step === "pause") await new Promise(setImmediate)
     else waiting.shift()?.(Exit.succeed(++answers))
   }

@@ -2,7 +2,7 @@
 import { HttpClient, HttpClientError, HttpClientResponse } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
 import type { Clock } from "effect"
-import { Config, ConfigProvider, Effect, Fiber, Option, Stream } from "effect"
+import { Config, ConfigProvider, Effect, Either, Fiber, Option, Stream } from "effect"
 import { Client } from "synod/client"
 import { adjust } from "../virtualTime.js"
 
@@ -269,8 +269,8 @@ describe("a client with several members", () => {
       const put = (key: string) => Effect.either(client.put(key, "1"))
       const [mine, theirs] = yield* Effect.all([put("mine"), put("theirs")], { concurrency: 2 })
       assert.strictEqual(asked.length, 1)
-      assert.strictEqual(mine._tag, "Right")
-      assert.deepInclude(Option.getOrThrow(Option.getLeft(theirs)), { _tag: "Forbidden" })
+      assert.isTrue(Either.isRight(mine))
+      assert.deepInclude(Option.getOrThrow(Either.getLeft(theirs)), { _tag: "Forbidden" })
     }))
 
   it.scoped("continues a watch at another member, from the next revision on", () =>

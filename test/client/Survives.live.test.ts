@@ -15,11 +15,14 @@ import { check } from "synod/lab/consistency/Linearizability"
 import { fencedLock, type LockInput } from "synod/lab/consistency/Locks"
 import type { KeyValueInput, Value } from "synod/lab/consistency/Specification"
 import { freePorts } from "../../benchmarks/harness/Ports.js"
-import { eventually, temporaryFolder } from "../cli/cluster.js"
 import { buildFirst, built } from "../cli/support.js"
 import { childFlags } from "../flags.js"
+import { temporary } from "../storage/support.js"
 
 buildFirst()
+
+const eventually = <E>(holds: Effect.Effect<boolean, E>) =>
+  Effect.repeat(Effect.delay(Effect.orElseSucceed(holds, () => false), "20 millis"), { until: (is) => is })
 
 const ids = ["a", "b", "c"]
 
@@ -73,7 +76,7 @@ it.scopedLive(
   "an application keeps writing, locking and watching while each member is killed and restarted",
   () =>
     Effect.gen(function*() {
-      const folder = yield* temporaryFolder
+      const folder = yield* temporary
       const ports = yield* Effect.promise(() => freePorts(6))
       const peers = ids.map((id, i) => `${id}=127.0.0.1:${ports[i]}`).join(",")
       const members = ids.map((id, i) => member(folder, id, peers, ports[3 + i]!))

@@ -10,6 +10,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Prng } from "../../../core/Prng.js"
 import * as Prngs from "../../../core/Prng.js"
+import * as Clocks from "../../../edition/Clocks.js"
 import type { History, Recorder } from "../../../lab/consistency/History.js"
 import { makeRecorder } from "../../../lab/consistency/History.js"
 import type { KeyValueInput, Value } from "../../../lab/consistency/Specification.js"
@@ -173,7 +174,7 @@ class Measured {
     const { counts, latencies, recorder, started } = this
     return Effect.gen(function*() {
       const clock = yield* Effect.clock
-      const millis = () => Math.round(Number(clock.unsafeCurrentTimeNanos()) / 1e3) / 1e3 - started
+      const millis = () => Math.round(Number(Clocks.monotonic(clock)) / 1e3) / 1e3 - started
       const from = millis()
       if (!recorder.invoke(process, input, from)) return undefined
       counts.operations++
