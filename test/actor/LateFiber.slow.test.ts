@@ -12,6 +12,7 @@ import type { Cell } from "synod/actor/internal/Cell"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
 import { scaled } from "../scale.js"
+import { type Machine, machine } from "../time/machine.js"
 import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./instances.js"
 
 const behaviorOf = (initial: (self: Self<Do>) => void = () => {}) =>
@@ -44,7 +45,12 @@ const commands = [
 ] as const
 
 /** Everything that can be seen of an actor that gets these commands. */
-const story = (given: ReadonlyArray<typeof commands[number]>, options: ActorSystem.SpawnOptions, first: boolean) =>
+const story = (
+  given: ReadonlyArray<typeof commands[number]>,
+  options: ActorSystem.SpawnOptions,
+  first: boolean,
+  time: Machine
+) =>
   Effect.gen(function*() {
     const journal: Array<string> = []
     const events = yield* listen((system) => system.events)
@@ -69,25 +75,26 @@ const story = (given: ReadonlyArray<typeof commands[number]>, options: ActorSyst
     const ref = yield* ActorSystem.spawn(behaviorOf((self) => first && unsafeTell(self.ref, message("plain"))), options)
     for (const name of [...given, "pause", "stop", "pause", "pause"]) {
       if (name === "stop") yield* Effect.forkScoped(ActorSystem.stop(ref))
-      else if (name === "pause") journal.push(`pause ${yield* Effect.as(pass(500), events.length)}`)
+      else if (name === "pause") journal.push(`pause ${yield* Effect.as(time.pass(500), events.length)}`)
       else journal.push(unsafeTell(ref, message(name)))
     }
     return { journal, events: events.map(({ _tag }) => _tag), letters: letters.map(({ reason }) => reason) }
-  }).pipe(Effect.scoped, local, Effect.provide(Logger.remove(Logger.defaultLogger)))
+  }).pipe(Effect.scoped, local, Effect.withClock(time.clock), Effect.provide(Logger.remove(Logger.defaultLogger)))
 
+// the TestClock of Effect 4 brings a scheduler, under which each actor starts with a fiber
 describe("the fiber of an actor", () => {
-  it.effect.prop("can start with the first Effect without any visible difference", [
+  it.live.prop("can start with the first Effect without any visible difference", [
     FastCheck.array(FastCheck.constantFrom(...commands), { maxLength: 5 }),
     FastCheck.constantFrom(Supervision.stop, Supervision.resume, Supervision.restart()),
     FastCheck.constantFrom("dead-letter" as const, "process" as const),
     FastCheck.constantFrom(false, false, true)
   ], ([given, supervision, drain, first]) =>
     Effect.gen(function*() {
-      const told = story(given, { supervision, drain, shutdown: 400 }, first)
+      const told = Effect.suspend(() => story(given, { supervision, drain, shutdown: 400 }, first, machine()))
       expect(yield* told).toEqual(yield* Effect.supervised(told, yield* Supervisor.track))
     }), { fastCheck: { numRuns: scaled(20, 60) } })
 
-  it.effect("starts with the first Effect, or with the actor if a Supervisor observes it", () =>
+  it.live("starts with the first Effect, or with the actor if a Supervisor observes it", () =>
     Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(behaviorOf())
       const hasFiberAfter = (step: Step) =>

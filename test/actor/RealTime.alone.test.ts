@@ -29,8 +29,9 @@ const poison = vi.hoisted(() => {
   /** Returns the path of the calling file within the repository. */
   const record = (what: string) => {
     const caller = new Error().stack?.split("\n")[3] ?? ""
-    const file = /\/((?:src|test)\/[\w/.]+\.ts|node_modules\/[@\w/-]+)/.exec(caller)?.[1]
-    calls.push(`${what} from ${file ?? caller.trim()}`)
+    const file = /\/((?:src|test)\/[\w/.]+\.[jt]s|node_modules\/[@\w/-]+)/.exec(caller)?.[1]
+    // in the edition for Effect 4 a stack names the compiled file
+    calls.push(`${what} from ${file?.replace(/\.js$/, ".ts") ?? caller.trim()}`)
   }
   const replace = (holder: object, name: string, answer?: () => unknown) =>
     Reflect.set(
@@ -239,9 +240,12 @@ describe.sequential("law 57: the runtime never reads the real clock or real rand
         "setImmediate from src/actor/internal/DispatchLoop.ts",
         "setImmediate from src/actor/internal/Pace.ts"
       ])
-      // the replaced clock is in use: Effect includes the start time in fiber ids
-      expect(calls).toContain("now from node_modules/effect/src/internal/fiberId")
+      // Effect's live Clock reads the replaced clock
+      poison.calls.length = 0
+      yield* Clock.make().currentTimeMillis
+      expect(poison.calls).toEqual([expect.stringMatching(/^now from node_modules\/effect\//)])
       // and the runtime does not read a clock or randomness through Effect's live services
+      expect(calls).not.toContain(poison.calls[0])
       expect(calls.filter((call) => /random|(now|Date) from .*(clock|random)/i.test(call))).toEqual([])
     }))
 

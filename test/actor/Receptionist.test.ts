@@ -178,7 +178,8 @@ describe("listings", () => {
   })
 })
 
-it.scoped("a reader of a long listing does not get a copy of it for each termination", () =>
+// under the TestClock of Effect 4 each termination would have a turn of its own
+it.scopedLive("a reader of a long listing does not get a copy of it for each termination", () =>
   Effect.gen(function*() {
     const spawn = Effect.tap(ActorSystem.spawn(scribe([], "a")), (ref) => Receptionist.register(scribes, ref))
     const refs = yield* Effect.replicateEffect(spawn, 1_500)

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
@@ -74,7 +75,7 @@ describe("messages made by Schema.TaggedClass and Schema.TaggedRequest", () => {
       yield* settle
       expect(asking.unsafePoll()).toBeNull()
       yield* ActorRef.tell(ref, new Settle())
-      const [paid, refused] = yield* asking
+      const [paid, refused] = yield* Fiber.join(asking)
       expect(paid).toEqual(Exit.succeed(2))
       expect(failureOf(refused!)).toEqual(new Poor({ missing: 1 }))
     }).pipe(local))

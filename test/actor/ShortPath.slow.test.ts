@@ -193,7 +193,6 @@ describe("the short path", () => {
       )
       expect(yield* local(run)).toBe(false)
       expect(yield* traced(run)).toBe(true)
-      if ("forkChild" in Effect) return // Effect 4 has no `Supervisor.track`
       expect(yield* Effect.supervised(local(run), yield* Supervisor.track)).toBe(true)
     }))
 

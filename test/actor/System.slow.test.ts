@@ -5,6 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
+import * as Scheduler from "effect/Scheduler"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Supervisor from "effect/Supervisor"
@@ -19,6 +20,9 @@ import { Count, Do, failureOf, hold, isDone, local, pass, Say, scribe, settle } 
 class Hop extends Actor.Message("Hop", {}) {}
 class Pause extends Actor.Message("Pause", {}) {}
 class Ping extends Actor.Request("Ping", { success: Schema.Number }) {}
+
+/** The TestClock of Effect 4 brings a scheduler that gives each task a turn of the event loop. */
+const withoutTestScheduler = Effect.withScheduler(Scheduler.defaultScheduler)
 
 describe.sequential("closing the system", () => {
   it.effect("law 47: leaves no fiber, timer or listener, with 1,000 busy actors, in a limited number of event loop turns", () =>
@@ -72,7 +76,7 @@ describe.sequential("closing the system", () => {
         const { stats } = yield* Effect.provide(ActorSystem.ActorSystem, context)
         expect(yield* stats).toMatchObject({ spawned: 1_000, ended: 1_000 })
         return turns
-      }).pipe(Effect.supervised(track))
+      }).pipe(Effect.supervised(track), withoutTestScheduler)
       yield* settle
       yield* settle
       const left = process.getActiveResourcesInfo()

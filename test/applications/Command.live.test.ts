@@ -7,7 +7,11 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { buildFirst, built, call, refusal, run, synod } from "../cli/support.js"
+import { edition } from "synod/edition/Schemas"
+import * as Command from "../cli/support.js"
+import { buildFirst, refusal, run } from "../cli/support.js"
+import { packages } from "../edition/repository.js"
+import { childFlags } from "../flags.js"
 
 buildFirst()
 
@@ -16,7 +20,12 @@ const folder = mkdtempSync(join(tmpdir(), "synod-check-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 mkdirSync(join(folder, "node_modules"))
 symlinkSync(root, join(folder, "node_modules", "synod"))
-symlinkSync(join(root, "node_modules", "effect"), join(folder, "node_modules", "effect"))
+symlinkSync(join(packages, "effect"), join(folder, "node_modules", "effect"))
+
+// on Effect 4 the command is that of the built edition, and it cannot run in this process
+const built = edition === 3 ? Command.built : join(root, "dist", "cli", "main.js")
+const synod = (args: ReadonlyArray<string>) => run(process.execPath, [...childFlags, built, ...args])
+const call = edition === 3 ? Command.call : synod
 
 const file = (name: string, text: string): string => {
   writeFileSync(join(folder, name), text)
@@ -39,7 +48,7 @@ const check = ActorCheck.make({
 })
 export default check
 export const drawing = { ...check, actors: [Counter.on({ Add: () => Math.ceil(Math.random()) })] }
-export const broken = { ...check, services: Layer.fail(new Error("no database")) }
+export const broken = { ...check, services: Layer.effectDiscard(Effect.fail(new Error("no database"))) }
 export const spinning = { ...check, actors: [Counter.on(() => ({ Add: () => Effect.sync(() => { for (;;); }) }))] }
 export const endless = {
   ...check,
@@ -115,7 +124,7 @@ it.check("drawing", drawing)`
   )
   file("vitest.config.mjs", "export default { test: { testTimeout: 1, server: { deps: { external: [/dist/] } } } }")
   const env = { SYNOD_PAGE: join(folder, "pages", "twice.html"), NO_COLOR: "1", GITHUB_ACTIONS: "" }
-  const vitest = join(root, "node_modules", "vitest", "vitest.mjs")
+  const vitest = join(packages, "vitest", "vitest.mjs")
   const { stderr, stdout } = await run(process.execPath, [vitest, "run", "--root", folder], { env })
   assert.include(stdout, "3 failed | 1 passed", stderr)
   for (const name of ["twice", "other"]) {

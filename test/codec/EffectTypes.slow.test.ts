@@ -20,8 +20,12 @@ import {
   Schema as S,
   SortedSet
 } from "effect"
+import { edition } from "../../src/edition/Schemas.js"
 import * as Codec from "../../src/network/Codec.js"
 import * as SchemaChange from "../../src/network/SchemaChange.js"
+
+/** Effect 4 has no SortedSet. */
+const hasSortedSet = edition === 3
 
 const utc = DateTime.unsafeMake("2024-01-01T00:00:00Z")
 const zoned = DateTime.unsafeMakeZoned(0, { timeZone: "Europe/London" })
@@ -46,7 +50,7 @@ const types: Record<string, readonly [S.Schema.AnyNoContext, ...ReadonlyArray<un
   List: [S.List(S.NumberFromString), List.make(1, 2)],
   HashSet: [S.HashSet(S.Duration), HashSet.make(second)],
   HashMap: [S.HashMap({ key: S.String, value: S.DateTimeUtc }), HashMap.make(["a", utc])],
-  SortedSet: [S.SortedSet(S.Int, Order.number), SortedSet.fromIterable([2, 1], Order.number)],
+  ...hasSortedSet && { SortedSet: [S.SortedSet(S.Int, Order.number), SortedSet.fromIterable([2, 1], Order.number)] },
   Map: [S.Map({ key: S.String, value: S.Duration }), new Map([["a", second]])],
   Set: [S.Set(S.BigDecimal), new Set([price])],
   Data: [S.Data(S.Struct({ at: S.DateTimeUtc })), Data.struct({ at: utc })],
@@ -167,19 +171,24 @@ describe("Codec.fromSchema: the data types of Effect", () => {
     assert.strictEqual(SchemaChange.check(SchemaChange.describe(Node), Node)._tag, "Safe")
   })
 
-  it("a SortedSet without its Schema is never written, so no edit of its elements can lose a field", () => {
-    const order = Order.mapInput(Order.number, ({ n }: { readonly n: number }) => n)
-    const set = S.SortedSetFromSelf(S.Struct({ n: S.Int }), order, order)
-    assert.throws(() => again(S.Array(set), [SortedSet.make(order)({ n: 1 })]), "SortedSet without its Schema")
-  })
+  it.runIf(hasSortedSet)(
+    "a SortedSet without its Schema is never written, so no edit of its elements can lose a field",
+    () => {
+      const order = Order.mapInput(Order.number, ({ n }: { readonly n: number }) => n)
+      const set = S.SortedSetFromSelf(S.Struct({ n: S.Int }), order, order)
+      assert.throws(() => again(S.Array(set), [SortedSet.make(order)({ n: 1 })]), "SortedSet without its Schema")
+      const numbers = S.SortedSetFromSelf(S.Int, Order.number, Order.number)
+      assert.throws(() => Codec.fromSchema(numbers), "a SortedSet without its Schema has no encoding")
+    }
+  )
 
   it("a type without an encoding is refused when the codec is built, and the error names the part", () => {
-    const refused: ReadonlyArray<readonly [S.Schema.AnyNoContext, string]> = [
-      [S.Struct({ list: S.Tuple(S.Struct({ pattern: S.instanceOf(RegExp) })) }), "list[0].pattern: a RegExp has no"],
-      [S.Struct({ [Symbol.for("id")]: S.Int }), "the field Symbol(id) has no encoding"],
-      [S.SortedSetFromSelf(S.Int, Order.number, Order.number), "a SortedSet without its Schema has no encoding"]
-    ]
-    for (const [schema, message] of refused) assert.throws(() => Codec.fromSchema(schema), message)
+    const named = S.Struct({ [Symbol.for("id")]: S.Int })
+    assert.throws(() => Codec.fromSchema(named), "the field Symbol(id) has no encoding")
+    const nested = S.Struct({ list: S.Tuple(S.Struct({ pattern: S.instanceOf(RegExp) })) })
+    // `instanceOf` of Effect 4 does not tell its class, so only a value shows that it has no encoding
+    if (edition === 4) assert.throws(() => again(nested, { list: [{ pattern: /a/ }] }), "RegExp has no encoding")
+    else assert.throws(() => Codec.fromSchema(nested), "list[0].pattern: a RegExp has no")
     assert.deepStrictEqual(again(S.Struct({ pattern: S.optional(S.instanceOf(RegExp)) }), {}), {})
   })
 })

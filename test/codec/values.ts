@@ -22,9 +22,6 @@ export const keys = ["?u", "@j", "ak", "Xq", "yp", "7", "__proto__", "\ud800"]
 
 const kind = (schema: Schema.Schema.All, next: Kind["next"]): Kind => ({ schema: schema as Any, next })
 
-/** The option of each edition with which a constructor takes values that break a filter. */
-const unchecked = { disableValidation: true, disableChecks: true }
-
 const cast = <A>(before: unknown, otherwise: A): A => before === undefined ? otherwise : before as A
 
 export const kindOf = (random: Prng, depth: number): Kind => {
@@ -86,7 +83,8 @@ export const kindOf = (random: Prng, depth: number): Kind => {
     kind(Schema.HashSet(Schema.String), (before, leaf) => HashSet.add(cast(before, HashSet.empty()), leaf(key()))),
     kind(Box, (before, leaf) => {
       const { a, b } = record(before, leaf) as Box
-      return new (pick(Box, Crate))({ b, a }, unchecked)
+      // the constructor of Effect 4 refuses a field of another type, whatever its options
+      return Object.assign(Object.create(pick(Box, Crate).prototype), { b, a })
     }),
     kind(Schema.Record({ key: Schema.String, value: of }), (before, leaf) => ({
       ...cast(before, {}),

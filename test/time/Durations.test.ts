@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as TestClock from "effect/TestClock"
+import * as Clocks from "../../src/edition/Clocks.js"
 import * as Durations from "../../src/time/Durations.js"
 
 /**
@@ -13,22 +14,16 @@ import * as Durations from "../../src/time/Durations.js"
  */
 const machine = () => {
   const state = { timeOfDay: 0, steady: 0, longest: 0 }
-  const clock: Clock.Clock = {
-    [Clock.ClockTypeId]: Clock.ClockTypeId,
-    unsafeCurrentTimeMillis: () => state.timeOfDay,
-    unsafeCurrentTimeNanos: () => BigInt(state.steady) * 1_000_000n,
-    currentTimeMillis: Effect.sync(() => state.timeOfDay),
-    currentTimeNanos: Effect.sync(() => BigInt(state.steady) * 1_000_000n),
-    sleep: (duration) => {
-      const millis = Duration.toMillis(duration)
-      if (millis > 2 ** 31 - 1) return Effect.never
-      return Effect.sync(() => {
-        state.steady += millis
-        state.timeOfDay += millis
-        state.longest = Math.max(state.longest, millis)
-      })
-    }
+  const sleep = (duration: Duration.Duration) => {
+    const millis = Duration.toMillis(duration)
+    if (millis > 2 ** 31 - 1) return Effect.never
+    return Effect.sync(() => {
+      state.steady += millis
+      state.timeOfDay += millis
+      state.longest = Math.max(state.longest, millis)
+    })
   }
+  const clock = Clocks.make(() => state.timeOfDay, () => BigInt(state.steady) * 1_000_000n, sleep)
   return { clock, state }
 }
 

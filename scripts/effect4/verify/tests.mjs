@@ -8,7 +8,8 @@ import { staged } from "../stage.mjs"
  * `gateway/Routes` is `Routes.test.ts` and `Routes.live.test.ts`. A fault of the product is no reason: fix it.
  */
 const exceptions = {
-  "they check the repository, and not an edition": "Architecture Imports Tiers Variables benchmarks docs",
+  "they check the repository, and not an edition": "Architecture Imports Tiers Variables benchmarks docs " +
+    "lab/testing/Manual",
   "their source imports no Effect, so it is the same in both editions": "catalogue core inspector protocols",
   "the command and its server are one bundle with Effect 3": "cli fuzz operations/Looks runbook server " +
     "operations/Services transactions/Operators workflows/Commands",
@@ -16,20 +17,12 @@ const exceptions = {
   "it runs the released code of 0.3.0, which has only Effect 3": "durable-actors/Upgrade",
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
   "other parts of verify.mjs check the same in the package": "examples released scheduler shop swarm",
-  "they are written with functions of Effect 3 that have no adapter; `test/edition` tests these parts":
-    "actor applications client codec lab node time"
+  "it replaces the clocks of its process, which other files share in this edition": "actor/RealTime",
+  "Effect 4 cannot rename a field of a struct that also has a record": "codec/RecordKeys"
 }
 
 /** The files in those folders that do run. */
 const nevertheless = {
-  "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Placements Remote Router ShortPath Stash " +
-    "Stop Supervision Supported Timers Tracing",
-  "applications": "Claims EffectReads FalseProofs Hidden NoGuess Production Story",
-  "client": "Arguments",
-  "codec": "Carrying Combination Condensing FieldNames LongValues Meaning MergedMembers Unions",
-  "lab/story": "Story Words",
-  "lab/testing": "ActorTest DurableActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
-  "node": "ProtocolNode SlowClose",
   "released": "Data",
   "services/cluster": "ClusterEviction ClusterLocks"
 }

@@ -1,6 +1,6 @@
 /** A claim holds only if a run has tested it, and the report names the slips that make a test empty. */
-import { openOf } from "synod/cli/internal/check/report"
 import type { Outbox, Protocol, Vocabulary } from "synod/core/Protocol"
+import { edition } from "synod/edition/Schemas"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import * as Verifier from "synod/lab/checker/Verifier"
 import * as ActionModel from "synod/lab/model/ActionModel"
@@ -92,7 +92,9 @@ it("a table is as documented only if one of its rows tests each claim", () => {
   expect([table(1, 3), table(1, 2)].map(Verifier.isAsDocumented)).toEqual([true, false])
 })
 
-it("a strict check fails for an assumption, and for what never happened", () => {
+// `--strict` belongs to the command, which is one bundle with Effect 3
+it.runIf(edition === 3)("a strict check fails for an assumption, and for what never happened", async () => {
+  const { openOf } = await import("synod/cli/internal/check/report")
   const reports = [counter((x) => 1 - x, small), counter((x) => x + 1, small), counter((x) => x, small)]
   expect(reports.flatMap((report) => openOf(report, false))).toEqual([])
   expect(reports.map((report) => openOf(report, true))).toEqual([[], ["small: has assumptions"], [

@@ -62,7 +62,7 @@ describe("a box office with buyers on another node", () => {
     })
   )
 
-  it.scopedLive("sells each seat once over TCP", () =>
+  it.live("sells each seat once over TCP", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const [one, other] = [yield* serviceOf(tcp(a, ports, quick)), yield* serviceOf(tcp(b, ports, quick))]
@@ -70,5 +70,5 @@ describe("a box office with buyers on another node", () => {
         yield* Effect.repeat(stats, { until: ({ connections }) => connections === 2, schedule: Schedule.spaced(1) })
       }
       yield* application(yield* system(one, a), yield* system(other, b))
-    }))
+    }).pipe(Effect.scoped))
 })

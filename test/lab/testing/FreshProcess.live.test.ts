@@ -1,15 +1,22 @@
 /** A simulation cannot wait for code to load. Only a new process with the built package shows whether it has to. */
 import process from "node:process"
+import { edition } from "synod/edition/Schemas"
 import { expect, it } from "vitest"
 import { buildFirst, run } from "../../cli/support.js"
 
 buildFirst()
 
+const name = edition === 3 ? "synod" : "synod-effect4"
+
+const withoutLogs = edition === 3
+  ? "Logger.withMinimumLogLevel(LogLevel.None)"
+  : "Effect.provide(Logger.layer([]))"
+
 const program = `
   import { Effect, Logger, LogLevel, Schema } from "effect"
-  import { Actor, ActorNode, DurableActor } from "synod/durable"
-  import * as Deterministic from "synod/lab/testing/Deterministic"
-  import * as Nodes from "synod/lab/testing/Nodes"
+  import { Actor, ActorNode, DurableActor } from "${name}/durable"
+  import * as Deterministic from "${name}/lab/testing/Deterministic"
+  import * as Nodes from "${name}/lab/testing/Nodes"
 
   class Add extends Actor.Request("Add", { success: Schema.Int }) {}
   const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 })
@@ -21,7 +28,7 @@ const program = `
     const layer = ActorNode.layer([Counter], { algorithm: process.argv[1], peers, partitions: 2 })
     const nodes = yield* Effect.forEach(peers, (name) => cluster.start(name, layer))
     return yield* Effect.forEach(nodes, (node) => node.run(add))
-  }).pipe(Logger.withMinimumLogLevel(LogLevel.None))
+  }).pipe(${withoutLogs})
   const counts = await Effect.runPromise(Effect.flatMap(Deterministic.run(story, { seed: 1 }), ({ exit }) => exit))
   console.log(counts.join())`
 

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { expect, it, onTestFinished } from "vitest"
+import { packages } from "../../edition/repository.js"
 
 const root = fileURLToPath(new URL("../../../", import.meta.url))
 
@@ -14,17 +15,17 @@ const onTestCaseReady = () => setTimeout(1_000).then(() => writeFileSync("answer
 export default { test: { reporters: ["default", { onTestCaseReady }], server: { deps: { external: [/build.src/] } } } }`
 
 const simulation = `
-import * as Effect from "effect/Effect"
-import { accessSync } from "node:fs"
-import { it } from "../src/lab/testing/Vitest.js"
-it.sim("starts after the answer", { seeds: 1 }, Effect.sync(() => accessSync("answered")))`
+  import * as Effect from "effect/Effect"
+  import { accessSync } from "node:fs"
+  import { it } from "../src/lab/testing/Vitest.js"
+  it.sim("starts after the answer", { seeds: 1 }, Effect.sync(() => accessSync("answered")))`
 
 it("it.sim starts no seed while a call to vitest is open", async () => {
   const cwd = mkdtempSync(`${root}build/slow-seed-`)
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   writeFileSync(`${cwd}/vitest.config.mjs`, busyMainProcess)
   writeFileSync(`${cwd}/seed.test.mjs`, simulation)
-  const { stdout } = await promisify(execFile)(process.execPath, [`${root}node_modules/vitest/vitest.mjs`, "run"], {
+  const { stdout } = await promisify(execFile)(process.execPath, [`${packages}/vitest/vitest.mjs`, "run"], {
     cwd
   })
   expect(stdout).toContain("1 passed")
