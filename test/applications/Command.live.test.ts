@@ -93,7 +93,8 @@ describe.sequential("synod check for actors", () => {
     assert.include(refusal(await call(["explore", visits])), "is for `synod check`")
     assert.include(refusal(await call(["check", file("bare.ts", "export default { actors: [] }")])), "ActorCheck.make")
     const test = file("test.ts", `export { ActorCheck } from "synod/testing"`)
-    assert.include(refusal(await synod(["check", test])), "from synod/lab")
+    // vitest 5, which Effect 4 needs, also loads outside of a test run, so the file only lacks a check
+    assert.include(refusal(await synod(["check", test])), edition === 3 ? "from synod/lab" : "but no model")
   })
 
   it("names a handler that does not return", async () => {
