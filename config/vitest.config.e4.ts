@@ -4,10 +4,11 @@ import { defineConfig } from "vitest/config"
 import { compiledFiles, compiledSource } from "../test/compiled.js"
 import { scaled } from "../test/scale.js"
 
+const alone = "test/**/*.alone.test.ts"
+
 export default defineConfig({
   plugins: [compiledSource],
   test: {
-    include: ["test/**/*.test.ts"],
     globalSetup: ["test/compiled.ts"],
     server: { deps: { external: [compiledFiles] } },
     setupFiles: ["test/setup.ts"],
@@ -18,6 +19,10 @@ export default defineConfig({
     // as in vitest.config.ts: simulations allocate fast
     execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64"],
     maxWorkers: availableParallelism(),
-    isolate: false
+    projects: [
+      { extends: true, test: { name: "shared", include: ["test/**/*.test.ts"], exclude: [alone], isolate: false } },
+      // these files replace clocks and timers of the whole process
+      { extends: true, test: { name: "alone", include: [alone], isolate: true } }
+    ]
   }
 })

@@ -17,7 +17,6 @@ const exceptions = {
   "it runs the released code of 0.3.0, which has only Effect 3": "durable-actors/Upgrade",
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
   "other parts of verify.mjs check the same in the package": "examples released scheduler shop swarm",
-  "it replaces the clocks of its process, which other files share in this edition": "actor/RealTime",
   "Effect 4 cannot rename a field of a struct that also has a record": "codec/RecordKeys"
 }
 
