@@ -85,7 +85,8 @@ export const firstPages = async (applications) => {
   const ports = await freePorts(3)
   const newest = await withNewestEffect(applications[4])
   const { files, tests } = writePages(newest, root)
-  writePages(applications[3], join(root, translated))
+  const translation = writePages(applications[3], join(root, translated))
+  assert.equal(translation.tests.length, tests.length)
   // `npm run docs:check` compiles the translation
   await checkTypes(newest, files, [])
 
@@ -93,7 +94,7 @@ export const firstPages = async (applications) => {
   const data = join(newest, "run")
   mkdirSync(data)
   let [wallet, bank] = [0, 0]
-  for (const application of [newest, applications[3]]) {
+  for (const [application, testFiles] of [[newest, tests], [applications[3], translation.tests]]) {
     const lastLine = async (name) =>
       lastPrinted(await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` }))
     assert.equal(await lastLine("actor.ts"), "2")
@@ -104,7 +105,7 @@ export const firstPages = async (applications) => {
     const [lowest, highest] = await runBank(application, data, ports)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
-    assert.match(await runTests(application, ...tests), new RegExp(`Test Files +${tests.length} passed`))
+    assert.match(await runTests(application, ...testFiles), new RegExp(`Test Files +${tests.length} passed`))
   }
   const { version } = readJson(join(newest, "node_modules", "effect", "package.json"))
   return `${files.length} blocks on Effect ${version}, ${tests.length} of them tests`
