@@ -10,6 +10,16 @@ const relativeImports = /(?:\bfrom |\bimport\(|^import |^declare module )"(\.[^"
 
 const withTabs = (text) => text.replaceAll(/^( {4})+/gm, ({ length }) => "\t".repeat(length / 4))
 
+/** A constant with a doc comment, whose type lists its members. The compiler indents them by four spaces. */
+const documentedConstant = /^(\/\*\*(?:(?!\*\/)[^])*\*\/\n)(export declare const \w+: \{\n)([^]*?^\})/gm
+
+/** At a call, an editor shows only the comment of the chosen overload. One without a comment gets that of its function. */
+const withDocumentedOverloads = (text) =>
+  text.replaceAll(documentedConstant, (_, comment, head, members) => {
+    const indented = comment.replaceAll(/^(?=.)/gm, "    ")
+    return comment + head + members.replaceAll(/(?<!\*\/\n)^(?= {4}[<(])/gm, () => indented)
+  })
+
 export const writeDeclarations = async (home, modules, rewrite = (text) => text) => {
   const all = join(home, "build", "declarations")
   rmSync(all, { recursive: true, force: true })
@@ -21,7 +31,7 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
   if (status !== 0) throw new Error("the compiler could not write the declarations")
   const names = new Set(modules)
   for (const name of names) {
-    const text = rewrite(readFileSync(join(all, `${name}.d.ts`), "utf8"))
+    const text = withDocumentedOverloads(rewrite(readFileSync(join(all, `${name}.d.ts`), "utf8")))
     const code = text.replaceAll(/^\s*\/?\*.*$/gm, "") // examples have imports too
     for (const [, path] of code.matchAll(relativeImports)) names.add(posix.join(posix.dirname(name), path))
     const file = join(home, "dist", `${name}.d.ts`)

@@ -104,7 +104,23 @@ export const map = <K extends Key, KI, V, VI>(
 /**
  * Declares a type of durable actors. Call `.on(handlers)` on the result to complete it. The handlers are those of
  * `Actor.make`, except that a request is always answered by its own step. The Scope of a step closes when the step
- * fails, or when the actor sleeps or moves. The layer that gets the type checks it.
+ * fails, or when the actor sleeps or moves.
+ *
+ * Synod checks that the options are known and valid, that it can encode each Schema, and that a migration comes from a
+ * lower version of this type. `make` of `synod` throws at a mistake. `make` of `synod/declare` leaves these checks
+ * to the layer that gets the type. A node compares the Schemas with the stored data when it starts.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { Actor, DurableActor } from "synod"
+ *
+ * class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
+ *
+ * export const Account = DurableActor.make("Account", { messages: [Deposit], state: Schema.Int, initial: () => 0 }).on({
+ *   Deposit: (balance, { amount }) => Actor.reply(balance + amount, balance + amount) // the answer, and the next state
+ * })
+ * ```
  *
  * @since 0.3.0
  * @category constructors

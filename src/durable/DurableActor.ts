@@ -71,7 +71,23 @@ export { expose, type Exposed, GatewayRefused, map } from "../declare/DurableAct
 /**
  * Declares a type of durable actors. Call `.on(handlers)` on the result to complete it. The handlers are those of
  * `Actor.make`, except that a request is always answered by its own step. The Scope of a step closes when the step
- * fails, or when the actor sleeps or moves. Throws a `RangeError` for a declaration that cannot work.
+ * fails, or when the actor sleeps or moves.
+ *
+ * Throws a `RangeError` for an unknown or invalid option, or for a migration that does not come from a lower version of
+ * this type, and a `CodecError` for a Schema that it cannot encode. A node compares the Schemas with the stored data
+ * when it starts.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { Actor, DurableActor } from "synod"
+ *
+ * class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
+ *
+ * export const Account = DurableActor.make("Account", { messages: [Deposit], state: Schema.Int, initial: () => 0 }).on({
+ *   Deposit: (balance, { amount }) => Actor.reply(balance + amount, balance + amount) // the answer, and the next state
+ * })
+ * ```
  *
  * @since 0.3.0
  * @category constructors
@@ -144,6 +160,20 @@ class RefImpl {
  * Returns the reference to an actor. It does not wake the actor. An id is any text of up to 4,096 characters. The type
  * must be in the list of the layer.
  *
+ * @example
+ * ```ts
+ * import { Effect, Schema } from "effect"
+ * import { Actor, DurableActor } from "synod"
+ *
+ * class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
+ * const Account = DurableActor.make("Account", { messages: [Deposit], state: Schema.Int, initial: () => 0 })
+ *
+ * const program = Effect.gen(function*() {
+ *   const account = yield* DurableActor.ref(Account, "ann") // an actor need not be created first
+ *   return yield* DurableActor.ask(account, new Deposit({ amount: 5 }))
+ * })
+ * ```
+ *
  * @since 0.3.0
  * @category constructors
  */
@@ -162,6 +192,20 @@ const isDataFirst = (args: IArguments): boolean => args[0] instanceof RefImpl
  * It fails with the declared failure, with `Refused` or `StepFailed` if the request had no effect, or with
  * `OutcomeUnknown` if it may have one. Give it a `key` to repeat it safely then. Inside a handler or a job it gets a key
  * by itself. Interruption ends the waiting, and leaves the outcome unknown.
+ *
+ * @example
+ * ```ts
+ * import { Effect, Schema } from "effect"
+ * import { Actor, DurableActor } from "synod"
+ *
+ * class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
+ *
+ * // the key makes each retry a repetition of the same deposit
+ * const deposit = (account: DurableActor.Ref<Deposit>, paymentId: string) =>
+ *   DurableActor.ask(account, new Deposit({ amount: 5 }), { key: paymentId }).pipe(
+ *     Effect.retry({ while: (error) => error._tag === "OutcomeUnknown", times: 3 })
+ *   )
+ * ```
  *
  * @since 0.3.0
  * @category calls
