@@ -11,7 +11,8 @@ import * as MutableRef from "effect/MutableRef"
 import { createHook } from "node:async_hooks"
 import { createHash } from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
-import { promiseHooks } from "node:v8"
+import process from "node:process"
+import * as v8 from "node:v8" // Deno has no `promiseHooks`, and would fail at an import by name
 import { nextMillisecond } from "../../../codec/schema/defaults.js"
 import { Tasks } from "../../../durable/internal/runtime/Tasks.js"
 import { sockets } from "../../../network/internal/tcp/sockets.js"
@@ -339,8 +340,11 @@ const race = (real: Race): Race =>
   }
 
 const replaceAll = (): ReadonlyArray<() => void> => {
+  if ("bun" in process.versions || "deno" in process.versions) {
+    throw new Error("The simulations of synod/testing need Node.js, because Bun and Deno lack its hooks for promises")
+  }
   const { crypto, performance, queueMicrotask } = globalThis
-  const stopHooks = promiseHooks.createHook({
+  const stopHooks = v8.promiseHooks.createHook({
     init: (promise, parent) => world?.onPromise(promise, parent),
     before: (promise) => world?.onReaction(promise),
     after: () => world?.onReaction(undefined),
@@ -392,7 +396,8 @@ export const shared = (make: () => ReadonlyArray<() => void>): () => () => void 
   let users = 0
   let restore: ReadonlyArray<() => void> = []
   return () => {
-    if (users++ === 0) restore = make()
+    if (users === 0) restore = make()
+    users++
     let isBorrowed = true
     return () => {
       if (!isBorrowed) return
