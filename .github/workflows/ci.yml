@@ -39,6 +39,21 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run $TIER
 
+  latest-effect:
+    name: The latest Effect
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    container:
+      image: node:22-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: .ci/run programs install
+      - run: node scripts/effect4/verify.mjs --effect latest
+
   systems:
     name: ${{ matrix.os }}
     runs-on: ${{ matrix.os }}

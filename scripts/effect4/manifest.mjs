@@ -10,7 +10,7 @@ export const modules = () => publicModules().filter((name) => !absent.includes(n
 
 const tested = readJson(join(home, "package.json")).devDependencies
 
-const isEffect = (name) => name === "effect" || name.startsWith("@effect/")
+export const isEffect = (name) => name === "effect" || name.startsWith("@effect/")
 
 /** The oldest version of Effect that the package accepts. A node checks a later minor version when it starts. */
 export const oldestEffect = "4.2.1"

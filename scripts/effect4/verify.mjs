@@ -1,5 +1,6 @@
 // Runs every check of the edition for Effect 4. All parts run even when one fails.
-// usage: node scripts/effect4/verify.mjs [--tarball FILE] [--only FOLDER] [--except] [PART...]
+// usage: node scripts/effect4/verify.mjs [--effect VERSION | --tarball FILE] [--only FOLDER] [--except] [PART...]
+// --effect    another version of Effect than that of effect4/package.json, such as 4.2.3 or latest
 // --tarball   a package that is already built
 // --only      runs only the test files in this folder, such as test/network/
 // --except    runs all parts but the named ones
@@ -12,16 +13,20 @@ import { tmpdir } from "node:os"
 import { delimiter, dirname, join, resolve } from "node:path"
 import process from "node:process"
 import { parseArgs } from "node:util"
+import { checkOverloads } from "../package/editor.mjs"
 import { checkLoads } from "../package/loads.mjs"
 import { root } from "../package/manifest.mjs"
 import { install, stage, staged } from "./stage.mjs"
 import { installed, linked } from "./verify/applications.mjs"
 import { mixedCluster } from "./verify/cluster.mjs"
 import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
+import { verifyOn } from "./verify/otherEffect.mjs"
 import { runParts } from "./verify/parts.mjs"
 import { node, stopAll } from "./verify/processes.mjs"
 import { releasedData } from "./verify/released.mjs"
+import { otherRuntimes } from "./verify/runtimes.mjs"
 import { isLive, omissionsIn, selection, testFiles } from "./verify/tests.mjs"
+import { otherVersions } from "./verify/versions.mjs"
 
 /** Runs this script again with Node.js 22 from conda-forge. Returns its exit status. */
 const withNewerNode = () => {
@@ -44,7 +49,12 @@ const [major, minor] = process.versions.node.split(".").map(Number)
 if (major < 22 || (major === 22 && minor < 19)) process.exit(withNewerNode())
 
 const { positionals, values } = parseArgs({
-  options: { tarball: { type: "string" }, only: { type: "string", default: "test/" }, except: { type: "boolean" } },
+  options: {
+    effect: { type: "string" },
+    tarball: { type: "string" },
+    only: { type: "string", default: "test/" },
+    except: { type: "boolean" }
+  },
   allowPositionals: true
 })
 const temporary = mkdtempSync(join(tmpdir(), "synod-effect4-"))
@@ -53,6 +63,12 @@ process.on("exit", () => {
   rmSync(temporary, { recursive: true, force: true, maxRetries: 3 })
 })
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130))
+
+if (values.effect !== undefined) {
+  if (values.tarball !== undefined) throw new Error("--effect builds its own package, so it excludes --tarball")
+  const args = ["--only", values.only, ...values.except ? ["--except"] : [], ...positionals]
+  process.exit(verifyOn(values.effect, args, temporary))
+}
 
 // the parts start about a hundred processes, and each would compile Effect anew
 process.env.NODE_COMPILE_CACHE = join(temporary, "compiled")
@@ -140,6 +156,12 @@ const parts = {
   scheduler: async () => scheduler((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
   released: async () => releasedData((await applications())[4]),
+  editor: async () => {
+    const folders = Object.values(await applications())
+    return folders.map((folder) => checkOverloads(join(folder, "node_modules", "synod"))).join("; ")
+  },
+  versions: async () => otherVersions(await tarball(), join(temporary, "versions")),
+  "bun-deno": async () => otherRuntimes(await applications(), join(temporary, "runtimes")),
   live: liveTests
 }
 

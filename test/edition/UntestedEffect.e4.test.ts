@@ -1,4 +1,4 @@
-/** The check of a minor version of Effect that Synod was not tested with. `verify.mjs next` runs it in the package. */
+/** The check of a minor version of Effect that Synod was not tested with. `verify.mjs versions` runs it in the package. */
 import { expect, it, onTestFinished, vi } from "@effect/vitest"
 import { Effect, Exit, Logger } from "effect"
 import { installCommand, testedMinor } from "synod/actor/internal/effectParts"
