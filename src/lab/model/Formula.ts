@@ -46,7 +46,9 @@ export type Formula<S> =
 
 /** Joins two or more formulas. The second signature is for `formulas.reduce(Formula.and)`. */
 interface Connective {
+  /** Joins three or more formulas. */
   <S>(first: Formula<S>, second: Formula<S>, third: Formula<S>, ...more: ReadonlyArray<Formula<S>>): Formula<S>
+  /** Joins two formulas. */
   <S>(left: Formula<S>, right: Formula<S>): Formula<S>
 }
 

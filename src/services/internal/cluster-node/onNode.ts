@@ -28,9 +28,11 @@ export type Unplaced<Options> = Omit<Options, keyof Placement> & { readonly [nam
  * @category models
  */
 export interface NodeLayer<Options, A, E, R> {
+  /** Returns a layer that runs the service on the `ClusterNode`, with that node's name and members. */
   (
     ...options: object extends Unplaced<Options> ? [options?: Unplaced<Options>] : [options: Unplaced<Options>]
   ): Layer.Layer<A, E | InvalidSettings, R | ClusterNode>
+  /** Returns a layer that runs the service without a `ClusterNode`, among the nodes that the options name. */
   (options: Options): Layer.Layer<A, E, R>
 }
 
