@@ -189,7 +189,8 @@ const shared = {
     "lab/applications/",
     "lab/testing/DurableActorTest"
   ],
-  "actor/internal/": [
+  "actor/internal/untestedEffect": [""],
+  "actor/internal/(?!untestedEffect)": [
     "lab/(testing|applications)/",
     "services/internal/(cluster|detector|lock)/",
     "cluster/internal/node",
@@ -295,6 +296,9 @@ const vitest = "^src/lab/testing/Vitest\\.ts$"
 
 const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
 
+/** The check of Effect's version runs actors, and precedes the opening of a folder. */
+const alsoAllowed = { storage: ["^src/actor/internal/untestedEffect\\.ts$"] }
+
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
   comment: `src/${room} may import only: ${[room, ...allowed].join(", ")}`,
@@ -302,7 +306,7 @@ const direction = Object.entries(rooms).map(([room, allowed]) => ({
   from: room === "lab/applications"
     ? { path: [`^src/${room}/`, vitest] }
     : { path: `^src/${room}/`, pathNot: vitest },
-  to: { path: "^src/", pathNot: `^src/(${[room, ...allowed].join("|")})/` }
+  to: { path: "^src/", pathNot: [`^src/(${[room, ...allowed].join("|")})/`, ...alsoAllowed[room] ?? []] }
 }))
 
 const featureRules = Object.entries(features).flatMap(([room, table]) => [
