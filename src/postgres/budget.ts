@@ -18,23 +18,12 @@ import * as Either from "effect/Either"
 import type * as Scope from "effect/Scope"
 import type * as Pg from "pg"
 import { sqlError } from "../edition/Postgres.js"
-import { type Done, type Driver, type Pooled, pooled, type Session, type Sessions } from "./sessions.js"
+import { type Budget, type Done, type Driver, type Pooled, pooled, type Session, type Sessions } from "./sessions.js"
 
 export interface Demand {
   readonly connections: number
   readonly hasLog: boolean
   readonly listens: boolean
-}
-
-export interface Budget {
-  readonly common: Pooled
-  readonly heartbeats: Sessions
-  /** For reading the members. A heartbeat may wait for that, but a flood of such reads must not delay it. */
-  readonly views: Sessions
-  readonly log: Sessions
-  readonly listener: Pooled
-  /** Admits a backup until the Scope closes. */
-  readonly backup: Effect.Effect<Sessions, SqlError, Scope.Scope>
 }
 
 const reservedOf = ({ hasLog, listens }: Demand): number => 1 + Number(hasLog) + Number(listens)

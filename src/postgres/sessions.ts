@@ -24,7 +24,6 @@ import type * as Pg from "pg"
 import * as Fibers from "../edition/Fibers.js"
 import { execute, executeAll, executeAtomically, sqlError } from "../edition/Postgres.js"
 import * as Sides from "../edition/Sides.js"
-import type { Budget } from "./budget.js"
 import { checked, type Row, type Rows } from "./columns.js"
 import { dataSamples } from "./habits.js"
 import type { Login } from "./login.js"
@@ -56,6 +55,18 @@ export interface Session {
  * new connection, so that the caller waits for one that is in use.
  */
 export type Sessions = (onTaken: Done<Session>, isWanted: () => boolean, onRefused?: (cause: Error) => void) => void
+
+/** The connections of a node, by their use. `budget.ts` divides them. */
+export interface Budget {
+  readonly common: Pooled
+  readonly heartbeats: Sessions
+  /** For reading the members. A heartbeat may wait for that, but a flood of such reads must not delay it. */
+  readonly views: Sessions
+  readonly log: Sessions
+  readonly listener: Pooled
+  /** Admits a backup until the Scope closes. */
+  readonly backup: Effect.Effect<Sessions, SqlError, Scope.Scope>
+}
 
 /** Opens connections with the address and the login of a `PgClient`. */
 export interface Driver {

@@ -98,6 +98,6 @@ describe.skipIf(binaries() === undefined)("the connections of a node", () => {
     })))
     expect(refusal.message).toContain("raise SYNOD_POSTGRES_CONNECTIONS")
     expect(await rows("SELECT application_name AS name FROM pg_stat_activity WHERE usename = 'a'"))
-      .toEqual(Array(3).fill({ name: "shop" }))
+      .toEqual([{ name: "shop" }, { name: "shop" }, { name: "shop" }])
   })
 })

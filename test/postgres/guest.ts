@@ -1,5 +1,5 @@
 /** A database that nodes share with an application. Each node has a role of its own, which may have 6 connections. */
-import pg from "pg"
+import { Pool } from "pg"
 import { expect, onTestFinished } from "vitest"
 import { start } from "../../benchmarks/suites/commit/postgres.js"
 
@@ -15,7 +15,7 @@ export const networks = {
 export const database = async () => {
   const server = await start()
   const urlOf = (role: string) => `postgres://${role}@127.0.0.1:${server.port}/postgres`
-  const admin = new pg.Pool({ connectionString: urlOf("synod") }).on("error", () => {})
+  const admin = new Pool({ connectionString: urlOf("synod") }).on("error", () => {})
   onTestFinished(async () => {
     await admin.end()
     server.stop()

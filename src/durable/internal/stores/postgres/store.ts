@@ -97,7 +97,7 @@ interface Change extends Claim {
 }
 
 export const callsOf = (runner: Runner, settings: Settings): Calls => {
-  const { now, partitions, schema, timeoutMillis } = settings
+  const { now, partitions, reserved, schema, timeoutMillis } = settings
   const limits = { partitions, maxCommitBytes }
   const statements = statementsOf(identifier(schema), timeoutMillis)
   let [failures, audited] = [0, 0]
@@ -109,13 +109,10 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
     Effect.mapError(Columns.reading(one.run(statement, ...values), read), counted)
   const run = runOn(runner)
   const { bindTo, boundTo, coordinate, timelineOf } = coordinatorOf(runner, statements, settings)
-  const waitMillis = waitMillisOf(timeoutMillis)
   const watch = new MarkerWatch(identifier(schema), Effect.suspend(() => run(unmarkedIn, statements.unmarked)), now)
   let seen: Array<Seen | undefined> = []
   let identity: number | undefined
   let isReset = false
-  const seenOf = ({ epoch, partition }: Batch<unknown>) =>
-    seen[partition]?.epoch === epoch ? seen[partition] : undefined
 
   const change = (
     writes: ReadonlyArray<Write<Uint8Array>>,
@@ -152,12 +149,12 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       return yield* change([], seals, timelineOf(view))
     })
 
-  const commitBy = (run: Run): Calls["commit"] => (batches, expected = 0) =>
+  const commit = (batches: ReadonlyArray<Batch<Uint8Array>>, expected = 0, by = run): ReturnType<Calls["commit"]> =>
     Effect.suspend(() => {
       if (isReset || expected !== (identity ?? expected)) return Effect.succeed(batches.map((): Verdict => "Fenced"))
-      const [known, at] = [batches.map(seenOf), boundTo()]
+      const [known, at] = [batches.map(seenIn(seen)), boundTo()]
       const statement = batches.some(hasForeign) ? statements.commitForeign : statements.commit
-      const answer = run(codesOf(batches.length), statement, waitMillis, ...argumentsOf(batches, known))
+      const answer = by(codesOf(batches.length), statement, waitMillisOf(timeoutMillis), ...argumentsOf(batches, known))
       return Effect.flatMap(answer, (codes) => {
         const verdicts = batches.map((batch, i): Verdict => {
           const one = known[i]
@@ -170,16 +167,14 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       })
     })
 
-  const commit = commitBy(run)
-  const check = commitBy(runOn(settings.reserved?.heartbeats ?? runner)) // it precedes each heartbeat
-
   /** Looks for the last commit of this node in each partition. One that is idle would not show its loss. */
   const audit = Effect.gen(function*() {
     const before = failures
     const checks = seen.flatMap((one, partition) =>
       one !== undefined && one.sequence > 0 ? [{ partition, epoch: one.epoch, sequence: 0, writes: [] }] : []
     )
-    if (checks.length > 0 && (yield* check(checks, identity)).includes("Fenced")) yield* change([], [])
+    const check = commit(checks, identity, runOn(reserved?.heartbeats ?? runner)) // a heartbeat waits for it
+    if (checks.length > 0 && (yield* check).includes("Fenced")) yield* change([], [])
     audited = before
   })
 
@@ -200,6 +195,9 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const sizes = run(sizesOf, statements.sizes, identifier(schema), [...ownedTables, ...sharedTables])
   return { ...limits, ...guarded, sizes, bindTo, timelineOf, snapshot: bounded(() => snapshotOf(watch, settings)) }
 }
+
+const seenIn = (seen: ReadonlyArray<Seen | undefined>) => ({ epoch, partition }: Batch<unknown>): Seen | undefined =>
+  seen[partition]?.epoch === epoch ? seen[partition] : undefined
 
 /** Calls the routine `coordinate`, and remembers the timeline of each view. `bindTo` replaces the `statements`. */
 const coordinatorOf = (runner: Runner, statements: ReturnType<typeof statementsOf>, settings: Settings) => {
